@@ -1,10 +1,8 @@
-import { createInterface } from 'node:readline/promises'
 import { Command } from 'commander'
 import { faultKind } from '../drill/faults/catalogue.ts'
 import { aim, nameOf, type PlannedFault, probe, untilGone } from '../drill/faults/fault.ts'
 import { seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { isConfirmed } from '../live/confirmation.ts'
 import { loadProject } from '../project/project.ts'
 import { print } from './print.ts'
 import { PROJECT, pairs } from './run-options.ts'
@@ -74,24 +72,9 @@ export const healCommand = (): Command =>
           return healSandbox()
         }
         const { heal } = await import('../live/heal.ts')
-        await heal(name, loadProject(options.project), {
-          oldData: options.oldData === true,
-          say: print,
-          confirm: (code) => confirmPlan(name, code, options.yes),
-        })
+        await heal(name, loadProject(options.project), { ...options, say: print })
       },
     )
-
-/** Requires `--yes CODE` or a confirmation at the terminal. @throws {WrongInput} otherwise */
-async function confirmPlan(name: string, code: string, yes: string | undefined): Promise<void> {
-  if (isConfirmed({ yes }, code)) return
-  if (process.stdin.isTTY) {
-    using terminal = createInterface({ input: process.stdin, output: process.stdout })
-    const answer = await terminal.question(`Type "${name}" to apply this plan: `).catch(() => '')
-    if (answer.trim() === name) return
-  }
-  throw new WrongInput(`This plan was not applied. To apply it, add --yes ${code}`)
-}
 
 async function healSandbox(): Promise<void> {
   const sandbox = await openSandbox()

@@ -11,10 +11,10 @@ import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { computeCode, isConfirmed } from '../live/confirmation.ts'
 import { describeConsent } from '../live/consent.ts'
-import { clearAgain, drive } from '../live/drive.ts'
 import { LIVE_DRILL } from '../live/kinds.ts'
 import { buildLiveSystem, checkJob, type LiveJob } from '../live/plan.ts'
 import { type Cleared, preflight } from '../live/preflight.ts'
+import { clearAgain, runLiveJobs } from '../live/run.ts'
 import { findScripts } from '../live/shell-input.ts'
 import type { Project } from '../project/project.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
@@ -71,7 +71,7 @@ export async function runAsGuest(
   const folder = RunFolder.create(LIVE_DRILL, options.out, name, header, plans)
   const begun = buildJobs(folder.plans, selection.chosen, runbook)
   const screen = new RunScreen(begun, process.stdout.isTTY && !options.attended)
-  const file = await drive({
+  const file = await runLiveJobs({
     ...{ cleared, folder, host: header.host, jobs: begun, signal },
     ...(options.attended && { askWho }),
     onEvent: screen.event,

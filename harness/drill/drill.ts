@@ -38,8 +38,8 @@ import {
 } from './faults/fault.ts'
 import { freeze, stepDown } from './faults/processes.ts'
 import { playGameDay } from './game-day.ts'
+import { timeForFailover, timeForRecovery } from './timeouts.ts'
 import type { Clients } from './traffic/start-clients.ts'
-import { timeForFailover, timeForRecovery } from './waits.ts'
 
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
 const AFTER_PROCEDURE_MS = seconds(20)
@@ -97,7 +97,10 @@ export class Drill {
   readonly #parts: Parts
   readonly #runbook: UserRunbook | undefined
   /** Faults that are not healed yet, and what was done about them since. */
-  readonly #inForce = new Map<PlannedFault, 'nothing' | 'a procedure failed' | 'a procedure ran'>()
+  readonly #activeFaults = new Map<
+    PlannedFault,
+    'nothing' | 'a procedure failed' | 'a procedure ran'
+  >()
   /** Nodes whose faults were healed, and that no procedure had to bring back. */
   readonly #healedNodes = new Set<string>()
   #operator: Promise<Operator> | undefined
@@ -130,7 +133,7 @@ export class Drill {
     await hooks?.checkBeforeFault()
     const { sideEffects } = this.#checks
     // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
-    if (this.#inForce.size === 0 && (await this.#operator)) await sideEffects?.sample()
+    if (this.#activeFaults.size === 0 && (await this.#operator)) await sideEffects?.sample()
     const planned = await Promise.all(
       faults.map((fault) => planFault(this.cluster, fault, ++this.#faults)),
     )
@@ -149,7 +152,7 @@ export class Drill {
       if (mayWait) await clients?.written(0.65 * plan.clients.burst)
       setTimeout(() => clients?.burst(false), 1500).unref()
     }
-    for (const fault of planned) this.#inForce.set(fault, 'nothing')
+    for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
     await injectFaults(this.cluster, planned, events, signal)
     applications?.afterFault()
   }
@@ -170,7 +173,7 @@ export class Drill {
    * before `heal`, so that the procedure gets no credit for the healing.
    */
   async checkRepairs(signal = this.signal): Promise<void> {
-    const attempted = [...this.#inForce].filter(([{ kind }, since]) => {
+    const attempted = [...this.#activeFaults].filter(([{ kind }, since]) => {
       return since === 'a procedure ran' && kind.isRepairable
     })
     const checks = attempted.map(async ([fault]) => {
@@ -179,7 +182,7 @@ export class Drill {
       const check: Check = { kind: 'repair', title: 'the fault is gone', fault: fault.id, observe }
       await runCheck(check, { ...this.#parts, signal })
       // Later procedures are not responsible for this fault.
-      if (fault.kind.heal === undefined) this.#inForce.delete(fault)
+      if (fault.kind.heal === undefined) this.#activeFaults.delete(fault)
     })
     await Promise.all(checks)
     await this.#checks.compareSideEffects(signal)
@@ -214,7 +217,7 @@ export class Drill {
    */
   async heal({ only, signal = this.signal }: HealOptions = {}): Promise<readonly string[]> {
     const { clients, events, plan } = this.#parts
-    const entries = [...this.#inForce].filter(([{ kind }]) => {
+    const entries = [...this.#activeFaults].filter(([{ kind }]) => {
       return kind.heal !== undefined && (only === undefined || kind.name === only)
     })
     // A missed postcondition aborts the drill's `signal`, but the faults must still be healed.
@@ -227,7 +230,7 @@ export class Drill {
     const alone = entries.filter(([, since]) => since === 'nothing' && !plan.isSequence)
     await Promise.all(alone.map(([fault]) => this.#checkStillActive(fault)))
     const faults = entries.map(([fault]) => fault)
-    for (const fault of faults) this.#inForce.delete(fault)
+    for (const fault of faults) this.#activeFaults.delete(fault)
     for (const [{ kind, on }, since] of entries) {
       const hadProcedure = since !== 'nothing' && !plan.isSequence
       if (hadProcedure && kind.isRepairable) continue
@@ -254,7 +257,7 @@ export class Drill {
   async unsealRestartedNodes(signal = this.signal): Promise<void> {
     const { cluster } = this
     if (cluster.data.options.seal !== 'shamir' || cluster.can.admin === undefined) return
-    const ofPlatform = [...this.#inForce].flatMap(([fault, since]) =>
+    const ofPlatform = [...this.#activeFaults].flatMap(([fault, since]) =>
       since === 'nothing' && this.#endsByItself(fault) ? fault.on : [],
     )
     const healths = await cluster.healths()
@@ -288,7 +291,7 @@ export class Drill {
    * @internal
    */
   mayBeUnreachable = (node: string): boolean =>
-    [...this.#inForce].some(([{ kind, on }, since]) => {
+    [...this.#activeFaults].some(([{ kind, on }, since]) => {
       const mayBeRepaired = kind.isRepairable && since !== 'nothing'
       return on.includes(node) && kind.heal !== undefined && !mayBeRepaired
     })
@@ -304,8 +307,8 @@ export class Drill {
     const values = { ...procedures?.[procedure], ...options.values }
     this.signal.throwIfAborted()
     const operator = await this.operator()
-    const faults = [...this.#inForce.keys()]
-    for (const fault of faults) this.#inForce.set(fault, 'a procedure failed')
+    const faults = [...this.#activeFaults.keys()]
+    for (const fault of faults) this.#activeFaults.set(fault, 'a procedure failed')
     this.#healedNodes.clear()
     // Closing the shell ends its running command.
     const stop = () => void operator.close().catch(() => {})
@@ -337,8 +340,8 @@ export class Drill {
       })
       this.#hasRunBackup ||= procedure === 'backup'
       // A scenario may have healed a fault meanwhile.
-      for (const fault of faults.filter((each) => this.#inForce.has(each))) {
-        this.#inForce.set(fault, 'a procedure ran')
+      for (const fault of faults.filter((each) => this.#activeFaults.has(each))) {
+        this.#activeFaults.set(fault, 'a procedure ran')
       }
       await recordUnseenSnapshots(cluster, events)
       const jobs = (await cluster.can.workloads?.cronJobs()) ?? []
@@ -390,7 +393,7 @@ export class Drill {
    */
   async playGameDay(procedures: readonly string[]): Promise<void> {
     const { signal } = this
-    const faults = [...this.#inForce.keys()]
+    const faults = [...this.#activeFaults.keys()]
     const done = new AbortController()
     const ends = AbortSignal.any([signal, done.signal])
     const wait = { withinMs: hours(12), everyMs: 1000, signal: ends }
@@ -421,7 +424,7 @@ export class Drill {
     await this.#checks.around(attempt, play)
     done.abort()
     signal.throwIfAborted()
-    for (const fault of faults) this.#inForce.set(fault, 'a procedure ran')
+    for (const fault of faults) this.#activeFaults.set(fault, 'a procedure ran')
   }
 
   /** @throws {NotYet} while a fault is active, or if a request failed in the last 10 s */

@@ -17,8 +17,8 @@ import { Applications } from './applications/applications.ts'
 import { checkRestartAfterRestore } from './checks/restart-after-restore.ts'
 import { recordUnseenRestores } from './checks/unseen-restores.ts'
 import { Drill, type DrillHooks } from './drill.ts'
+import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
-import { dropEarlierLines } from './own-logs.ts'
 import { checkDeclared, needsOf } from './plan/needs.ts'
 import {
   type RecordOptions,
@@ -29,6 +29,7 @@ import {
   type TaskList,
 } from './runner.ts'
 import type { Scenario } from './scenario.ts'
+import { failoverLimit, timeForApplications, timeForFailover, timeForRecovery } from './timeouts.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
 import { HostSampler, type SampledHost } from './traffic/host-sampler.ts'
 import { startLoad } from './traffic/load.ts'
@@ -36,7 +37,6 @@ import { chooseVia } from './traffic/read-back.decide.ts'
 import { Reader } from './traffic/read-back.ts'
 import { type Clients, startClients } from './traffic/start-clients.ts'
 import { watchUnresponsive } from './unresponsive.ts'
-import { failoverLimit, timeForApplications, timeForFailover, timeForRecovery } from './waits.ts'
 
 export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
   readonly scenario: Scenario
@@ -78,7 +78,7 @@ export type DrillState = DrillSetup & {
   isServed?: true
 }
 
-type Stage = Run & DrillState
+type DrillRun = Run & DrillState
 
 /** Runs one scenario once in a sandbox, and judges its record. */
 export async function runScenario(setup: DrillSetup): Promise<Verdict> {
@@ -89,9 +89,9 @@ export async function runScenario(setup: DrillSetup): Promise<Verdict> {
 const SAMPLE_HOST: Task<DrillState> = {
   title: 'sample the host',
   blame: 'host',
-  async setup(stage) {
-    stage.sampler = stage.host && new HostSampler(stage.host, stage.cluster.data.run)
-    await stage.sampler?.start(stage.folder, stage.events)
+  async setup(run) {
+    run.sampler = run.host && new HostSampler(run.host, run.cluster.data.run)
+    await run.sampler?.start(run.folder, run.events)
   },
   teardown: ({ sampler }) => sampler?.stop().catch(() => {}), // it is removed with the cluster
 }
@@ -106,11 +106,11 @@ const START_CLIENTS: Task<DrillState> = {
 const CREATE_APPLICATIONS: Task<DrillState> = {
   title: 'create the applications',
   blame: 'host',
-  setup(stage) {
-    const { plan, cluster, events, folder } = stage
+  setup(run) {
+    const { plan, cluster, events, folder } = run
     const planned = plan.applications
     const limitMs = timeForApplications(plan)
-    stage.applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
+    run.applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
   },
   teardown: ({ applications }) => applications?.close(),
 }
@@ -125,7 +125,7 @@ const CREATE_DRILL: Task<DrillState> = {
 const START_READER: Task<DrillState> = {
   title: 'load the read-back process while no time is measured',
   blame: 'host',
-  setup: (stage) => Object.assign(stage, { reader: new Reader() }),
+  setup: (run) => Object.assign(run, { reader: new Reader() }),
   teardown: ({ reader }) => reader?.close(),
 }
 
@@ -226,16 +226,16 @@ export const NODE_CHECKS: TaskList<NodeState> = [
   { title: 'replica consistency', needs: ['rootShell', 'admin'], setup: checkReplicas },
 ]
 
-async function takeCluster(stage: Stage): Promise<void> {
-  const { events, signal } = stage
-  const { cluster, bootMs, usedBy, rehearsedOn } = await stage.started
-  stage.cluster = cluster
-  stage.earlierLogs = usedBy ? await cluster.logs() : {}
+async function takeCluster(run: DrillRun): Promise<void> {
+  const { events, signal } = run
+  const { cluster, bootMs, usedBy, rehearsedOn } = await run.started
+  run.cluster = cluster
+  run.earlierLogs = usedBy ? await cluster.logs() : {}
   const leader = await cluster.waitForLeader(signal)
   const { chart } = cluster.data
   events.add({ type: 'cluster', nodes: cluster.nodes, leader, bootMs, usedBy, rehearsedOn, chart })
   await recordServers(cluster, events)
-  stage.endInterferenceWatch = await cluster.watch((text) =>
+  run.endInterferenceWatch = await cluster.watch((text) =>
     events.add({ type: 'doubt', kind: 'interference', text }),
   )
 }
@@ -246,9 +246,9 @@ async function recordServers(cluster: Cluster, events: EventLog): Promise<void> 
   }
 }
 
-async function startTraffic(stage: Stage): Promise<void> {
-  const { plan, folder, cluster, events, signal } = stage
-  stage.clients = await startClients({
+async function startTraffic(run: DrillRun): Promise<void> {
+  const { plan, folder, cluster, events, signal } = run
+  run.clients = await startClients({
     folder,
     origin: events.clock.origin,
     token: cluster.data.clientsToken,
@@ -271,24 +271,24 @@ function locateBalancer(cluster: Cluster): Pick<ClientsSetup, 'balancer' | 'dns'
   return { balancer: { ...balancer, host: hostname }, dns: { ...regions.dns, name: hostname } }
 }
 
-function createDrill(stage: Stage): void {
-  const { plan, scenario, clients, hooks, askWho, signal } = stage
+function createDrill(run: DrillRun): void {
+  const { plan, scenario, clients, hooks, askWho, signal } = run
   const late = new AbortController()
   const why = new TimedOut(`the scenario did not end within ${formatMs(plan.deadlineMs)}`)
   setTimeout(() => late.abort(why), plan.deadlineMs + (askWho ? hours(2) : 0)).unref()
   const limits = AbortSignal.any([late.signal, clients.died])
-  stage.stops = AbortSignal.any([signal, hooks?.followLimits(limits) ?? limits])
-  stage.drill = new Drill({
-    ...stage,
+  run.stops = AbortSignal.any([signal, hooks?.followLimits(limits) ?? limits])
+  run.drill = new Drill({
+    ...run,
     procedures: scenario.procedures,
     checkFaults: (faults) => checkDeclared(faults, needsOf(scenario)),
-    alerts: plan.cluster.monitoring === undefined ? [] : receiveAlerts(stage),
-    signal: stage.stops,
+    alerts: plan.cluster.monitoring === undefined ? [] : receiveAlerts(run),
+    signal: run.stops,
   })
 }
 
 /** Records each alert, and appends it to the returned list, until the cluster is removed. */
-function receiveAlerts({ cluster, events, onError }: Stage): readonly Alert[] {
+function receiveAlerts({ cluster, events, onError }: DrillRun): readonly Alert[] {
   const alerts: Alert[] = []
   const monitoring = cluster.need('monitoring')
   const onAlert = (alert: Alert) => {
@@ -302,8 +302,8 @@ function receiveAlerts({ cluster, events, onError }: Stage): readonly Alert[] {
   return alerts
 }
 
-function watchForHangs(stage: Stage): void {
-  const { cluster, drill, events, folder } = stage
+function watchForHangs(run: DrillRun): void {
+  const { cluster, drill, events, folder } = run
   const ended = new AbortController()
   const watch = { events, folder, isExplained: drill.mayBeUnreachable, signal: ended.signal }
   const second = cluster.can.regions ? [cluster.can.regions.second()] : []
@@ -313,7 +313,7 @@ function watchForHangs(stage: Stage): void {
       drill.note(`no further goroutine dumps are taken: ${messageOf(error)}`)
     }),
   )
-  stage.endHangWatch = async () => {
+  run.endHangWatch = async () => {
     ended.abort()
     await Promise.all(watches)
     for (const region of second) region.close()
@@ -321,29 +321,29 @@ function watchForHangs(stage: Stage): void {
 }
 
 /** Starts the applications and the operator's host, and waits until all clients are served. */
-async function waitUntilSteady(stage: Stage): Promise<void> {
-  const { plan, scenario, clients, applications, drill, stops } = stage
+async function waitUntilSteady(run: DrillRun): Promise<void> {
+  const { plan, scenario, clients, applications, drill, stops } = run
   if (applications !== undefined) {
     await drill.operator()
     await applications.start(stops)
   }
   // k6 sends for a fixed time. So all long waits come before it starts.
-  const served = plan.load === undefined ? clients.steady() : waitUntilMeasurable(stage)
+  const served = plan.load === undefined ? clients.steady() : waitUntilMeasurable(run)
   await Promise.all([served, scenario.repair && drill.operator()])
-  stage.isSteady = true
+  run.isSteady = true
 }
 
 /** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
-async function waitUntilMeasurable({ plan, cluster, clients, stops }: Stage): Promise<void> {
+async function waitUntilMeasurable({ plan, cluster, clients, stops }: DrillRun): Promise<void> {
   if (plan.objectives.some(({ kind }) => kind === 'recovery')) await cluster.settled(stops)
   await clients.steady()
 }
 
 /** Runs the scenario's faults and procedures, under its k6 load if it has one. */
-async function breakAndRepair(stage: Stage): Promise<void> {
-  const { plan, folder, cluster, drill, stops, events } = stage
-  const { body, before, fault, lastsMs, aloneMs, repair } = stage.scenario
-  const options = { folder, clock: events.clock, host: stage.sampler?.samples ?? [], signal: stops }
+async function breakAndRepair(run: DrillRun): Promise<void> {
+  const { plan, folder, cluster, drill, stops, events } = run
+  const { body, before, fault, lastsMs, aloneMs, repair } = run.scenario
+  const options = { folder, clock: events.clock, host: run.sampler?.samples ?? [], signal: stops }
   const load = plan.load && (await startLoad(cluster, plan.load, options))
   try {
     await before?.(drill)
@@ -351,11 +351,11 @@ async function breakAndRepair(stage: Stage): Promise<void> {
     // The judge compares with the latency before anything is broken.
     if (load !== undefined) drill.note('k6 measures the usual latency')
     await load?.measure(Math.max(seconds(10), (plan.load?.lengthMs ?? 0) / 10))
-    await waitUntilMeasurable(stage)
+    await waitUntilMeasurable(run)
     if (body !== undefined) await body(drill)
     else {
       if (fault !== undefined) await drill.inject(...[fault].flat())
-      if (lastsMs !== undefined) await letFaultLast(stage, lastsMs)
+      if (lastsMs !== undefined) await letFaultLast(run, lastsMs)
       // Without a repair, wait before healing. Otherwise the cause of the recovery is unknown.
       const isHealed = [fault ?? []].flat().some(({ kind }) => kind.heal !== undefined)
       const isLeft = isHealed && (lastsMs ?? repair) === undefined
@@ -369,7 +369,7 @@ async function breakAndRepair(stage: Stage): Promise<void> {
     // A long repair must leave time to measure its result.
     if (repair !== undefined) await load?.measure(seconds(15), events.clock.now())
     await load?.finish()
-    stage.isBodyDone = true
+    run.isBodyDone = true
   } catch (error) {
     // Say why everything was stopped, and not which wait happened to notice it.
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error
@@ -379,7 +379,7 @@ async function breakAndRepair(stage: Stage): Promise<void> {
 }
 
 /** Keeps a fault active past the failover limit, so that healing cannot meet that objective. */
-async function letFaultLast({ plan, drill }: Stage, lastsMs: number): Promise<void> {
+async function letFaultLast({ plan, drill }: DrillRun, lastsMs: number): Promise<void> {
   // The cause of a slow failover can be seen only while it lasts.
   const limitMs = Math.min(failoverLimit(plan) || lastsMs, lastsMs)
   const diagnosed = pause(limitMs, drill.signal).then(() => drill.diagnose())
@@ -388,55 +388,55 @@ async function letFaultLast({ plan, drill }: Stage, lastsMs: number): Promise<vo
   await drill.heal()
 }
 
-async function hold(stage: Stage): Promise<void> {
-  await waitUntilServed(stage, stage.events.clock.now())
-  stage.hasHeld = true
+async function hold(run: DrillRun): Promise<void> {
+  await waitUntilServed(run, run.events.clock.now())
+  run.hasHeld = true
 }
 
 /** Returning nodes get their data from the leader, and clients may notice that. */
-async function waitForNodes(stage: Stage): Promise<void> {
-  const { plan, drill, events, signal } = stage
+async function waitForNodes(run: DrillRun): Promise<void> {
+  const { plan, drill, events, signal } = run
   // The outage has ended, so unsealing does not shorten the recovery time.
   await drill.unsealRestartedNodes(signal)
   // A missed postcondition has already waited for the nodes, and has failed the run.
   const limit = drill.hasMissedPostcondition && { withinMs: seconds(10) }
-  await (await findServingRegion(stage)).waitUntilHealthy({ signal, ...limit })
+  await (await findServingRegion(run)).waitUntilHealthy({ signal, ...limit })
   // Wait for pending requests too, because they may show an outage that has just begun.
-  await waitUntilServed(stage, events.clock.now() - plan.holdMs)
-  stage.isServed = true
+  await waitUntilServed(run, events.clock.now() - plan.holdMs)
+  run.isServed = true
 }
 
-function waitUntilServed({ plan, drill, clients, isBodyDone }: Stage, sinceMs: number) {
+function waitUntilServed({ plan, drill, clients, isBodyDone }: DrillRun, sinceMs: number) {
   const isRepaired = isBodyDone && !drill.hasMissedPostcondition
   // After a failure there is no further repair: a new leader comes soon or never.
   const waitMs = isRepaired ? Math.max(minutes(1), timeForRecovery(plan)) : seconds(10)
   return clients.served(sinceMs, plan.holdMs, plan.holdMs + waitMs)
 }
 
-const findServingRegion = async ({ cluster }: Stage): Promise<Cluster> =>
+const findServingRegion = async ({ cluster }: DrillRun): Promise<Cluster> =>
   cluster.can.regions?.serving() ?? cluster
 
 /** Reads the secrets back, and checks the nodes meanwhile. A failed check never ends the reads. */
-async function readAllBack(stage: Stage): Promise<void> {
-  const serving = await findServingRegion(stage)
-  const reads = readSecretsBack(stage, serving, stage.signal)
-  const nodes = checkNodes({ ...stage, serving, reads })
+async function readAllBack(run: DrillRun): Promise<void> {
+  const serving = await findServingRegion(run)
+  const reads = readSecretsBack(run, serving, run.signal)
+  const nodes = checkNodes({ ...run, serving, reads })
   await Promise.allSettled([reads, nodes])
   await reads
   await nodes
 }
 
 /** Reads every secret of the clients back, in a separate process. */
-export async function readSecretsBack(stage: Stage, cluster: Cluster, signal: AbortSignal) {
-  const { plan, folder, events, reader } = stage
+export async function readSecretsBack(run: DrillRun, cluster: Cluster, signal: AbortSignal) {
+  const { plan, folder, events, reader } = run
   const via = await chooseVia(plan, () => cluster.healths())
   const access = { token: cluster.data.clientsToken, path: cluster.clientPath }
   const endpoint = cluster.endpoint(via)
   await reader.readBack({ folder, clock: events.clock, via, endpoint, ...access, signal })
 }
 
-async function checkNodes(stage: Stage & NodeState): Promise<void> {
-  const { serving, isServed, reads, signal } = stage
+async function checkNodes(run: DrillRun & NodeState): Promise<void> {
+  const { serving, isServed, reads, signal } = run
   // A broken cluster may still come back during the reads.
   if (!isServed) await reads
   await serving.waitUntilHealthy({ signal, ...(!isServed && { withinMs: seconds(5) }) })
@@ -444,7 +444,7 @@ async function checkNodes(stage: Stage & NodeState): Promise<void> {
   const onError = (_: unknown, error: unknown) => {
     throw error
   }
-  await runTasks(NODE_CHECKS, { ...stage, onError })
+  await runTasks(NODE_CHECKS, { ...run, onError })
 }
 
 async function checkReplicas({ cluster, serving, reads, events, signal }: Run & NodeState) {
@@ -459,7 +459,7 @@ async function checkReplicas({ cluster, serving, reads, events, signal }: Run & 
 }
 
 /** Saves the server logs, and checks for leftovers of the faults. */
-async function collect({ plan, folder, signal, events, cluster, earlierLogs }: Stage) {
+async function collect({ plan, folder, signal, events, cluster, earlierLogs }: DrillRun) {
   // If a node does not respond now, the record has its version from the start.
   if (cluster.wasChanged || plan.upgradeTo) await recordServers(cluster, events).catch(() => {})
   const logs = await cluster.logs()

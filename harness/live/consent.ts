@@ -61,7 +61,9 @@ export function readConsent(stored: unknown, { clusterId, hostKeys, path, now }:
     throw new Error(`the consent is for the path ${consent.path}, not ${path}`)
   if (Date.parse(consent.until) < now + consent.longest_drill) {
     const length = formatMs(consent.longest_drill)
-    throw new Error(`the consent ends at ${consent.until}, before a drill of ${length} would finish`)
+    throw new Error(
+      `the consent ends at ${consent.until}, before a drill of ${length} would finish`,
+    )
   }
   return { ...consent, written: stored as Consent['written'] }
 }

@@ -3,7 +3,7 @@ import { lastSeen, messageOf, pause, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
-import { computeCode } from './confirmation.ts'
+import { computeCode, confirmPlan } from './confirmation.ts'
 import { type HealStep, listNodes, planHeal } from './heal-plan.ts'
 import { isAlive, listVisits, removeSecrets } from './secrets.ts'
 import { type HealVerb, infrastructureOf, type SshHosts } from './ssh/hosts.ts'
@@ -12,10 +12,10 @@ import { connect } from './watch/preflight.ts'
 
 type Options = {
   /** The old data may replace what a repair has written, unless a node leads. */
-  readonly oldData: boolean
+  readonly oldData?: true
   readonly say: (...lines: readonly string[]) => void
-  /** Returns when a person has confirmed the plan with this code, and throws otherwise. */
-  readonly confirm: (code: string) => Promise<void>
+  /** The code that confirms the plan. Without it, a person at the terminal is asked. */
+  readonly yes?: string
 }
 
 const ELECTION_MS = seconds(10)
@@ -41,11 +41,12 @@ const CLEAN_UP =
  * @throws unless all nodes serve afterwards; the message says what a person has to do
  */
 export async function heal(name: string, project: Project, options: Options): Promise<void> {
-  const { say, confirm } = options
+  const { say, yes } = options
+  const confirm = (code: string) => confirmPlan(name, code, yes)
   const infrastructure = infrastructureOf(name, project)
   const observe = async () => {
     const observed = await infrastructure.observe()
-    const plan = planHeal(observed, options.oldData)
+    const plan = planHeal(observed, options.oldData === true)
     return { ...observed, ...plan, code: identifyPlan(plan.steps) }
   }
   const applied = new Set<string>()
@@ -97,12 +98,12 @@ export async function heal(name: string, project: Project, options: Options): Pr
 
   const secrets = await findSecrets(name, project)
   const close = { verb: 'close_aside', hosts: plan.hosts.filter(({ oldData }) => oldData) } as const
-  if (applied.size === 0 && secrets.visits.length + close.hosts.length > 0) {
-    const removals = secrets.visits.map((id) => `remove the secrets of ${id}`)
+  if (applied.size === 0 && secrets.sessions.length + close.hosts.length > 0) {
+    const removals = secrets.sessions.map((id) => `remove the secrets of ${id}`)
     say(...describePlan([...removals, ...(close.hosts.length > 0 ? [describeStep(close)] : [])]))
-    await confirm(computeCode([secrets.visits, identifyPlan([close])]))
+    await confirm(computeCode([secrets.sessions, identifyPlan([close])]))
   }
-  for (const id of secrets.visits) say(`removed ${await secrets.remove(id)} secrets of ${id}`)
+  for (const id of secrets.sessions) say(`removed ${await secrets.remove(id)} secrets of ${id}`)
   for (const host of close.hosts) {
     await infrastructure.apply(close.verb, host)
     say(`${host.node}: its old data stays in ${host.oldData?.folder}, until you remove it`)
@@ -169,9 +170,9 @@ async function findSecrets(name: string, project: Project) {
   const connection = await until(`${name} serves`, () => connect(name, project), wait).catch(refuse)
   const folder = await connection.locate(clusterEntryOf(name, project).path).catch(refuse)
   const api = connection.api.withToken(connection.token.current)
-  const visits = await listVisits(api, folder).catch(refuse)
-  const alive = await Promise.all(visits.map((id) => isAlive(api, folder, id)))
-  const running = visits.find((_, i) => alive[i])
+  const sessions = await listVisits(api, folder).catch(refuse)
+  const alive = await Promise.all(sessions.map((id) => isAlive(api, folder, id)))
+  const running = sessions.find((_, i) => alive[i])
   if (running !== undefined) refuse(`${running} has not ended; wait for it, or stop it with Ctrl-C`)
-  return { visits, remove: (id: string) => removeSecrets(api, folder, id) }
+  return { sessions, remove: (id: string) => removeSecrets(api, folder, id) }
 }

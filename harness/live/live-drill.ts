@@ -52,9 +52,9 @@ const READ_BACK_AFTER_STOP: Task<DrillState> = {
   runsAfterStop: true,
   continuesOnError: true,
   when: ({ signal, reader }) => signal.aborted && reader !== undefined,
-  async setup(stage) {
+  async setup(run) {
     const signal = AbortSignal.timeout(minutes(2))
-    await stage.cluster.waitForLeader(signal)
-    await readSecretsBack(stage, stage.cluster, signal)
+    await run.cluster.waitForLeader(signal)
+    await readSecretsBack(run, run.cluster, signal)
   },
 }

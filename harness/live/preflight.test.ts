@@ -8,7 +8,7 @@ import { DEFAULT_PROJECT } from '../project/project.ts'
 import { computeCode, isConfirmed } from './confirmation.ts'
 import { checkBackup, checkClaims, checkLifetime, runStopCommand } from './preflight.ts'
 import { planRehearsal } from './rehearsal.ts'
-import { checkRights } from './rights.ts'
+import { checkRights } from './token-policy.ts'
 
 test('only the code of this very plan confirms it, and never in a dry run', () => {
   const [code, other] = [computeCode(['kill']), computeCode(['stop'])]

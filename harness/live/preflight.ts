@@ -11,9 +11,9 @@ import { type ClusterEntry, clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { NodeCount } from '../verdict/record/plan.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
-import { verifyRights } from './rights.ts'
 import { infrastructureOf, type SshHosts } from './ssh/hosts.ts'
 import { type Claims, leadsSince } from './ssh/types.ts'
+import { verifyRights } from './token-policy.ts'
 import { type Connection, connect, type KvPath } from './watch/preflight.ts'
 
 /** A live cluster that has passed the pre-flight. */

@@ -9,7 +9,7 @@ import { Operator, type ProcedureOptions } from '../runbook/operator.ts'
 import type { Event, EventBody } from '../verdict/record/record.ts'
 import { mayCostQuorum } from './consent.ts'
 import type { Cleared } from './preflight.ts'
-import { enter } from './visit.ts'
+import { enter } from './session.ts'
 
 /** The restart of one standby. `procedure` starts it, because the drill itself cannot unseal. */
 export type Rehearsal = { readonly procedure?: 'start-nodes' }

@@ -1,8 +1,8 @@
 import { listKeys, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { pause } from '../lib/until.ts'
 import { VISIT_ID } from './ssh/types.ts'
-import { ignoreFailure } from './watch/access.ts'
 import type { KvPath } from './watch/preflight.ts'
+import { ignoreFailure } from './watch/token.ts'
 
 /** The server's listing is untrusted, so it must fit the names and folders that clients create. */
 const KEY = /^\w[\w.-]*\/?$/

@@ -6,7 +6,7 @@ import { StopSwitch } from '../../harness/live/stop-switch.ts'
 /** Returns a live cluster that has no connection to any node. Its procedures run on this host. */
 export function createHostlessCluster(overrides: Partial<Visit> = {}): SshCluster {
   const clientsToken = new Secret('token-of-the-clients')
-  const visit: Visit = {
+  const session: Visit = {
     data: { run: 'drill', product: 'vault', version: '', options: {}, clientsToken, awsUrl: '' },
     endpoints: {},
     faults: [],
@@ -19,5 +19,5 @@ export function createHostlessCluster(overrides: Partial<Visit> = {}): SshCluste
     async end() {},
     ...overrides,
   }
-  return new SshCluster(visit, [], async () => {})
+  return new SshCluster(session, [], async () => {})
 }

@@ -16,10 +16,10 @@ export type Guard = {
  * stops.
  * @throws {HostUnreachable} if the guard does not start, such as when another drill holds the unit
  */
-export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
+export async function startGuard(ssh: Ssh, session: Visit): Promise<Guard> {
   const { node } = ssh.settings
-  const title = `vault-drill ${visit.data.run}`
-  const child = ssh.open('guard', title, Math.ceil(visit.longestMs / 1000), ...visit.faults)
+  const title = `vault-drill ${session.data.run}`
+  const child = ssh.open('guard', title, Math.ceil(session.longestMs / 1000), ...session.faults)
   let output = ''
   let errors = ''
   let successor: Promise<Guard | undefined> | undefined
@@ -45,11 +45,11 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
     clearInterval(heartbeat)
     if (ended.signal.aborted) return
     const unit = `the unit vault-drill on ${node}`
-    if (output.includes('stopped-by-person')) visit.stop.byPerson(`somebody has stopped ${unit}`)
-    else visit.stop.automatically(`${unit} has ended, or its connection is lost`)
-    if (visit.stop.signal.aborted) return
+    if (output.includes('stopped-by-person')) session.stop.byPerson(`somebody has stopped ${unit}`)
+    else session.stop.automatically(`${unit} has ended, or its connection is lost`)
+    if (session.stop.signal.aborted) return
     // The repair goes on, so it needs its lock and its stop button back. This guard allows no fault.
-    const restart = () => startGuard(ssh, { ...visit, faults: [] })
+    const restart = () => startGuard(ssh, { ...session, faults: [] })
     const wait = { withinMs: hours(24), everyMs: 2000, signal: ended.signal }
     successor = until(`${unit} runs again`, restart, wait).catch(() => undefined)
   })

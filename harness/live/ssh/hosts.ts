@@ -79,10 +79,12 @@ export class SshHosts {
   }
 
   /** Takes the lock on the hosts that {@link identify} has found. @throws if another drill has it */
-  async enter(visit: Visit): Promise<SshCluster> {
+  async enter(session: Visit): Promise<SshCluster> {
     const sockets = mkdtempSync(join(tmpdir(), 'drill-'))
     const hosts = this.#proven.map((host, i) => {
-      const ssh = host.ssh.with({ visit: { id: visit.data.run, socket: join(sockets, `${i}`) } })
+      const ssh = host.ssh.with({
+        session: { id: session.data.run, socket: join(sockets, `${i}`) },
+      })
       return { ...host, ssh }
     })
     const guards: Guard[] = []
@@ -94,14 +96,14 @@ export class SshHosts {
       // Lock the hosts in a fixed order, so that one of two concurrent drills gets all locks.
       const keyOf = ({ ssh }: ProvenHost) => ssh.settings.key ?? ''
       for (const { ssh } of hosts.toSorted((a, b) => keyOf(a).localeCompare(keyOf(b)))) {
-        guards.push(await startGuard(ssh, visit))
+        guards.push(await startGuard(ssh, session))
       }
     } catch (error) {
       await endGuards()
       throw error
     }
-    onAbort(visit.stop.signal, endGuards)
-    return new SshCluster(visit, hosts, endGuards)
+    onAbort(session.stop.signal, endGuards)
+    return new SshCluster(session, hosts, endGuards)
   }
 
   /** Asks each host for its state. `failures` has a message for each host whose state is unknown. */
@@ -118,8 +120,8 @@ export class SshHosts {
   /** Runs a step of `heal` on the host with the observed key. @throws {HostUnreachable} */
   async apply(verb: HealVerb, { node, key, oldData }: HostState): Promise<void> {
     const ssh = this.#hosts.find(({ settings }) => settings.node === node) as Ssh
-    const visit = oldData && { id: oldData.drill }
-    await ssh.with({ key, visit, withinMs: hours(2) }).run(verb, ssh.settings.url.origin)
+    const session = oldData && { id: oldData.drill }
+    await ssh.with({ key, session, withinMs: hours(2) }).run(verb, ssh.settings.url.origin)
   }
 }
 

@@ -58,7 +58,8 @@ export function checkHost(
   const peers = claims.peers.map(splitAddress)
   const claimed = claims.leadsSince[node]
   const isOwn = ({ host }: typeof api) => facts.all('name').includes(host)
-  const [raft = refuse('this host is not a Raft peer of the cluster'), ...more] = peers.filter(isOwn)
+  const [raft = refuse('this host is not a Raft peer of the cluster'), ...more] =
+    peers.filter(isOwn)
   if (more.length > 0) refuse('several Raft peers have an address of this host')
   const closed = [api, raft].find(({ port }) => !facts.all('port').includes(String(port)))
   if (closed)

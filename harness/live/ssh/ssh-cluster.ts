@@ -43,7 +43,7 @@ export class SshCluster extends Cluster {
   readonly now = Date.now
   readonly isPlatformError = (error: unknown): boolean => error instanceof HostUnreachable
   readonly stop: Visit['stop']
-  readonly #visit: Visit
+  readonly #session: Visit
   readonly #hosts: ReadonlyMap<string, ProvenHost>
   readonly #connections: readonly Ssh[]
   readonly #endGuards: () => Promise<void>
@@ -55,15 +55,15 @@ export class SshCluster extends Cluster {
   #hasFault = false
   #left: Promise<void> | undefined
 
-  constructor(visit: Visit, hosts: readonly ProvenHost[], endGuards: () => Promise<void>) {
+  constructor(session: Visit, hosts: readonly ProvenHost[], endGuards: () => Promise<void>) {
     super()
-    this.#visit = visit
-    this.data = visit.data
-    this.clientPath = visit.clientPath
-    this.backups = visit.backups
+    this.#session = session
+    this.data = session.data
+    this.clientPath = session.clientPath
+    this.backups = session.backups
     this.nodes = this.names.hosts
-    this.secrets = [visit.data.clientsToken]
-    this.stop = visit.stop
+    this.secrets = [session.data.clientsToken]
+    this.stop = session.stop
     this.#connections = hosts.map(({ ssh }) => ssh)
     this.#hosts = new Map(hosts.map((host) => [host.ssh.settings.node, host]))
     this.#endGuards = endGuards
@@ -72,7 +72,7 @@ export class SshCluster extends Cluster {
   readonly can: Partial<Capabilities> = {
     process: {
       find: async (node) => {
-        const { pid, isFrozen } = await this.#stateOf(node)
+        const { pid, isFrozen } = await this.#readState(node)
         return pid === '0' ? undefined : { id: pid, isFrozen }
       },
       crash: async () => refuse('"crash"'),
@@ -81,12 +81,12 @@ export class SshCluster extends Cluster {
       thaw: (node) => this.#undo(node, 'frozen'),
     },
     machine: {
-      exists: async (node) => (await this.#stateOf(node)).disk !== undefined,
-      diskOf: async (node) => (await this.#stateOf(node)).disk,
+      exists: async (node) => (await this.#readState(node)).disk !== undefined,
+      diskOf: async (node) => (await this.#readState(node)).disk,
       destroy: async (node) => {
         this.#permit(node, 'host-destroyed')
         this.#withoutData.add(node)
-        await this.#hostOf(node).ssh.run('data_aside', this.data.options.live?.clusterId ?? '')
+        await this.#getHost(node).ssh.run('data_aside', this.data.options.live?.clusterId ?? '')
       },
       provide: async () => refuse('a new host'),
     },
@@ -95,8 +95,8 @@ export class SshCluster extends Cluster {
       add: (node, id, partition) => this.#partition(node, id, partition),
       remove: (node, id) => this.#undo(node, `partition-${id}`),
       connects: async (from, to) => {
-        const { host, port } = this.#hostOf(to).raft
-        return (await this.#hostOf(from).ssh.run('connects', host, port)).trim() === 'yes'
+        const { host, port } = this.#getHost(to).raft
+        return (await this.#getHost(from).ssh.run('connects', host, port)).trim() === 'yes'
       },
     },
   }
@@ -106,15 +106,15 @@ export class SshCluster extends Cluster {
       signal === 'SIGKILL' ? this.#inject(node, 'kill', 'kill_server') : refuse(signal),
     start: () => this.#undo(node, 'server'),
     restart: async () => refuse('a restart'),
-    logs: async () => maskSecrets(await this.#logOf(node, 'server_log'), this.secrets),
+    logs: async () => maskSecrets(await this.#readLog(node, 'server_log'), this.secrets),
     state: async () => {
-      const { pid, exitCode, startedAt } = await this.#stateOf(node)
+      const { pid, exitCode, startedAt } = await this.#readState(node)
       return { running: pid !== '0', exitCode, startedAt }
     },
   })
 
   endpoint(name: string): Endpoint {
-    return this.#visit.endpoints[name] ?? refuse(`a request to ${name}`)
+    return this.#session.endpoints[name] ?? refuse(`a request to ${name}`)
   }
 
   operator = async (): Promise<Shell> => refuse('a root shell on this host')
@@ -138,7 +138,7 @@ export class SshCluster extends Cluster {
     const isOfProcedure = (at: number) =>
       this.#procedures.some(({ from, to }) => at > from - 1000 && at < to + 1000)
     const all = this.nodes.map(async (node) =>
-      [...(await this.#logOf(node, 'sudo_log')).matchAll(INTERFERES)]
+      [...(await this.#readLog(node, 'sudo_log')).matchAll(INTERFERES)]
         .filter(
           ([, at]) => seconds(Number(at)) > this.#enteredAt && !isOfProcedure(seconds(Number(at))),
         )
@@ -152,8 +152,8 @@ export class SshCluster extends Cluster {
 
   /** Repeats the checks that may have changed since the pre-flight. No fault is accepted before. */
   async checkBeforeFault(): Promise<void> {
-    this.#visit.checkInputs()
-    if (this.#visit.faults.includes('host-destroyed')) {
+    this.#session.checkInputs()
+    if (this.#session.faults.includes('host-destroyed')) {
       await checkDataCanMove(this.#connections).catch((error) =>
         this.stop.automatically(messageOf(error)),
       )
@@ -169,7 +169,7 @@ export class SshCluster extends Cluster {
 
   /** Returns a host that runs procedures on the user's machines, with the user's own rights. */
   createProcedureHost(events: Events): ProcedureHost {
-    const { environment } = this.#visit
+    const { environment } = this.#session
     return {
       secrets: this.secrets,
       names: this.names,
@@ -190,7 +190,7 @@ export class SshCluster extends Cluster {
   }
 
   async #beginProcedure(events: Events): Promise<Disposable> {
-    this.#visit.checkInputs()
+    this.#session.checkInputs()
     this.stop.signal.throwIfAborted()
     if (this.#hasFault) await this.#beginRepair(events)
     const span = { from: Date.now(), to: Number.POSITIVE_INFINITY }
@@ -222,7 +222,7 @@ export class SshCluster extends Cluster {
     const why: string = this.stop.noFurtherFault.reason
     events.add({ type: 'no-further-fault', why })
     // The procedure must not get the credit for what the hosts undo. They do not put data back.
-    if (this.#visit.faults.some((fault) => fault !== 'host-destroyed')) {
+    if (this.#session.faults.some((fault) => fault !== 'host-destroyed')) {
       const text = `the hosts have undone whatever the repair had left of the fault, because ${why}`
       events.add({ type: 'doubt', kind: 'fault-ended', text })
     }
@@ -235,7 +235,7 @@ export class SshCluster extends Cluster {
 
   /** Makes systemd forget the recent starts of a running server, which count towards its start limit. */
   async resetStartLimit(node: string): Promise<void> {
-    await this.#hostOf(node).ssh.run('start_server')
+    await this.#getHost(node).ssh.run('start_server')
   }
 
   async #findDown(): Promise<readonly string[]> {
@@ -245,7 +245,7 @@ export class SshCluster extends Cluster {
 
   /** Undoes active faults, removes the clients' secrets, and records what is left. Idempotent. */
   leave(events: Events): Promise<void> {
-    this.#left ??= this.#release(events).then(() => this.#visit.end(events))
+    this.#left ??= this.#release(events).then(() => this.#session.end(events))
     return this.#left
   }
 
@@ -268,7 +268,7 @@ export class SshCluster extends Cluster {
   }
 
   async #recordLeftovers(node: string, isHealthy: boolean, events: Events): Promise<void> {
-    const { ssh } = this.#hostOf(node)
+    const { ssh } = this.#getHost(node)
     const { hasUndo, oldData } = await observeHost(ssh)
     if (oldData && isHealthy) {
       await ssh.run('close_aside')
@@ -284,16 +284,16 @@ export class SshCluster extends Cluster {
     return `run "./drill heal ${this.data.options.live?.cluster}"`
   }
 
-  #hostOf(node: string): ProvenHost {
+  #getHost(node: string): ProvenHost {
     return this.#hosts.get(node) ?? refuse(`a command on ${node}`)
   }
 
-  #logOf(node: string, verb: string): Promise<string> {
-    return this.#hostOf(node).ssh.run(verb, Math.floor(this.#enteredAt / 1000))
+  #readLog(node: string, verb: string): Promise<string> {
+    return this.#getHost(node).ssh.run(verb, Math.floor(this.#enteredAt / 1000))
   }
 
-  async #stateOf(node: string) {
-    const { one } = await this.#hostOf(node).ssh.facts('server_state')
+  async #readState(node: string) {
+    const { one } = await this.#getHost(node).ssh.facts('server_state')
     const [age = '0', state] = one('process').split(' ')
     return {
       pid: one('pid'),
@@ -310,25 +310,25 @@ export class SshCluster extends Cluster {
     if (this.stop.isRepairing) refuse('a fault during the repair')
     if (!this.#isChecked) refuse('a fault without a health check')
     if (!this.nodes.includes(node)) refuse(`a fault on ${node}`)
-    if (!faults.some((fault) => this.#visit.faults.includes(fault))) refuse(`"${faults[0]}"`)
+    if (!faults.some((fault) => this.#session.faults.includes(fault))) refuse(`"${faults[0]}"`)
     this.#hasFault = true
   }
 
   async #inject(node: string, fault: string, verb: string): Promise<void> {
     this.#permit(node, fault)
-    await this.#hostOf(node).ssh.run(verb)
+    await this.#getHost(node).ssh.run(verb)
   }
 
   /** Undoes a fault, but only if this drill has injected it. */
   async #undo(node: string, name: string): Promise<void> {
-    await this.#hostOf(node).ssh.run('undo', name)
+    await this.#getHost(node).ssh.run('undo', name)
   }
 
   async #partition(node: string, id: number, { scope, peers }: Partition): Promise<void> {
     this.#permit(node, ...PARTITIONS[scope])
-    const fault = PARTITIONS[scope].find((name) => this.#visit.faults.includes(name)) ?? ''
-    const own = this.#hostOf(node)
-    const others = peers.map((peer) => this.#hostOf(peer))
+    const fault = PARTITIONS[scope].find((name) => this.#session.faults.includes(name)) ?? ''
+    const own = this.#getHost(node)
+    const others = peers.map((peer) => this.#getHost(peer))
     const portsOf = (hosts: readonly ProvenHost[]) =>
       [...new Set(hosts.flatMap(({ apiPort, raft }) => [apiPort, raft.port]))].join(', ')
     // All hosts may have the same address on a local bridge.
@@ -336,7 +336,7 @@ export class SshCluster extends Cluster {
       .flatMap((peer) => peer.addresses)
       .filter((each) => !own.addresses.includes(each))
     const rules = rulesOf(scope, addresses)
-    const limit = Math.ceil(this.#visit.longestMs / 1000)
+    const limit = Math.ceil(this.#session.longestMs / 1000)
     await own.ssh.run('partition', fault, id, limit, portsOf([own]), portsOf(others), ...rules)
   }
 }

@@ -29,7 +29,7 @@ type Settings = {
   /** The fingerprint of the expected host key. If set, any other host refuses every verb. */
   readonly key?: string
   /** The ID of the session, and the socket of its shared connection. */
-  readonly visit?: { readonly id: string; readonly socket?: string } | undefined
+  readonly session?: { readonly id: string; readonly socket?: string } | undefined
   /** The timeout of a verb. The default is 2 min. */
   readonly withinMs?: number
 }
@@ -83,7 +83,7 @@ export class Ssh {
    */
   spawn(command: readonly string[]): ChildProcessWithoutNullStreams {
     const words = ['bash', '-lc', 'exec "$@"', 'bash', ...command]
-    return this.with({ visit: undefined }).#spawn(words, 'ControlMaster=no', PATIENT)
+    return this.with({ session: undefined }).#spawn(words, 'ControlMaster=no', PATIENT)
   }
 
   #spawn(
@@ -97,15 +97,15 @@ export class Ssh {
   }
 
   #command(verb: string, args: readonly (string | number)[]): readonly string[] {
-    const { key = 'any', visit, unit, data } = this.settings
-    const context = [key, visit?.id ?? 'none', `${unit}.service`, data]
+    const { key = 'any', session, unit, data } = this.settings
+    const context = [key, session?.id ?? 'none', `${unit}.service`, data]
     return ['sudo', '-n', 'bash', '-s', 'vault-drill', ...context, verb, ...args.map(String)]
   }
 
   #arguments(command: readonly string[], ...more: readonly string[]): readonly string[] {
-    const { config, destination, visit } = this.settings
+    const { config, destination, session } = this.settings
     const settings = [...OPTIONS, ...more].flatMap((option) => ['-o', option])
-    const sharing = ['-S', visit?.socket ?? 'none']
+    const sharing = ['-S', session?.socket ?? 'none']
     const options = ['-T', ...(config ? ['-F', config] : []), ...settings, ...sharing]
     return [...options, '--', destination, command.map(quoted).join(' ')]
   }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { VaultApi } from '../../cluster/vault/api.ts'
 import { minutes } from '../../lib/time.ts'
-import { parseResponse } from './access.ts'
+import { parseResponse } from './token.ts'
 
 /** `createdUtc` is on this host's clock, in milliseconds since 1970. */
 type Version = { readonly number: number; readonly createdUtc: number }
@@ -36,7 +36,9 @@ export class Canary {
     const canary = new Canary(metadataPath, skewMs)
     canary.#atStart = await canary.#read(api)
     if (Date.now() - (canary.#atStart.at(-1)?.createdUtc ?? 0) > MAX_AGE_MS) {
-      throw new Error('the canary was not written in the last 10 min; start its job, or remove this key')
+      throw new Error(
+        'the canary was not written in the last 10 min; start its job, or remove this key',
+      )
     }
     return canary
   }

@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import type { VaultApi } from '../../cluster/vault/api.ts'
 import type { EventOf } from '../../verdict/record/record.ts'
-import { parseResponse } from './access.ts'
+import { parseResponse } from './token.ts'
 
 export type Leader = {
   /** Empty if the server knows no leader. It is only compared, and never called or recorded. */

@@ -15,10 +15,10 @@ import type { Project } from '../../project/project.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import type { WatchPlan } from '../record/plan.ts'
-import { ignoreFailure, parseResponse, Token } from './access.ts'
 import { Canary } from './canary.ts'
 import { resolveEndpoints, resolveNamespace } from './endpoints.ts'
 import { readLeader } from './leader.ts'
+import { ignoreFailure, parseResponse, Token } from './token.ts'
 
 /** One of the user's clusters, and the token for it. */
 export type Connection = {

@@ -4,10 +4,10 @@ import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { messageOf, pause, until } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import { ignoreFailure } from './access.ts'
 import { LeaderTracker, readLeader } from './leader.ts'
 import type { Watched } from './preflight.ts'
 import { type ProbeResult, Probes } from './probes.ts'
+import { ignoreFailure } from './token.ts'
 
 /** What a watch sees now. Verdicts come from the record. */
 export type WatchStatus = {

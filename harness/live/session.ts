@@ -40,7 +40,7 @@ export async function enter(
   const { product, version, cluster: options } = plan
   const api = cleared.api.withToken(token)
   const begun = Date.now()
-  const visit: Visit = {
+  const session: Visit = {
     data: { run: id, product, version, options, clientsToken: token, awsUrl: '' },
     endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
     faults,
@@ -75,7 +75,7 @@ export async function enter(
       })
     },
   }
-  const cluster = await step('ssh', () => infrastructure.enter(visit))
+  const cluster = await step('ssh', () => infrastructure.enter(session))
   const heartbeats = keepSecrets(api, folder, id, ended.signal)
   const isOver = AbortSignal.any([stop.noFurtherFault, ended.signal])
   void supervise(cleared, cluster, (why) => stop.automatically(why), isOver)

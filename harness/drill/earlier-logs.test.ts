@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { dropEarlierLines } from './own-logs.ts'
+import { dropEarlierLines } from './earlier-logs.ts'
 
 test.each([
   ['a new cluster', '', '1 a\n', '1 a\n'],

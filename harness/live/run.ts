@@ -13,7 +13,7 @@ import { runLiveDrill } from './live-drill.ts'
 import { checkJob } from './plan.ts'
 import { type Cleared, preflight } from './preflight.ts'
 import { rehearse } from './rehearsal.ts'
-import { enter } from './visit.ts'
+import { enter } from './session.ts'
 
 type Drive = {
   readonly cleared: Cleared
@@ -33,7 +33,7 @@ type Drive = {
  * meets a stop condition.
  * @throws {WrongInput} when a pre-flight or a rehearsal fails. Earlier scenarios stay in the folder.
  */
-export async function drive(options: Drive): Promise<RunFile> {
+export async function runLiveJobs(options: Drive): Promise<RunFile> {
   const { folder, jobs, signal } = options
   const secrets: Secret[] = []
   try {
