@@ -369,13 +369,13 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
     // A long repair must leave time to measure its result.
     if (repair !== undefined) await load?.measure(seconds(15), events.clock.now())
     await load?.finish()
-    run.isBodyDone = true
   } catch (error) {
     // Say why everything was stopped, and not which wait happened to notice it.
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error
   } finally {
     await load?.stop()
   }
+  run.isBodyDone = true
 }
 
 /** Keeps a fault active past the failover limit, so that healing cannot meet that objective. */

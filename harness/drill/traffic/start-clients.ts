@@ -63,7 +63,10 @@ export class Clients {
   }
 
   async running(): Promise<void> {
-    await this.#until('the clients are running', () => this.status, 30_000)
+    await this.#until('the clients are running', () => this.status, 30_000).catch((error) => {
+      this.#child.process.kill('SIGKILL')
+      throw error
+    })
   }
 
   /** Starts or ends the burst of writes around a fault; see `ClientsPlan.burst`. */
