@@ -13,6 +13,7 @@ import {
   type SandboxSystem,
   type System,
 } from '../drill/plan/system.ts'
+import type { Plan } from '../drill/record/plan.ts'
 import { count } from '../lib/count.ts'
 import { nearest } from '../lib/nearest.ts'
 import { say } from '../lib/say.ts'
@@ -23,7 +24,7 @@ import { connectEngine, type Engine } from '../sandbox/engine/engine.ts'
 import { checkRules, checkServerInput, type Refusal } from '../sandbox/images/check-input.ts'
 import { type Image, type ImageRef, localImage } from '../sandbox/images/images.ts'
 import { amountsOf } from '../sandbox/synthetic/count.ts'
-import type { Plan, UserConfig } from '../verdict/record/plan.ts'
+import type { UserConfig } from '../verdict/record/plan.ts'
 import { print } from './print.ts'
 
 /** Resolves the system with its data, and warns about settings that a sandbox run cannot honour. */

@@ -5,6 +5,7 @@ import { describeFault } from '../drill/faults/fault.ts'
 import { describeSize } from '../drill/judge/data.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
 import type { System } from '../drill/plan/system.ts'
+import type { LoadPlan, Plan } from '../drill/record/plan.ts'
 import type { Job } from '../drill/run.ts'
 import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
@@ -16,7 +17,6 @@ import { describeSubstitution } from '../verdict/caveats.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Application } from '../verdict/record/applications.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import type { LoadPlan, Plan } from '../verdict/record/plan.ts'
 
 /** Returns the output of `run --dry-run`: the project, each scenario's plan, and the total. */
 export function describePlans(

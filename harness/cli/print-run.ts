@@ -2,6 +2,7 @@ import chalk from 'chalk'
 import { listInputCaveats } from '../drill/judge/user-inputs.ts'
 import type { Job } from '../drill/run.ts'
 import { momentOf } from '../report/moments.ts'
+import type { RunKind } from '../report/run-kind.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
@@ -11,14 +12,16 @@ import { StatusLine } from './status-line.ts'
 
 /** Prints what happens in a run: a line for each event, and each verdict. */
 export class RunScreen {
+  readonly #kind: RunKind
   readonly #status: StatusLine
   readonly #nameWidth: number
   readonly #from = performance.now()
   readonly #alerts = new Map<string, string>()
 
   /** `hasStatus`: the last line says what each scenario does now. */
-  constructor(jobs: readonly Job[], hasStatus: boolean) {
+  constructor(kind: RunKind, jobs: readonly Job[], hasStatus: boolean) {
     printUserInputs(jobs)
+    this.#kind = kind
     this.#status = new StatusLine(jobs.length, hasStatus)
     this.#nameWidth = jobs.length > 1 ? Math.max(...jobs.map(({ label }) => label.length)) : 0
   }
@@ -28,7 +31,7 @@ export class RunScreen {
     if (job.plan.isGameDay && !isShownToPlayer(event)) return
     if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
-    const text = describeEvent(event)
+    const text = describeEvent(event, this.#kind)
     if (text === undefined) return
     const time = timeOf(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
@@ -73,8 +76,8 @@ const isShownToPlayer = (event: Event): boolean =>
 export const timeOf = (ms: number): string => chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)
 
 /** The line of an event, in its colour. `undefined`: it is not printed. */
-export function describeEvent(event: Event): string | undefined {
-  const moment = momentOf(event)
+export function describeEvent(event: Event, kind?: RunKind): string | undefined {
+  const moment = momentOf(event, kind)
   return moment && PAINT[moment.tone](moment.text)
 }
 

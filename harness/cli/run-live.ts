@@ -70,7 +70,7 @@ export async function runAsGuest(
   const name = header.suite ?? folderNameOf(plans)
   const folder = RunFolder.create(LIVE_DRILL, options.out, name, header, plans)
   const begun = buildJobs(folder.plans, selection.chosen, runbook)
-  const screen = new RunScreen(begun, process.stdout.isTTY && !options.attended)
+  const screen = new RunScreen(LIVE_DRILL, begun, process.stdout.isTTY && !options.attended)
   const file = await runLiveJobs({
     ...{ cleared, folder, host: header.host, jobs: begun, signal },
     ...(options.attended && { askWho }),

@@ -131,7 +131,7 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const isGameDay = open.some(({ plan }) => plan.isGameDay)
   const target = targetNamed(work.jobs[0]?.plan.cluster.target)
   // The status line would overwrite the user's input.
-  const screen = new RunScreen(open, process.stdout.isTTY && !isAttended && !isGameDay)
+  const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended && !isGameDay)
   try {
     return await runAll({
       ...work,

@@ -3,6 +3,7 @@ import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { formatMs, hours, parseMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { WATCH } from '../live/kinds.ts'
 import type { WatchPlan } from '../live/record/plan.ts'
 import { preflight } from '../live/watch/preflight.ts'
 import { KEYS } from '../live/watch/probes.ts'
@@ -129,7 +130,7 @@ class WatchScreen {
 
   event = (event: Event): void => {
     const isLast = event.type === 'phase' && event.name === 'read-back'
-    const text = isLast ? 'reading the last writes back' : describeEvent(event)
+    const text = isLast ? 'reading the last writes back' : describeEvent(event, WATCH)
     if (text !== undefined) this.#print(event.at, text)
   }
 

@@ -22,10 +22,11 @@ import {
   TARGETS,
   targetNamed,
 } from '../sandbox/targets.ts'
-import type { Plan, Product } from '../verdict/record/plan.ts'
+import type { Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
 import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
 import type { System } from './plan/system.ts'
+import type { Plan } from './record/plan.ts'
 
 /** The images that every cluster needs besides the server image. */
 export const STACK_IMAGES = ['localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const

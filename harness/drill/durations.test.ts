@@ -7,8 +7,8 @@ import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { minutes } from '../lib/time.ts'
 import { readRun } from '../report/read-run.ts'
-import type { LoadPlan } from '../verdict/record/plan.ts'
 import { readDurations, recordDurations, splitIntoShards } from './durations.ts'
+import type { LoadPlan } from './record/plan.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'durations-'))
 afterAll(() => rmSync(home, { recursive: true }))

@@ -6,8 +6,9 @@ import { minutes, seconds } from '../lib/time.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { readJson } from '../verdict/record/files.ts'
-import type { Plan } from '../verdict/record/plan.ts'
 import { isLeftIntact } from './clusters.ts'
+import { DRILL } from './kind.ts'
+import type { Plan } from './record/plan.ts'
 import type { Scenario } from './scenario.ts'
 
 /** Target → scenario → seconds, including the start of the cluster where the scenario needed one. */
@@ -44,9 +45,9 @@ export function readDurations(
 export function recordDurations(path: string, scenarios: readonly ScenarioRun[]): void {
   const all: Durations = existsSync(path) ? readJson(path, Durations) : {}
   // A scenario that did not pass may have ended early, or waited for a timeout.
-  const complete = scenarios.flatMap(({ plan, verdict }) => {
-    const { cluster, attended } = plan as Partial<Plan>
-    if (!isLeftIntact(verdict) || cluster === undefined || cluster.live || attended) return []
+  const complete = scenarios.flatMap(({ kind, plan, verdict }) => {
+    const { cluster, attended } = plan as Plan
+    if (kind !== DRILL || !isLeftIntact(verdict) || attended) return []
     const { target = TARGETS[0].name } = cluster
     return { target, name: plan.name, ms: Date.parse(verdict.ended) - Date.parse(verdict.started) }
   })

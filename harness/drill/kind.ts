@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import type { RunKind } from '../report/run-kind.ts'
 import { coversSize } from '../verdict/record/amounts.ts'
-import { Plan } from '../verdict/record/plan.ts'
 import { judgeDrill } from './judge/judge.ts'
+import { Plan } from './record/plan.ts'
 import { listGrowthSections } from './report/growth-figure.ts'
 import { listDrillArguments, listDrillSections } from './report/sections.ts'
 

@@ -4,7 +4,7 @@ import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
-import type { AnyPlan, Plan } from '../verdict/record/plan.ts'
+import type { AnyPlan } from '../verdict/record/plan.ts'
 import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import {
   type Attempt,
@@ -22,6 +22,7 @@ import {
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { isSigned } from '../verdict/record/signature.ts'
 import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
+import type { Plan } from './record/plan.ts'
 
 /**
  * A run folder that this process has locked. All plans are written before the first scenario

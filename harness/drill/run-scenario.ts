@@ -10,7 +10,6 @@ import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { saveLog } from '../verdict/record/allow-list.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Plan } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { Applications } from './applications/applications.ts'
@@ -20,6 +19,7 @@ import { Drill, type DrillHooks } from './drill.ts'
 import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
 import { checkDeclared, needsOf } from './plan/needs.ts'
+import type { Plan } from './record/plan.ts'
 import {
   type RecordOptions,
   type Run,

@@ -2,9 +2,10 @@ import type { Capability } from '../cluster/capabilities.ts'
 import type { ScenarioObjective } from '../project/objectives.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import type { Application } from '../verdict/record/applications.ts'
-import type { ClusterOptions, LoadPlan } from '../verdict/record/plan.ts'
+import type { ClusterOptions } from '../verdict/record/plan.ts'
 import type { Drill } from './drill.ts'
 import type { Fault } from './faults/fault.ts'
+import type { LoadPlan } from './record/plan.ts'
 
 /**
  * A fault, the procedure that repairs it, and the objectives of the recovery. Most scenarios have

@@ -1,5 +1,5 @@
 import { seconds } from '../lib/time.ts'
-import type { Plan } from '../verdict/record/plan.ts'
+import type { Plan } from './record/plan.ts'
 
 const recoveriesOf = ({ objectives }: Plan) =>
   objectives.flatMap((each) => (each.kind === 'recovery' && !each.isInformational ? each : []))

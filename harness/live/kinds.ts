@@ -1,8 +1,9 @@
+import type { Plan } from '../drill/record/plan.ts'
 import { listDrillArguments, listDrillSections } from '../drill/report/sections.ts'
 import { type RunKind, repeatCommand } from '../report/run-kind.ts'
-import type { Plan } from '../verdict/record/plan.ts'
 import { judgeLiveDrill } from './judge/live-drill.ts'
 import { judgeWatch } from './judge/watch.ts'
+import { describeLiveEvent, LIVE_EVENTS } from './record/events.ts'
 import { LIVE_DRILL_RULES, LivePlan, WATCH_RULES, WatchPlan } from './record/plan.ts'
 
 /** A scenario that runs on one of the user's clusters. */
@@ -10,6 +11,8 @@ export const LIVE_DRILL: RunKind<Plan> = {
   name: 'live-drill',
   schema: LivePlan,
   planRules: LIVE_DRILL_RULES,
+  events: LIVE_EVENTS,
+  describeEvent: describeLiveEvent,
   judge: judgeLiveDrill,
   resumeRefusal: 'ran on your own cluster; plan and confirm a new run',
   describeSubject: ({ cluster: { live } }) => ({
@@ -33,6 +36,8 @@ export const WATCH: RunKind<WatchPlan> = {
   name: 'watch',
   schema: WatchPlan,
   planRules: WATCH_RULES,
+  events: LIVE_EVENTS,
+  describeEvent: describeLiveEvent,
   judge: judgeWatch,
   resumeRefusal: 'has no scenario; repeat its command',
   isJudgedWhenKilled: true,

@@ -30,7 +30,8 @@ export async function markdownReport(run: Run): Promise<string> {
 
 async function readDetails({ scenario, result }: OverviewRow): Promise<readonly Section[]> {
   const { timeline } = scenario.verdict
-  const moments = result === 'passed' ? [] : momentsOf(timeline, await readEvents(scenario))
+  const moments =
+    result === 'passed' ? [] : momentsOf(timeline, await readEvents(scenario), scenario.kind)
   const rows = moments.map(({ at, text }) => [relative(at - zeroOf(timeline)), text])
   const events = { title: 'Events', isFolded: true, columns: ['Time', 'Event'], rows }
   return [...(await readSections(scenario)), events]

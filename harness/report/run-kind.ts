@@ -3,6 +3,7 @@ import type { RecordKind } from '../verdict/record/read-record.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { RunFile, ScenarioEntry } from '../verdict/record/run-file.ts'
 import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import type { Moment } from './moments.ts'
 import type { Section } from './section.ts'
 
 /**
@@ -14,6 +15,8 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   readonly limitations: Section
   /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
   describeSubject?(plan: Planned): Subject
+  /** Describes one of the kind's own events, for the terminal and the timeline. */
+  describeEvent?(event: Event): Moment | undefined
   /** Lists the command-line arguments that repeat a scenario. */
   listArguments(scenario: ScenarioRun<Planned>, inputs: RunFile['inputs']): readonly string[]
   /** Lists the sections that follow the objectives and caveats of a scenario. */

@@ -2,10 +2,10 @@
 
 import type { SnapshotPlan } from '../../harness/backup/record/plan.ts'
 import { type Facts, factsOf } from '../../harness/drill/judge/facts.ts'
+import type { DrillRecord, Plan } from '../../harness/drill/record/plan.ts'
 import { LIVE_CLUSTER } from '../../harness/live/judge/live-drill.ts'
 import type { WatchPlan } from '../../harness/live/record/plan.ts'
-import type { Plan } from '../../harness/verdict/record/plan.ts'
-import type { DrillRecord, RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
 import { NO_CLIENTS } from './no-clients.ts'
 

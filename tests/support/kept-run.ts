@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { AnyPlan, Plan } from '../../harness/verdict/record/plan.ts'
+import type { Plan } from '../../harness/drill/record/plan.ts'
+import type { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
 

@@ -1,10 +1,10 @@
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { HostSample, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 
 /**
  * Host noise widens a measured interval. The upper bound is what the clients saw, with unobserved

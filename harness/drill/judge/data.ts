@@ -3,8 +3,8 @@ import { count } from '../../lib/count.ts'
 import { findChecks } from '../../verdict/judge/timeline.ts'
 import { describeAmounts, formatAmounts } from '../../verdict/record/amounts.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 
 /** Describes how much data the sandbox held when the times were measured. */
 export function describeData({ plan: { cluster }, events }: DrillRecord): Verdict['data'] {

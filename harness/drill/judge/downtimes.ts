@@ -3,13 +3,13 @@ import {
   type InstanceName,
   STABLE_MS,
 } from '../../verdict/record/applications.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type {
   Downtime,
   InstanceOnTimeline,
   Outage,
   Timeline,
 } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 
 /** Lists each application instance with its downtimes, in the order of the plan. */
 export function listInstances(

@@ -1,6 +1,6 @@
 import { findWrites, type WritesFound } from '../../verdict/judge/writes.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 import { type Recovery, recoveriesOf } from './recoveries.ts'
 import { type MayLag, mayLagIn, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {

@@ -1,8 +1,8 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { faultName } from '../../verdict/judge/judgement.ts'
 import { RELAPSE_MS } from '../../verdict/judge/timeline.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 import { bestCaseDelay } from './busy-host.ts'
 import { firstAct } from './timeline.ts'
 

@@ -1,8 +1,8 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Operation, Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 import { type DataLoss, splitAtLosses } from './timeline.ts'
 
 /**

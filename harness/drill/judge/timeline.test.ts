@@ -9,9 +9,9 @@ import {
   traffic,
 } from '../../../tests/records/small-run.ts'
 import { faultsOf } from '../../verdict/judge/timeline.ts'
-import { USUAL_CLIENTS } from '../../verdict/record/rates.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Event, EventOf, Operation } from '../../verdict/record/record.ts'
+import type { DrillRecord } from '../record/plan.ts'
+import { USUAL_CLIENTS } from '../record/rates.ts'
 import { dataLossesOf, timelineOf } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */

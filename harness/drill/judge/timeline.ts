@@ -6,10 +6,10 @@ import {
   type ServiceLane,
   type ServiceRequest,
 } from '../../verdict/judge/timeline.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type { DrillRecord } from '../record/plan.ts'
 import { listInstances } from './downtimes.ts'
 
 /** A lane has a hole if this many consecutive requests are missing: the clients stalled or died. */

@@ -1,5 +1,5 @@
 import type { Caveat } from '../../verdict/caveats.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
+import type { Plan } from '../record/plan.ts'
 
 /** Lists the parts of the user's files that a run does not test. */
 export function listInputCaveats({

@@ -5,7 +5,8 @@ import { messageOf } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { Application } from '../../verdict/record/applications.ts'
 import { Objective } from '../../verdict/record/objectives.ts'
-import { ClusterOptions, LoadPlan, Product } from '../../verdict/record/plan.ts'
+import { ClusterOptions, Product } from '../../verdict/record/plan.ts'
+import { LoadPlan } from '../record/plan.ts'
 import { CONDITIONS, type Scenario, suites } from '../scenario.ts'
 
 const Action = z.custom((value) => typeof value === 'function', {

@@ -10,9 +10,9 @@ import type { Project } from '../../project/project.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
 import { type ImageOptions, provideImage } from '../../sandbox/images/images.ts'
 import type { Application } from '../../verdict/record/applications.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
 import { readCompose } from '../applications/compose.ts'
 import { listFilesBeside } from '../applications/scripts.ts'
+import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 
 /** Returns the scenario's own applications, or else the project applications that run in it. */

@@ -1,7 +1,7 @@
 import { seconds } from '../../lib/time.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
-import type { LoadPlan } from '../../verdict/record/plan.ts'
 import { countNeeded } from '../judge/latency.ts'
+import type { LoadPlan } from '../record/plan.ts'
 
 const ADDED_LISTS = 0.05
 /** Extra time for the baseline and the outage, whose requests are not judged. */

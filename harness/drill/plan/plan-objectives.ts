@@ -5,7 +5,7 @@ import { hasAlertLimit, type ScenarioObjective, TIMED } from '../../project/obje
 import { type Project, whyRpoIsImpossible, whyRtoIsImpossible } from '../../project/project.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
+import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 import { objectivesWithApplications } from './plan-applications.ts'
 import type { Overrides, System } from './system.ts'

@@ -3,7 +3,7 @@ import { formatMs, seconds } from '../../lib/time.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { type Html, html } from '../../report/template.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
+import type { Plan } from '../record/plan.ts'
 import {
   ASSUMPTION,
   type Curve,

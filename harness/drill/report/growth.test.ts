@@ -12,7 +12,7 @@ import { markdownReport } from '../../report/markdown.ts'
 import { readRun } from '../../report/read-run.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
 import { syntheticData } from '../../verdict/record/amounts.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
+import type { Plan } from '../record/plan.ts'
 import { type Curve, curvesOf, describeCrossing, estimateOf, rowsOf } from './growth.ts'
 
 /** @param times seconds, by megabytes */

@@ -3,8 +3,8 @@
 import { formatBytes } from '../../lib/bytes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
 import type { ObjectiveResult, Reason, Verdict } from '../../verdict/record/verdict.ts'
+import type { Plan } from '../record/plan.ts'
 
 type DrillRun = ScenarioRun<Plan>
 

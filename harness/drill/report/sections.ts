@@ -3,10 +3,10 @@ import { manualStepsOf } from '../../report/overview.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { findChecks } from '../../verdict/judge/timeline.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import type { RunFile } from '../../verdict/record/run-file.ts'
 import { describePerson } from '../../verdict/record/signature.ts'
+import type { Plan } from '../record/plan.ts'
 
 /** Lists the manual steps of a drill, and the changes that its restore has undone. */
 export function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {

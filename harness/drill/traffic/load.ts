@@ -10,9 +10,9 @@ import { NotYet, pause, until } from '../../lib/until.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
 import { saveLog } from '../../verdict/record/allow-list.ts'
-import type { LoadPlan } from '../../verdict/record/plan.ts'
 import type { HostSample, LoadDropped, LoadSample } from '../../verdict/record/record.ts'
 import { isLongEnough, longestFor, WARM_UP_MS } from '../judge/set-aside.ts'
+import type { LoadPlan } from '../record/plan.ts'
 
 const SCRIPT = join(import.meta.dirname, '../../../load/kv.ts')
 const SAMPLES = '/load/samples.csv'

@@ -1,6 +1,6 @@
 import type { Health } from '../../cluster/vault/health.ts'
-import type { Plan } from '../../verdict/record/plan.ts'
 import type { Operation } from '../../verdict/record/record.ts'
+import type { Plan } from '../record/plan.ts'
 
 /** Returns the key of each write, whatever its outcome, and the highest ID of the history. */
 export async function listWritten(history: AsyncIterable<Pick<Operation, 'id' | 'f' | 'key'>>) {

@@ -5,9 +5,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { Secret } from '../../lib/secret.ts'
 import { Clock } from '../../lib/time.ts'
-import { USUAL_CLIENTS } from '../../verdict/record/rates.ts'
 import { readRecord } from '../../verdict/record/read-record.ts'
 import { DRILL } from '../kind.ts'
+import { USUAL_CLIENTS } from '../record/rates.ts'
 import { startClients } from './start-clients.ts'
 
 /** Nothing listens on this port. */

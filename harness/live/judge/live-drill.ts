@@ -1,10 +1,10 @@
 import { type Environment, factsOf } from '../../drill/judge/facts.ts'
 import { assessDrill } from '../../drill/judge/judge.ts'
+import type { DrillRecord } from '../../drill/record/plan.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { buildVerdict } from '../../verdict/judge/judge.ts'
 import { UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { listEndCaveats } from './watch.ts'
 

@@ -1,7 +1,8 @@
 import { z } from 'zod'
+import { Plan } from '../../drill/record/plan.ts'
 import { NOT_RECORDED } from '../../lib/foreign-text.ts'
 import { mapFields, names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
-import { AnyPlan, ClusterOptions, Plan, Texts } from '../../verdict/record/plan.ts'
+import { AnyPlan, ClusterOptions, Texts } from '../../verdict/record/plan.ts'
 
 /** The plan of a scenario that runs on one of the user's clusters. */
 export const LivePlan = Plan.extend({

@@ -1,9 +1,7 @@
 import { z } from 'zod'
 import { Amounts } from './amounts.ts'
-import { Application } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
-import { ClientsPlan } from './rates.ts'
 import { RunHeader } from './run-header.ts'
 
 export const Product = z.enum(['vault', 'openbao'])
@@ -13,7 +11,7 @@ export const Texts = list(z.string())
 const TextsByName = z.record(z.string(), z.string()).readonly()
 
 /** Facts that a drill cannot measure, from `site` in the project file. */
-const Site = z.strictObject({
+export const Site = z.strictObject({
   /** The time needed to provision a new host. */
   provisioningMs: Ms.optional(),
   /** The commander makes decisions. The operator performs all other manual steps. */
@@ -21,20 +19,6 @@ const Site = z.strictObject({
   operator: z.string().optional(),
 })
 export type Site = z.infer<typeof Site>
-
-const Share = z.number().min(0).max(1)
-
-/** The load that k6 generates. */
-export const LoadPlan = z.strictObject({
-  perSecond: z.number().positive(),
-  lengthMs: Ms.positive(),
-  /** Shares of writes and of lists; the rest are reads. */
-  writes: Share,
-  lists: Share.optional(),
-  /** How many times the rate doubles after the first stage. Each stage lasts `lengthMs`. */
-  doublings: z.int().nonnegative().max(64).optional(),
-})
-export type LoadPlan = z.infer<typeof LoadPlan>
 
 /** Vault in Kubernetes, as an official chart installs it. */
 const KubernetesOptions = z.strictObject({
@@ -351,7 +335,7 @@ const UserProcedure = z.strictObject({
 export type UserProcedure = z.infer<typeof UserProcedure>
 
 /** The user's runbook. Paths are relative to the working directory. */
-const RunbookPlan = z.strictObject({
+export const RunbookPlan = z.strictObject({
   /** Path of the project file. */
   project: z.string(),
   /** The entry of `clusters` whose settings apply. */
@@ -387,54 +371,3 @@ export type AnyPlan = z.infer<typeof AnyPlan>
 
 /** A plan that was written to the folder of a run. */
 export type BegunPlan = AnyPlan & { readonly run: RunHeader }
-
-/**
- * The plan of a scenario and its objectives, as plain data. It is made once, from the scenario and the
- * options of the command line, and written to `plan.json` before anything starts.
- * The clients, k6, `--dry-run` and the judge read only this. Only the scenario's code is not in it.
- */
-export const Plan = AnyPlan.extend({
-  /** The release to which the scenario upgrades the nodes, if any. */
-  upgradeTo: z.string().optional(),
-  /** Decides every random choice of the run. */
-  seed: z.string(),
-  clients: ClientsPlan,
-  load: LoadPlan.optional(),
-  /** How long clients are watched before the fault, and after service is back. */
-  steadyMs: Ms,
-  holdMs: Ms,
-  /** The timeout for the faults and their repair. */
-  deadlineMs: Ms,
-  /** `raftMultiplier` is always set. */
-  cluster: ClusterOptions,
-  /**
-   * Set if standbys serve reads from their own replica, which may lag. `reachableMs` is how long
-   * the load balancer may keep routing to a standby; if unset, there is no limit.
-   */
-  standbyReads: z.strictObject({ reachableMs: Ms.optional() }).optional(),
-  /** A person repairs at the operator's shell, and is not told what is broken. */
-  isGameDay: z.literal(true).optional(),
-  /** The run stops at each manual step, and asks who has done it. */
-  attended: z.literal(true).optional(),
-  /**
-   * The scenario is an arbitrary sequence of steps. One fault may end another, and no procedure is
-   * required to restore service.
-   */
-  isSequence: z.literal(true).optional(),
-  /** The applications that run during the scenario. */
-  applications: list(Application).optional(),
-  /** The project's applications that cannot run in this scenario, and why. */
-  applicationsLeftOut: list(z.strictObject({ name: z.string(), why: z.string() })).optional(),
-  /** If unset, the project has no runbook, and all procedures are built-in. */
-  runbook: RunbookPlan.optional(),
-  /** The side effects that each procedure may have, from `runbook.side-effects`. */
-  sideEffects: z.record(z.string(), Texts).readonly().optional(),
-  site: Site.optional(),
-  /** All differences from the user's configuration, Helm values, alert rules and Compose files. */
-  replacements: list(Replacement).optional(),
-  /** The user's alert that `alerts.scenarios` names for this scenario. */
-  alert: z.string().optional(),
-  /** The size of the project's own data, in a run that compares several sizes. */
-  projectBytes: z.number().optional(),
-})
-export type Plan = z.infer<typeof Plan>

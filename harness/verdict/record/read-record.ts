@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { HealthCheck } from './applications.ts'
 import { Format, readJson, readLines, validate } from './files.ts'
-import type { AnyPlan, Plan } from './plan.ts'
+import type { AnyPlan } from './plan.ts'
 import { CommonEvent, type Event, HostSample, LoadLine, Operation } from './record.ts'
 import type { Verdict } from './verdict.ts'
 
@@ -41,9 +41,6 @@ export type RunRecord<Planned = AnyPlan> = {
   /** The applications' health checks, in chronological order for each instance. */
   readonly healthChecks?: readonly HealthCheck[]
 }
-
-/** The record of a scenario, in a sandbox or on a live cluster. */
-export type DrillRecord = RunRecord<Plan>
 
 /**
  * Reads a run from its folder. A write is in the history twice, before it is sent and after it has

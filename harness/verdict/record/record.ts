@@ -259,23 +259,6 @@ export const CommonEvent = z.discriminatedUnion('type', [
   /** An alert changed its state. `procedure` is the runbook procedure to which it links. */
   event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
   event('note', { text: z.string() }),
-  /** A note that a person typed during a watch. */
-  event('remark', { text: z.string() }),
-  /** A watched node has a new state, such as `leader`, `sealed` or `unreachable`. */
-  event('node', { node: z.string(), state: z.string() }),
-  /** In a watch, `sys/leader` named no leader, another one, or the same one with a new active time. */
-  event('leader', { change: z.enum(['lost', 'replaced', 'reactivated']) }),
-  /**
-   * Dates a restored snapshot that is older than the watch. The snapshot was taken between the
-   * newest restored version of the canary (`writtenAt`) and the next version (`nextBy`).
-   */
-  event('canary', { writtenAt: Ms, nextBy: Ms.optional() }),
-  /** A stop condition was met during the repair of a live drill. The repair went on. */
-  event('no-further-fault', { why: z.string() }),
-  /** The user's node is repaired, and its data from before the fault stays on its host. */
-  event('old-data', { node: z.string(), folder: z.string() }),
-  /** The secrets of the clients could not be removed from the user's cluster. */
-  event('left-behind', { path: z.string(), why: z.string() }),
   /** The target's explanation of the current outage, with a hint. */
   event('diagnosis', { text: z.string() }),
   event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),
