@@ -3,8 +3,9 @@ import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { HostSample, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type { Outage } from '../../verdict/record/verdict.ts'
+import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
+import { firstChange } from './timeline.ts'
 
 /**
  * Host noise widens a measured interval. The upper bound is what the clients saw, with unobserved
@@ -120,9 +121,25 @@ export function outageDelay(record: DrillRecord, outage: Outage): number {
  * can go on until the load ends. A hang looks similar, so this may lower a bound, but must never
  * dismiss an outage.
  */
-export function bestCaseDelay(record: DrillRecord, outage: Outage): number {
-  const isStarved = wasOverloaded(record, outage) && wasLeaderOnlySlow(record, outage)
-  return isStarved && !outage.isOpen ? outage.to - outage.from : outageDelay(record, outage)
+export function bestCaseDelay(record: DrillRecord, timeline: Timeline, outage: Outage): number {
+  const hasHung = ofType(record.events, 'unresponsive').some(
+    ({ from, at }) => overlap({ from, to: at }, outage) > 0,
+  )
+  const isStarved =
+    wasOverloaded(record, outage) &&
+    (wasLeaderOnlySlow(record, outage) || hasFailedUntouched(record, timeline))
+  return isStarved && !hasHung && !outage.isOpen
+    ? outage.to - outage.from
+    : outageDelay(record, outage)
+}
+
+/** Whether overload alone caused errors, before any fault or procedure touched the cluster. */
+function hasFailedUntouched(record: DrillRecord, timeline: Timeline): boolean {
+  const changed = firstChange(timeline)
+  // A run that changes nothing has no baseline to compare with.
+  if (changed >= timeline.watched.to) return false
+  const early = timeline.outages.filter(({ to }) => to < changed)
+  return early.some((outage) => outage.hasErrors && wasOverloaded(record, outage))
 }
 
 /** Whether tasks waited for a CPU all the time, and not only because of the cluster's own load. */
@@ -135,16 +152,15 @@ function wasOverloaded({ host }: DrillRecord, span: Span): boolean {
   )
 }
 
-/** Whether one node stayed the leader, no server returned an error, and none was found to hang. */
-function wasLeaderOnlySlow({ history, events }: DrillRecord, outage: Outage): boolean {
+/** Whether one node stayed the leader, and no server returned an error. */
+function wasLeaderOnlySlow({ history }: DrillRecord, outage: Outage): boolean {
   const during = history.filter(({ call }) => isDuring([outage], call))
   const probes = during.filter(({ lane, call, end = call }) => {
     return lane === 'health' && end - call < HEALTH_CHECK_MS
   })
   return (
     hasKeptLeader(probes, outage) &&
-    !during.some(({ lane, status = 0 }) => lane === outage.lane && status >= 400) &&
-    !ofType(events, 'unresponsive').some(({ from, at }) => overlap({ from, to: at }, outage) > 0)
+    !during.some(({ lane, status = 0 }) => lane === outage.lane && status >= 400)
   )
 }
 

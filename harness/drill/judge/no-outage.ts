@@ -37,10 +37,10 @@ export function judgeNoOutage(
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }
     if (low >= ignoreBelowMs) {
       const overMs = outage.to - outage.from - ignoreBelowMs
-      return applyBestCase(missed, overMs, bestCaseDelay(facts, outage))
+      return applyBestCase(missed, overMs, bestCaseDelay(facts, timeline, outage))
     }
     const open: Judgement = { ...missed, result: 'inconclusive', reason: 'limit-inside' }
-    const delayMs = bestCaseDelay(facts, outage) + (hole ? hostDelay(facts, hole) : 0)
+    const delayMs = bestCaseDelay(facts, timeline, outage) + (hole ? hostDelay(facts, hole) : 0)
     return applyBestCase(open, high - ignoreBelowMs, delayMs)
   })
   const spots = blindSpots.filter(({ to }) => to > from)

@@ -40,6 +40,7 @@ describe('on a host without idle CPU time', () => {
   const noLeader = operations(({ value }, after) =>
     value === 'leader' && after > 2000 && after < 3000 ? { value: 'standby' } : undefined,
   )
+  const early = bad(-1500, -1000)
   const hang = event(5000, { type: 'unresponsive', node: 'vault-1', from: faultOf(calm) + 500 })
 
   test.each([
@@ -51,6 +52,17 @@ describe('on a host without idle CPU time', () => {
     ['they fail if the leader steps down', [slow, noLeader, overloaded], 'outage'],
     ['they fail if they do not end', [timeouts(Infinity), overloaded], 'outage'],
     ['error responses fail', [bad(500, 5500), overloaded], 'outage'],
+    [
+      'errors are inconclusive if the overload caused some before the fault',
+      [early, bad(500, 5500), overloaded],
+      'busy-host',
+    ],
+    [
+      'earlier errors excuse nothing without overload',
+      [early, bad(500, 5500), withPressure(0.85)],
+      'outage',
+    ],
+    ['earlier errors do not excuse a hang', [early, slow, hang, overloaded], 'outage'],
   ])('%s', (_, spoils, reason) => {
     expect(judge(...spoils).objectives[0]?.reason).toBe(reason)
   })

@@ -104,7 +104,7 @@ function measure(
   // A later outage that the host alone explains may not have happened on an idle one.
   const certain = outages.filter((outage) => {
     const isLater = outage.from > (outages[0]?.to ?? 0)
-    return !isLater || bestCaseDelay(record, outage) < outage.to - outage.from
+    return !isLater || bestCaseDelay(record, timeline, outage) < outage.to - outage.from
   })
   const lastBad = maxOf([0, ...certain.map((outage) => outage.lastBad ?? 0)])
   // The hold phase counts from the last failed request, because the first success may be slow.
