@@ -84,7 +84,7 @@ test('in a container, it reaches the server that it starts', () => {
     encoding: 'utf8',
     input: 'one two three',
   })
-  expect(stdout).toContain('these are not its keys') // only the server knows that
+  expect(stdout).toContain('these keys do not unseal the snapshot') // only the server knows that
 })
 
 test('it has every built-in scenario', () => {

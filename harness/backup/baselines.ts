@@ -11,7 +11,7 @@ import { inventoryOf, totalOf } from './judge/expected-data.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
 
-/** A decline in small steps is measured against the most secrets within this time of the last test. */
+/** The peak number of secrets within this period is a baseline too, to reveal a gradual loss. */
 const DECLINE_MS = hours(30 * 24)
 
 /** A test that restored the newest snapshot of a location, or a named file. */
@@ -20,29 +20,29 @@ type EarlierTest = {
   /** Milliseconds since 1970. */
   readonly started: number
   readonly savedAt: number
-  /** Its data was as expected. It may have failed for another reason, such as its age. */
+  /** The test found the expected data, even if it failed for another reason. */
   readonly wasExpected: boolean
-  /** The run that its `--accept` named. */
+  /** The run that this test named with `--accept`. */
   readonly accepted: string | undefined
 }
 
 type Search = {
   /** The folder with the runs. */
   readonly out: string
-  /** As in the plan. */
+  /** The backup location, in the form in which plans record it. */
   readonly location: string
-  /** `--accept`: the name or folder of a run whose data is right. */
+  /** The value of `--accept`: the name or folder of a run whose data the user confirms. */
   readonly accept?: string | undefined
-  /** `backups.expect.cluster-id`. Tests of other clusters are then out of date. */
+  /** The value of `backups.expect.cluster-id`. If set, tests of other clusters are ignored. */
   readonly clusterId?: string | undefined
-  /** When a random older snapshot was saved. Tests of later snapshots say little about it. */
+  /** With `--random`, when the chosen snapshot was saved. Later snapshots are poor baselines. */
   readonly olderSavedAt?: string | undefined
 }
 
 /**
  * Chooses the earlier tests that a snapshot is compared with. A test whose data was not as expected
  * counts only when the user accepts it, and then all tests before it no longer count.
- * @throws {WrongInput} when `accept` is no test of this location
+ * @throws {WrongInput} when `accept` is not a test of this location
  */
 export async function findBaselines(search: Search): Promise<Chosen> {
   const { tests, unreadable } = await readTests(search)
@@ -88,10 +88,10 @@ function lastAndPeakOf(tests: readonly EarlierTest[]): readonly Baseline[] {
   return [last.baseline, peak.baseline]
 }
 
-/** `reports/latest` is a link. */
+/** Returns a run's name, after resolving a link such as `reports/latest`. */
 const nameOfRun = (run: string): string => basename(existsSync(run) ? realpathSync(run) : run)
 
-/** The oldest test first. `unreadable`: the runs with an invalid record, of any location. */
+/** Returns the location's tests, oldest first, and the names of all runs with an invalid record. */
 async function readTests({ out, location }: Search) {
   const tests: EarlierTest[] = []
   const unreadable: string[] = []

@@ -8,14 +8,14 @@ export type ChosenBackup = Backup & { readonly choice: Choice }
 
 type Options = LocationOptions & {
   readonly isRandom?: boolean
-  /** The place is from the command line. A file that the project names is its backup location. */
+  /** The location is from the command line, not from the project file. */
   readonly isNamed?: boolean
 }
 
 /**
- * The backup to test: the newest one of a place, or any other with equal chance.
- * @param folder for copies of what is not a plain file on this host
- * @throws when there is none. The message says what to do.
+ * Returns the newest backup of a location, or with `isRandom` a random older one.
+ * @param folder receives downloaded and unpacked files
+ * @throws with a hint, if there is no such backup
  */
 export async function chooseBackup(
   place: string,

@@ -17,15 +17,15 @@ import { titleOf } from './upgrade.ts'
 type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }
 
 export type ImageOptions = {
-  /** Missing: the product that wrote the backup. */
+  /** Defaults to the product that wrote the backup. */
   readonly product?: Product | undefined
-  /** `server` of the project. */
+  /** The `server` section of the project file. */
   readonly declared: Declared
   /** The container image of the user's servers. */
   readonly image?: string | undefined
   /** A newer release, or its image, that is then started on the same data. */
   readonly upgradeTo?: string | undefined
-  /** The user's checks. They need the image of an operator. */
+  /** The user's checks, which need the operator image. */
   readonly procedure?: object | undefined
   readonly offline: boolean
   readonly signal: AbortSignal
@@ -35,9 +35,9 @@ export type ImageOptions = {
 export type Images = Awaited<ReturnType<typeof chooseImages>>
 
 /**
- * The images of a snapshot test. Another version restores the snapshot if its own is not available,
- * or not allowed.
- * @throws {ImageMissing} for a release that the user has named
+ * Resolves the images of a snapshot test. If the version that wrote the snapshot is unavailable or
+ * not allowed, another version restores it.
+ * @throws {ImageMissing} if a release that the user has named is unavailable
  */
 export async function chooseImages(
   engine: Engine,
@@ -49,7 +49,7 @@ export async function chooseImages(
   // In a move from Vault to OpenBao, Vault restores the snapshot first, as in any upgrade.
   const source = upgradeTo === undefined ? target : product
   const options = { offline, signal }
-  /** @param release its number, or an image; missing: the current one */
+  /** @param release a version or an image reference; defaults to the current release */
   const get = async (name: Product, release?: string): Promise<Image> => {
     const isImage = /[:/]/.test(release ?? '')
     if (isImage) process.env[`DRILL_IMAGE_${name.toUpperCase()}`] = release
@@ -62,7 +62,9 @@ export async function chooseImages(
   }
   const newer = upgradeTo === undefined ? undefined : await get(target, upgradeTo)
   if (newer && target === source && compareVersions(newer.version, version ?? '') < 0) {
-    throw new Error(`${version} wrote it, and Raft data cannot be downgraded to ${newer.version}`)
+    throw new Error(
+      `version ${version} wrote the snapshot, and Raft data cannot be downgraded to ${newer.version}`,
+    )
   }
   const substitute = async (why: string, hint = '') => {
     const other = newer ?? (await get(source))
@@ -122,7 +124,7 @@ export async function describeImages(
   })
 }
 
-/** The version that the binary reports. The tag of a user's image may be `prod`, or a digest. */
+/** Asks the binary for its version, because the tag of a user's image may be `prod`. */
 async function versionIn(engine: Engine, image: Image): Promise<string> {
   await using program = await createContainer(engine.docker, {
     name: `drill-version-${process.pid}`,
@@ -135,7 +137,7 @@ async function versionIn(engine: Engine, image: Image): Promise<string> {
   await program.start()
   const probe = async () => {
     const [, version] = / v(\d[\w.+-]*)/.exec(await program.logs()) ?? []
-    if (version === undefined) throw new NotYet('it does not')
+    if (version === undefined) throw new NotYet('no version in its output')
     return version
   }
   return await until(`${image.reference} names its version`, probe, { withinMs: 30_000 })

@@ -6,13 +6,13 @@ import { findBaselines } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { Choice, Expectations } from './record/expectations.ts'
 
-/** A daily backup, and an hour for the job. */
+/** Allows for a daily backup whose job takes up to an hour. */
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
 
 /** The example project of a checkout describes another system, so it counts as no project. */
 const isUsers = (project: Project): boolean => project.file !== undefined && !isExample(project)
 
-/** How old the newest backup of a real location may be, in milliseconds, and who says so. */
+/** Returns the maximum age of the newest backup in milliseconds, and the source of that limit. */
 export const rpoOf = (project: Project): { readonly limit: number; readonly source: string } =>
   isUsers(project)
     ? { limit: project.objectives.rpo.limit, source: `the RPO in ${project.file}` }
@@ -31,13 +31,13 @@ type Options = {
   /** The folder with the records of earlier tests. */
   readonly out: string
   readonly maxAgeMs?: number | undefined
-  /** The run whose data is right. */
+  /** The earlier run whose data the user confirms. */
   readonly accept?: string | undefined
 }
 
 /**
- * Resolves what is expected of a backup: its greatest age, and its data.
- * @throws {WrongInput} when `accept` is no test of this location
+ * Resolves what is expected of a backup: its maximum age, and its data.
+ * @throws {WrongInput} when `accept` is not a test of this location
  */
 export async function expectationsOf(backup: ChosenBackup, options: Options): Promise<Expected> {
   const { snapshot, choice, source } = backup
@@ -60,7 +60,7 @@ export async function expectationsOf(backup: ChosenBackup, options: Options): Pr
   }
 }
 
-/** Two servers may have a bucket of the same name. */
+/** Includes the endpoint, because two stores may have a bucket of the same name. */
 const identityOf = ({ place, endpoint }: Options): string =>
   `${normalizeLocation(place)}${endpoint && storeOf(place) !== 'folder' ? ` at ${endpoint}` : ''}`
 

@@ -14,9 +14,9 @@ import { type Item, isOfSystem, type Source, save, unpack } from '../cluster/sna
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
   readonly name: string
-  /** Has a problem when the newest backup is not a snapshot, or a damaged one. */
+  /** `snapshot.problem` is set if the backup is damaged, or is not a snapshot. */
   readonly snapshot: Snapshot
-  /** The snapshot on this host. Missing when there is none. */
+  /** The local snapshot file. Unset if the backup contains none. */
   readonly file?: { readonly path: string; readonly bytes: number; readonly sha256: string }
   /** Files that are not backups, and what they are. */
   readonly skipped: readonly OtherFile[]
@@ -28,7 +28,7 @@ export type Backup = {
 type Other = { readonly name: string; readonly is: string }
 type OtherFile = Other & { readonly source: Source; readonly isLocked: boolean }
 
-/** Folders that hold a backup as a whole: a typical file, and the command that extracts it. */
+/** Folders that are one backup: a file that identifies the format, and the command to extract it. */
 const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[] = [
   [/\/snapshots\/[0-9a-f]{64}$/, 'a repository of restic', 'restic dump latest FILE'],
   [/\/hints\.\d+$/, 'a repository of borg', 'borg extract --stdout REPOSITORY::ARCHIVE FILE'],
@@ -42,7 +42,7 @@ const MOST_FILES = 200
  * Finds the newest snapshot, valid or damaged, also in archives. Other files are skipped. But a
  * newer file with a similar name is a backup that failed.
  * @param all the files of `place`, the newest one first
- * @param folder for copies of what is not a plain file on this host
+ * @param folder receives downloaded and unpacked files
  * @throws when there is no file, or an encrypted one. The message says what to do.
  */
 export async function findBackupIn(
@@ -92,7 +92,7 @@ export async function findBackupIn(
   return noBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
 }
 
-/** In a copied folder, only its name may show that a file without a snapshot is the newer one. */
+/** Moves undated files to the front if their names have a later date than the newest snapshot's. */
 function laterNamesFirst(sources: readonly Source[]): readonly Source[] {
   const { name: newest = '' } = sources.find(({ savedAt }) => savedAt !== undefined) ?? {}
   if (!/20\d\d-?[01]\d-?[0-3]\d/.test(newest)) return sources
@@ -102,7 +102,7 @@ function laterNamesFirst(sources: readonly Source[]): readonly Source[] {
   return sources.toSorted((a, b) => Number(isLater(b)) - Number(isLater(a)))
 }
 
-/** Skipped files that should be snapshots, and members of its archive that may be newer. */
+/** Lists skipped files that are named like snapshots, and damaged archive members of unknown age. */
 function damagedBeside(backup: Backup, found: readonly Backup[]): readonly Other[] {
   const files = backup.skipped.filter(({ name, isLocked }) => !isLocked && SNAPSHOT_NAME.test(name))
   const members = found.flatMap(({ name, snapshot: { problem, savedAt } }) =>
@@ -111,7 +111,7 @@ function damagedBeside(backup: Backup, found: readonly Backup[]): readonly Other
   return [...files, ...members].map(({ name, is }) => ({ name, is }))
 }
 
-/** A packed file begins like a backup, and then ends too early or is damaged. */
+/** Returns an error handler that reports a failure to unpack a file as a damaged backup. */
 const reportTruncated =
   ({ bytes }: Source) =>
   (error: Error): Pick<Backup, 'snapshot' | 'file'> => {
@@ -141,8 +141,8 @@ const savedAt = ({ snapshot }: Pick<Backup, 'snapshot'>): number =>
   Date.parse(snapshot.savedAt ?? '') || 0
 
 /**
- * `mon.snap` is named like `tue.snap`, and `vault-1.gz` like `vault-2.gz`. Archives may differ only in
- * their numbers.
+ * Whether the names of two files suggest the same backup job: `mon.snap` and `tue.snap`, or
+ * `vault-1.gz` and `vault-2.gz`. The names of archives may differ only in their numbers.
  */
 export function isNamedLike(
   backup: Source,
@@ -159,7 +159,7 @@ export function isNamedLike(
   return source !== backup && (one === other || (name === source.name && isSameJob))
 }
 
-/** @param like an older backup of the same job */
+/** Describes a backup without a snapshot. @param like an older backup of the same job */
 function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup): Backup {
   const { name, is, source, isLocked } = other
   if (isLocked) throw new Error(`${name} is ${is}`)

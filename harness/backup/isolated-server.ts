@@ -16,14 +16,14 @@ import { NOBODY, type Route, startRelay } from './seal/relay.ts'
 import { collectorsIn, failuresIn } from './server-log.ts'
 import { type Limits, type Listener, limitsOf, settingsFor } from './upload.ts'
 
-/** Of the listener that has the user's limits. They must not affect our other requests. */
+/** A second listener has the user's limits, so that they apply only to the upload. */
 const UPLOAD_PORT = 8210
 const PORTS = [8200, UPLOAD_PORT]
 
-/** The isolated server listens on these, so a seal on loopback cannot have them there. */
+/** The isolated server's ports. A seal on loopback that uses one of them must be remapped. */
 export const OWN_PORTS: readonly number[] = [...PORTS, 8201]
 
-/** Says where the KMS plugin of OpenBao is. */
+/** The configuration file that registers OpenBao's KMS plugin. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
 
 /** The user's auto-unseal, as the isolated server gets it. Settings and files stay on tmpfs. */
@@ -31,17 +31,17 @@ export type SealAccess = {
   readonly type: string
   readonly settings: Readonly<Record<string, string>>
   readonly files: readonly { readonly path: string; readonly content: Buffer }[]
-  /** Has no secrets. */
+  /** Must not contain secrets, because Docker writes the environment to disk. */
   readonly env: Readonly<Record<string, string>>
-  /** All that the server may call. */
+  /** The only endpoints that the server may call. */
   readonly routes: readonly Route[]
   /** How the settings differ from the user's stanza. */
   readonly replacements: readonly string[]
   readonly secrets: readonly Secret[]
-  /** Otherwise the stanza may name another key than the one that sealed the snapshot. */
+  /** The stanza is known to name the key that sealed the snapshot. */
   readonly isKeyOfSnapshot: boolean
   /**
-   * Asks whether the seal can be used now, and changes nothing there.
+   * Checks, without side effects, that the seal can be used now.
    * @throws {RestoreFailed} when the key is lost or disabled. Any other error means "not tested".
    */
   readonly check: () => Promise<void>
@@ -52,20 +52,17 @@ export type IsolatedServer = {
   readonly listener: Listener
   /** The version that the server reports. */
   readonly version: string
-  /** Missing under Shamir. */
+  /** Unset for a Shamir seal. */
   readonly autoUnseal: SealAccess | undefined
   /** Aborted when the test is stopped, or the server exits. The reason has the end of its log. */
   readonly signal: AbortSignal
-  /** What happens when it calls an address outside: `Connection refused`. */
+  /** Tests the firewall with an outbound connection. Returns the result: `Connection refused`. */
   readonly callOutside: () => Promise<string>
-  /** What it could not set up, from its log: `auth method ldap/: plugin not found`. */
+  /** Returns the setup errors in the server's log: `auth method ldap/: plugin not found`. */
   readonly failures: () => Promise<readonly string[]>
-  /**
-   * Receives the audit log for those collectors that the server cannot reach. Without one, it
-   * refuses every request.
-   */
+  /** Redirects unreachable audit sockets to a local sink. Without one, every request fails. */
   readonly receiveAudit: () => Promise<void>
-  /** Stops it, and starts another release on the same data, as an upgrade does. */
+  /** Stops the server, and starts another release on the same data, as an upgrade does. */
   readonly upgrade: (image: Image) => Promise<IsolatedServer>
 }
 
@@ -171,7 +168,7 @@ async function startNamespace(engine: Engine, run: string, toolbox: Image) {
   return { netns, memory, sockets }
 }
 
-/** Through standard input: Docker writes arguments and the environment to disk. */
+/** Sends the content through stdin, because Docker writes arguments and variables to disk. */
 async function writeToTmpfs(
   netns: Container,
   { path, content }: { readonly path: string; readonly content: string | Buffer },
@@ -186,16 +183,16 @@ export class ServerFailed extends Error {
   override readonly name = 'ServerFailed'
 }
 
-/** After this, a server stays sealed. */
+/** A server that has logged this error stays sealed. */
 const SEAL_REFUSES = /(?:failed to get stored keys|fetching stored unseal keys failed): (.+)/
 
-/** A server that cannot become leader retries each second, and only logs the reason. */
+/** Aborts `ended` when the server exits, or logs an error from which it cannot recover. */
 async function watch(
   server: Container,
   autoUnseal: SealAccess | undefined,
   ended: AbortController,
 ): Promise<void> {
-  // A seal that has gone is not the fault of the data or of the release.
+  // If the seal is unavailable, report that instead of blaming the data or the release.
   const fail = async (message: string) =>
     ended.abort((await autoUnseal?.check().catch((error) => error)) ?? new ServerFailed(message))
   const noticeEnd = async () => {
@@ -211,7 +208,7 @@ async function watch(
   let attempts = 0
   for await (const line of server.newLines()) {
     if (line.includes('no space left on device')) {
-      return ended.abort(new Error("its tmpfs, half of Docker's memory, is full: give Docker more"))
+      return ended.abort(new Error("the server's tmpfs is full: give Docker more memory"))
     }
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
       const failures = failuresIn(await server.logs())
@@ -219,13 +216,11 @@ async function watch(
     }
     const [, refusal] = SEAL_REFUSES.exec(line) ?? []
     if (refusal)
-      return ended.abort(
-        new Error(`its seal does not decrypt the root key: ${markForeign(refusal)}`),
-      )
+      return ended.abort(new Error(`the seal cannot decrypt the root key: ${markForeign(refusal)}`))
   }
 }
 
-/** Receives what servers send to syslog or, at port 9514, to the collector of an audit device. */
+/** Receives and discards audit logs, on the syslog socket and on TCP port 9514. */
 const RECEIVE_AUDIT = `import os, socket, threading
 def forget(receiver):
     while receiver.recv(65536): pass
@@ -258,7 +253,7 @@ except OSError as error: print(error.strerror or error)`
   return (await netns.exec(['python3', '-c', call], { withinMs: 15_000 })).output.trim()
 }
 
-/** A tmpfs volume. It is empty again when no container uses it. */
+/** Creates a tmpfs volume, which is emptied when no container uses it. */
 async function createTmpfs({ docker }: Engine, run: string, name: string): Promise<string> {
   const Name = `drill-${run}-${name}`
   const DriverOpts = { type: 'tmpfs', device: 'tmpfs' }
@@ -291,7 +286,6 @@ export async function startShell(
     volumes: { [home]: HOME, [temporary]: '/tmp', ...PROGRAMS },
   })
   await shell.start()
-  // Procedures may call it by both names.
   const { path } = await provideProgram(engine.docker, run, images, shell)
   for (const name of ['vault', 'bao']) await shell.link(`/usr/bin/${name}`, path)
   await shell.put([
@@ -305,8 +299,8 @@ export async function startShell(
 }
 
 /**
- * Refused, not dropped: a restored server calls databases to revoke expired leases.
- * Docker's resolver at 127.0.0.11 would forward queries to the outside.
+ * Returns the firewall script. It rejects packets, so that revoking expired database leases fails
+ * fast. It also blocks Docker's resolver at 127.0.0.11, which would forward queries to the outside.
  * @param caller the address from which this process calls the server
  */
 const firewall = (caller: string): string => `set -e
@@ -321,7 +315,7 @@ iptables -A OUTPUT -j REJECT
 iptables -P INPUT DROP
 [ ! -e /proc/net/if_inet6 ] || ip6tables -P OUTPUT DROP`
 
-/** Each product ignores the setting that lets the other one generate a root token from key shares. */
+/** Enables generate-root in the syntax of both products. Each ignores the other's setting. */
 const configuration = (limits: Limits, autoUnseal: SealAccess | undefined): string =>
   JSON.stringify({
     disable_mlock: true,

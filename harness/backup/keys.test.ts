@@ -28,7 +28,11 @@ async function enterAtTerminal(keys: string): Promise<string> {
 }
 
 test.runIf(process.platform === 'linux').each([
-  ['entered', 'first\rsecond\r\r', /(Unseal key \d of 3: \n){3}it needs 3 keys, and got 2: /],
+  [
+    'entered',
+    'first\rsecond\r\r',
+    /(Unseal key \d of 3: \n){3}the snapshot needs 3 keys, and got 2: /,
+  ],
   ['interrupted by Ctrl-C', 'first\x03', /Unseal key 1 of 3: \n.*Stopping and cleaning up.*130/s],
 ])('keys that are %s are not shown', async (_, keys, expected) => {
   const shown = await enterAtTerminal(keys)
@@ -40,7 +44,7 @@ const readFrom = (sharesFd: number) =>
   askForKeys(SEAL, { sharesFd }, false, new AbortController().signal)
 
 test.each([
-  ['too few keys', 'one two', /it needs 3 keys, and got 2/],
+  ['too few keys', 'one two', /the snapshot needs 3 keys, and got 2/],
   ['encrypted keys', '["wcFMA1", "wcFMA2", "wcBMA3"]', /still encrypted: decrypt each with/],
 ])('a file with %s is refused', (_, text, why) =>
   inNewFolder(async (folder) => {

@@ -6,7 +6,7 @@ import { readDescriptor } from '../lib/descriptors.ts'
 import { Secret } from '../lib/secret.ts'
 
 export type Keys = {
-  /** Unseal keys under Shamir, else recovery keys or none. */
+  /** Unseal keys for a Shamir seal. For auto-unseal, optional recovery keys. */
   readonly shares: readonly Secret[]
   readonly token: Secret | undefined
 }
@@ -22,9 +22,9 @@ const howToGive = (option: string): string =>
   `${option} 0 < FILE, or ${option} 3 3< FILE when the snapshot comes through a pipe`
 
 const tooFewKeys = (threshold: number, given: number): Error =>
-  new Error(`it needs ${threshold} keys, and got ${given}: ${howToGive('--shares-fd')}`)
+  new Error(`the snapshot needs ${threshold} keys, and got ${given}: ${howToGive('--shares-fd')}`)
 
-/** Reads no key. @throws when unseal keys are needed, and there is no descriptor or terminal for them */
+/** @throws if unseal keys are needed, and there is no descriptor or terminal to read them from */
 export function checkKeySource({ type, threshold }: Seal, { sharesFd }: KeySource): void {
   const hasSource = sharesFd !== undefined || process.stdin.isTTY
   if (type === 'shamir' && !hasSource) throw tooFewKeys(threshold, 0)
@@ -32,8 +32,8 @@ export function checkKeySource({ type, threshold }: Seal, { sharesFd }: KeySourc
 
 /**
  * Reads the keys that unseal a snapshot, or prompts for them.
- * @param isTokenNeeded a procedure of the user is going to read its secrets
- * @throws when something is missing or cannot be read, with the way out.
+ * @param isTokenNeeded the user's procedure will read the restored secrets
+ * @throws with a hint, if a key or token is missing or unreadable
  */
 export async function askForKeys(
   { type, threshold }: Seal,
@@ -57,7 +57,9 @@ export async function askForKeys(
     throw tooFewKeys(threshold, shares.length)
   }
   if (shares.some((share) => /^wc[A-Z]MA/.test(share.reveal()))) {
-    throw new Error('its keys are still encrypted: decrypt each with "base64 -d | gpg --decrypt"')
+    throw new Error(
+      'the key shares are still encrypted: decrypt each with "base64 -d | gpg --decrypt"',
+    )
   }
   if (isTokenNeeded && shares.length === 0 && token === undefined) {
     const need = 'your procedure needs a token that is older than the snapshot'
@@ -66,7 +68,7 @@ export async function askForKeys(
   return { shares: shares.slice(0, threshold), token }
 }
 
-/** @param find the secrets in the output of `operator init`; any other text has only secrets */
+/** @param find parses the output of `operator init`. In any other text, each word is a secret. */
 function readSecrets(
   fd: number | undefined,
   find: (text: string) => readonly Secret[],
@@ -91,8 +93,8 @@ async function askSecrets(
 ): Promise<readonly Secret[]> {
   const output = new Writable({ write: (_chunk, _encoding, done) => done() })
   const terminal = createInterface({ input: process.stdin, output, terminal: true, signal })
-  terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT')) // it takes Ctrl-C for itself
-  // Not `question`: it forgets the second line when several keys are pasted at once.
+  terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT')) // readline swallows Ctrl-C
+  // `terminal.question` would lose lines when several keys are pasted at once.
   const lines = terminal[Symbol.asyncIterator]()
   const answers: Secret[] = []
   try {

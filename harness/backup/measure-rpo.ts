@@ -20,7 +20,7 @@ type Measurement = {
   readonly location: string
   readonly access: LocationOptions
   readonly project: Project
-  /** Missing: the last 7 days, as far as the snapshots reach back. */
+  /** Defaults to 7 days, or less if the snapshots do not reach back that far. */
   readonly periodMs: number | undefined
   /** Where the folder of the run is created. */
   readonly out: string
@@ -38,7 +38,7 @@ const NAME = 'snapshot-rpo'
  */
 export async function measureRpo(measurement: Measurement): Promise<string> {
   const { location, access, project, out, options, signal } = measurement
-  // The copy and the retention are those of the project's own location.
+  // `backups.copy` and `backups.retention` apply only to the project's own location.
   const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
   if (
@@ -49,7 +49,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     throw new WrongInput(`${place}: backups.copy is the location itself; name the second location`)
   }
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
-  // A copy in the same kind of store is on the same server.
+  // A copy in the same kind of store uses the same endpoint.
   const list = (place: string) =>
     sourcesOf(place, storeOf(place) === storeOf(location) ? access : { keys: access.keys }).catch(
       asValue,
@@ -116,7 +116,7 @@ function objectivesOf(
   const about = { kind: 'location', periodMs, source: project.file } as const
   const ofRpo = { ...about, limitMs: rpoMs, source }
   const objectives: Objective[] = [
-    // First, because a bad file is the cause of the age or the gap that follows.
+    // This objective comes first, because a bad file often explains a missed age or gap.
     { ...ofRpo, id: 'files', measure: 'files' },
     { ...ofRpo, id: 'age', measure: 'age' },
     { ...ofRpo, id: 'gap', measure: 'gap', isWholePeriod: namedPeriodMs !== undefined },

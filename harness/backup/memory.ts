@@ -3,16 +3,16 @@ import { formatBytes } from '../lib/bytes.ts'
 
 /** In bytes. */
 export type Memory = {
-  /** What containers can get now: the least of host, Docker engine and cgroup. */
+  /** The memory available to containers: the minimum of host, Docker engine and cgroup. */
   readonly available: number
-  /** Of the Docker host. A tmpfs can use half of it. */
+  /** The Docker host's memory. A tmpfs can use half of it. */
   readonly total: number
 }
 
 const MB = 1e6
 
 /**
- * The peak memory of a snapshot test in bytes, and the part of it that is on tmpfs. The factors
+ * Estimates the peak memory of a snapshot test in bytes, and the part on tmpfs. The factors
  * are an upper bound of the measurements in memory.test.ts.
  */
 export function estimateMemory({ bytes, entries }: StateSize) {
@@ -23,10 +23,7 @@ export function estimateMemory({ bytes, entries }: StateSize) {
   return { tmpfs, peak: tmpfs + server + harness }
 }
 
-/**
- * Says how much memory the test of a snapshot needs.
- * @throws when that does not fit, with the way out
- */
+/** Returns a note on the memory that the test needs. @throws with a hint, if there is too little */
 export function checkMemory(size: StateSize, { available, total }: Memory): string {
   const { peak, tmpfs } = estimateMemory(size)
   const data = `${formatBytes(size.bytes)} in ${size.entries.toLocaleString('en')} entries`

@@ -4,14 +4,14 @@ import { markForeign } from '../lib/foreign-text.ts'
 import { minutes } from '../lib/time.ts'
 import type { Probe } from './record/contents.ts'
 
-/** How to use a type of mount without anything outside the server. */
+/** How to test a type of mount without any external system. */
 type Use = {
-  /** The folder with its keys, roles or users. */
+  /** The API path below the mount that lists its keys, roles or users. */
   readonly folder: string
   readonly noun: string
   /**
-   * Uses one of them. Missing: reading it is all that is possible.
-   * @returns `undefined` when this one is not suitable
+   * Uses one key or role. If unset, the item is only read.
+   * @returns `undefined` if the item is unsuitable for the test
    */
   readonly use?: (
     api: VaultApi,
@@ -23,7 +23,7 @@ type Use = {
 
 const role = (folder: string): Use => ({ folder, noun: 'role' })
 
-/** By type. Auth methods have the prefix `auth/`, because `aws` and others are both. */
+/** Keyed by mount type. Auth methods have the prefix `auth/`, because `aws` is also an engine. */
 const USES: Readonly<Record<string, Use>> = {
   transit: { folder: 'keys', noun: 'key', use: encryptAndDecrypt },
   pki: { folder: 'roles', noun: 'role', use: issueCertificate },
@@ -52,13 +52,13 @@ const USES: Readonly<Record<string, Use>> = {
   'auth/userpass': { folder: 'users', noun: 'user' },
 }
 
-/** So many keys or roles of a mount are tried until one is suitable. */
+/** The maximum number of keys or roles to try for each mount. */
 const CANDIDATES = 10
 
 /**
  * Uses a secrets engine or an auth method once. Only an error of the server (5xx) or a wrong result
  * is a failure. A refusal (4xx) follows from the token or the settings, and leaves it unchecked.
- * @param url its path with the namespace
+ * @param url the mount's path, including its namespace
  * @param type `transit`, `auth/approle`
  * @returns `missing` when the server has no plugin for it
  * @throws {RequestFailed} when the server does not respond
@@ -135,7 +135,7 @@ function probeOf(error: unknown): Probe {
   return error.status >= 500 ? failed(text) : unchecked(text)
 }
 
-/** The errors of a response. The server puts several into a list with line breaks. */
+/** Joins the errors of a response, which may be a multi-line list, into one line. */
 export const oneLine = ({ errors, status }: VaultError): string =>
   markForeign(
     errors
@@ -148,13 +148,15 @@ export const oneLine = ({ errors, status }: VaultError): string =>
 /** A listing of 200,000 secrets in one folder takes far longer than the usual 5 s. */
 const REQUEST_MS = minutes(5)
 
-/** `data` of the response to a GET, or to a POST of `body`. @throws {VaultError} */
+/**
+ * Sends a GET, or a POST if there is a body, and returns the response's `data`. @throws {VaultError}
+ */
 export async function ask<T>(api: VaultApi, path: string, body?: object): Promise<T> {
   const options = { body, withinMs: REQUEST_MS }
   return (await api.call<{ data: T } | undefined>(body ? 'POST' : 'GET', path, options))?.data as T
 }
 
-/** The names in a folder, encoded for a URL. Folders end with a slash. @throws {VaultError} */
+/** Lists the URL-encoded names in a folder. Folders end with a slash. @throws {VaultError} */
 export async function list(api: VaultApi, path: string): Promise<readonly string[]> {
   try {
     const { keys = [] } = await ask<{ keys?: readonly string[] }>(api, `${path}?list=true`)

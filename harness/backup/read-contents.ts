@@ -6,19 +6,19 @@ import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, Mount, Probe } from './record/contents.ts'
 import { withWayOut } from './upgrade.ts'
 
-/** A finding that says nothing about the user's servers. It counts as not checked. */
+/** A failure that the user's own servers may not have. It counts as not checked. */
 export type Excuse = 'missing-plugin' | 'refused-policy'
 
 type Options = {
-  /** Without a token, nothing is asked but the cluster ID. */
+  /** Without a token, only the cluster ID is read. */
   readonly hasToken: boolean
   readonly excuses?: readonly Excuse[]
-  /** For listing and reading all secrets. */
+  /** The time limit for listing and reading all secrets. */
   readonly budgetMs?: number
   readonly signal?: AbortSignal
 }
 
-/** A mount as the server lists it. `url`: its path with the namespace, encoded. */
+/** A mount as the server lists it. `url` is its encoded path, including the namespace. */
 type Listed = Readonly<Record<'id' | 'namespace' | 'path' | 'type' | 'url', string>> & {
   readonly hasVersions: boolean
 }
@@ -28,7 +28,7 @@ const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|token|agent.registry)$/
 
 /**
  * Reads a restored server in all namespaces: reads the secrets, uses each other mount once, and lets
- * it parse the policies. What the token may not see has only the numbers of the snapshot file.
+ * it parse the policies. Mounts that the token cannot see get their counts from the snapshot file.
  * @throws {RequestFailed} when the server does not respond
  */
 export async function readContents(
@@ -76,13 +76,13 @@ export async function readContents(
   }
 }
 
-/** The file shows which entries are secrets only for KV version 2. */
+/** Describes a mount from the snapshot file alone, which reveals secret counts only for KV v2. */
 function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): Mount {
   const secrets = { stored, returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
   return { id, entries, ...(stored > 0 && { secrets }) }
 }
 
-/** `''`, `team/`, `team/app/`. A server without namespaces refuses the request. */
+/** Lists all namespaces: `''`, `team/`, `team/app/`. A server without the feature has only `''`. */
 async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
   const namespaces = ['']
   for (const parent of namespaces) {
@@ -115,8 +115,8 @@ async function listMounts(api: VaultApi, namespace: string) {
 }
 
 /**
- * A server parses a policy when it is read. If it cannot, it refuses every request of a token that has
- * this policy. A root token has none, so nothing else shows it.
+ * Reads each policy, which makes the server parse it. An invalid policy breaks every token that has
+ * it, and no other request with a root token would reveal that.
  * @param ofRoot the policies of the root namespace, from the snapshot file
  */
 async function parsePolicies(
@@ -150,7 +150,7 @@ async function parsePolicies(
   return policies
 }
 
-/** What the server does not show stays unseen, and counts as not checked. */
+/** Ignores an error response. The refused data then counts as not checked. */
 function ifRefused(error: unknown): undefined {
   if (!(error instanceof VaultError)) throw error
   return undefined

@@ -2,15 +2,15 @@ import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { ask, list, oneLine } from './probes.ts'
 import type { Mount, SecretCounts } from './record/contents.ts'
 
-/** A KV mount. `url`: its path with the namespace. `stored`: its secrets in the snapshot file. */
+/** A KV mount. `url` includes the namespace. `stored` is its number of secrets in the snapshot. */
 export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly stored: number }
 
-/** One mount while it is read. */
+/** The progress of reading one mount. */
 type Tally = {
   readonly kv: Kv
   readonly counts: { -readonly [Key in keyof SecretCounts]: SecretCounts[Key] }
   readonly names: string[]
-  /** Folders that have not been listed. */
+  /** The number of folders that have not been listed yet. */
   open: number
   /** The first error of the server. */
   error?: VaultError
@@ -18,13 +18,13 @@ type Tally = {
 
 const PARALLEL = 16
 
-/** So many secrets of each mount are read first. A sample of all would miss the small mounts. */
+/** This many secrets of each mount are read first, so that the sample covers small mounts. */
 const FIRST = 20
 
 /**
  * Lists the secrets of KV mounts, and reads them in random order until the time is up.
  * @param budgetMs for all mounts. Reading gets at least half of it, even after a slow listing.
- * @returns `results`: in the order of `mounts`; `isSample`: the time was up
+ * @returns the results in the order of `mounts`, with `isSample` set if the time ran out
  * @throws {RequestFailed} when the server does not respond
  */
 export async function readSecrets(
@@ -59,8 +59,8 @@ export async function readSecrets(
 
 /**
  * Takes items out of a queue at random, and works on several at once. The work may add items.
- * @param end by `performance.now()`
- * @param atLeast so many are taken even after the end
+ * @param end the deadline, on the clock of `performance.now()`
+ * @param atLeast the number of items to process regardless of the deadline
  */
 async function drain<T>(
   queue: T[],

@@ -11,15 +11,15 @@ import { CutOff, upload } from './upload.ts'
 /** Enough for a restore of many GB. */
 const RESTORE_MS = minutes(15)
 
-/** The right keys were tried. Any other error says nothing about the snapshot. */
+/** The snapshot cannot be restored, even with the right keys. Other errors leave it untested. */
 export class RestoreFailed extends Error {
   override readonly name = 'RestoreFailed'
 }
 
 /**
  * Restores a snapshot into a new server, which is the leader afterwards.
- * @param path of the snapshot on this host
- * @param shares of its unseal keys. Under another seal the server has what it needs.
+ * @param path the local snapshot file
+ * @param shares the snapshot's unseal keys; ignored with auto-unseal
  * @throws {RestoreFailed} after the right keys were tried; {CutOff} when a limit ends the upload
  */
 export async function restore(
@@ -31,10 +31,12 @@ export async function restore(
 ): Promise<void> {
   const { api, version, autoUnseal, signal } = server
   if (compareVersions(version, needed) < 0) {
-    throw new Error(`version ${needed} wrote it, and this server has only ${version}: use --image`)
+    throw new Error(
+      `version ${needed} wrote the snapshot, and this server has only ${version}: use --image`,
+    )
   }
   const isShamir = seal.type === 'shamir'
-  // As many keys as the snapshot has: after the restore, the server still asks for this number.
+  // Uses the snapshot's key threshold, because the server keeps its own after the restore.
   const initial = await initialize(api, isShamir ? 'shamir' : 'awskms', signal, seal)
   if (isShamir) await unseal(api, initial.keys.slice(0, seal.threshold))
   await waitFor('leader', server)
@@ -47,14 +49,14 @@ export async function restore(
     if (isShamir) {
       await waitFor('sealed', server)
       await unseal(api, shares).catch((cause) => {
-        throw new Error(`these are not its keys: ${messageOf(cause)}`, { cause })
+        throw new Error(`these keys do not unseal the snapshot: ${messageOf(cause)}`, { cause })
       })
       areKeysRight = true
     }
     const probe = async () => {
       const hasInitialData = await acceptsToken(api.withToken(initial.rootToken)).catch(
         async (error) => {
-          // Without any audit device that works, it refuses every request.
+          // A server without a working audit device refuses every request.
           if (error instanceof VaultError && error.status === 500) await server.receiveAudit()
           throw error
         },
@@ -65,10 +67,10 @@ export async function restore(
     await waitFor('leader', server)
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
-    await autoUnseal?.check() // its token may have expired since the start
+    await autoUnseal?.check() // the seal's token may have expired since the start
     if (messageOf(error).includes('could not verify hash file') && !autoUnseal?.isKeyOfSnapshot) {
       const question = 'Does the stanza name the key that was in use when it was saved?'
-      throw new Error(`its seal does not decrypt it. ${question}`, { cause: error })
+      throw new Error(`the seal cannot decrypt the snapshot. ${question}`, { cause: error })
     }
     const isOfHost = messageOf(error).includes('no space left')
     if (!areKeysRight || isOfHost || error instanceof CutOff || isBug(error)) throw error
@@ -111,7 +113,6 @@ async function unseal(api: VaultApi, keys: readonly Secret[]): Promise<void> {
   throw new Error('the server stays sealed. Was a key given twice?')
 }
 
-/** Whether the server accepts the token of this client. */
 export async function acceptsToken(api: VaultApi): Promise<boolean> {
   try {
     await api.call('GET', 'auth/token/lookup-self')

@@ -6,7 +6,7 @@ const PARTS: Readonly<Record<string, string>> = {
   mount: 'secrets engine',
 }
 
-/** What a server could not set up; what stopped it altogether when it names nothing else. */
+/** Lists the mounts and audit devices that failed to load, or else the post-unseal errors. */
 export function failuresIn(log: string): readonly string[] {
   const entries = log.matchAll(/failed to create (\w+) entry: .*?path=(\S+) .*?error="(.+)"/g)
   const parts = [...entries].map(([, kind = '', path, error]) => {
@@ -18,7 +18,7 @@ export function failuresIn(log: string): readonly string[] {
   return [...new Set(all)]
 }
 
-/** Addresses to which the server could not send its audit log. */
+/** Lists the addresses to which the server could not send its audit log. */
 export const collectorsIn = (log: string): readonly string[] => [
   ...new Set(
     [...log.matchAll(/error connecting to \\?"tcp\\?" address \\?"([\w.-]+:\d+)/g)].map(

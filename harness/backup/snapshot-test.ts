@@ -54,7 +54,7 @@ type SnapshotTest = ImageOptions & {
   readonly clock: Clock
   /** Path of the servers' configuration, for the seal and the newer release. */
   readonly config?: string | undefined
-  /** Of the listener in that configuration. */
+  /** The limits of the listener in that configuration. */
   readonly limits: Limits
   readonly keys: KeySource
   readonly procedure?: Checks | undefined
@@ -76,7 +76,7 @@ const NAME = 'snapshot-test'
  */
 export async function testSnapshot(test: SnapshotTest): ReturnType<typeof recordRun> {
   const { location, image, upgradeTo, config, procedure, options } = test
-  // Without Docker there is a record too.
+  // A test that cannot reach Docker still leaves a record.
   const engine = await connectEngine().catch((error: Error) => error)
   const userFiles = [procedure?.path, config].filter((path) => path !== undefined)
   const plan = planOf(test)
@@ -198,15 +198,15 @@ function validFileOf({ file, snapshot }: Backup): File {
 /** The seal of a backup, and access to it. */
 type Access = {
   readonly seal: Seal
-  /** Missing under Shamir. */
+  /** Unset for a Shamir seal. */
   readonly autoUnseal: SealAccess | undefined
 }
 
-/** @throws when something is missing, with the way out. */
+/** Checks that the snapshot's seal can be used. @throws with a hint, if it cannot */
 async function getAccess(context: Context): Promise<Access> {
   const { backup, config, events, step, secrets } = context
   const { seal } = backup.snapshot
-  if (seal === undefined) throw new Error('it does not say which keys unseal it')
+  if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
   const checkSeal = async () => {
     const access = await accessToSeal(seal, config ? readFileSync(config, 'utf8') : '')
     secrets.push(...(access?.secrets ?? []))
@@ -246,7 +246,7 @@ async function restoreFile(context: Context): Promise<void> {
       const isConclusive = isSameRelease && !messageOf(cause).includes('no namespace')
       if (isConclusive || !(cause instanceof RestoreFailed)) throw cause
       throw new Error(
-        `${version} cannot restore it, but your servers may: --image NAME. ${messageOf(cause)}`,
+        `${version} cannot restore the snapshot, but your servers may. Name their image with --image NAME. ${messageOf(cause)}`,
         { cause },
       )
     }),
@@ -256,7 +256,7 @@ async function restoreFile(context: Context): Promise<void> {
   events.check(withinLimits, describeLimits(limits, file.bytes))
 }
 
-/** A token for the restored server: the user's, or a root token from the key shares. */
+/** Returns the user's token if it is valid, or without one a root token from the key shares. */
 async function findToken(
   { token: given, shares, events, secrets }: Context,
   api: VaultApi,
@@ -265,12 +265,12 @@ async function findToken(
   if (token === undefined) return undefined
   secrets.push(token)
   if (await acceptsToken(api.withToken(token))) return token
-  const text = 'it was restored, but your token is newer than the snapshot, or has expired'
+  const text = 'the restore succeeded, but your token is newer than the snapshot, or has expired'
   events.add({ type: 'doubt', kind: 'not-tested', text })
   return undefined
 }
 
-/** Reads and records the data of the server that runs now. `upgrade`: the title of a newer one. */
+/** Returns a function that reads and records the server's data. `upgrade` names a newer release. */
 const readerOf =
   ({ backup, events, signal }: Context, api: VaultApi, token: Secret | undefined) =>
   async (excuses: readonly Excuse[], upgrade?: string) => {
@@ -280,7 +280,7 @@ const readerOf =
     return contents
   }
 
-/** Unless the user has named the server, theirs may be another edition or release. */
+/** Lists the failures to excuse. Without `--image`, the user's edition or release may differ. */
 function excusesOf({ backup, image, upgradeTo }: SnapshotTest, server: Image): readonly Excuse[] {
   const { product = 'vault', version } = backup.snapshot
   if (image !== undefined || server.name !== product) return []
@@ -288,7 +288,7 @@ function excusesOf({ backup, image, upgradeTo }: SnapshotTest, server: Image): r
   return isSubstitute ? ['missing-plugin', 'refused-policy'] : ['missing-plugin']
 }
 
-/** Does what `--upgrade-to` asks for. Returns whether a server is the leader afterwards. */
+/** Tests the upgrade of `--upgrade-to`, if any. Returns whether there is a leader afterwards. */
 async function checkUpgrade(
   { backup, config, engine, images, seal, shares, events, step }: Context,
   server: IsolatedServer,
@@ -298,7 +298,7 @@ async function checkUpgrade(
   if (newer === undefined) return true
   const title = titleOf(newer)
   const old = {
-    version: backup.snapshot.version ?? '0', // before 1.9, no backup had one
+    version: backup.snapshot.version ?? '0', // snapshots name their version since 1.9
     image: images.server === newer ? undefined : images.server,
   }
   if (config === undefined) await checkNeeds(engine, old, newer, seal, events)
@@ -306,7 +306,7 @@ async function checkUpgrade(
     await checkConfig(engine, old, newer, withoutSealSecrets(readFileSync(config, 'utf8')), events)
   if (old.image === undefined) {
     for (const failure of await server.failures()) {
-      const text = `${title} lacks this, and your servers may have it: ${failure}`
+      const text = `${title} lacks a component that your servers may have: ${failure}`
       events.add({ type: 'doubt', kind: 'not-tested', text })
     }
     return true

@@ -29,20 +29,20 @@ const PARALLEL_READS = 16
 
 /** A file that is smaller than this share of the next snapshot may be truncated. */
 const USUAL_SHARE = 0.9
-/** So may one below this share of the largest of `width` files on each side. */
+/** A file is also suspect below `share` of the largest of its `width` neighbours on each side. */
 const DIP = { share: 0.99, width: 24, enoughValid: 3 }
 
 type Options = {
-  /** The start of the period, in milliseconds since 1970. Missing: only the newest snapshot matters. */
+  /** The start of the period, in ms since 1970. If unset, only the newest snapshot is examined. */
   readonly since?: number | undefined
-  /** For temporary copies. */
+  /** The folder for temporary files. */
   readonly folder: string
   readonly signal: AbortSignal
 }
 
 type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & {
   readonly source: Source
-  /** Of a file whose first bytes hide its content. */
+  /** Set if the file is compressed, encrypted or an archive. */
   packing?: Packing
 }
 type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'mounts' | 'packing'>
@@ -69,7 +69,7 @@ export async function survey(
     // The last snapshot before the period ends its first gap.
     const start = older.findIndex((file) => timeOfFile(file) < since)
     const inPeriod = start === -1 ? older : older.slice(0, start + 1)
-    // It shows whether the cluster is still the same.
+    // The oldest snapshot shows whether the whole period is from the same cluster.
     await reader.readAll(inPeriod.findLast(mayBeValid) ?? newest)
     await compareSizes(inPeriod, newest, reader)
     await readPacked(inPeriod, newest, reader)
@@ -102,7 +102,7 @@ const lastOfEachName = (files: readonly File[]): readonly File[] => [
   ...new Map(files.map((file) => [patternOf(file), file])).values(),
 ]
 
-/** At most `most` items, at even distances, with the first one and the last one. */
+/** Returns at most `most` evenly spaced items, including the first and the last. */
 const spread = <T>(items: readonly T[], most: number): readonly T[] =>
   items.length <= most
     ? items
@@ -110,7 +110,7 @@ const spread = <T>(items: readonly T[], most: number): readonly T[] =>
         return items[Math.round((i * (items.length - 1)) / (most - 1))] as T
       })
 
-/** Snapshots, and files that are named like one. Logs and other backups must not close a gap. */
+/** Keeps snapshots, and files that are named like them. Unrelated files must not hide a gap. */
 function filesOfJob(files: readonly File[]): readonly File[] {
   const snapshots = files.filter(({ savedAt }) => savedAt !== undefined)
   if (snapshots.length === 0) return withoutTexts(files)
@@ -124,7 +124,7 @@ function filesOfJob(files: readonly File[]): readonly File[] {
   })
 }
 
-/** Where no snapshot shows its date: all but the logs and markers beside packed or encrypted files. */
+/** Removes the logs and marker files from a location that has only packed or encrypted backups. */
 function withoutTexts(files: readonly File[]): readonly File[] {
   const packed = files.filter(({ packing, content }) => packing || content === 'locked')
   if (packed.length === 0) return files
@@ -138,8 +138,8 @@ function withoutTexts(files: readonly File[]): readonly File[] {
 }
 
 /**
- * Reads the headers of a sample, and of files whose size or time is unusual. Where one contradicts the
- * listing or is no snapshot, it reads all headers up to the next ones that agree.
+ * Reads the headers of a sample, and of files with an unusual size or time. If a header contradicts
+ * the listing or is not a snapshot's, it also reads the neighbours, up to the next dated files.
  */
 async function compareTimes(files: readonly File[], reader: Reader): Promise<void> {
   const pairs = files.slice(1).map((file, i) => {
@@ -164,7 +164,7 @@ async function compareTimes(files: readonly File[], reader: Reader): Promise<voi
   await reader.readHeaders(unsure.toReversed())
 }
 
-/** Reads files in full until the newest one is valid. A file's place may change when it is read. */
+/** Returns the newest valid snapshot. Sorts after each download, which may correct a file's time. */
 async function readNewest(files: readonly File[], reader: Reader): Promise<File | undefined> {
   const isPast = (file: File) => timeOfFile(file) <= Date.now() + TOLERANCE_MS
   for (;;) {
@@ -186,8 +186,8 @@ async function compareSizes(files: readonly File[], newest: File, reader: Reader
 }
 
 /**
- * Reads files that are only a little smaller than those on both sides, the smallest one first. It stops
- * when some are valid: then the sizes of this cluster vary that much.
+ * Reads files that are slightly smaller than their neighbours, the smallest first. Stops after a few
+ * valid ones, which show that such variation is normal for this cluster.
  */
 async function readDips(files: readonly File[], reader: Reader): Promise<void> {
   const largest = (from: number, to: number) =>
@@ -206,7 +206,7 @@ async function readDips(files: readonly File[], reader: Reader): Promise<void> {
   }
 }
 
-/** Reads files that are not packed like the newest snapshot, and those that look like one another. */
+/** Reads files that are packed differently from the newest snapshot, and possible duplicates. */
 async function readPacked(files: readonly File[], newest: File, reader: Reader): Promise<void> {
   const read = async (some: readonly File[]) => {
     for (const file of some) if (!(await reader.readAll(file))) file.isSuspect = true
@@ -221,7 +221,7 @@ async function readPacked(files: readonly File[], newest: File, reader: Reader):
   }
 }
 
-/** The job of a second cluster has other names, or other sizes. `compareSizes` reads the smaller. */
+/** Looks for backups of another cluster, among files with other names or much larger sizes. */
 async function readOtherJobs(files: readonly File[], newest: File, reader: Reader): Promise<void> {
   const [largest = newest] = files.toSorted((a, b) => b.bytes - a.bytes)
   if (newest.bytes < USUAL_SHARE * largest.bytes) await reader.readAll(largest)
@@ -250,7 +250,7 @@ class Reader {
     await Promise.all(Array.from({ length: PARALLEL_READS }, work))
   }
 
-  /** Returns whether the content is known now. It is not when the limit is reached. */
+  /** Reads a whole file. Returns `false` if the download limit prevents that. */
   async readAll(file: File): Promise<boolean> {
     await this.#readHeader(file)
     if (!mayBeValid(file) || file.content === 'valid') return true
@@ -277,7 +277,7 @@ class Reader {
   }
 }
 
-/** Finds no content in a file that is compressed, encrypted or an archive. */
+/** Classifies a file by its first bytes. For a packed or encrypted file, returns only the packing. */
 async function headerOf(source: Source): Promise<Found> {
   const head = await buffer(await source.open({ firstBytes: HEADER_BYTES }))
   const savedAt = savedAtOf(head)
@@ -287,7 +287,7 @@ async function headerOf(source: Source): Promise<Found> {
   return { packing: packingOf(head) }
 }
 
-/** Of an archive with several snapshots, the newest one. */
+/** Downloads and classifies a file. In an archive with several snapshots, the newest counts. */
 async function contentOf(source: Source, folder: string): Promise<Found> {
   const snapshots: Found[] = []
   const others: Found[] = []

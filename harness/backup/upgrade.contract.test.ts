@@ -97,7 +97,7 @@ test.each<readonly [string, Obstacle]>([
     {
       product: 'vault',
       config: config(NO_LOCK, ROOT, 'ui = true', 'ui = false'),
-      says: 'your configuration: The argument "ui" at 16:1 was already set. Each argument can only be defined once (delete one of the two)',
+      says: 'your configuration: The argument "ui" at 16:1 was already set. Each argument can only be defined once (remove the duplicate setting)',
     },
   ],
   [
@@ -105,7 +105,7 @@ test.each<readonly [string, Obstacle]>([
     {
       product: 'vault',
       config: config(ROOT),
-      says: "your configuration: disable_mlock must be configured 'true' or 'false' (write disable_mlock = true into it)",
+      says: "your configuration: disable_mlock must be configured 'true' or 'false' (add disable_mlock = true to the configuration)",
     },
   ],
   [

@@ -12,26 +12,26 @@ import type { Product } from '../verdict/record/plan.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { resumeAfterRestart } from './restore.ts'
 
-/** What to do about the obstacles that the upgrade guides name. */
+/** Hints for the errors that the upgrade guides describe. */
 const WAYS_OUT: readonly (readonly [RegExp, string])[] = [
   [/may not be executable/, 'before the upgrade, disable it and enable it again with mode=0600'],
   [/not found in the catalog/, 'register its plugin before the upgrade, or stop using it'],
   [/removed builtin|pending removal/, 'before the upgrade, replace it, and disable it'],
-  [/disable_mlock must/, 'write disable_mlock = true into it'],
-  [/already set/, 'delete one of the two'],
+  [/disable_mlock must/, 'add disable_mlock = true to the configuration'],
+  [/already set/, 'remove the duplicate setting'],
   [/unknown wrapper/, 'configure the plugin for this seal first, while the old release runs'],
 ]
 
 /** Releases whose public images start only with this capability. */
 const NEEDS_IPC_LOCK = /^(1\.19\.17|1\.20\.11|1\.21\.6|2\.0\.1)$/
 
-/** Adds what to do about an obstacle, where that is known. */
+/** Appends the hint for an error, if there is one. */
 export const withWayOut = (obstacle: string): string => {
   const way = WAYS_OUT.find(([pattern]) => pattern.test(obstacle))?.[1]
   return way === undefined ? obstacle : `${obstacle} (${way})`
 }
 
-/** `HashiCorp Vault 2.0.1`. */
+/** Formats a release: `HashiCorp Vault 2.0.1`. */
 export const titleOf = ({ name, version }: Image): string =>
   `${name === 'vault' || name === 'openbao' ? products[name].title : name} ${version}`
 
@@ -39,7 +39,7 @@ export const titleOf = ({ name, version }: Image): string =>
 type OldRelease = { readonly version: string; readonly image: Image | undefined }
 
 /**
- * Why a newer release refuses the servers' configuration, and what to do; `undefined`: it does not.
+ * Returns why a newer release refuses the configuration, with a hint, or `undefined` if it accepts it.
  * @param userConfig the user's file, unchanged
  */
 export async function explainRefusal(
@@ -51,7 +51,7 @@ export async function explainRefusal(
   const input = { config: readUserConfig(userConfig, 'your configuration'), isComplete: false }
   const refusal =
     (await obstacleIn(engine, old, newer, userConfig)) ??
-    // An error about what this host lacks can hide other errors. The adapted file has none.
+    // An error about this host can hide other errors, so also try a copy adapted to this host.
     (await checkServerInput(engine, newer.name as Product, newer, input))?.says
   return refusal && withWayOut(markForeign(refusal))
 }
@@ -65,7 +65,7 @@ export async function checkConfig(
   events: EventLog,
 ): Promise<void> {
   const refusal = await explainRefusal(engine, old, newer, userConfig)
-  // An error about what only the user's hosts have is no obstacle, but the rest was then not seen.
+  // An error about this host is no failure, but the server has not checked the rest of the file.
   const stop = refusal === undefined ? await refusalOf(engine, newer, userConfig) : undefined
   if (stop === undefined) {
     events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
@@ -82,17 +82,14 @@ export async function checkConfig(
   events.check(title, ROOT_SETTING, isSet ? undefined : 'no such setting in your configuration')
 }
 
-/** Errors about what only the user's hosts have: addresses, a KMS. */
+/** Errors about resources that only the user's hosts have, such as addresses or a KMS. */
 const OF_HOST =
   /cannot assign|lock memory|no such (file|host)|lookup |dial tcp|service_registration|wrap(ping|per) key|credentials|kms_?key/i
 
 /** Mistakes in the file itself. They count also when both releases refuse it. */
 const OF_FILE = /disable_mlock must|already set/
 
-/**
- * Why a newer release refuses a configuration that the old one accepts. What both of them lack on this
- * host does not count.
- */
+/** Returns the newer release's error for a configuration, unless the upgrade is not its cause. */
 async function obstacleIn(
   engine: Engine,
   { image }: OldRelease,
@@ -115,7 +112,7 @@ const asksForToken = (old: OldRelease, newer: Image): boolean =>
   compareVersions(old.version, '2') < 0 &&
   compareVersions(newer.version, '2') >= 0
 
-/** Without the user's configuration: records what has to be in it. */
+/** Records the settings that the newer release needs, if the user's configuration is unknown. */
 export async function checkNeeds(
   engine: Engine,
   old: OldRelease,
@@ -123,7 +120,7 @@ export async function checkNeeds(
   { type }: Seal,
   events: EventLog,
 ): Promise<void> {
-  events.notChecked('your configuration', '--vault-config names it')
+  events.notChecked('your configuration', 'name the file with --vault-config')
   if (asksForToken(old, newer)) {
     const text = `${titleOf(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
     events.add({ type: 'note', text })
@@ -134,7 +131,7 @@ export async function checkNeeds(
   if (refusal === undefined) return
   const found = withWayOut(markForeign(refusal))
   if (old.image === undefined) {
-    const text = `it is unknown whether your servers can use the seal "${type}": ${found}. --vault-config vault.hcl shows it`
+    const text = `it is unknown whether your servers can use the seal "${type}": ${found}. To check that, add --vault-config FILE`
     events.add({ type: 'doubt', kind: 'not-tested', text })
   } else events.check(`${titleOf(newer)} has the seal "${type}"`, 'yes', found)
 }

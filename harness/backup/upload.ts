@@ -14,13 +14,13 @@ import type { ConfigSetting, UserConfig } from '../verdict/record/plan.ts'
 export type Limits = {
   readonly readTimeoutMs: number
   readonly requestDurationMs: number
-  /** Negative: no limit. */
+  /** A negative value means no limit. */
   readonly requestBytes: number
-  /** The listener, as `vault.hcl:6`. Missing: there is no configuration, so these are assumed. */
+  /** Where the listener is configured: `vault.hcl:6`. Unset if the limits are assumed defaults. */
   readonly source?: string
 }
 
-/** Of both products. They also use them for a value of 0. */
+/** The defaults of both products, which also apply to a configured value of 0. */
 const DEFAULTS: Limits = {
   readTimeoutMs: seconds(30),
   requestDurationMs: seconds(90),
@@ -28,8 +28,8 @@ const DEFAULTS: Limits = {
 }
 
 /**
- * The limits in a configuration. Of several listeners, an operator can choose the one with the
- * longest `http_read_timeout`.
+ * Returns the limits of the listener with the longest `http_read_timeout`, which an operator would
+ * use.
  * @throws {WrongInput} with file and line, for a value that is not a duration or a number
  */
 export function limitsOf(config?: UserConfig): Limits {
@@ -63,7 +63,6 @@ function parseServerDuration(text: string): number {
   return GO_DURATION.test(text) ? Number(parseDuration(text)) : Number.NaN
 }
 
-/** The settings that give a listener these limits. */
 export const settingsFor = ({ readTimeoutMs, requestDurationMs, requestBytes }: Limits) => ({
   http_read_timeout: `${readTimeoutMs}ms`,
   max_request_duration: `${requestDurationMs}ms`,
@@ -90,7 +89,7 @@ export class CutOff extends Error {
 type Upload = {
   readonly path: string
   readonly token: Secret
-  /** Without force the server also compares the checksums that the seal has encrypted. */
+  /** Skips the verification of the sealed checksums, which needs the snapshot's seal. */
   readonly isForced: boolean
   readonly signal: AbortSignal
   readonly progress: Progress
@@ -131,11 +130,13 @@ export async function upload(
   const refusal = isBroken ? undefined : String(response.body)
   const setting = findCause(limits, { size, tookMs, refusal })
   if (setting !== undefined) throw new CutOff(setting, size, limits)
-  throw isBroken ? response : new Error(`the server refuses it: ${markForeign(refusal ?? '')}`)
+  throw isBroken
+    ? response
+    : new Error(`the server refuses the snapshot: ${markForeign(refusal ?? '')}`)
 }
 
 /**
- * The limit that has ended an upload, with its value. A server that stops reading closes the
+ * Names the limit that ended an upload, with its value. A server that stops reading closes the
  * connection, so its `refusal` may not arrive.
  */
 export function findCause(
@@ -153,7 +154,7 @@ export function findCause(
   return isTooLarge ? `max_request_size of ${formatBytes(requestBytes)}` : undefined
 }
 
-/** For the verdict. The upload here is local, so it names the bandwidth that a real one needs. */
+/** Describes the timeout, and the bandwidth that an upload over a real network would need. */
 export function describeLimits({ readTimeoutMs, source }: Limits, size: number): string {
   const timeout = `http_read_timeout ${formatMs(readTimeoutMs)} (${source ?? 'assumed default'})`
   return `${timeout}; ${formatBytes(size)} needs at least ${formatBandwidth(size, readTimeoutMs)}`

@@ -214,7 +214,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         const changed = `${first?.startsWith('A') ? 'B' : 'A'}${first?.slice(1)}`
         const wrong = [changed, ...others].map((key) => new Secret(key))
         const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, wrong)
-        expect(said).toMatch(/^ {2}Not tested, because these are not its keys/m)
+        expect(said).toMatch(/^ {2}Not tested, because these keys do not unseal the snapshot/m)
         expect(exitCode).toBe(2)
       })
     }

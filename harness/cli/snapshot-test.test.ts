@@ -75,7 +75,11 @@ test.each<[string, () => string | Buffer, RegExp]>([
 
 describe('the test is inconclusive, and does not blame the snapshot,', () => {
   test.each<[string, () => Parameters<typeof testSnapshot>, RegExp]>([
-    ['without its keys', () => [backup], /it needs 3 keys, and got 0: --shares-fd 0 < FILE/],
+    [
+      'without its keys',
+      () => [backup],
+      /the snapshot needs 3 keys, and got 0: --shares-fd 0 < FILE/,
+    ],
     [
       'without Docker',
       () => [backup, [], { keys: 'a b c', env: { DOCKER_HOST: 'unix:///nowhere' } }],
@@ -84,12 +88,12 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     [
       'without AWS credentials',
       () => [snapshot('vault-awskms')],
-      /it needs the KMS key arn:aws:kms:\S+, which cannot be used: Could not load credentials.*aws configure export-credentials/,
+      /the snapshot needs the KMS key arn:aws:kms:\S+, which cannot be used: Could not load credentials.*aws configure export-credentials/,
     ],
     [
       'when the KMS is unreachable',
       () => [snapshot('vault-awskms'), [], { env: SOME_CREDENTIALS }],
-      /it needs the KMS key arn:aws:kms:\S+, which cannot be used: .*ECONNREFUSED/,
+      /the snapshot needs the KMS key arn:aws:kms:\S+, which cannot be used: .*ECONNREFUSED/,
     ],
     [
       'when its bucket cannot be read',
@@ -99,7 +103,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     [
       'under a seal that is not there',
       () => [snapshot('openbao-transit'), ['--project', fileWith(MAY_BE_EMPTY)]],
-      /it needs version 1 of a transit key, .* gives key_name: name the configuration of your servers with --vault-config FILE/,
+      /the snapshot needs version 1 of a transit key, .* gives key_name: name the configuration of your servers with --vault-config FILE/,
     ],
     ['when the folder is empty', () => [newFolder()], /there is no file in /],
     [

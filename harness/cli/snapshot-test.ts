@@ -55,7 +55,6 @@ type Options = LocationFlags & {
   readonly json?: true
 }
 
-/** `./drill snapshot test`. */
 export const snapshotTestCommand = (): Command =>
   new Command('test')
     .description('restore the latest snapshot in an isolated server, and read its secrets')
@@ -163,7 +162,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   })
 }
 
-/** Chooses the backup, and names the files that it skips. Without one, nothing is tested. */
+/** Chooses the backup, and prints the skipped files. @throws with exit code 2 if there is none */
 async function findBackup(...args: Parameters<typeof chooseBackup>): Promise<ChosenBackup> {
   const find = () => chooseBackup(...args)
   const backup = await withProgress('Read the snapshot', find).catch((error) => {
@@ -175,7 +174,7 @@ async function findBackup(...args: Parameters<typeof chooseBackup>): Promise<Cho
   return backup
 }
 
-/** The verdict has all the rest, but not the last lines of a failed step. */
+/** Prints steps, notes and the output of a failed step. The verdict shows everything else. */
 function printEvent(event: Event): void {
   const isFailedStep = event.type === 'error' && event.kind === 'step-failed'
   if (event.type !== 'step' && event.type !== 'note' && !isFailedStep) return
@@ -183,14 +182,14 @@ function printEvent(event: Event): void {
   if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
 }
 
-/** `vault.snap, 200 days old`. */
+/** Formats the verdict's title: `vault.snap, 200 days old`. */
 function titleOf(name: string, { objectives }: Verdict): string {
   const age = objectives.find(({ kind }) => kind === 'snapshot-age')
   return age?.value === undefined ? name : `${name}, ${age.measured} old`
 }
 
 /**
- * The user's checks: the named file, or else the project's procedure for them, if it has one.
+ * Returns the user's checks: the named file, or else the project's procedure for them, if it has one.
  * @throws {WrongInput} when the procedure is missing or invalid
  */
 function findChecks(file: string | undefined, project: Project): Checks | undefined {

@@ -79,7 +79,7 @@ type Seen = {
   readonly source: Source
   readonly snapshot: Snapshot
   readonly isOther: boolean
-  /** It may be a good backup that could not be opened. */
+  /** The file could not be opened, so it may still be a good backup. */
   readonly isLocked: boolean
 }
 

@@ -1,4 +1,4 @@
-"""Reads a node's BoltDB file while its server runs. `copies.decide.ts` has the requests and responses.
+"""Reads a node's BoltDB file while its server runs. `replicas.decide.ts` has the requests and responses.
 
 The only maintained library is in Go. `page.go` and `meta.go` of go.etcd.io/bbolt describe the
 format; it has been version 2 since 2014.

@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts'
-import { recordCopies } from '../cluster/copies.ts'
 import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
+import { recordCopies } from '../cluster/replicas.ts'
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { messageOf, pause, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkReplicas } from '../../harness/cluster/copies.decide.ts'
+import { checkReplicas } from '../../harness/cluster/replicas.decide.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
 import { adviceFor } from '../../harness/report/advice.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'

@@ -17,7 +17,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 const QUIET_MS = 1000
 
 /**
- * The files below a folder, one file, a named pipe, or the standard input for `-`. A file that is
+ * Lists the files below a folder, one file, a named pipe, or stdin for `-`. A file that is
  * still being written is left out, as in the listing of a bucket.
  * @throws {WrongInput} when there is no such file or folder
  * @throws when its only file is still being written
@@ -33,7 +33,7 @@ export async function filesOnDisk(place: string): Promise<readonly Source[]> {
   return (await Array.fromAsync(files, withSavedAt)).filter(mayBeRead)
 }
 
-/** Whoever can write to the folder could link any file of this host, to have it decrypted or quoted. */
+/** Refuses links, except to plain snapshots. A planted link could expose any file of this host. */
 function mayBeRead({ name, savedAt }: Source): boolean {
   const isLink = lstatSync(name, { throwIfNoEntry: false })?.isSymbolicLink()
   if (!isLink || savedAt !== undefined) return true
@@ -45,7 +45,7 @@ function mayBeRead({ name, savedAt }: Source): boolean {
 
 const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
 
-/** Files, and links that lead out of the folder. A link such as `latest.snap` adds nothing. */
+/** Lists files, and links that leave the folder. Internal links (`latest.snap`) are duplicates. */
 function pathsBelow(folder: string): readonly string[] {
   const inside = join(realpathSync(folder), '/')
   const leadsOut = (link: string) => existsSync(link) && !realpathSync(link).startsWith(inside)
@@ -66,7 +66,7 @@ async function completeOf(files: readonly Source[]): Promise<readonly Source[]> 
   throw new Error(`${files[0]?.name} is still being written: run this again when the job has ended`)
 }
 
-/** None if it is no file, or the job has just deleted it. */
+/** Returns an empty list if the path is not a file, or has just been deleted. */
 function fileAt(path: string): readonly Source[] {
   const stat = statOf(path)
   if (!stat?.isFile()) return []

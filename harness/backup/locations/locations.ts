@@ -13,9 +13,8 @@ export type LocationOptions = {
 }
 
 /**
- * Lists the files of a location, the newest one first. It downloads nothing.
- * @throws {WrongInput} when there is no such place, or a URL has credentials; otherwise with the
- *   way out
+ * Lists the files of a location, newest first, without downloading them.
+ * @throws {WrongInput} if the location does not exist, or a URL contains credentials
  */
 export async function sourcesOf(
   place: string,

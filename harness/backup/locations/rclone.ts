@@ -12,7 +12,7 @@ import { StoreFailed } from './store-failed.ts'
 type Remote = {
   /** The location without its path, as the user wrote it. */
   readonly url: string
-  /** The same for rclone: `:gcs:BUCKET`. */
+  /** The same location in rclone's syntax: `:gcs:BUCKET`. */
   readonly root: string
   /** Credentials are in the environment, because other users can read arguments. */
   readonly env: Readonly<Record<string, string | undefined>>
@@ -20,10 +20,7 @@ type Remote = {
   readonly advice: string
 }
 
-/**
- * The files below `gs://BUCKET/FOLDER`, or the one with this name.
- * @throws when they cannot be read, with the way out
- */
+/** Lists the folder or single file at `gs://BUCKET/PATH`. @throws {StoreFailed} */
 export function filesInGcs(place: string, endpoint?: string): Promise<readonly Source[]> {
   const [, bucket = '', path = ''] = /^gs:\/\/([^/]*)\/?(.*)/.exec(place) ?? []
   const remote = {
@@ -41,9 +38,9 @@ export function filesInGcs(place: string, endpoint?: string): Promise<readonly S
 }
 
 /**
- * The files below `https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER`, or the one with this
- * name. The variables for credentials are those of the `az` command.
- * @throws when they cannot be read, with the way out
+ * Lists the folder or single file at `https://ACCOUNT.blob.core.windows.net/CONTAINER/PATH`.
+ * Credentials come from the same variables as for the Azure CLI.
+ * @throws {StoreFailed}
  */
 export function filesInAzure(place: string, endpoint?: string): Promise<readonly Source[]> {
   const [, origin = '', account, container = '', path = ''] =
@@ -78,10 +75,7 @@ type Listed = {
   readonly Hashes?: { readonly md5?: string }
 }
 
-/**
- * The time of the upload counts, not an `mtime` that the uploader has stored with the file. For
- * GCS, rclone ignores this wish.
- */
+/** Asks for the upload time instead of the uploader's `mtime`. For GCS, rclone ignores that flag. */
 const LIST = ['lsjson', '--use-server-modtime', '--no-mimetype', '--hash-type=md5']
 
 async function list(remote: Remote, path: string): Promise<readonly Source[]> {
@@ -122,7 +116,7 @@ async function* download(remote: Remote, path: string, range: readonly string[],
 /** Without these, rclone retries for minutes when a store is down. */
 const LIMITS = ['--retries=1', '--low-level-retries=2', '--contimeout=15s', '--timeout=1m']
 
-/** Yields the output of rclone. If it fails, the error comes last. */
+/** Yields the output of rclone. @throws {StoreFailed} after the output, if rclone fails */
 async function* rclone(
   { url, root, env, secrets, advice }: Remote,
   path: string,
@@ -147,7 +141,7 @@ async function* rclone(
   }
 }
 
-/** The last error in rclone's log. The query of a URL is dropped: it may be a SAS token. */
+/** Returns the last error in rclone's log. The query of a URL is dropped: it may be a SAS token. */
 function reasonIn(log: string): string {
   const last = log.split(/^\d{4}\/\d\d\/\d\d [\d:]+ (?:[A-Z]+ ?: )?/m).at(-1) ?? ''
   const [, code] = /^ERROR CODE: (\w+)/m.exec(last) ?? [] // Azure's errors have many lines

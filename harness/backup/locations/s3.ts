@@ -19,10 +19,9 @@ type Listed = {
 }
 
 /**
- * The files of `s3://bucket/prefix`, or the one with this name. `?versionId=` chooses an older
- * version of it.
+ * Lists the folder or single file at `s3://BUCKET/PATH`. `?versionId=` selects an older version.
  * @param endpoint the URL of an S3-compatible store
- * @throws when they cannot be read, with the way out.
+ * @throws {StoreFailed}
  */
 export async function filesInBucket(url: string, endpoint?: string): Promise<readonly Source[]> {
   const [, Bucket, path = '', VersionId] =
@@ -44,8 +43,8 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
       verb === 'cp' && '.',
       endpoint && `--endpoint-url ${endpoint}`,
     ]
-    const wayOut = advice(words.filter(Boolean).join(' '))
-    return new StoreFailed(`${name} cannot be read: ${markForeign(messageOf(cause))}. ${wayOut}`, {
+    const hint = advice(words.filter(Boolean).join(' '))
+    return new StoreFailed(`${name} cannot be read: ${markForeign(messageOf(cause))}. ${hint}`, {
       cause,
     })
   }
@@ -82,7 +81,7 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
         if (!Key.endsWith('/')) files.push(source(Key, listed))
       }
     }
-    // `prod` names the folder `prod/` if there is one, as in other stores, and not `prod-old/` too.
+    // If the folder `prod/` exists, the prefix `prod` must not also match `prod-old/`.
     const inFolder = files.filter(({ name }) => name.startsWith(`s3://${Bucket}/${path}/`))
     return inFolder.length > 0 ? inFolder : files
   } catch (cause) {

@@ -1,8 +1,8 @@
 /** A store cannot be listed, or a file cannot be downloaded. That says nothing about a backup. */
 export class StoreFailed extends Error {
   override readonly name = 'StoreFailed'
-  /** Like the errors of the network and the disk: see `isOfSystem`. */
+  /** Makes `isOfSystem` treat this error like a network or disk error. */
   readonly code = 'ESTORE'
-  /** Not tested. */
+  /** The exit code of an inconclusive run. */
   readonly exitCode = 2
 }

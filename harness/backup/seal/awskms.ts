@@ -7,14 +7,14 @@ import { advice, settings } from '../user-aws.ts'
 import { routeTo } from './relay.ts'
 import type { Connection, Stanza } from './stanza.ts'
 
-/** With these, the server would look for credentials in its own files, or call STS. */
+/** Settings that would make the server read credential files or call STS. */
 const OF_HOST = /^(role_|web_identity_|shared_creds_)/
 
-/** The region becomes part of a host name, and the whole ID a setting and a word of our hints. */
+/** The snapshot's key ID is untrusted, and ends up in a host name, a setting and shell hints. */
 const KEY_ID = /^(arn:aws[a-z-]*:kms:[a-z]+(-[a-z]+)+-\d+:\d{12}:)?\w[\w/-]*$/
 
 /**
- * The seal is a key of AWS KMS. What the stanza leaves open is found as the `aws` command finds it.
+ * Connects to an AWS KMS seal. Settings that the stanza omits are resolved as in the AWS CLI.
  * @throws {RestoreFailed} when the key of the snapshot is disabled, pending deletion, or deleted
  */
 export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Connection> {
@@ -28,7 +28,7 @@ export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Conn
   stanza.fill('kms_key_id', keyId, 'the snapshot')
   const client = clientOf(stanza)
   let endpoint = ''
-  // Only a call shows where the KMS is.
+  // The SDK reveals the resolved endpoint only during a request.
   client.middlewareStack.add(
     (next) => (args) => {
       const { protocol, hostname, port } = args.request as URL
@@ -82,7 +82,7 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
     }
     const command = `kms describe-key --key-id ${keyId}`
     throw new Error(
-      `it needs the KMS key ${keyId}, which cannot be used: ${markForeign(messageOf(cause))}. ${advice(command)}`,
+      `the snapshot needs the KMS key ${keyId}, which cannot be used: ${markForeign(messageOf(cause))}. ${advice(command)}`,
       { cause },
     )
   })
@@ -90,10 +90,10 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
   const finding =
     key && findingOf(key, `--key-id ${keyId} --region ${await client.config.region()}`)
   if (finding) throw new RestoreFailed(`its KMS key ${keyId} ${finding}`)
-  throw new Error(`it needs the KMS key ${keyId}, which is ${key?.KeyState}`)
+  throw new Error(`the snapshot needs the KMS key ${keyId}, which is ${key?.KeyState}`)
 }
 
-/** `undefined` for a state that passes by itself, such as `Creating` or `Unavailable`. */
+/** Describes an unusable key. Returns `undefined` for a transient state, such as `Creating`. */
 function findingOf(key: KeyMetadata, options: string): string | undefined {
   const enable = `aws kms enable-key ${options}`
   // A key is disabled after its deletion was cancelled.

@@ -13,17 +13,17 @@ export type Route = {
   readonly portInside: number
 }
 
-/** @param address a URL, or a host for HTTPS. @throws unless it has a name or an IPv4 address */
+/** Parses a URL, or a bare host as HTTPS. @throws unless the host is a name or an IPv4 address */
 export function routeTo(address: string): Route {
   const url = URL.parse(address.includes('://') ? address : `https://${address}`)
   if (url === null || !/^https?:$/.test(url.protocol) || !/^[\w.-]+$/.test(url.hostname)) {
-    throw new Error('the address of its seal must be an HTTP URL with a name or an IPv4 address')
+    throw new Error('the address of the seal must be an HTTP URL with a name or an IPv4 address')
   }
   const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80)
   return { url, port, portInside: port }
 }
 
-/** @throws when this host cannot connect to it */
+/** @throws when this host cannot connect to the endpoint */
 export async function checkRoute({ url, port }: Route): Promise<void> {
   const socket = connect(port, url.hostname)
   socket.setTimeout(10_000, () => socket.destroy(new Error('no response within 10 s')))
@@ -32,7 +32,7 @@ export async function checkRoute({ url, port }: Route): Promise<void> {
   } catch (cause) {
     const why = (cause as NodeJS.ErrnoException).code ?? messageOf(cause)
     throw new Error(
-      `its seal at ${url.origin} is unreachable: ${why}. Run the test on a host that can reach it`,
+      `the seal at ${url.origin} is unreachable: ${why}. Run the test on a host that can reach it`,
       { cause },
     )
   } finally {
@@ -49,7 +49,7 @@ const FIRST_PORT = 9600
 /**
  * Lets a network namespace call these endpoints, under their own names. This process makes the
  * connections, and Docker's API carries the bytes. So the firewall needs no opening, TLS stays end
- * to end, and a seal on loopback or behind a VPN is reachable. It ends with the container.
+ * to end, and a seal on loopback or behind a VPN is reachable. The relay ends with the container.
  */
 export async function startRelay(netns: Container, routes: readonly Route[]): Promise<void> {
   if (routes.length === 0) return
@@ -85,7 +85,7 @@ export async function startRelay(netns: Container, routes: readonly Route[]): Pr
   lines.on('close', closeAll).on('error', closeAll)
   stream.on('error', closeAll)
   await once(lines, 'line', { signal: AbortSignal.timeout(30_000) }).catch((cause) => {
-    throw new Error('the relay to its seal did not start within 30 s', { cause })
+    throw new Error('the relay to the seal did not start within 30 s', { cause })
   })
 }
 
@@ -98,7 +98,7 @@ function redirect({ url: { hostname }, portInside }: Route, index: number): stri
   return [rule, accept, ...(known ? [] : [`echo "${ip} ${hostname}" >> /etc/hosts`])].join('\n')
 }
 
-/** Prints `open ID ROUTE`, `data ID BASE64` and `end ID`. Reads `ID BASE64`; no data closes. */
+/** Prints `open ID ROUTE`, `data ID BASE64` and `end ID`. Reads `ID BASE64`; empty data closes ID. */
 const RELAY = `import base64, contextlib, itertools, socket, sys, threading
 first, count = map(int, sys.argv[1:])
 sockets, ids, lock = {}, itertools.count(), threading.Lock()

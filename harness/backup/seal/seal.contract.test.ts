@@ -115,7 +115,7 @@ describe('under the static seal of OpenBao', () => {
   test('another key is not blamed on the snapshot', async () => {
     const env = { OTHER_KEY: randomBytes(32).toString('base64') }
     const { said, status } = await testSnapshot(saved, sealWith('env://OTHER_KEY'), env)
-    expect(said).toContain('Not tested, because its seal does not decrypt it')
+    expect(said).toContain('Not tested, because the seal cannot decrypt the snapshot')
     expect(status).toBe(2)
   })
 })

@@ -8,7 +8,7 @@ import { type Connection, Stanza, sealsIn } from './stanza.ts'
 import { connectTransit } from './transit.ts'
 
 type SealType = {
-  /** By setting: the environment variables that give it where the stanza does not. */
+  /** For each setting, the environment variables to use if the stanza omits it. */
   readonly variables: Readonly<Record<string, readonly string[]>>
   readonly required: readonly string[]
   /** Settings whose value is a path. Any setting may also be `file://PATH` or `env://NAME`. */
@@ -101,14 +101,16 @@ const SEALS: Readonly<Record<string, SealType>> = {
  * nothing at the seal.
  * @param config the text of the servers' configuration; empty without one
  * @returns `undefined` under Shamir
- * @throws when something is missing, with the way out
+ * @throws with a hint, if a setting or file is missing
  */
 export async function accessToSeal(seal: Seal, config: string): Promise<SealAccess | undefined> {
   if (seal.type === 'shamir') return undefined
   const type = Object.hasOwn(SEALS, seal.type) ? SEALS[seal.type] : undefined
   if (type === undefined) {
     const known = ['shamir', ...Object.keys(SEALS)].join(', ')
-    throw new Error(`it needs ${describeKeys(seal)}, and a snapshot test can use only ${known}`)
+    throw new Error(
+      `the snapshot needs ${describeKeys(seal)}, and a snapshot test can use only ${known}`,
+    )
   }
   const stanza = new Stanza(seal.type, config)
   complete(stanza, type, seal)
@@ -148,11 +150,11 @@ function complete(stanza: Stanza, { variables, required, files = [] }: SealType,
   const missing = required.find((name) => !stanza.settings.get(name))
   if (missing === undefined) return
   throw new Error(
-    `it needs ${describeKeys(seal)}, and no stanza seal "${seal.type}" gives ${missing}: name the configuration of your servers with --vault-config FILE, or set ${variables[missing]?.at(-1)}`,
+    `the snapshot needs ${describeKeys(seal)}, and no stanza seal "${seal.type}" gives ${missing}: name the configuration of your servers with --vault-config FILE, or set ${variables[missing]?.at(-1)}`,
   )
 }
 
-/** By `environment`: the domain of key vaults, and the host that issues tokens. */
+/** For each Azure `environment`, the domain of its key vaults and its login host. */
 const AZURE_CLOUDS: Readonly<Record<string, readonly [string, string]>> = {
   AZUREPUBLICCLOUD: ['vault.azure.net', 'login.microsoftonline.com'],
   AZUREUSGOVERNMENTCLOUD: ['vault.usgovcloudapi.net', 'login.microsoftonline.us'],
@@ -164,7 +166,7 @@ function connectAzure(stanza: Stanza): Connection {
   const [domain, login] = AZURE_CLOUDS[name] ?? []
   if (login === undefined) {
     const known = Object.keys(AZURE_CLOUDS).join(', ')
-    throw new Error(`environment of the seal "${stanza.type}" is none of ${known}`)
+    throw new Error(`environment of the seal "${stanza.type}" must be one of ${known}`)
   }
   const vault = `${stanza.get('vault_name')}.${stanza.get('resource') || domain}`
   return { routes: [vault, login].map(routeTo) }
@@ -186,8 +188,8 @@ function connectOci(stanza: Stanza): Connection {
 }
 
 /**
- * A configuration with a filler for each secret of its seals, so that it may be written to disk.
- * The filler keeps the length and the encoding of a key.
+ * Replaces each seal secret in a configuration with a placeholder of the same length and encoding,
+ * so that the text may be written to disk.
  */
 export function withoutSealSecrets(config: string): string {
   const secrets = sealsIn(config).flatMap((seal) =>

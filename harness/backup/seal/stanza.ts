@@ -5,7 +5,7 @@ import { isBlock, readHcl, type Setting, textOf, type Value } from '../../lib/hc
 import { messageOf } from '../../lib/until.ts'
 import type { Route } from './relay.ts'
 
-/** On the tmpfs of the isolated server: the files that its seal reads. */
+/** The folder for the seal's files, on the isolated server's tmpfs. */
 const FOLDER = '/memory/seal'
 
 /** The settings of one `seal` stanza, and each change that the isolated server needs. */
@@ -14,11 +14,11 @@ export class Stanza {
   readonly settings = new Map<string, string>()
   /** Copies of the user's files, by their path on the server. */
   readonly files = new Map<string, Buffer>()
-  /** For the record. They name settings and reasons, never values. */
+  /** The changes, for the record. They name settings and reasons, never values. */
   readonly replacements: string[] = []
 
   /**
-   * Takes the stanza of this type. It is empty where the configuration has none.
+   * Reads the stanza of this type. If the configuration has none, the settings are empty.
    * @param config the text of a server configuration
    */
   constructor(type: string, config: string) {
@@ -35,25 +35,25 @@ export class Stanza {
       this.remove('disabled', 'the snapshot needs this seal')
   }
 
-  /** A value, or the text of its `file://`. Empty where it is not set. */
+  /** Returns a setting's value, or the content of its `file://`. Returns `''` if it is unset. */
   get(name: string): string {
     const value = this.settings.get(name) ?? ''
     return value.startsWith('file://') ? String(this.fileOf(name)).trim() : value
   }
 
-  /** The content of the file that a setting names, after `copyFile`. */
+  /** Returns the content of the file that a setting names, after `copyFile`. */
   fileOf(name: string): Buffer | undefined {
     return this.files.get(this.settings.get(name)?.replace(/^file:\/\//, '') ?? '')
   }
 
-  /** @param how ends the sentence that begins with the name of the setting */
+  /** @param how describes the change, following the setting's name: `comes from VAULT_ADDR` */
   set(name: string, value: string, how: string): void {
     if (this.settings.get(name) === value) return
     this.settings.set(name, value)
     this.replacements.push(`${name} ${how}`)
   }
 
-  /** Sets what the stanza leaves open. */
+  /** Sets a setting, unless the stanza already has it. */
   fill(name: string, value: string | undefined, source: string): void {
     if (value && !this.settings.get(name)) this.set(name, value, `comes from ${source}`)
   }
@@ -77,12 +77,12 @@ export class Stanza {
     return path
   }
 
-  /** Reads the file of a setting. @throws with the way out */
+  /** Reads the file of a setting. @throws with a hint, if it is unreadable */
   read(name: string, path: string): Buffer {
     try {
       return readFileSync(path)
     } catch (cause) {
-      // A value that is no path may be the secret itself.
+      // A value that is not a path may be the secret itself.
       const why = /^[\w./~ -]+$/.test(path) ? markForeign(messageOf(cause)) : 'it is not a path'
       throw new Error(
         `${name} of the seal "${this.type}" cannot be read: ${why}. Copy the file from a server, or run the test there`,
@@ -91,7 +91,7 @@ export class Stanza {
   }
 }
 
-/** The `seal` stanzas of a configuration. The name of each is its type. */
+/** Returns the `seal` stanzas of a configuration. The name of each is its type. */
 export const sealsIn = (config: string): readonly Setting[] =>
   readHcl(config)
     .filter(({ name }) => name === 'seal')
@@ -105,14 +105,14 @@ function plain(value: Value): string {
   return /^<<.*\n([\s\S]*\n).*$/.exec(value)?.[1] ?? textOf(value)
 }
 
-/** What a type of seal adds to its stanza. */
+/** What the isolated server needs for a seal, besides the stanza. */
 export type Connection = {
-  /** All that the server may call. */
+  /** The only endpoints that the server may call. */
   readonly routes: readonly Route[]
-  /** Asks the seal for the key, and changes nothing there. @throws as `SealAccess.check` */
+  /** Checks the key without side effects. @throws like `SealAccess.check` */
   readonly check?: () => Promise<void>
   /** The server encrypts with the very key that the snapshot names. */
   readonly isKeyOfSnapshot?: boolean
-  /** For the server's environment, which Docker writes to disk: no secrets. */
+  /** Must not contain secrets, because Docker writes the environment to disk. */
   readonly env?: Readonly<Record<string, string>>
 }

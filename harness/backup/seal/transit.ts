@@ -15,7 +15,7 @@ import type { Connection, Stanza } from './stanza.ts'
 
 const LOOPBACK = /^(localhost|127\.[\d.]+)$/
 
-/** The seal is a key in the transit engine of another Vault. */
+/** Connects to a transit seal, whose key is in another Vault. */
 export function connectTransit(stanza: Stanza, { keyIds }: Seal): Connection {
   const route = routeTo(stanza.get('address'))
   const url = new URL(route.url)
@@ -30,8 +30,8 @@ export function connectTransit(stanza: Stanza, { keyIds }: Seal): Connection {
 }
 
 /**
- * A server that starts encrypts a test value, and that creates a missing key. Decrypting never
- * does, and each token of a seal may do it. So the error for a made-up ciphertext shows the state.
+ * Infers the key's state from the error for decrypting a dummy ciphertext. Encrypting, as a starting
+ * server does, would create a missing key.
  * @param version the version of the key that sealed the snapshot
  */
 async function checkKey(stanza: Stanza, address: URL, version: string): Promise<void> {

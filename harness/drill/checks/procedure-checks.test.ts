@@ -85,7 +85,7 @@ test('without the root token, only the conditions that do not need it are checke
   const { run, events } = start({ isAdmin: false })
   await run([sees('yes'), { ...sees('next'), worksWithoutAdmin: true }])
   expect(events).toEqual([
-    event('not-checked', 'the drill lacks the rights for that on your own cluster'),
+    event('not-checked', 'the check needs the root token, which a live drill does not have'),
     next,
   ])
 })
@@ -129,7 +129,7 @@ testDecision(sampleOfRepair, [
   [
     'it fails',
     [() => rejected(new Error('sealed'))],
-    new Unchecked('there is no sample from before it: sealed'),
+    new Unchecked('the state before the procedure could not be read: sealed'),
   ],
   ['it has a bug', [() => rejected(bug)], bug],
 ])

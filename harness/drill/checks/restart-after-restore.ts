@@ -7,15 +7,14 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { type Check, runCheck } from './check.ts'
 
-/** A standby that applies nothing for this long is cut off. No busy host explains that. */
+/** A standby that applies no entry for this long is disconnected, however busy the host is. */
 const PROGRESS_WITHIN_MS = seconds(20)
 
 /**
- * If the record has a restore: restarts a standby or the only node, and records whether it catches up.
- * A restore can
- * leave old cluster certificates in the memory of the nodes. All is healthy then, until a node restarts
- * and is cut off (hashicorp/vault #31742). Call it on a healthy cluster, after the clients have stopped.
- * @returns `false`: the standby did not catch up
+ * After a restore, restarts a standby (or the only node) and checks that it catches up. A restore
+ * can leave old cluster certificates in the nodes' memory, so that a restarted node cannot rejoin
+ * (hashicorp/vault #31742). Call this on a healthy cluster, after the clients have stopped.
+ * @returns `false` if the node did not catch up
  */
 export async function checkRestartAfterRestore(
   cluster: Cluster,
@@ -47,7 +46,7 @@ export async function checkRestartAfterRestore(
   return (await runCheck(check, { cluster, events, signal })).outcome === 'met'
 }
 
-/** A standby that the procedure has restarted would prove less. */
+/** Returns the standby with the longest uptime, which the procedure has least likely restarted. */
 async function longestRunningStandby(cluster: Cluster): Promise<string | undefined> {
   const starts = (await cluster.standbys()).map(async (node) => {
     return { node, at: Date.parse((await cluster.server(node).state())?.startedAt ?? '') }
@@ -55,11 +54,11 @@ async function longestRunningStandby(cluster: Cluster): Promise<string | undefin
   return (await Promise.all(starts)).toSorted((a, b) => a.at - b.at)[0]?.node
 }
 
-/** Waits until a node has applied a write that was made after its restart, as long as it makes progress. */
+/** Waits until a node has applied a new write. Times out only when the node makes no progress. */
 async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
   const wait = { withinMs: PROGRESS_WITHIN_MS + cluster.loadMs, everyMs: 100, signal }
   const appliedBy = (name: string) => appliedIndexOf(cluster, name)
-  /** Returns the leader's index afterwards. */
+  /** Writes a secret, and returns the leader's applied index. */
   const write = async () => {
     const leader = await cluster.waitForLeader(signal)
     await cluster.vault(leader).call('POST', 'secret/data/drill/ready', { body: { data: {} } })

@@ -17,9 +17,9 @@ import { listBackups, unpackBackup } from './postconditions/backups.ts'
 /** A snapshot in the backup location. */
 export type StoredSnapshot = {
   readonly sha256: string
-  /** The time in its archive, in milliseconds since 1970. */
+  /** The timestamp in the snapshot's archive, in milliseconds since 1970. */
   readonly savedAt: number
-  /** Size of its unpacked storage. */
+  /** The size of the unpacked storage. */
   readonly bytes: number
   /** The Raft index of its last entry. */
   readonly index?: number | undefined
@@ -27,7 +27,7 @@ export type StoredSnapshot = {
 
 /**
  * Adds the restores that the record lacks, and the snapshots that they have restored. Idempotent.
- * @param logs of the servers: name → text
+ * @param logs the text of each server's log, by node
  */
 export async function recordUnseenRestores(
   cluster: Cluster,
@@ -84,15 +84,16 @@ export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog):
   for (const snapshot of findUnseenSnapshots(events.all, stored)) events.add(snapshot)
 }
 
-/** Each restore is these two lines of the leader, on both products. */
+/** Both products log these two lines on the leader for each restore. */
 const RESTORE_LINES = /^.*\b(copied to local snapshot|restored user snapshot)\b.*$/gm
 const BYTES = /\bbytes"?[:=](\d+)/
 const INDEX = /\bindex"?[:=](\d+)/
 const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
 
 /**
- * The restores in the logs that the record lacks. The server logs the size of the snapshot, and
- * clients write all the time, so the size identifies it. `sha256` is empty unless exactly one fits.
+ * Returns the logged restores that the record lacks. The logged size identifies the snapshot,
+ * because clients write all the time. `sha256` is empty unless exactly one stored snapshot has that
+ * size.
  */
 export function findUnseenRestores(
   logs: Readonly<Record<string, string>>,
@@ -107,16 +108,16 @@ export function findUnseenRestores(
     Object.values(logs)
       .flatMap(findRestoresIn)
       .map(({ utcMs, bytes }) => ({ at: utcMs - originOf(events), bytes }))
-      // An earlier run may have restored a backup on this cluster, and synthetic data arrives as one.
+      // Skips restores from before this run's start: by an earlier run, or of synthetic data.
       .filter(({ at }) => at > (ofType(events, 'cluster')[0]?.at ?? 0))
       .sort((a, b) => a.at - b.at)
       .filter(({ at }) => {
-        // The command may return before the server has done it.
+        // The restore is asynchronous, so it may be logged after its command has returned.
         const isReported = reported[0] !== undefined && reported[0] <= at
         if (isReported) reported.shift()
         return !isReported
       })
-      // An interrupted step may have no time to report it.
+      // An interrupted step may have had no time to report its restore.
       .filter(({ at }) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
       .map(({ at, bytes }) => {
         const fitting = stored.filter((each) => each.bytes === bytes)
@@ -139,16 +140,16 @@ function findRestoresIn(log: string) {
   })
 }
 
-/** The server reads all its data once to get the size, and only then takes the time for the archive. */
+/** The server scans all data for its size before it takes the archive's timestamp. */
 const BEFORE_ARCHIVE_MS = seconds(5)
-/** That pass, at its slowest. An overloaded host needed 73 s for both passes over 500 MB. */
+/** The slowest rate of that scan. An overloaded host took 73 s to scan and write 500 MB. */
 const BYTES_PER_SECOND = 5_000_000
-/** An archive has whole seconds. */
+/** Archive timestamps are rounded down to seconds. */
 const ROUNDING_MS = seconds(1)
 
 /**
- * Dates the snapshots that were restored, and are not in the record.
- * @param allowsOlder those from before the run count too, and get negative times
+ * Returns a `snapshot` event for each restored snapshot that has none in the record.
+ * @param allowsOlder includes snapshots from before the run, which get negative times
  */
 export const findUnseenSnapshots = (
   events: readonly Event[],
@@ -172,14 +173,14 @@ function earliestStart(at: number, bytes: number, events: readonly Event[]): num
   return Math.min(ofSmall, Math.max(bySize, step?.from ?? bySize))
 }
 
-/** The hashes of restored files that no recorded save has produced. */
+/** Returns the hashes of restored files that no recorded save has produced. */
 function findUnknownFiles(events: readonly Event[]): readonly string[] {
   const known = ['', ...ofType(events, 'snapshot').map(({ sha256 }) => sha256)]
   const restored = new Set(ofType(events, 'restore').map(({ sha256 }) => sha256))
   return [...restored].filter((sha256) => !known.includes(sha256))
 }
 
-/** When the run began, in milliseconds since 1970. */
+/** Returns when the run began, in milliseconds since 1970. */
 function originOf(events: readonly Event[]): number {
   const [clock] = ofType(events, 'clock')
   return Date.parse(clock?.utc ?? '') - (clock?.at ?? 0)
@@ -207,7 +208,7 @@ async function readAndHash(content: Content) {
     if (!result.done) hash.update(result.value)
     return result
   }
-  // Without `return`, the content stays open: the hash needs what follows the archive, too.
+  // An iterator without `return` keeps the stream open, so that trailing bytes are hashed too.
   const snapshot = await readSnapshot({ [Symbol.asyncIterator]: () => ({ next }) })
   while (!(await next()).done);
   return { ...snapshot, sha256: hash.digest('hex') }

@@ -8,16 +8,15 @@ type Listed = Omit<BackupFile, 'open'>
 /** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
 const SMALLEST_BYTES = 4096
 
-/** Whether a file is large enough for a snapshot. */
 export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_BYTES
 
-/** The prefix binds only a user's procedure in a sandbox. The built-in ones have their own layout. */
+/** Returns the S3 prefix that a user's procedure must use in a sandbox. Others may use any. */
 export const requiredPrefix = (
   { origin, isOwnLocation }: Pick<Context, 'origin'> & { isOwnLocation: boolean },
   prefix: string | undefined,
 ) => (origin === 'user' && !isOwnLocation ? prefix : undefined)
 
-/** Returns the files that were stored since then, below the prefix if there is one. There must be one. */
+/** Returns the files stored since `sinceSeconds`, below `prefix` if set. @throws if there is none */
 export function addedSince<File extends Listed>(
   sinceSeconds: number,
   files: readonly File[],
@@ -32,7 +31,7 @@ export function addedSince<File extends Listed>(
   throw new Error(`${added.at(-1)?.name} is outside backups.location, ${location}`)
 }
 
-/** `is`: what a file is instead of a usable backup. `isLocked`: only the team can tell. */
+/** `is` describes an unusable file. `isLocked` marks an encrypted file, which may be usable. */
 export type Finding = {
   readonly name: string
   readonly is?: string | undefined
@@ -45,7 +44,7 @@ export function describeUnreadable(item: Finding, file: Listed): Finding {
   return { name: item.name, is: `too small for a snapshot: ${file.bytes} bytes` }
 }
 
-/** The cluster that a snapshot must be of. */
+/** The cluster from which a snapshot must come. */
 export type Source = {
   readonly mount: string | undefined
   readonly seal: string
@@ -57,7 +56,7 @@ type Examined = Pick<Snapshot, 'problem' | 'savedAt' | 'seal'> & {
   mounts: readonly { id: string }[]
 }
 
-/** Returns what a snapshot is instead of a new, restorable backup of the source. */
+/** Describes a snapshot that is not a new, restorable backup of `source`. Else returns `undefined`. */
 export async function whyUseless(
   { problem, mounts, savedAt = '', seal }: Examined,
   source: Source,
@@ -86,7 +85,7 @@ export function backupStored(added: readonly Listed[], found: Finding[]): string
 
 /** A crontab must have a recurring job, and cron must run. */
 export async function backupScheduled(crontabs: string, findCronPids: () => Promise<string>) {
-  // Only the schedule: the command may contain a token.
+  // Records only the schedule, because the command may contain a token.
   const [schedule] = /^[ \t]*(@(?!reboot)\w+|[\d*]\S*([ \t]+\S+){4})/m.exec(crontabs) ?? []
   if (schedule === undefined) throw new Error('no crontab has a job')
   if ((await findCronPids()) === '') throw new Error('cron is not running')

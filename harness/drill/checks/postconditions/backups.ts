@@ -17,7 +17,7 @@ import { observe } from './service.ts'
 
 /** An object in the bucket, or a file in the project's backup folder. */
 type Stored = BackupFile & {
-  /** Overwrites its middle with zeros, and returns the function that undoes this. */
+  /** Overwrites the middle of the file with zeros, and returns a function that undoes this. */
   readonly damage: () => Promise<() => Promise<unknown>>
 }
 
@@ -31,7 +31,7 @@ export const BACKUP_STORED: Condition = {
   prepare({ cluster, origin }) {
     const isOwnLocation = cluster.backups !== undefined
     const prefix = decide.requiredPrefix({ origin, isOwnLocation }, cluster.names.backupPrefix)
-    // Archives and S3 have whole seconds.
+    // The timestamps of archives and S3 objects have a resolution of one second.
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
@@ -76,7 +76,7 @@ async function examine(
   })
 }
 
-/** The snapshots in a backup, as `unpack` finds them. It ends the download when the loop ends. */
+/** Yields the snapshots in a backup file, and closes the download when the iteration ends. */
 export async function* unpackBackup(file: BackupFile, folder: string): AsyncGenerator<Item> {
   const content = await file.open()
   try {
@@ -86,7 +86,7 @@ export async function* unpackBackup(file: BackupFile, folder: string): AsyncGene
   }
 }
 
-/** The cluster's ID is encrypted in a snapshot. The random ID of a mount is not. */
+/** Identifies the cluster by a mount's UUID, because snapshots encrypt the cluster ID. */
 async function identify(cluster: Cluster): Promise<decide.Source> {
   const vault = cluster.vault('balancer')
   type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
@@ -99,8 +99,8 @@ async function identify(cluster: Cluster): Promise<decide.Source> {
 }
 
 /**
- * A procedure that only reads leaves no trace. It does its job if it can tell a good backup from a
- * damaged one. So it is run again with a damaged one, and once more without: it may fail on any rerun.
+ * A verification procedure changes nothing, so it is tested by rerunning it. It must fail with a
+ * damaged backup, and then pass with the intact one, which shows that the damage was the cause.
  */
 const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
   id: 'damage-noticed',
@@ -118,7 +118,7 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
 export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
 export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
 
-/** Returns the number of the step that failed. */
+/** Runs the procedure again. Returns the number of the failed step, if any. */
 async function rerun({ events, procedure, runAgain }: Context, how: string) {
   events.add({ type: 'note', text: `${procedure} is run again, ${how}` })
   try {
@@ -137,7 +137,7 @@ const placeOf = (cluster: Cluster): string =>
   cluster.backups?.location ??
   [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
 
-/** What is stored and large enough for a snapshot, the newest last. */
+/** Lists the stored files that are large enough for a snapshot, the newest last. */
 export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
   (await listAll(cluster)).filter(decide.mayBeSnapshot)
 
@@ -187,7 +187,7 @@ async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
     }))
 }
 
-/** The folder may be on the operator's host or on a node. */
+/** Lists the backup folder on the operator's host and on each node. */
 async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
   const folder = cluster.names.backupFolder
   if (folder === undefined) return []
@@ -200,7 +200,7 @@ async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
     return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(
       ([, at, bytes, path = '']): Stored => {
         const [file, intact] = [quoted(path), '/var/tmp/.intact-backup']
-        // In place, so that the file keeps its owner and its time.
+        // Edits the file in place, and keeps its owner and modification time.
         const change = (script: string) =>
           shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
         return {

@@ -8,30 +8,31 @@ import type { ChangeRule } from '../../../verdict/record/changes.ts'
 import type { EventLog } from '../../../verdict/record/event-log.ts'
 import { type Check, Unchecked } from '../check.ts'
 
-/** One row of the table: what has to be true after a procedure, built-in or the user's. */
+/** What must be true after a procedure, whether it is built-in or the user's. */
 export type Postcondition = {
   /** Checked in this order. The first one that is missed ends the scenario. */
   readonly conditions: readonly Condition[]
-  /** What it is meant to change. Any other change is a side effect, and fails the run. */
+  /** The procedure's intended changes. Any other change is a side effect, and fails the run. */
   readonly changes?: readonly ChangeRule[]
 }
 
 /** A fact about the cluster or its account. It never depends on the commands of a procedure. */
 export type Condition = {
-  /** Stable: reports, controls and requirements name it. */
+  /** Reports, negative controls and requirements refer to this ID, so it must not change. */
   readonly id: string
   /** A statement: `the barrier key is new`. */
   readonly title: string
   /**
-   * Its check restarts a node or takes seconds. After a repair it waits until no further procedure
-   * follows: until the next fault, the healing or the end of the scenario.
+   * The check restarts a node or takes seconds. After a repair, it is therefore deferred until the
+   * next fault, the healing or the end of the scenario.
    */
   readonly isDisruptive?: true
   /** The check reads only the states of the nodes, the clients' path, and the backups. */
   readonly worksWithoutAdmin?: true
   /**
-   * Called before the first step. It reads the cluster only through {@link takeSample}.
-   * @returns `undefined`: the condition does not apply to this cluster
+   * Called before the procedure's first step. It may read the cluster only through {@link
+   * takeSample}.
+   * @returns `undefined` if the condition does not apply to this cluster
    */
   readonly prepare: (context: Context) => Promise<Observe | undefined> | Observe | undefined
 }
@@ -42,13 +43,12 @@ type Observe = Check['observe']
 export type Context = {
   readonly cluster: Cluster
   readonly events: EventLog
-  /** The name of the procedure, and the variables that it is run with. */
   readonly procedure: string
   readonly values: Values
   readonly origin: Procedure['origin']
   /** A fault was injected, and is not known to be gone. Clients may have no service. */
   readonly isRepair: boolean
-  /** Whether a fault that no procedure can repair, such as a partition, keeps a node away. */
+  /** Whether a node is isolated by a fault that no procedure can repair, such as a partition. */
   readonly mayBeUnreachable: (node: string) => boolean
   /** Runs the procedure once more, unattended and unchecked. @throws {StepFailed} */
   readonly runAgain: () => Promise<void>
@@ -73,12 +73,12 @@ export async function prepareChecks(
 }
 
 const lacksRights: Observe = () =>
-  Promise.reject(new Unchecked('the drill lacks the rights for that on your own cluster'))
+  Promise.reject(new Unchecked('the check needs the root token, which a live drill does not have'))
 
 /**
- * Reads what a check compares with. Before a repair it reads once, while the procedure starts, so that
- * it delays nothing. Without a sample the procedure still runs: it may be one that has to refuse.
- * @returns a function for the check. It throws {@link Unchecked} if there is no sample.
+ * Reads the state before a procedure. For a repair, it reads once and in the background, so as not
+ * to delay the recovery. The procedure runs even if the read fails.
+ * @returns a getter for the sample, which throws {@link Unchecked} if the read failed
  */
 export async function takeSample<T>(
   { isRepair }: Context,
@@ -87,7 +87,9 @@ export async function takeSample<T>(
   const wait = { withinMs: isRepair ? 0 : seconds(20), everyMs: 250 }
   const sample = until('there is a sample', read, wait).catch((cause) => {
     if (isBug(cause)) throw cause
-    throw new Unchecked(`there is no sample from before it: ${lastSeen(cause)}`, { cause })
+    throw new Unchecked(`the state before the procedure could not be read: ${lastSeen(cause)}`, {
+      cause,
+    })
   })
   const ended = sample.catch(() => {}) // thrown by the check
   if (!isRepair) await ended

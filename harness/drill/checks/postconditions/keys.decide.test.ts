@@ -99,7 +99,11 @@ testDecision(decide.rootTokenGenerated, [
   ['only an earlier one is logged', [finished, finished], notLogged],
   ['one was only begun', ['', '[INFO]  core: root generation initialized'], notLogged],
   ['a JSON log has none', ['', '{"@level":"info"}'], notLogged],
-  ['the log level hides it', ['', '[WARN]  core'], new Unchecked('it needs log_level "info"')],
+  [
+    'the log level hides it',
+    ['', '[WARN]  core'],
+    new Unchecked('the check needs log_level "info"'),
+  ],
 ])
 
 testDecision(decide.sealTokensAccepted, [
@@ -107,6 +111,6 @@ testDecision(decide.sealTokensAccepted, [
   [
     'the last is refused',
     [['a', 'b'], async (node) => node === 'a'],
-    new Error('it refuses that of b'),
+    new Error('it refuses the token of b'),
   ],
 ])

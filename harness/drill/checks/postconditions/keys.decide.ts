@@ -13,13 +13,13 @@ export function barrierKeyNew(before: number, term: number): string {
   return `key ${term} has replaced key ${before}`
 }
 
-/** A procedure may store the shares in any format: in base64 or hex, a share has 33 bytes. */
+/** Extracts key shares (33 bytes, in base64 or hex) from text of any format. */
 export function parseShares(text: string): Shares {
   const found = text.match(/\b[0-9a-f]{66}\b|(?<![\w+/])[A-Za-z0-9+/]{44}(?![\w+/])/g)
   return (found ?? []).map((share) => new Secret(share))
 }
 
-/** An earlier rotation on this cluster has replaced the first shares, and may have stored its own. */
+/** Returns the valid shares: the stored ones after an earlier rotation, else the initial ones. */
 export async function findValidShares(stored: Shares, first: Shares, accepts: Accepts) {
   for (const shares of [stored, first]) if (await accepts(shares)) return shares
   throw new Error('an earlier rotation has not stored its shares')
@@ -32,7 +32,7 @@ export async function sharesRotated(
 ): Promise<string> {
   if (await accepts(old)) throw new Error('the old shares still generate a root token')
   const now = await readStored()
-  // They may be with people, or lost.
+  // The new shares may have been handed to key holders, or lost.
   if (now[0]?.reveal() === stored[0]?.reveal()) {
     throw new Unchecked(
       `the old shares are refused, but ${KEY_SHARES_SECRET} in Secrets Manager has no new ones to try`,
@@ -63,11 +63,11 @@ export function kmsKeyEnabled(alias: string, state: string | undefined): string 
   return alias
 }
 
-/** The server logs must have more completed generations than before. */
+/** The servers must have logged a root token generation since the earlier log was read. */
 export function rootTokenGenerated(earlierLog: string, log: string): string {
   const count = (log: string) => log.match(/\broot generation finished\b/g)?.length ?? 0
   if (count(log) > count(earlierLog)) return 'the leader has logged it'
-  if (!/\[INFO\]|"@level":"info"/.test(log)) throw new Unchecked('it needs log_level "info"')
+  if (!/\[INFO\]|"@level":"info"/.test(log)) throw new Unchecked('the check needs log_level "info"')
   throw new Error('no server has logged a completed generation')
 }
 
@@ -77,7 +77,7 @@ export async function sealTokensAccepted(
   isAccepted: (node: string) => Promise<boolean>,
 ): Promise<string> {
   for (const node of nodes) {
-    if (!(await isAccepted(node))) throw new Error(`it refuses that of ${node}`)
+    if (!(await isAccepted(node))) throw new Error(`it refuses the token of ${node}`)
   }
   return nodes.join(', ')
 }

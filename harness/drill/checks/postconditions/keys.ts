@@ -57,7 +57,7 @@ async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
   return shares
 }
 
-/** Whether these shares generate a root token. It is revoked at once. */
+/** Tests key shares by generating a root token, which is revoked at once. */
 async function areAccepted(cluster: Cluster, shares: readonly Secret[]): Promise<boolean> {
   const leader = cluster.vault(await cluster.waitForLeader())
   const token = await generateRootToken(leader, shares).catch(ignoreStatus(400))
@@ -82,7 +82,7 @@ export const KMS_KEY_REPLACED: Condition = {
   },
 }
 
-/** The KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
+/** Returns the KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   const { http } = cluster.vault(await cluster.waitForLeader())
   const { status, snapshot } = await fetchSnapshot(http, cluster.need('admin').rootToken)
@@ -102,7 +102,7 @@ async function restartOneNode({ cluster, events }: Context, signal: AbortSignal)
   }
 }
 
-/** Disables those of the keys that are enabled, for as long as `act` takes. */
+/** Disables the KMS keys while `act` runs, and then restores their state. */
 async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: () => Promise<T>) {
   const { DisableKeyCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await kmsClient(cluster.data.awsUrl)
@@ -115,7 +115,7 @@ async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: ()
   return await act()
 }
 
-/** `Enabled`, `Disabled` or `PendingDeletion`. @param key its alias, or its ARN in any region */
+/** Returns a KMS key's state, such as `Enabled`. @param key an alias, or an ARN in any region */
 export async function stateOfKey({ data }: Cluster, key: string): Promise<string | undefined> {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await kmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(key)?.[1])
@@ -134,7 +134,7 @@ export const KMS_KEY_ENABLED: Condition = {
       ),
 }
 
-/** A careful procedure revokes the token, and the audit log omits these endpoints. */
+/** Reads the server logs, because the token may be revoked, and generate-root is not audited. */
 export const ROOT_TOKEN_GENERATED: Condition = {
   id: 'root-token-generated',
   title: 'key shares have generated a root token',

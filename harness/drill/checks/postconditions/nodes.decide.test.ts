@@ -10,9 +10,13 @@ testDecision(decide.nodesRestarted, [
   [
     'one started earlier',
     [5000, mapOf({ a: at(5000), b: at(4999) })],
-    new Error('these were not: b'),
+    new Error('these servers were not restarted: b'),
   ],
-  ['a start is unknown', [5000, mapOf({ a: undefined })], new Error('these were not: a')],
+  [
+    'a start is unknown',
+    [5000, mapOf({ a: undefined })],
+    new Error('these servers were not restarted: a'),
+  ],
 ])
 
 testDecision(decide.disksAre, [
@@ -21,12 +25,12 @@ testDecision(decide.disksAre, [
   [
     'one was not replaced',
     ['new', 5000, mapOf({ a: 5, b: 4 })],
-    new Error('these have their old data: b'),
+    new Error('these nodes have their old data: b'),
   ],
   [
     'one was not kept',
     ['old', 5000, mapOf({ a: 5, b: 4 })],
-    new Error('these have lost their old data: a'),
+    new Error('these nodes have lost their old data: a'),
   ],
   [
     'an age is unknown',
@@ -91,7 +95,7 @@ testDecision(decide.sealMigrated, [
 
 const [old, renewed] = [{ fingerprint: '01' }, { fingerprint: '02' }]
 const before = mapOf({ a: old, b: old })
-const nothingNew = new NotYet('nothing is new on a, b')
+const nothingNew = new NotYet('no new certificate is presented by a, b')
 
 testDecision(decide.certificateRenewed, [
   ['one is new', [before, mapOf({ a: old, b: renewed })], 'b'],
@@ -101,6 +105,6 @@ testDecision(decide.certificateRenewed, [
   [
     'a new one is not trusted',
     [before, mapOf({ a: renewed, b: { ...renewed, problem: 'CERT_HAS_EXPIRED' } })],
-    new NotYet('they reject that of b: CERT_HAS_EXPIRED'),
+    new NotYet('clients reject the certificate of b: CERT_HAS_EXPIRED'),
   ],
 ])

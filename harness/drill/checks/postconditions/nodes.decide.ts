@@ -12,7 +12,7 @@ const namesOf = (nodes: Iterable<[string, unknown]>) => [...nodes].map(([node]) 
 /** Each server must have started since the procedure began. @param starts in ISO 8601 */
 export function nodesRestarted(begunMs: number, starts: ByNode<string | undefined>): string {
   const old = [...starts].filter(([, start = '']) => !(Date.parse(start) >= begunMs))
-  if (old.length > 0) throw new Error(`these were not: ${namesOf(old)}`)
+  if (old.length > 0) throw new Error(`these servers were not restarted: ${namesOf(old)}`)
   return namesOf(starts)
 }
 
@@ -25,19 +25,19 @@ export function disksAre(wanted: 'new' | 'old', begunMs: number, births: ByNode<
   const wrong = [...births].filter(([, birth]) => ageOf(birth) !== wanted)
   if (wrong.length === 0) return namesOf(births)
   const verb = wanted === 'new' ? 'have' : 'have lost'
-  throw new Error(`these ${verb} their old data: ${namesOf(wrong)}`)
+  throw new Error(`these nodes ${verb} their old data: ${namesOf(wrong)}`)
 }
 
-/** The nodes in the variable `node`. After a fault, its witness knows better which node was broken. */
+/** Returns the nodes in the variable `node`. For a repair, the fault's witness checks them instead. */
 export const namedNodes = ({ values, isRepair }: Pick<Context, 'values' | 'isRepair'>): string[] =>
   isRepair ? [] : (values.node ?? '').split(' ').filter(Boolean)
 
-/** A package has a revision, which the server does not report: 2.0.1-1. */
+/** Removes the package revision (the `-1` of 2.0.1-1), which the server does not report. */
 export const versionOfPackage = (version: string | undefined) => version?.replace(/-\d+$/, '')
 
 type Goal = { wanted: string | undefined; direction: 1 | -1; before: readonly string[] }
 
-/** All nodes must run the wanted version. Without one, any step in the given direction counts. */
+/** All nodes must run `wanted`. If that is unset, any change of version in `direction` counts. */
 export function versionInstalled({ wanted, direction, before }: Goal, now: ByNode<string>): string {
   const [version = '', ...others] = new Set(now.values())
   const isRight = wanted
@@ -66,9 +66,9 @@ export function certificateRenewed(before: Certificates, after: Certificates): s
     const old = before.get(node)
     return now && old && now.fingerprint !== old.fingerprint
   })
-  if (renewed.length === 0) throw new NotYet(`nothing is new on ${namesOf(after)}`)
+  if (renewed.length === 0) throw new NotYet(`no new certificate is presented by ${namesOf(after)}`)
   for (const [node, now] of renewed) {
-    if (now?.problem) throw new NotYet(`they reject that of ${node}: ${now.problem}`)
+    if (now?.problem) throw new NotYet(`clients reject the certificate of ${node}: ${now.problem}`)
   }
   return namesOf(renewed)
 }

@@ -7,7 +7,7 @@ import { type Condition, type Context, takeSample } from './condition.ts'
 import * as decide from './nodes.decide.ts'
 import { eventually } from './service.ts'
 
-/** One fact of each node. */
+/** Calls `find` for all nodes in parallel, and returns the results by node. */
 const ofNodes = async <T>(nodes: readonly string[], find: (node: string) => Promise<T>) =>
   new Map(await Promise.all(nodes.map(async (node) => [node, await find(node)] as const)))
 
@@ -24,7 +24,7 @@ export const NODES_RESTARTED: Condition = {
   },
 }
 
-/** A restore replaces `vault.db`. Only a node that starts without data creates `raft.db`. */
+/** A disk's age is the age of `raft.db`, which a restore keeps, unlike `vault.db`. */
 const disksAre = (
   wanted: 'new' | 'old',
   title: string,
@@ -55,7 +55,7 @@ export const DISKS_KEPT = disksAre('old', 'every node has kept its disk', allNod
 export const ALL_DISKS_NEW = disksAre('new', 'every node has a new disk', allNodes)
 export const NAMED_DISKS_NEW = disksAre('new', 'the named node has a new disk', decide.namedNodes)
 
-/** @param direction 1: an upgrade; -1: a rollback */
+/** @param direction 1 for an upgrade, -1 for a rollback */
 const versionIs = (title: string, direction: 1 | -1): Condition => ({
   id: 'version-installed',
   title,
@@ -111,7 +111,7 @@ export const CERTIFICATE_RENEWED: Condition = {
   },
 }
 
-/** What a node presents to a new connection. `undefined`: there is no handshake within 3 s. */
+/** Returns a node's TLS certificate, or `undefined` if no handshake succeeds within 3 s. */
 async function certificateOf(cluster: Cluster, node: string) {
   const { host, port, ca, servername } = cluster.endpoint(node)
   const socket = connect({ host, port, ca, servername, rejectUnauthorized: false })

@@ -8,7 +8,7 @@ const lost = new Error('secret/a has lost its value')
 
 testDecision(decide.secretsRecovered, [
   ['two are back', ['app', before, mapOf({ a: '1', b: '2', c: '3' })], '2 below secret/app'],
-  ['none is back', ['app', before, before], new Error('nothing is back below secret/app')],
+  ['none is back', ['app', before, before], new Error('no secret was recovered below secret/app')],
   ['another one has changed', ['app', before, mapOf({ a: '0', b: '2' })], lost],
   ['another one is gone', ['app', before, mapOf({ b: '2', c: '3' })], lost],
 ])

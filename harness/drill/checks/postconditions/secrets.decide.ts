@@ -12,7 +12,7 @@ type Fingerprints = ReadonlyMap<string, string>
 export function secretsRecovered(path: string, before: Fingerprints, now: Fingerprints): string {
   const changed = [...before.keys()].find((each) => now.get(each) !== before.get(each))
   if (changed !== undefined) throw new Error(`secret/${changed} has lost its value`)
-  if (now.size === before.size) throw new Error(`nothing is back below secret/${path}`)
+  if (now.size === before.size) throw new Error(`no secret was recovered below secret/${path}`)
   return `${now.size - before.size} below secret/${path}`
 }
 
@@ -57,13 +57,12 @@ export async function revocationsRepeated(
   return `${revoked.size} revoked tokens are refused`
 }
 
-/** The list of locked roles must be empty. */
 export function rolesUnlocked({ length }: readonly unknown[]): string {
   if (length > 0) throw new Error(`sys/locked-users has ${count(length, 'role')}`)
   return 'sys/locked-users has none'
 }
 
-/** A lease does not name its user. So this compares numbers: each lease has one user. */
+/** The numbers of users and leases must be equal. A lease does not name its database user. */
 export function orphansDropped(users: number, leases: number): string {
   if (users !== leases) throw new NotYet(`there are ${users} users and ${leases} leases`)
   return `${users} users`

@@ -10,10 +10,10 @@ import { type Condition, ignoreStatus, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
 import { eventually, observe, PROBES } from './service.ts'
 
-/** Folders of `secret/` that change during any procedure (see `drill/traffic/clients.ts`), or are too large. */
+/** Folders of `secret/` that are not compared, because they change constantly or are too large. */
 const BUSY = ['journal', 'register', 'deleted', PROBES, CLOCK_FOLDER, SYNTHETIC]
 
-/** The witness of the fault `secrets-deleted` knows the old values, and compares them. */
+/** The recovered values themselves are compared by the witness of the fault `secrets-deleted`. */
 export const SECRETS_RECOVERED: Condition = {
   id: 'secrets-recovered',
   title: 'a lost secret is back, and the others are unchanged',
@@ -27,7 +27,7 @@ export const SECRETS_RECOVERED: Condition = {
   },
 }
 
-/** The value of a deleted version cannot be sampled. Only an undelete brings it back. */
+/** Samples the version number, because the value of a deleted version cannot be read. */
 export const SECRET_UNDELETED: Condition = {
   id: 'secret-undeleted',
   title: 'the secret has its last value again',

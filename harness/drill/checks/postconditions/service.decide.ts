@@ -6,13 +6,13 @@ import { ignoreStatus } from './condition.ts'
 type Nodes = readonly string[]
 type Healths = ReadonlyMap<string, Health | undefined>
 
-/** A fact that could not be read in time refutes nothing. Any other error is thrown as it is. */
+/** Rethrows a timeout as {@link Unchecked}, and any other error unchanged. */
 export function uncheckedOnTimeout(cause: unknown): never {
   throw cause instanceof NeverHappened ? new Unchecked(lastSeen(cause), { cause }) : cause
 }
 
 type Hosts = {
-  /** If `false`, a node whose host is gone is left to another procedure. */
+  /** Whether the procedure must also bring back the nodes whose hosts are gone. */
   readonly areLostOnesBack: boolean
   readonly mayBeUnreachable: (node: string) => boolean
   readonly exists: (node: string) => Promise<boolean | undefined>
@@ -45,7 +45,6 @@ export async function nodesVote(nodes: Nodes, expected: Nodes, waitForVoters: ()
   return `${expected.length} healthy voters`
 }
 
-/** Returns the nodes that respond as standbys. */
 export const standbysOf = (nodes: Nodes, healths: Healths): Nodes =>
   nodes.filter((node) => healths.get(node) === 'standby')
 
@@ -55,7 +54,6 @@ export async function writesSucceed(count: number, write: () => Promise<void>): 
   return `${count} writes in a row were acknowledged`
 }
 
-/** The serving region must be the wanted one. */
 export function dnsLeadsTo(wanted: string, serving: string): string {
   if (serving !== wanted) throw new NotYet(`it leads to ${serving}`)
   return serving
@@ -73,7 +71,7 @@ export async function regionClosed(write: () => Promise<void>): Promise<string> 
   return `${FAILED_WRITES} writes in a row failed`
 }
 
-/** A read of the secret that no backup has must return 404. */
+/** Reading the marker secret must return 404. */
 export async function dataReplaced(read: Promise<unknown>): Promise<string> {
   const isThere = await read.then(() => true, ignoreStatus(404))
   if (isThere) throw new NotYet('a secret that is newer than every backup is still there')

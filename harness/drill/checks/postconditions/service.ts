@@ -15,7 +15,7 @@ import * as decide from './service.decide.ts'
 export const PROBES = 'postconditions'
 
 /**
- * Repeats a probe, because a procedure may end while its last command still takes effect. The limit
+ * Retries a probe, because a procedure may end while its last command still takes effect. The timeout
  * covers a server's start and an election.
  * @throws {NeverHappened} with what the probe last saw
  */
@@ -28,7 +28,7 @@ export function eventually<T>(
   return until('the postcondition holds', probe, { withinMs, everyMs: 250, signal })
 }
 
-/** Reads a fact that a check needs. @throws {Unchecked} if the cluster does not tell it */
+/** Reads a value that a check needs, with retries. @throws {Unchecked} on timeout */
 export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Promise<T>) =>
   eventually(cluster, signal, read).catch(decide.uncheckedOnTimeout)
 
@@ -59,7 +59,7 @@ const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condit
 export const NODES_STARTED = nodesServe('nodes-started', 'the node of each host serves', false)
 export const ALL_NODES_VOTE = nodesServe('all-nodes-vote', 'all nodes are healthy voters', true)
 
-/** A standby that was stopped is left to `replace-node`. */
+/** Stopped standbys are ignored, because the procedure `replace-node` repairs them. */
 export const NO_STANDBY_BEHIND: Condition = {
   id: 'no-standby-behind',
   title: 'each standby that responds applies new writes',
@@ -75,7 +75,7 @@ export const NO_STANDBY_BEHIND: Condition = {
       }),
 }
 
-/** As a client does it: with its token, on a new connection, through the load balancer. */
+/** Writes a secret with the clients' token, on a new connection through the load balancer. */
 async function write(cluster: Cluster): Promise<void> {
   const http = new HttpClient(cluster.endpoint('balancer'), { keepAlive: false })
   await new VaultApi('the load balancer', http, cluster.data.clientsToken)
@@ -83,7 +83,7 @@ async function write(cluster: Cluster): Promise<void> {
     .finally(() => http.close())
 }
 
-/** @param count in a row. A load balancer may send only some connections to a lost node. */
+/** Requires `count` writes in a row, because a balancer may send only some to a lost node. */
 export const writesSucceed = (count = 3): Condition => ({
   id: 'writes-succeed',
   title: 'clients can write',
@@ -126,7 +126,7 @@ export const SECOND_REGION_CLOSED: Condition = {
     },
 }
 
-/** No backup has a secret that is written as the procedure begins. So a restore removes it. */
+/** Writes a marker secret as the procedure begins. No backup has it, so a restore removes it. */
 export const DATA_REPLACED: Condition = {
   id: 'data-replaced',
   title: 'the data is that of a backup',

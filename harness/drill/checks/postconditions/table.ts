@@ -45,7 +45,7 @@ import { BACKUPS_CONTINUE, PODS_LOG_IN } from './workloads.ts'
 /** The clients' token exists only in this cluster's data. So an empty cluster does not pass. */
 const SERVES = [ALL_NODES_VOTE, writesSucceed()]
 
-/** By the name of the procedure, so that a row also holds for the user's procedure of that name. */
+/** Keyed by procedure name. A row also applies to the user's procedure of that name. */
 export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'after-restore': { conditions: [REVOCATIONS_REPEATED, ROLES_UNLOCKED] },
   'audit-blocked': { conditions: [writesSucceed()] },
@@ -101,7 +101,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'unlock-data-file': { conditions: [NODES_STARTED, DISKS_KEPT] },
   'unseal-nodes': { conditions: [NODES_STARTED] },
   'unseal-transit': { conditions: [SEAL_TOKEN_ACCEPTED, NODES_STARTED] },
-  // Vault 2 brings this policy. Its new secrets engine is built in, and is not compared.
+  // Vault 2 adds the policy `default-ceiling`. Its new built-in secrets engine is not compared.
   upgrade: {
     conditions: [UPGRADED, ALL_NODES_VOTE],
     changes: ['adds backups', 'adds policies default-ceiling'],
@@ -110,6 +110,6 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'writes-fail': { conditions: [writesSucceed()] },
 }
 
-/** The conditions of a procedure. A file that is run by its path has none. */
+/** Returns the conditions of a procedure. A file that is run by its path has none. */
 export const conditionsOf = (procedure: string): readonly Condition[] =>
   POSTCONDITIONS[procedure]?.conditions ?? []

@@ -15,10 +15,9 @@ export type Alias = {
   readonly metadata: Readonly<Record<string, string>> | null
 }
 
-/** The full name of a Kubernetes object. */
 export const nameOf = ({ namespace, name }: Named): string => `${namespace}/${name}`
 
-/** A new CronJob may have another name. @throws {Error} if an earlier schedule is gone */
+/** Each earlier schedule must still exist, although its CronJob may have a new name. */
 export function schedulesKept(earlier: readonly CronJob[], now: readonly CronJob[]): void {
   const lost = earlier.find(({ schedule }) => !now.some((each) => each.schedule === schedule))
   if (lost === undefined) return
@@ -27,7 +26,7 @@ export function schedulesKept(earlier: readonly CronJob[], now: readonly CronJob
   throw new Error(`the CronJob ${nameOf(lost)} with the schedule "${lost.schedule}" ${state}`)
 }
 
-/** At least one login must succeed. A login that fails is a miss, also without a sample. */
+/** There must be a login to try. A failed login misses the check even if the sample is missing. */
 export async function podsLogIn(
   sample: Promise<readonly Alias[]>,
   countLogins: (aliases: readonly Alias[]) => Promise<number>,

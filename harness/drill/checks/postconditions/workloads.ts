@@ -11,7 +11,7 @@ import * as decide from './workloads.decide.ts'
 
 type Workloads = Capabilities['workloads']
 
-/** It runs each CronJob as its schedule would. It applies if an earlier procedure has left one. */
+/** Runs each CronJob once. Applies only if an earlier procedure has created a CronJob. */
 export const BACKUPS_CONTINUE: Condition = {
   id: 'backups-continue',
   title: 'if a CronJob made the backups, one makes them again',
@@ -82,7 +82,7 @@ async function readAliases(root: VaultApi): Promise<readonly Alias[]> {
   return aliases
 }
 
-/** Returns the ID of the entity. */
+/** Logs in as a ServiceAccount, and returns the ID of its entity. */
 async function logIn(
   cluster: Cluster,
   mount: string,

@@ -5,7 +5,7 @@ import { KEY_SHARES_SECRET } from '../../../cluster/aws/aws.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
 import { NotYet } from '../../../lib/until.ts'
 
-/** Name → the settings that are compared. */
+/** The compared settings of each item, by the item's name. */
 export type Items = Readonly<Record<string, Readonly<Record<string, unknown>>>>
 
 /** Returns the node that leads. @throws {NotYet} unless there is exactly one */
@@ -28,7 +28,7 @@ type Mount = {
 /** Nobody can disable these engines, and a new release may add or tune them. */
 const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|agent[_-]registry)$/
 
-/** A mount that was disabled and enabled again has lost its data. Only its accessor shows that. */
+/** Includes each mount's accessor, which alone reveals that the mount was recreated empty. */
 export function mounts(listed: Record<string, Mount> | null): Items {
   const ofUsers = Object.entries(listed ?? {}).filter(([, { type }]) => !BUILT_IN.test(type))
   return mapValues(Object.fromEntries(ofUsers), ({ type, accessor, options, config }) => {
@@ -47,7 +47,7 @@ export const autopilot = (settings: Record<string, unknown>): Items =>
 
 type Peers = { config: { servers: { address: string; voter: boolean }[] } }
 
-/** By address: a node without `node_id` gets a new ID with a new disk. */
+/** Keys the peers by address, because a node without `node_id` gets a new ID with a new disk. */
 export const peers = ({ config }: Peers): Items =>
   Object.fromEntries(config.servers.map(({ address, voter }) => [address, { voter }]))
 
@@ -57,7 +57,7 @@ export function kmsKeys(keys: readonly KeyMetadata[]): Items {
   return Object.fromEntries(ofUsers.map(({ KeyId, KeyState }) => [KeyId, { state: KeyState }]))
 }
 
-/** The key that each alias points to, except for the aliases that AWS manages. */
+/** Returns the key that each alias points to, except for the aliases that AWS manages. */
 export function kmsAliases(aliases: readonly AliasListEntry[]): Items {
   return Object.fromEntries(
     aliases
@@ -66,7 +66,7 @@ export function kmsAliases(aliases: readonly AliasListEntry[]): Items {
   )
 }
 
-/** The version that each stage, such as `AWSCURRENT`, points to. No share is read. */
+/** Returns the version that each stage, such as `AWSCURRENT`, points to. No share is read. */
 export function keyShares(secrets: readonly SecretListEntry[]): Items {
   const secret = secrets.find(({ Name, DeletedDate }) => Name === KEY_SHARES_SECRET && !DeletedDate)
   return Object.fromEntries(

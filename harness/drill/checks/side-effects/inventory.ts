@@ -44,7 +44,7 @@ const OF_ACCOUNT: Record<Exclude<Part, keyof typeof OF_LEADER>, Reader<Cluster>>
   'key-shares': readKeyShares,
 }
 
-/** Reads all parts once, from the leader and from AWS. It changes nothing, and waits for nothing. */
+/** Reads all parts from the leader and from AWS, without retries. */
 export async function readInventory(cluster: Cluster): Promise<Inventory> {
   const items: Partial<Record<Part, Items>> = {}
   const unread: Partial<Record<Part, string>> = {}
@@ -67,12 +67,12 @@ export async function readInventory(cluster: Cluster): Promise<Inventory> {
   return { items, unread }
 }
 
-/** Not the load balancer: a fault or a procedure may have closed it. */
+/** Returns the leader's own API, because a fault or a procedure may have closed the balancer. */
 async function leaderOf(cluster: Cluster): Promise<VaultApi> {
   return cluster.vault(decide.onlyLeader(await cluster.healths()))
 }
 
-/** Names in a namespace begin with it: `team/secret/`. */
+/** Reads each namespace, and prefixes its items' names with it: `team/secret/`. */
 function inEachNamespace(
   read: (api: VaultApi, namespace: string) => Promise<Items>,
 ): Reader<VaultApi> {
@@ -96,7 +96,7 @@ async function readMounts(api: VaultApi, path: string): Promise<Items> {
 async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
   const { keys } = await get<{ keys: string[] }>(api, `${namespace}sys/policies/acl?list=true`)
   const policies: Record<string, Items[string]> = {}
-  // One at a time: a user may have hundreds, and clients are being measured.
+  // Reads sequentially, because hundreds of parallel requests would slow the measured clients.
   for (const name of keys.filter((each) => each !== 'root')) {
     const path = `${namespace}sys/policies/acl/${encodeURIComponent(name)}`
     const { policy } = await get<{ policy: string }>(api, path)
@@ -105,7 +105,7 @@ async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
   return policies
 }
 
-/** `BUCKET/KEY` of each object. Deleting the current version counts as removing it. */
+/** Lists all objects as `BUCKET/KEY`. An object whose current version is deleted is absent. */
 async function readBackups({ data }: Cluster): Promise<Items> {
   const { ListBucketsCommand, paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
   using client = await s3Client(data.awsUrl)
@@ -133,7 +133,7 @@ async function readBuckets({ data }: Cluster): Promise<Items> {
 
 type Kms = Awaited<ReturnType<typeof kmsClient>>
 
-/** Names in the second region end with it: `alias/vault-unseal (us-west-2)`. */
+/** Reads each region. The second region's items get a suffix: `alias/vault-unseal (us-west-2)`. */
 async function inEachRegion({ data }: Cluster, read: Reader<Kms>): Promise<Items> {
   const regions = data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
   const all = regions.map(async (region) => {

@@ -189,7 +189,7 @@ test.each([
     'before',
     [denied, withPolicy],
     false,
-    [{ part: 'policies', why: 'it could not be read before' }],
+    [{ part: 'policies', why: 'the state before the procedure could not be read' }],
   ],
   ['on a broken cluster', [withPolicy, denied], false, [{ part: 'policies', why: '403' }]],
   ['during an election', [empty, denied, empty], true, []],

@@ -23,10 +23,9 @@ type Parts = {
 export const READABLE_WITHIN_MS = seconds(20)
 
 /**
- * Finds what procedures change besides their job. Nothing is read during a recovery: the baseline of a
- * repair is from before its fault, and the comparison waits until no further procedure follows. What the
- * faults themselves change is left out. After a restore, an item may also be as it was at the snapshot.
- * It needs the root token, so it does nothing on the user's own cluster.
+ * Compares inventories to find what procedures change besides their job. The baseline of a repair is
+ * from before its fault, so that nothing is read during the recovery. Changes by faults are ignored.
+ * After a restore, an item may also have its state from the snapshot. Reading needs the root token.
  */
 export class SideEffects {
   readonly #parts: Parts
@@ -34,14 +33,14 @@ export class SideEffects {
   readonly #readings: (Inventory & { readonly at: number })[] = []
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
-  readonly #ofFaults: ChangeRule[] = []
+  readonly #faultChanges: ChangeRule[] = []
 
   constructor(parts: Parts) {
     this.#parts = parts
     this.#events = parts.events
   }
 
-  /** Reads a new baseline. A part that cannot be read, or is yet to be compared, keeps its old one. */
+  /** Reads a new baseline, except for parts that are unreadable or still await their comparison. */
   async sample(): Promise<void> {
     const { items } = await this.#read()
     for (const part of Part.options) {
@@ -51,7 +50,7 @@ export class SideEffects {
 
   /** Leaves out what a fault or its healing changes, for the rest of the run. */
   exclude(changes: readonly ChangeRule[] = []): void {
-    this.#ofFaults.push(...changes)
+    this.#faultChanges.push(...changes)
   }
 
   /** Attributes all changes from now until the next comparison to this procedure. */
@@ -66,21 +65,21 @@ export class SideEffects {
   }
 
   /**
-   * Compares what can be compared now. Call it before anything but a procedure changes the cluster.
-   * Unreadable parts wait for a later call. So do changed Raft peers: a new one votes only after a while.
+   * Compares the readable parts, and leaves the others for a later call. Changed Raft peers are left
+   * too, because a new peer becomes a voter only after a while.
    */
   async compare(signal: AbortSignal, withinMs: number): Promise<void> {
     if (this.#windows.size === 0) return
     const inventory = await this.#readWithin(withinMs, signal)
     const isReady = (part: Part) =>
       inventory.items[part] &&
-      (part !== 'raft-peers' || this.#changesOf(part, inventory).length === 0)
+      (part !== 'raft-peers' || this.#listChanges(part, inventory).length === 0)
     this.#record([...this.#windows.keys()].filter(isReady), inventory)
   }
 
   /**
-   * Compares all that is left, at the end of a run. What cannot be read is recorded as such.
-   * @param isServed `false`: the cluster is broken, and it does not wait for a leader
+   * Compares all remaining parts at the end of a run, and records unreadable ones as not checked.
+   * @param isServed if `false`, the cluster is broken, so failed reads are not retried
    */
   async conclude(signal: AbortSignal, isServed: boolean): Promise<void> {
     if (this.#windows.size === 0) return
@@ -94,7 +93,7 @@ export class SideEffects {
     return inventory
   }
 
-  /** Returns the last reading, also when it is incomplete. */
+  /** Retries until all parts are read or the timeout expires, and returns the last reading. */
   async #readWithin(withinMs: number, signal: AbortSignal): Promise<Inventory> {
     const readAll = async () => {
       const [why] = Object.values((await this.#read()).unread)
@@ -114,12 +113,14 @@ export class SideEffects {
     for (const group of Map.groupBy(parts, (part) => proceduresOf(part).join()).values()) {
       const procedures = proceduresOf(group[0] as Part)
       const unread = group.flatMap((part) => {
-        const why = this.#baseline[part] ? inventory.unread[part] : 'it could not be read before'
+        const why = this.#baseline[part]
+          ? inventory.unread[part]
+          : 'the state before the procedure could not be read'
         return why === undefined ? [] : { part, why }
       })
       const changes = group
-        .flatMap((part) => this.#changesOf(part, inventory))
-        .map((change) => ({ ...change, meant: this.#whoMeant(change, procedures) }))
+        .flatMap((part) => this.#listChanges(part, inventory))
+        .map((change) => ({ ...change, meant: this.#classifyIntent(change, procedures) }))
       this.#events.add(checkSideEffects({ procedures, changes, unread }))
     }
     for (const part of parts) {
@@ -128,18 +129,18 @@ export class SideEffects {
     }
   }
 
-  #changesOf(part: Part, { items }: Inventory): readonly Change[] {
+  #listChanges(part: Part, { items }: Inventory): readonly Change[] {
     const [before, after] = [this.#baseline[part], items[part]]
     if (before === undefined || after === undefined) return []
     const isScheduled = ofType(this.#events.all, 'cron-jobs').length > 0
-    const ofOthers = isScheduled ? [...this.#ofFaults, 'adds backups'] : this.#ofFaults
-    return findChanges(part, [before, ...this.#atSnapshots(part)], after)
+    const ofOthers = isScheduled ? [...this.#faultChanges, 'adds backups'] : this.#faultChanges
+    return findChanges(part, [before, ...this.#findSnapshotStates(part)], after)
       .filter((change) => !ofOthers.some((rule) => covers(rule, change)))
       .map((change) => (part === 'kms-keys' ? this.#withAlias(change) : change))
   }
 
-  /** The readings just before and after each snapshot that the procedures have restored. */
-  #atSnapshots(part: Part): readonly Items[] {
+  /** Returns the readings just before and after each snapshot that the procedures have restored. */
+  #findSnapshotStates(part: Part): readonly Items[] {
     if (!(part in IN_SNAPSHOT)) return []
     const { from = 0 } = this.#windows.get(part) ?? {}
     const earlier = this.#readings.filter(({ at, items }) => at <= from && items[part])
@@ -154,14 +155,14 @@ export class SideEffects {
       .filter((items) => items !== undefined)
   }
 
-  /** The ID of a key means nothing to a reader. */
+  /** Replaces the ID of a KMS key with its alias, for readability. */
   #withAlias(change: Change): Change {
     const aliases = Object.entries(this.#baseline['kms-aliases'] ?? {})
     const [name = change.name] = aliases.find(([, { key }]) => key === change.name) ?? []
     return { ...change, name }
   }
 
-  #whoMeant(change: Change, procedures: readonly string[]): 'job' | 'declared' | 'no' {
+  #classifyIntent(change: Change, procedures: readonly string[]): 'job' | 'declared' | 'no' {
     const isIn = (rulesOf: (procedure: string) => readonly string[] | undefined) =>
       procedures.some((procedure) => rulesOf(procedure)?.some((rule) => covers(rule, change)))
     if (isIn((procedure) => POSTCONDITIONS[procedure]?.changes)) return 'job'
@@ -170,8 +171,8 @@ export class SideEffects {
 }
 
 /**
- * The items of a part that are as in none of the baselines.
- * @param baselines the states that are no change. A change is described against the first one
+ * Returns a change for each item that differs from all baselines.
+ * @param baselines the accepted states; changes are described relative to the first
  */
 export function findChanges(
   part: Part,

@@ -5,7 +5,7 @@ import { connectEngine } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
 import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
-import { compareCopies } from './copies.ts'
+import { compareCopies } from './replicas.ts'
 
 const run = `copies-test-${process.pid}`
 const engine = await connectEngine()

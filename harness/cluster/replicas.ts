@@ -3,11 +3,10 @@ import { join } from 'node:path'
 import { minutes, seconds } from '../lib/time.ts'
 import { until } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Request, Response } from './copies.decide.ts'
-import * as decide from './copies.decide.ts'
+import type { Request, Response } from './replicas.decide.ts'
+import * as decide from './replicas.decide.ts'
 import type { Shell } from './shell.ts'
 
-/** What a comparison needs of a cluster. */
 type Nodes = {
   readonly nodes: readonly string[]
   readonly paths: { readonly data: string }
@@ -27,7 +26,7 @@ export async function recordCopies(cluster: Nodes, events: EventLog, signal?: Ab
 }
 
 /**
- * Compares the nodes' storage, entry by entry. Nodes that have applied the Raft log up to the same
+ * Compares the replicas, entry by entry. Nodes that have applied the Raft log up to the same
  * index must have the same data. A lagging node has 20 s to catch up.
  * @throws {NeverHappened} when a node keeps lagging, or its data cannot be read
  */
@@ -47,7 +46,7 @@ function readAll<Item>(disks: readonly Disk[], request: Request, signal: AbortSi
   return until(
     'all nodes have applied the same writes',
     async () => {
-      await atSameIndex({}) // before a scan of seconds
+      await atSameIndex({}) // a cheap test first, because a scan takes seconds
       return decide.requireProgress(await atSameIndex(request))
     },
     { withinMs: seconds(20), everyMs: 250, signal },

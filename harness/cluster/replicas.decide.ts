@@ -9,13 +9,13 @@ type Comparison = {
   readonly different: readonly { node: string; entries: number; example: string }[]
 }
 
-/** Sums of all parts behind a key, or the entries of ranges. Empty: only the position. */
+/** Asks for the checksums of the parts `after` a key, the entries in `ranges`, or just the position. */
 export type Request = { readonly after?: string; readonly ranges?: readonly Range[] }
 
-/** `items` end at the server's next write. `position` is null if that came first. */
+/** A write by the server truncates `items`. `position` is null if a write interrupted its read. */
 export type Response<Item> = { readonly position: string | null; readonly items: readonly Item[] }
 
-/** Returns at least one item for each node. All are of the same index. */
+/** Returns at least one item for each node, all read at the same Raft index. */
 type ReadAll = <Item>(request: Request) => Promise<(readonly Item[])[]>
 
 /** The keys are read as Latin-1. */
@@ -23,14 +23,15 @@ type Range = { readonly after: string; readonly last: string }
 type Part = Range & { readonly entries: number; readonly sum: string }
 type Entry = readonly [key: string, sha256: string]
 
-/** The `last` of the last part. */
+/** Sorts after every key, and so marks the end of the last part. */
 const END = '\u0100'
 /** About 16,000 entries. */
 const RANGES_PER_REQUEST = 64
 
 /**
- * Each node sums up its own file in parts. Entries are fetched only where the sums differ. A write
- * ends a scan, and the next one continues there: all nodes read a range at the same index.
+ * Compares checksums of key ranges, and fetches entries only where they differ. When a write
+ * interrupts a scan, the next scan resumes there, so that all nodes read each range at the same Raft
+ * index.
  */
 export async function compare(nodes: readonly string[], readAll: ReadAll): Promise<Comparison> {
   let { entries, unequal } = await compareSums(readAll)
@@ -39,10 +40,10 @@ export async function compare(nodes: readonly string[], readAll: ReadAll): Promi
     const ranges = unequal.slice(0, RANGES_PER_REQUEST)
     const listed = await readAll<readonly Entry[]>({ ranges })
     const count = Math.min(...listed.map(({ length }) => length))
-    const copies = listed.map((lists) => new Map(lists.slice(0, count).flat()))
-    for (const key of new Set(copies.flatMap((copy) => [...copy.keys()]))) {
+    const replicas = listed.map((lists) => new Map(lists.slice(0, count).flat()))
+    for (const key of new Set(replicas.flatMap((replica) => [...replica.keys()]))) {
       entries++
-      const values = copies.map((copy) => copy.get(key))
+      const values = replicas.map((replica) => replica.get(key))
       for (const own of found.filter((_, i) => isUnlikeMost(i, values))) {
         own.entries++
         own.example ||= `data/${key}`
@@ -105,7 +106,7 @@ export function requireProgress<Item>(scans: (readonly Item[])[]) {
   return scans
 }
 
-/** The last applied entry, such as `at entry 247 of term 4`. It is stored with the data. */
+/** Formats the last applied Raft entry: `at entry 247 of term 4`. */
 function describe(position: string | null | undefined): string {
   if (typeof position !== 'string') return 'in a write'
   const stored = Buffer.from(position, 'hex')

@@ -7,8 +7,8 @@ import { crc32, gunzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
 import { Clock } from '../lib/time.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
-import { checkReplicas } from './copies.decide.ts'
-import { type Disk, readDisk, recordCopies } from './copies.ts'
+import { checkReplicas } from './replicas.decide.ts'
+import { type Disk, readDisk, recordCopies } from './replicas.ts'
 
 /**
  * Written by bbolt 1.4 in six transactions, with pages of 1 KiB: a tree of several levels, a value

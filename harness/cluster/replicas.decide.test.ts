@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { testDecision } from '../../tests/support/test-decision.ts'
 import { NotYet } from '../lib/until.ts'
-import * as decide from './copies.decide.ts'
+import * as decide from './replicas.decide.ts'
 
 const END = '\u0100'
 const part = (after: string, last: string, sum = 'same') => ({ after, last, sum, entries: 10 })
