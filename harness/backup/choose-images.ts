@@ -5,6 +5,7 @@ import { NotYet, until } from '../lib/until.ts'
 import { createContainer } from '../sandbox/engine/containers.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
 import { labelsOf } from '../sandbox/engine/sweep.ts'
+import { titleOf } from '../sandbox/images/check-upgrade.ts'
 import {
   type Image,
   ImageMissing,
@@ -12,7 +13,6 @@ import {
   restrictPrivileges,
 } from '../sandbox/images/images.ts'
 import type { Product } from '../verdict/record/plan.ts'
-import { titleOf } from './upgrade.ts'
 
 type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }
 

@@ -1,10 +1,10 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { seconds } from '../lib/time.ts'
+import { withWayOut } from '../sandbox/images/check-upgrade.ts'
 import { ask, encodePath, list, oneLine, probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, Mount, Probe } from './record/contents.ts'
-import { withWayOut } from './upgrade.ts'
 
 /** A failure that the user's own servers may not have. It counts as not checked. */
 export type Excuse = 'missing-plugin' | 'refused-policy'

@@ -1,60 +1,24 @@
 import type { Seal } from '../cluster/snapshot/snapshot.ts'
-import { compareVersions, products } from '../cluster/vault/products.ts'
-import { readUserConfig } from '../cluster/vault/user-config.ts'
+import { compareVersions } from '../cluster/vault/products.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { readHcl } from '../lib/hcl.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { checkServerInput, refusalOf } from '../sandbox/images/check-input.ts'
+import { refusalOf } from '../sandbox/images/check-input.ts'
+import {
+  explainRefusal,
+  type OldRelease,
+  obstacleIn,
+  titleOf,
+  withWayOut,
+} from '../sandbox/images/check-upgrade.ts'
 import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Product } from '../verdict/record/plan.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { resumeAfterRestart } from './restore.ts'
 
-/** Hints for the errors that the upgrade guides describe. */
-const WAYS_OUT: readonly (readonly [RegExp, string])[] = [
-  [/may not be executable/, 'before the upgrade, disable it and enable it again with mode=0600'],
-  [/not found in the catalog/, 'register its plugin before the upgrade, or stop using it'],
-  [/removed builtin|pending removal/, 'before the upgrade, replace it, and disable it'],
-  [/disable_mlock must/, 'add disable_mlock = true to the configuration'],
-  [/already set/, 'remove the duplicate setting'],
-  [/unknown wrapper/, 'configure the plugin for this seal first, while the old release runs'],
-]
-
 /** Releases whose public images start only with this capability. */
 const NEEDS_IPC_LOCK = /^(1\.19\.17|1\.20\.11|1\.21\.6|2\.0\.1)$/
-
-/** Appends the hint for an error, if there is one. */
-export const withWayOut = (obstacle: string): string => {
-  const way = WAYS_OUT.find(([pattern]) => pattern.test(obstacle))?.[1]
-  return way === undefined ? obstacle : `${obstacle} (${way})`
-}
-
-/** Formats a release: `HashiCorp Vault 2.0.1`. */
-export const titleOf = ({ name, version }: Image): string =>
-  `${name === 'vault' || name === 'openbao' ? products[name].title : name} ${version}`
-
-/** The release that wrote the snapshot. `image` is missing where it is not available. */
-type OldRelease = { readonly version: string; readonly image: Image | undefined }
-
-/**
- * Returns why a newer release refuses the configuration, with a hint, or `undefined` if it accepts it.
- * @param userConfig the user's file, unchanged
- */
-export async function explainRefusal(
-  engine: Engine,
-  old: OldRelease,
-  newer: Image,
-  userConfig: string,
-): Promise<string | undefined> {
-  const input = { config: readUserConfig(userConfig, 'your configuration'), isComplete: false }
-  const refusal =
-    (await obstacleIn(engine, old, newer, userConfig)) ??
-    // An error about this host can hide other errors, so also try a copy adapted to this host.
-    (await checkServerInput(engine, newer.name as Product, newer, input))?.says
-  return refusal && withWayOut(markForeign(refusal))
-}
 
 /** Records whether a release accepts the user's configuration. */
 export async function checkConfig(
@@ -80,28 +44,6 @@ export async function checkConfig(
   )
   const title = 'key holders can generate a root token without a token'
   events.check(title, ROOT_SETTING, isSet ? undefined : 'no such setting in your configuration')
-}
-
-/** Errors about resources that only the user's hosts have, such as addresses or a KMS. */
-const OF_HOST =
-  /cannot assign|lock memory|no such (file|host)|lookup |dial tcp|service_registration|wrap(ping|per) key|credentials|kms_?key/i
-
-/** Mistakes in the file itself. They count also when both releases refuse it. */
-const OF_FILE = /disable_mlock must|already set/
-
-/** Returns the newer release's error for a configuration, unless the upgrade is not its cause. */
-async function obstacleIn(
-  engine: Engine,
-  { image }: OldRelease,
-  newer: Image,
-  config: string,
-): Promise<string | undefined> {
-  const after = await refusalOf(engine, newer, config)
-  if (after === undefined) return undefined
-  const before = image && (await refusalOf(engine, image, config))
-  const isNew = image !== undefined && before === undefined
-  const isOther = after !== before && !OF_HOST.test(after)
-  return isNew || isOther || OF_FILE.test(after) ? after : undefined
 }
 
 const ROOT_SETTING = 'enable_unauthenticated_access = ["generate-root"]'
