@@ -23,7 +23,6 @@ import { PROJECT } from './run-options.ts'
 const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen')
 
-/** `evidence sign`, `verify`, `report`, `status` and `coverage`. */
 export function evidenceCommand(): Command {
   const evidence = new Command('evidence').description(
     'sign and verify runs, and write the audit report',
@@ -48,7 +47,7 @@ export function evidenceCommand(): Command {
     .action(verify)
   evidence
     .command('report')
-    .description('write the audit report of a period; exit with 1 unless it shows no gap')
+    .description('write the audit report of a period; exit with 1 if it shows a gap')
     .addOption(FROM)
     .addOption(PROJECT)
     .addOption(since(startOfQuarter(), 'the start of this quarter'))

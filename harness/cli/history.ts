@@ -18,7 +18,7 @@ import { print, printJson } from './print.ts'
 
 export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
 
-/** `--since`, with its default and the name of that default in the help. */
+/** Builds `--since`. The help shows its default `day` as `name`. */
 export const since = (day: string, name: string): Option =>
   new Option('--since <date>', 'the first day, such as 2026-10-01')
     .argParser(parseDate)

@@ -17,7 +17,7 @@ import { KINDS } from './kinds.ts'
 import { listNotApplicable } from './print-verdict.ts'
 
 /**
- * Lines with each objective and requirement of a project, its scenarios, and their last results.
+ * Lists each objective and requirement of a project, its scenarios, and their last results.
  * @param reports the folder with the runs
  * @throws {WrongInput} for a malformed run or requirements file
  */
@@ -56,7 +56,7 @@ export async function describeCoverage(
   ]
 }
 
-/** `vault: 2 passed, leader-crash failed, 5 days ago; 1 of 4 never run`. The age is that of the oldest. */
+/** Returns `vault: 2 passed, 5 days ago; 2 of 4 never run`, with the age of the oldest result. */
 function describeResults(all: readonly Evidence[], scenarios: number, now: number): string {
   if (all.length === 0) return chalk.yellow('never run')
   const products = [...Map.groupBy(all, ({ product }) => product)].map(([product, results]) => {

@@ -18,7 +18,7 @@ export class RunScreen {
   readonly #from = performance.now()
   readonly #alerts = new Map<string, string>()
 
-  /** `hasStatus`: the last line says what each scenario does now. */
+  /** @param hasStatus whether a status line shows what each scenario is doing */
   constructor(kind: RunKind, jobs: readonly Job[], hasStatus: boolean) {
     printUserInputs(jobs)
     this.#kind = kind
@@ -39,7 +39,7 @@ export class RunScreen {
     this.above(() => print(`${line}${time}  ${name}${text}`))
   }
 
-  /** Each receiver gets the same alert. */
+  /** Detects duplicates, which occur because every receiver gets the same alert. */
   #isRepeated(alert: string, { status }: { readonly status: string }): boolean {
     const before = this.#alerts.get(alert)
     this.#alerts.set(alert, status)
@@ -53,7 +53,7 @@ export class RunScreen {
     this.above(() => print(...describeVerdict(job.plan.name, verdict, options)))
   }
 
-  /** Lets `write` print whole lines. */
+  /** Runs `write`, which prints whole lines above the status line. */
   above<Result>(write: () => Result): Result {
     return this.#status.above(write)
   }
@@ -63,19 +63,19 @@ export class RunScreen {
   }
 }
 
-/** Prints what is not tested of a user's files, once for all scenarios. */
+/** Prints the caveats about the user's files, once for all scenarios. */
 export function printUserInputs(jobs: readonly Job[]): void {
   print(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
 }
 
-/** Whether the player of a game day may see this event. */
+/** Returns whether the player of a game day may see an event. */
 const isShownToPlayer = (event: Event): boolean =>
   ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
 
-/** The time since the start of a run, in front of a line. */
+/** Formats the time since the start of a run, as the prefix of a line. */
 export const timeOf = (ms: number): string => chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)
 
-/** The line of an event, in its colour. `undefined`: it is not printed. */
+/** Returns the coloured line for an event, or `undefined` if the event is not printed. */
 export function describeEvent(event: Event, kind?: RunKind): string | undefined {
   const moment = momentOf(event, kind)
   return moment && PAINT[moment.tone](moment.text)

@@ -41,7 +41,7 @@ export function describeVerdict(
 
 const wordOf = (result: Verdict['result']): string => COLORS[result].bold(result.toUpperCase())
 
-/** The end of a run: each scenario that did not pass, and the counts. */
+/** Returns the summary of a run: its sections, each scenario that did not pass, and the counts. */
 export function describeTotals(run: Run): readonly string[] {
   const { scenarios, started, ended, notApplicable = [] } = run.file
   const missing = missingIn(run)
@@ -71,7 +71,7 @@ const wrapSection = ({ paragraphs = [], items = [], ...section }: Section): Sect
   items: items.flatMap((text) => wrap(text, 96).map((line, i) => `${i === 0 ? '-' : ' '} ${line}`)),
 })
 
-/** Each reason, with its scenarios below it. */
+/** Lists each skip reason, with its scenarios below it. */
 export const listNotApplicable = (groups: readonly NotApplicable[]): readonly string[] =>
   groups.flatMap(({ why, scenarios }) => [
     `${chalk.yellow('not applicable')}: ${why}`,

@@ -63,7 +63,7 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   process.exitCode = exitCodeOfRun(run)
 }
 
-/** A missing browser does not change the exit code, which is the result of the run. */
+/** Opens a page. A missing browser does not change the exit code, which is the run's result. */
 async function openInBrowser(path: string): Promise<void> {
   const opener = process.platform === 'darwin' ? 'open' : 'xdg-open'
   const child = spawn(opener, [resolve(path)], { detached: true, stdio: 'ignore' })
@@ -73,7 +73,7 @@ async function openInBrowser(path: string): Promise<void> {
   })
 }
 
-/** Verifies each shard first: the merged `run.json` would hide an edit to that of a shard. */
+/** Merges shards after verifying each, because merging would hide an edited `run.json`. */
 async function merge(folders: readonly string[], out: string | undefined): Promise<string> {
   if (out === undefined) throw new WrongInput('name a new folder for all of them: --out FOLDER')
   for (const folder of folders) {
@@ -88,7 +88,7 @@ async function merge(folders: readonly string[], out: string | undefined): Promi
   return out
 }
 
-/** A run may be on read-only storage. */
+/** Explains a write error, which is likely if the run is on read-only storage. */
 function suggestFolder(error: NodeJS.ErrnoException): never {
   if (!['EACCES', 'EPERM', 'EROFS'].includes(error.code ?? '')) throw error
   throw new WrongInput(

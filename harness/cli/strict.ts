@@ -20,7 +20,7 @@ function refuseRepeatedOptions(command: Command): void {
     let isGiven = false
     command.on(`option:${option.name()}`, () => {
       const value = command.getOptionValue(option.attributeName())
-      // `pairs` collects all values.
+      // An option that collects its values, such as NAME=VALUE pairs, may be repeated.
       const isCollected = option.variadic || (typeof value === 'object' && !Array.isArray(value))
       if (isGiven && !isCollected && !option.isBoolean()) {
         command.error(`error: ${option.long} is given twice, and only the last one would count`)

@@ -19,7 +19,7 @@ export type CorrectiveAction = {
 /** An open corrective action, with the failures that no later drill has corrected. */
 export type OpenAction = CorrectiveAction & { readonly failed: readonly ScenarioRun[] }
 
-/** An empty corrective action for each scenario of a run that did not pass, or has no result. */
+/** Drafts a corrective action for each scenario that did not pass, or has no result. */
 export function failuresOf(run: Run): readonly CorrectiveAction[] {
   const byId = Map.groupBy(notPassedIn(run), idOf)
   const failures = [
@@ -57,10 +57,10 @@ const idOf = (scenario: ScenarioRun): string =>
 
 const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
 
-/** `corrects` compares these by their effect, or not at all. */
+/** Settings that may differ in a correcting drill. `corrects` compares their effect, if any. */
 const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth']
 
-/** What a later drill has to repeat. The content of the user's files may be the fix. */
+/** Returns what a correcting drill must repeat. The user's files may change: that may be the fix. */
 function setupOf(scenario: ScenarioRun) {
   const { name, product, run } = scenario.plan
   const settings = Object.fromEntries(
@@ -70,8 +70,8 @@ function setupOf(scenario: ScenarioRun) {
 }
 
 /**
- * Whether a scenario that passed shows that an earlier failure is corrected. It must have the same
- * setup, no older release, no less data, no looser limit, and it must have met all that was tested then.
+ * Returns whether a pass corrects an earlier failure. It needs the same setup, no older release, no
+ * less data and no looser limit, and must meet all objectives of the failed run.
  */
 function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
   const met = passed.verdict.objectives.filter(
@@ -89,14 +89,14 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
   )
 }
 
-/** The result of an application has only the RTO as its limit. */
+/** Returns how long applications may lag behind Vault. Only the plan has this limit. */
 const delayLimitOf = ({ plan }: ScenarioRun): number =>
   plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
 
 /**
- * Corrective actions that are still open. One is closed when a later drill corrects its failure, or when a
- * later review says `done`, and in no other way.
- * @param drills those that count, the oldest one first
+ * Lists the open corrective actions. An action closes only when a later drill corrects its failure,
+ * or a later review marks it as `done`.
+ * @param drills the drills that count, from oldest to newest
  */
 export function openCorrectiveActions(
   drills: readonly {

@@ -24,9 +24,9 @@ import { type Drill, isInvalid } from './verify.ts'
 /** What a project wants to be tested, and the scenarios that test it. */
 export type Coverage = {
   readonly project: Project
-  /** The objectives that the project file states; of those per scenario, only the enforced ones. */
+  /** The objectives in the project file, except for informational per-scenario objectives. */
   readonly objectives: readonly CoverageRow[]
-  /** Those of its requirements file. */
+  /** The entries of the project's requirements file. */
   readonly requirements: readonly CoverageRow[]
 }
 
@@ -36,7 +36,7 @@ export type CoverageRow = {
   /** `30 min`, `0.1 %`. */
   readonly target: string | undefined
   readonly source: string
-  /** Empty when `notTested` says why. */
+  /** Empty if `notTested` is set. */
   readonly tests: readonly Test[]
   readonly notTested?: string | undefined
 }
@@ -48,7 +48,7 @@ type Test = {
   readonly objectives: readonly Objective[]
   /** A run with less data, or with a faster link, is no evidence. */
   readonly size: Size
-  /** Why it does not apply to the project. Then no run of it is evidence. */
+  /** Why the scenario does not apply to the project. If set, none of its runs is evidence. */
   readonly notApplicable: string | undefined
 }
 
@@ -94,7 +94,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   }
 }
 
-/** No run is evidence for these. Without a row, a report would look complete without its RTO. */
+/** Lists informational objectives as untested, so that a report without an RTO shows the gap. */
 function informationalRows({ objectives, file = '' }: Project): readonly CoverageRow[] {
   const { rto, rpo, failover, alert, latency } = objectives
   const all = { RTO: rto, RPO: rpo, Failover: failover, 'Time to alert': alert, SLO: latency }
@@ -106,7 +106,7 @@ function informationalRows({ objectives, file = '' }: Project): readonly Coverag
   })
 }
 
-/** A time limit that the project omits falls back to the RTO. That makes it no objective of theirs. */
+/** Returns whether the project states an objective, as opposed to a default derived from the RTO. */
 function isStated({ id }: Objective, scenario: string, { objectives }: Project): boolean {
   const entries = objectives['per-scenario'].filter(({ scenarios }) =>
     scenarios.some((name) => isNamed(scenario, name)),
@@ -116,7 +116,7 @@ function isStated({ id }: Objective, scenario: string, { objectives }: Project):
 
 const ORDER = ['rto', 'rpo', 'failover', 'p99', 'errors']
 
-/** One row for each limit, with the most tested one of each name first. */
+/** Builds a row for each limit. Among rows with the same title, the most tested comes first. */
 function objectiveRows(
   stated: readonly { readonly objective: Objective; readonly test: Test }[],
 ): readonly CoverageRow[] {
@@ -171,7 +171,7 @@ function requirementRow(requirement: Requirement, all: readonly Test[]): Coverag
   return { title, target, source, notTested, tests: notTested === undefined ? tests : [] }
 }
 
-/** `15 min`, `0.1 %`, `30 s (regression guard)`. */
+/** Formats a limit: `15 min`, `0.1 %`, `30 s (regression guard)`. */
 export function describeLimit({ limit, 'limit-source': source }: Requirement): string | undefined {
   if (limit === undefined) return undefined
   const { unit, value } = limit
@@ -182,7 +182,7 @@ export function describeLimit({ limit, 'limit-source': source }: Requirement): s
 const limitOf = (objective: Objective): number | undefined =>
   objective.kind === 'no-outage' ? objective.ignoreBelowMs : describeObjective(objective).limit
 
-/** The scenarios of a row that do not apply to the project, by reason. */
+/** Groups the scenarios of a row that do not apply to the project by their reason. */
 export const notApplicableIn = ({ tests }: CoverageRow): readonly NotApplicable[] =>
   [...Map.groupBy(tests, ({ notApplicable }) => notApplicable)].flatMap(([why, same]) =>
     why === undefined ? [] : { why, scenarios: same.map(({ scenario }) => scenario) },
@@ -193,14 +193,14 @@ export type Evidence = {
   readonly scenario: string
   readonly product: string
   readonly drill: Drill
-  /** `looser`: it passed, but against a looser limit or with less data than the project has now. That is no evidence. */
+  /** A `looser` run passed with a looser limit or less data than the project has now. */
   readonly result: Verdict['result'] | 'invalid' | 'looser'
 }
 
 /**
- * The last result of each scenario of a row, on each product. A pass against a looser limit hides no
- * other result, and within one run a pass hides no failure.
- * @param drills the oldest one first
+ * Finds the last result of each scenario of a row, on each product. A `looser` pass never replaces
+ * another result, and within one run a pass never replaces a failure.
+ * @param drills sorted from oldest to newest
  */
 export function lastResultsOf(
   { tests }: CoverageRow,
@@ -226,24 +226,24 @@ export function lastResultsOf(
   )
 }
 
-/** Whether a scenario was judged against a looser limit than one of the project's objectives. */
+/** Returns whether a scenario ran with a looser limit or less data than the project demands. */
 export const wasLooser = (run: ScenarioRun, { objectives, project }: Coverage): boolean =>
   objectives
     .flatMap(({ tests }) => tests.filter((test) => isRunOf(run, test)))
     .some((test) => !isAsStrict(run, test, project))
 
-/** A user's scenario may have the name of a built-in one. */
+/** Compares the origin too, because a user's scenario may have the name of a built-in one. */
 const isRunOf = (run: ScenarioRun, test: Test): boolean =>
   run.entry.name === test.scenario && isBuiltIn(run) === test.isBuiltIn
 
-/** The user's own cluster has its real data. */
+/** Returns whether a run had enough data and strict enough limits. Live clusters have real data. */
 function isAsStrict(run: ScenarioRun, { objectives, size }: Test, project: Project): boolean {
   const plan = run.plan as Plan // only a drill has the name of a scenario
   const hasData = run.verdict.cluster !== undefined || coversSize(plan.cluster ?? {}, size)
   return hasData && objectives.every((wanted) => enforces(plan, wanted, project))
 }
 
-/** Whether a run was judged against this objective, or a stricter one. */
+/** Returns whether a run was judged against this objective, or a stricter one. */
 function enforces(plan: Plan, wanted: Objective, { site }: Project): boolean {
   const enforced = plan.objectives.filter(
     ({ kind, isInformational }) => kind === wanted.kind && !isInformational,
@@ -258,14 +258,14 @@ function enforces(plan: Plan, wanted: Objective, { site }: Project): boolean {
   )
 }
 
-/** What the project adds to a measured time. To assume less is as lenient as a higher limit. */
+/** Returns the assumed time that is added to a measurement. Assuming less loosens the limit. */
 function assumedMs(objective: Objective, provisioningMs = 0): number {
   if (objective.kind === 'rpo') return objective.backupEveryMs ?? 0
   if (objective.kind === 'recovery') return objective.includesManualSteps ? provisioningMs : 0
   return objective.kind === 'repair' ? provisioningMs : 0
 }
 
-/** When the team last did what no drill can do for them, as the project file says: `2026-10-02`. */
+/** Lists the dates of manual duties that the project file records, such as `2026-10-02`. */
 export const datesOf = ({ site, runbook }: Project): readonly (readonly [string, string])[] =>
   Object.entries({
     'Recovery keys last rotated': site['keys-rotated'],

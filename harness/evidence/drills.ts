@@ -7,9 +7,9 @@ import { type OpenAction, openCorrectiveActions } from './corrective-actions.ts'
 import { type Drill, isInvalid, verifyRun } from './verify.ts'
 
 /**
- * Verifies all runs in a folder, and returns them, the oldest one first. A copy of a run is no
- * second drill, and neither is a shard whose merged run is there too.
- * @param options `signers`: path of a list of allowed signers; without it, any key counts
+ * Verifies all runs in a folder, and returns them from oldest to newest. Skips duplicates, and
+ * shards whose merged run is present.
+ * @param options `signers` is the path of an allowed signers file; without it, any key counts
  * @throws {WrongInput} for a malformed or foreign file
  */
 export async function readDrills(
@@ -32,21 +32,21 @@ export async function readDrills(
     .sort((a, b) => a.run.file.started.localeCompare(b.run.file.started))
 }
 
-/** A signed shard has its own review, so only an exact copy replaces it. */
+/** Returns whether `merged` replaces `shard`. A signed shard is replaced only by a duplicate. */
 const contains = (merged: Drill, shard: Drill): boolean =>
   shard.contents.isSubsetOf(merged.contents) &&
   (!counts(shard) || shard.contents.size === merged.contents.size)
 
-/** Whether it is evidence: it is signed, and `verifyRun` has found no problem. */
+/** Returns whether a run is evidence: it is signed, and `verifyRun` has found no problem. */
 export const counts = ({ run, isSigned }: Drill): boolean => isSigned && run.problems.length === 0
 
-/** Whether all its scenarios passed, and it has no problem. It need not be signed. */
+/** Returns whether all scenarios of a run passed without a problem, signed or not. */
 export const hasPassed = ({ run }: Drill): boolean => overviewOf(run).result === 'passed'
 
-/** The newest good drill, and all that speaks against relying on it. */
+/** The newest drill that passed, and the findings that weaken it. */
 type Standing = {
   readonly lastGood: Drill | undefined
-  /** Later runs that did not pass or have a problem, and invalid ones: their date is not known. */
+  /** Later runs that did not pass, and all invalid runs, whose dates cannot be trusted. */
   readonly bad: readonly Drill[]
   /** Failures of earlier drills that are not corrected. */
   readonly open: readonly OpenAction[]
@@ -54,8 +54,8 @@ type Standing = {
 
 /**
  * Finds the newest drill that counts and passed.
- * @param drills the oldest one first
- * @param name only this scenario matters
+ * @param drills sorted from oldest to newest
+ * @param name if set, only this scenario is considered
  * @param isEvidence whether a pass of this scenario can be relied on
  */
 export function standingOf(

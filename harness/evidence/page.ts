@@ -35,7 +35,7 @@ export function renderActions(actions: readonly CorrectiveAction[]) {
 export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${commit}${isChanged ? ', with changes' : ''}`
 
-/** What the reviews say, and in how many drills where not in all. */
+/** Summarizes one field of the reviews. An answer that only some drills give has a count. */
 export function statedIn(drills: readonly Reviewed[], read: (review: Review) => string): string {
   const said = Map.groupBy(drills, ({ review }) => read(review))
   said.delete('')
@@ -56,7 +56,7 @@ export function renderAnswers(answers: readonly Answer[]) {
   return renderTable(['Question', 'Answer'], rows)
 }
 
-/** The questions of an auditor, answered from the records. */
+/** Answers the usual questions of an auditor from the records. */
 export function answersOf(
   drills: readonly Reviewed[],
   open: readonly unknown[],
@@ -112,8 +112,8 @@ function describeSubjects(scenarios: readonly ScenarioRun[]): string {
 }
 
 /**
- * For each result, the scenario that lost most. A restore may lose many writes, and must not hide a
- * write that must not be lost, or one that could not be read back.
+ * Describes the worst data loss for each result. A restore may lose many writes, and must not hide
+ * a smaller loss that is forbidden, or writes that could not be read back.
  */
 function lossOf(scenarios: readonly ScenarioRun[]): string {
   const numbers = scenarios.map(({ verdict }) => verdict.numbers)
@@ -133,7 +133,7 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
     .join(' ')
 }
 
-/** The scenario in which clients waited longest. An outage that did not end is the worst. */
+/** Describes the longest outage. An outage that did not end counts as the longest. */
 function outageOf(scenarios: readonly ScenarioRun[]): string {
   const [worst] = scenarios
     .flatMap(({ entry, verdict, recovery, noOutage }) => {

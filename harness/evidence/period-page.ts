@@ -44,7 +44,6 @@ export const isIn = ({ since, until }: Period, started: string): boolean =>
   started.slice(0, 10) >= since && started.slice(0, 10) <= until
 
 type Options = {
-  /** From `readCoverage`. */
   readonly coverage: Coverage
   /** Where the page will be written, for its links. */
   readonly folder: string
@@ -53,10 +52,10 @@ type Options = {
 }
 
 /**
- * The audit report of a period: signed drills and snapshot tests, the project's objectives, gaps, and
- * open corrective actions.
- * @param all every drill on disk, the oldest one first; earlier ones may have left actions open
- * @returns `isGood`: its headline is green; `summary`: the text of the headline
+ * Renders the audit report of a period: signed drills and snapshot tests, the project's objectives,
+ * gaps, and open corrective actions.
+ * @param all every drill on disk, from oldest to newest; earlier ones may have left actions open
+ * @returns the page, whether it shows no gap, and the text of its headline
  */
 export function periodPage(
   all: readonly Drill[],
@@ -240,7 +239,7 @@ const standardsTable = (passed: readonly Drill[], link: Link) =>
 
 const titleOf = ({ file }: Run): string => file.suite ?? file.asked.join(', ')
 
-/** `sandbox, HashiCorp Vault 2.0.1, --limit rto=10min`: what decides how much a result says about production. */
+/** Describes the conditions of a run: `sandbox, HashiCorp Vault 2.0.1, --limit rto=10min`. */
 const conditionsOf = ({ file, scenarios }: Run): string =>
   [
     ...nameSubjects({ scenarios }),
@@ -253,7 +252,7 @@ const nameSubjects = ({ scenarios }: Pick<Run, 'scenarios'>): readonly string[] 
   ...new Set(scenarios.map(({ kind, plan }) => kind.describeSubject?.(plan).name ?? 'sandbox')),
 ]
 
-/** Names of the months without one of these drills, such as `November 2026`. */
+/** Lists the months without a drill, such as `November 2026`. */
 function emptyMonths({ since, until }: Period, drills: readonly Drill[]): readonly string[] {
   const today = new Date().toISOString()
   const last = (until < today ? until : today).slice(0, 7)

@@ -18,11 +18,11 @@ export type Review = {
   readonly system: string
   /** Who in management was told of the result. */
   readonly reportedTo: string
-  /** One for each failure of the run, and those added by hand. */
+  /** An action for each failure of the run, plus any that were added by hand. */
   readonly actions: readonly CorrectiveAction[]
 }
 
-/** The fields of a review, by their labels. */
+/** The label of each field in `review.md`. */
 const LINES = {
   operator: 'Operator',
   approver: 'Approver',
@@ -34,7 +34,7 @@ const LINES = {
 
 export const REVIEW = 'review.md'
 
-/** People write this file, and each row becomes a row of a page. */
+/** The size limit for a review, which also bounds the size of the audit pages. */
 const MAX_BYTES = 1e6
 
 /**

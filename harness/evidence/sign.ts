@@ -11,8 +11,8 @@ import { REVIEW, type Review, readReview, writeReview } from './review.ts'
 import { findWrongSigners, pagesOf, verifyRun } from './verify.ts'
 
 /**
- * Writes a `review.md` to fill in, unless the run has one. It has the corrective actions that the signed
- * drills beside this one have left open.
+ * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective
+ * actions that earlier signed drills in the same folder have left open.
  * @param operator replaces the operator in the review
  * @throws {WrongInput} when the operator has no address
  */
@@ -30,9 +30,9 @@ export async function prepareReview(
 }
 
 /**
- * Writes the review of a run, where there is none, and its pages.
+ * Writes the review of a run unless it exists, and then the pages.
  * @param operator replaces the operator in the review
- * @throws {WrongInput} when it is signed already, or does not count
+ * @throws {WrongInput} when the run is already signed, or does not count
  */
 export async function prepareEvidence(
   folder: string,
@@ -79,7 +79,7 @@ type Signer = {
 
 /**
  * Signs a run and returns the SHA-256 of its list of files, and its review.
- * @throws {WrongInput} with all reasons why it cannot be signed
+ * @throws {WrongInput} with all reasons why the run cannot be signed
  */
 export async function signRun(
   folder: string,
@@ -112,7 +112,7 @@ export async function signRun(
   return { hash: signList(folder, role, key), review }
 }
 
-/** A run searches its files for its own secrets when it ends. Other tokens are found by pattern. */
+/** Lists files with secrets: those that the run reported, and any that match a token pattern. */
 const findLeaks = async ({ folder, file: { leaks = [] } }: Run): Promise<readonly string[]> =>
   [...new Set([...leaks, ...(await findTokens(folder))])].map(
     (file) => `there is a secret in ${file}`,

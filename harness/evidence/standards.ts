@@ -8,7 +8,7 @@ import type { Reviewed } from './page.ts'
 
 const FILE = readFileSync(join(import.meta.dirname, 'standards.md'), 'utf8')
 
-/** The paragraph above the table. */
+/** The disclaimer at the top of `standards.md`. */
 export const ABOUT_STANDARDS = FILE.slice(0, FILE.indexOf('\n'))
 
 /** A requirement of a regulation or a standard, and the facts in a record that are evidence for it. */
@@ -40,7 +40,7 @@ const reviewSays = (field: 'operator' | 'approver' | 'reason' | 'reportedTo'): F
   holds: (_, { review }) => review[field] !== '',
 })
 
-/** By the names that `standards.md` uses. */
+/** The facts, keyed by their names in `standards.md`. */
 const FACTS: Readonly<Record<string, Fact>> = {
   result: { where: 'verdict.result', holds: () => true },
   passed: { where: 'verdict.result', holds: ({ verdict }) => verdict.result === 'passed' },
@@ -71,7 +71,7 @@ const FACTS: Readonly<Record<string, Fact>> = {
         ({ origin, outcome }) => origin === 'user' && (outcome === 'done' || outcome === 'failed'),
       ),
   },
-  // A hint names the fault or its procedure, and a procedure that vault-drill runs repairs it.
+  // A player who took a hint, or let vault-drill run a procedure, had help.
   unaided: {
     where: 'verdict.gameDay',
     holds: ({ verdict: { gameDay } }) =>
@@ -107,13 +107,13 @@ function factNamed(name: string, standard: string): Fact {
   throw new WrongInput(`standards.md, ${standard}: "${name}" is not one of ${known}`)
 }
 
-/** The scenarios that passed or failed. An error, an inconclusive result or a listing is no drill. */
+/** Lists the scenarios that tested a server, and either passed or failed. */
 export const conclusiveIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
   run.scenarios.filter(
     ({ entry: { result }, kind }) =>
       !kind.hasNoServer && (result === 'passed' || result === 'failed'),
   )
 
-/** Whether one scenario shows all facts. That another one has passed shows nothing about it. */
+/** Returns whether a single scenario shows all facts. Facts from several scenarios do not add up. */
 export const isEvidenceFor = ({ needs }: Standard, drill: Reviewed): boolean =>
   conclusiveIn(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))

@@ -48,13 +48,13 @@ import { runPage } from './run-page.ts'
 
 /** A run, or a snapshot test, after `verifyRun`. */
 export type Drill = {
-  /** With the verdicts that its raw files give, and with all its problems. */
+  /** The run, with verdicts derived from its raw files, and with all its problems. */
   readonly run: Run
   readonly review: Review
   readonly isSigned: boolean
-  /** Texts that differ from the files, maybe only because another version wrote them. */
+  /** Files that differ from what this version derives, perhaps because another version wrote them. */
   readonly notCompared: readonly string[]
-  /** Identifies its shards and their results. Copies have the same, and a merged run has more. */
+  /** Keys for the scenarios and their results. A merged run has a superset of each shard's keys. */
   readonly contents: ReadonlySet<string>
 }
 
@@ -71,8 +71,8 @@ type Demands = {
  *
  * - Each verdict is derived again from the raw files, and `run.json` from the verdicts.
  * - The run has ended, and has all its shards and scenarios. Its shards fit together.
- * - Where it is signed: no file was changed, operator and approver have signed, and the pages
- *   say what the files say.
+ * - If the run is signed, no file was changed, operator and approver have signed, and the pages
+ *   match the raw files.
  *
  * @throws {WrongInput} when the folder is no run, a file is malformed, or there is no such list of
  *   signers. The exit code is 1 when a signed file was changed.
@@ -92,7 +92,7 @@ export async function verifyRun(
   for (const each of attempts) judged.push(await judgeAgain(folder, each))
   const run = deriveRun(folder, stored, judged)
   const review = readReview(run)
-  // Each step relies on the one before, and would only repeat its findings.
+  // Stop at the first check that finds problems: later checks would only repeat them.
   let problems = changes.map(invalid)
   if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
   if (problems.length === 0) problems = findOmissions(run.file, attempts, suites)
@@ -112,7 +112,7 @@ export async function verifyRun(
   return { run: { ...run, problems }, review, isSigned: isSigned(folder), notCompared, contents }
 }
 
-/** Whether its files or signatures are wrong. Nothing that it says can be trusted then. */
+/** Returns whether a run's files or signatures are wrong, so that nothing in it can be trusted. */
 export const isInvalid = ({ run }: Drill): boolean =>
   run.problems.some(({ kind }) => kind === 'invalid')
 
@@ -131,7 +131,7 @@ function readStored(folder: string, kinds: readonly RunKind[], changes: readonly
   }
 }
 
-/** An attempt whose `outcome` is the verdict of its raw files. */
+/** An attempt whose `outcome` was derived from its raw files. */
 type Judged = Omit<Attempt<RunKind>, 'outcome'> & {
   readonly outcome?: Verdict
   readonly problem?: string
@@ -180,7 +180,7 @@ function deriveRun(folder: string, stored: RunFile, judged: readonly Judged[]): 
 /** The clocks of two CI runners may differ by this much. */
 const CLOCK_SKEW_MS = hours(1)
 
-/** Finds what the records contradict in the verdicts and in `run.json`. */
+/** Finds where the stored verdicts and `run.json` contradict the raw files. */
 function findContradictions(
   file: RunFile,
   attempts: readonly Attempt[],
@@ -199,7 +199,7 @@ function findContradictions(
   ]
 }
 
-/** Finds what keeps valid records from being one complete run. */
+/** Finds the reasons why valid records do not form one complete run. */
 function findOmissions(
   file: RunFile,
   attempts: readonly Attempt[],
@@ -227,7 +227,7 @@ function listStableFacts(verdict: StoredVerdict): ReadonlySet<string> {
   return new Set(facts.map((fact) => JSON.stringify(fact)))
 }
 
-/** Names each part of `run.json` that the records do not give, and shows where it differs. */
+/** Quotes each field of `run.json` that differs from the derived value. */
 function differences(file: Readonly<Record<string, unknown>>, derived: RunFile): readonly string[] {
   const records: typeof file = JSON.parse(JSON.stringify(derived))
   return Object.keys({ ...file, ...records })
@@ -241,7 +241,7 @@ function differences(file: Readonly<Record<string, unknown>>, derived: RunFile):
     })
 }
 
-/** Operator and approver must be two people, each with an address. */
+/** Checks that operator and approver are two different people, each with an email address. */
 export function findWrongSigners({ scenarios }: Run, review: Review): readonly string[] {
   const { operator, approver } = review
   const unknown = roles.filter((role) => review[role] !== '' && !addressOf(review[role]))
@@ -259,7 +259,7 @@ export function findWrongSigners({ scenarios }: Run, review: Review): readonly s
   return isOne ? [`${REVIEW} names ${operator} as operator and as approver`] : []
 }
 
-/** Exactly those whom the review names must have signed. */
+/** Checks that the people named in the review, and nobody else, have signed. */
 function checkSignatures(run: Run, review: Review, signers?: string): readonly Problem[] {
   const wrong = findWrongSigners(run, review)
   if (wrong.length > 0) return wrong.map(invalid)
@@ -279,7 +279,7 @@ function checkSignatures(run: Run, review: Review, signers?: string): readonly P
 /** The page that an auditor reads first. */
 export const FIRST_PAGE = 'evidence.html'
 
-/** Says which version wrote the pages. Only the same version writes the same text again. */
+/** The file that identifies the code that wrote the pages. Other code may word them differently. */
 const WRITER = 'pages.json'
 const Writer = z.strictObject({ format: Format, code: Code, sha256: z.string().optional() })
 type Writer = z.infer<typeof Writer>
@@ -294,7 +294,7 @@ function identifyWriter(): Writer {
   return thisWriter
 }
 
-/** All pages about a run, by the names of their files. */
+/** Renders all pages about a run, keyed by file name. */
 export const pagesOf = async (
   run: Run,
   writer = identifyWriter(),
@@ -306,7 +306,7 @@ export const pagesOf = async (
   'junit.xml': await junitXml(run),
 })
 
-/** Writes all pages again, and compares them. Another version may word them differently. */
+/** Renders all pages again, and compares them with the stored pages. */
 async function comparePages(run: Run) {
   const path = (name: string) => join(run.folder, name)
   const writer = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer) : undefined

@@ -7,9 +7,9 @@ import { overviewOf } from './overview.ts'
 import type { Run } from './read-run.ts'
 
 /**
- * Where `--notify` sends its message: the webhook of Slack or of a compatible service. The address is
- * a secret, so it is no option: those are in the record of a run.
- * @throws {WrongInput} when the variable has none
+ * Reads the URL of the Slack-compatible webhook for `--notify`. The URL is a secret, so it comes
+ * from the environment: command-line options are recorded.
+ * @throws {WrongInput} when `DRILL_NOTIFY` is not a URL
  */
 export function notifyAddress(): string {
   const { DRILL_NOTIFY = '' } = process.env
@@ -18,8 +18,8 @@ export function notifyAddress(): string {
 }
 
 /**
- * Announces the result of a run: by a message, and on GitHub by an annotation for each problem
- * of the run and each scenario that did not pass.
+ * Sends the result of a run to the webhook. On GitHub Actions, also prints an annotation for each
+ * problem and for each scenario that did not pass.
  */
 export async function announce(run: Run, address: string | undefined): Promise<void> {
   const { title, sentence, counts, about, rows } = overviewOf(run)
@@ -40,14 +40,14 @@ export async function announce(run: Run, address: string | undefined): Promise<v
     ? `${env.GITHUB_SERVER_URL}/${env.GITHUB_REPOSITORY}/actions/runs/${env.GITHUB_RUN_ID}`
     : (env.CI_JOB_URL ?? '')
   const text = [`${title}: ${about}`, `${sentence} ${counts}`, job].join('\n').trim()
-  // Slack reads `<!channel>` and `<address|text>`.
+  // Slack would interpret `<!channel>` and `<address|text>`.
   await send(address, escapeControls(text).replaceAll('<', '&lt;')).catch((error) => {
     say(`the message was not sent: ${messageOf(error.cause ?? error)}`)
   })
 }
 
 async function send(address: string, text: string): Promise<void> {
-  // Only for this call: requests to the containers must not use a proxy. Node 24.14 has it.
+  // Use the proxy only for this request, never for containers. This needs Node 24.14.
   const restore = http.setGlobalProxyFromEnv?.()
   try {
     const response = await fetch(address, {

@@ -55,6 +55,6 @@ const figure = (value: Figure | undefined): string =>
         .flatMap((text) => (text ? escaped(text) : []))
         .join('<br>')
 
-/** A code span ends at a backtick, and its table cell at a bar. */
+/** Formats code. A backtick would end a code span, and a pipe the table cell, so these need HTML. */
 const code = (text: string): string =>
   /^[\w ./:=,@'-]*$/.test(text) ? `\`${text}\`` : `<code>${escaped(text)}</code>`

@@ -26,7 +26,7 @@ const METRICS: readonly Metric[] = [
     name: 'data_loss_seconds',
     help: 'Data loss after a restore, measured for the RPO: how far back the lost writes reach.',
     read: ({ lostWrites }) => {
-      // Where no write may be lost, the value of a failure is their number.
+      // If the objective allows no loss, `value` is a number of writes, not a time.
       const { result, reason = '', value } = lostWrites ?? {}
       const isTime = result === 'met' || ['old-loss', 'limit-inside'].includes(reason)
       return isTime ? toSeconds(value) : undefined
@@ -42,12 +42,12 @@ const METRICS: readonly Metric[] = [
 export const toSeconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1000)
 
 /**
- * Prometheus text format, as the `textfile` collector of node_exporter reads it. In a run with a
- * problem no scenario is `passed`, so an alert on the other results fires.
+ * Renders metrics for the `textfile` collector of node_exporter. If the run has a problem, no
+ * scenario is reported as `passed`, so that an alert on the other results fires.
  */
 export function prometheusText(run: Run): string {
   const { file, scenarios, problems } = run
-  // A scenario that ran several times is there once, with its worst result.
+  // A scenario that ran several times is reported once, with its worst result.
   const byResult = scenarios.toSorted(
     (a, b) => RESULTS.indexOf(a.entry.result) - RESULTS.indexOf(b.entry.result),
   )
@@ -62,7 +62,7 @@ export function prometheusText(run: Run): string {
       actual: 'missing',
     })),
   ]
-  // node_exporter refuses a series that two of its files have.
+  // node_exporter rejects a series that appears in two files.
   const ofRun = scenarios[0]?.kind.labelMetrics?.(scenarios[0].plan) ?? {}
   const metrics = [...METRICS, ...groupByKind(scenarios).flatMap(([kind]) => kind.metrics ?? [])]
   const lines = [
@@ -87,13 +87,13 @@ export function prometheusText(run: Run): string {
   return `${lines.join('\n')}\n`
 }
 
-/** The worst one last. */
+/** Sorted from best to worst. */
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
-/** Not the version: after an upgrade, alerts and graphs must continue. */
+/** Returns a scenario's labels. The version is left out, so that series survive an upgrade. */
 const labelsOf = ({ entry, kind, plan, verdict }: ScenarioRun) => ({
   scenario: entry.name,
-  // Only for data from the command line: the project's own may grow, and its series must continue.
+  // Only --data becomes a label. The project's data may grow, which must not start a new series.
   ...(plan.run?.settings.data !== undefined && { data: verdict.data?.setting ?? '' }),
   ...(kind.labelMetrics?.(plan) ?? { product: plan.product }),
 })
@@ -104,7 +104,7 @@ const header = (name: string, help: string): readonly string[] => [
 ]
 
 function seriesOf(name: string, labels: Readonly<Record<string, string>>): string {
-  // JSON escapes backslash, quote and line break as Prometheus wants them. It knows no other escape.
+  // JSON escapes backslash, quote and line break as Prometheus does, which allows no other escape.
   const pairs = Object.entries(labels).map(
     ([label, text]) => `${label}=${JSON.stringify(escapeControls(text).replaceAll('\t', ' '))}`,
   )

@@ -14,7 +14,7 @@ import {
 import { BEFORE, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 
-/** Stores and returns what the other runs beside this one say about its scenarios. */
+/** Stores and returns earlier results of the same scenarios, from the sibling run folders. */
 export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {
   const all = inOrder(runFoldersIn(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
     // A scenario whose process died at once has no start time.
@@ -27,7 +27,7 @@ export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] 
   return last
 }
 
-/** A foreign folder beside a run must not cost that run its report. */
+/** Skips a malformed sibling folder, so that the report is still written. */
 function readOrSkip(folder: string): readonly PastResult[] {
   try {
     return readPastResults(folder)
@@ -38,13 +38,13 @@ function readOrSkip(folder: string): readonly PastResult[] {
   }
 }
 
-/** What is different from the runs before. */
+/** How a scenario's result differs from its earlier results. */
 export type News = {
-  /** `new since yesterday`, `the 4th time in 7 days`; missing when all is as usual. */
+  /** A phrase such as `new since yesterday` or `4th time in 7 days`. Unset if nothing is unusual. */
   readonly text: string | undefined
-  /** Set when it has passed for 7 days, and does not now: `yesterday`. */
+  /** When the scenario last ran, such as `yesterday`. Set only for the first failure in 7 days. */
   readonly newSince: string | undefined
-  /** Recovery times, this one last. */
+  /** The recent recovery times, ending with this run's. */
   readonly recoveriesMs: readonly number[]
 }
 
@@ -84,7 +84,7 @@ export function newsOf(
 
 const ageMs = (then: string, now: string): number => Date.parse(now) - Date.parse(then)
 
-/** `yesterday`, `16 January`, or the time of the same day. */
+/** Returns `yesterday`, a date such as `16 January`, or a time if the day is the same. */
 function dayOf(then: string, now: string): string {
   const days = Math.round(ageMs(then.slice(0, 10), now.slice(0, 10)) / hours(24))
   if (days === 0) return `${then.slice(11, 16)} UTC`
@@ -97,7 +97,7 @@ const ordinal = (count: number): string =>
   `${count}${{ one: 'st', two: 'nd', few: 'rd' }[ordinals.select(count) as 'one'] ?? 'th'}`
 const ordinals = new Intl.PluralRules('en', { type: 'ordinal' })
 
-/** Some values as a sparkline: `▂▃▂█`. Fewer than three show no trend. */
+/** Draws a sparkline such as `▂▃▂█`, or nothing for fewer than three values. */
 export const sparkline = (values: readonly number[]): string =>
   values.length < 3
     ? ''

@@ -19,17 +19,17 @@ import type { ScenarioRun } from './run-kind.ts'
 /** What the first screen of every report says. */
 type Overview = {
   readonly result: Result
-  /** It passed, but scenarios or manual steps were skipped. */
+  /** The run passed, but scenarios, manual steps or checks were skipped. */
   readonly isPartial: boolean
   /** `Passed`, `Passed (2 manual steps skipped)`, `Passed (3 scenarios not run)`. */
   readonly title: string
-  /** Whether all objectives were met, and if not, what is new or worst, and why. */
+  /** Says that all objectives were met, or explains the newest or worst failure. */
   readonly sentence: string
-  /** Counts, in sentences. */
+  /** Sentences that count the results, retries and omissions. */
   readonly counts: string
-  /** Suite, versions, date and length. */
+  /** The suite, versions, date and duration. */
   readonly about: string
-  /** The worst ones first. */
+  /** Sorted from worst to best. */
   readonly rows: readonly OverviewRow[]
 }
 
@@ -37,14 +37,14 @@ export type OverviewRow = {
   readonly scenario: ScenarioRun
   readonly result: Result
   readonly name: string
-  /** `vault 2.0.1`; missing when no server has started. */
+  /** The release, such as `vault 2.0.1`. Unset if no server was started. */
   readonly server: string | undefined
-  /** Why it has this result, and what to do when that is inconclusive. */
+  /** The reason for the result, with advice if it is inconclusive. */
   readonly because: string
   readonly news: News
   readonly recovery: Figure | undefined
   readonly lostWrites: Figure | undefined
-  /** The command that reproduces it. */
+  /** The command that repeats the scenario. */
   readonly command: string
 }
 
@@ -54,11 +54,11 @@ export type Figure = {
   /** `RTO target 30 min`. */
   readonly target: string | undefined
   readonly result: ObjectiveResult['result']
-  /** Only for a time: with how much data it was measured. */
+  /** The amount of data with which a time was measured. */
   readonly data?: string | undefined
 }
 
-/** `unfinished`: the run goes on, was killed, or has a problem. */
+/** A run is `unfinished` if it is in progress, was killed, or has a problem. */
 export type Result = 'failed' | 'error' | 'inconclusive' | 'unfinished' | 'passed'
 
 export const resultNames: Readonly<Record<Result, string>> = {
@@ -88,7 +88,7 @@ function headlineOf(
   const missing = all - rows.length
   const [worst] = rows
   const game = rows.find(({ scenario }) => isGameDay(scenario))
-  // In a game day, only vault-drill's run for comparison skips manual steps.
+  // In a game day, only the automated comparison run skips manual steps, so they are not counted.
   const steps = game ? [] : manualStepsOf(scenarios)
   const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [], notApplicable = [] } = file
@@ -134,7 +134,7 @@ function headlineOf(
 
 const isGameDay = ({ plan }: ScenarioRun): boolean => 'isGameDay' in plan && plan.isGameDay === true
 
-/** Who played, the times to detect and to repair, and how much help they took. */
+/** Names the player, the times to detect and to repair, and the number of hints. */
 function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): readonly string[] {
   const { plan, verdict } = game.scenario
   const { gameDay, timeline } = verdict
@@ -163,7 +163,7 @@ const faultsOf = ({ scenario }: OverviewRow): string =>
     .toSorted()
     .join()
 
-/** From the fault to its repair; `undefined` unless each fault was repaired. */
+/** Returns the time from the fault to its repair, or `undefined` if a fault was not repaired. */
 function repairMsOf(row: OverviewRow | undefined): number | undefined {
   const repairs = row?.scenario.verdict.objectives.filter(({ kind }) => kind === 'fault-repaired')
   return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
@@ -187,7 +187,7 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   return `New since ${since}: ${fresh.slice(0, 3).join(', ')}${more}. ${why}`
 }
 
-/** Steps that a person has to do, such as approving a restore. `by`: who did it; missing if skipped. */
+/** Lists the manual steps, such as approving a restore. `by` is unset if a step was skipped. */
 export const manualStepsOf = (scenarios: readonly ScenarioRun[]) =>
   scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
@@ -204,11 +204,11 @@ function aboutOf({ file }: Run): string {
   ].join(' · ')
 }
 
-/** `HashiCorp Vault 2.0.1` for each product and version that ran. */
+/** Names each release that ran: `HashiCorp Vault 2.0.1`. */
 export const serversOf = (file: RunFile): readonly string[] =>
   file.products.map(({ product, version }) => `${products[product].title} ${version}`)
 
-/** `18 January 2026 at 02:00 UTC`. */
+/** Formats the start of a run: `18 January 2026 at 02:00 UTC`. */
 export const dateOf = ({ started }: RunFile): string => `${dateTime.format(new Date(started))} UTC`
 
 const dateTime = new Intl.DateTimeFormat('en-GB', {
@@ -221,7 +221,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   const { entry, kind, verdict, recovery, noOutage, lostWrites } = scenario
   const { name, result } = entry
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
-  // The figures beside it say what was shown.
+  // For a pass, the reason would only repeat the figures in the same row.
   const because = result === 'passed' && hasFigures ? verdict.title : verdict.because
   const caveats = verdict.caveats.filter((caveat) => !isRoutine(caveat)).length
   const more = [

@@ -1,7 +1,7 @@
 // Runs in the page of a report. All times are seconds since the first fault.
 
 const AXIS = 30
-/** Height of a chart, with its legend above and a gap below. page.css has it too. */
+/** The height of a chart with its legend and gap. Keep it equal to `.row.tall` in page.css. */
 const BAND = 116
 const LEGEND = 36
 const GAP = 4
@@ -67,7 +67,7 @@ const closest = (elements, at) =>
     undefined,
   )
 
-/** Only inside its own box: the page stays where it is. */
+/** Scrolls the log view to a line, without scrolling the page. */
 function scrollTo(line) {
   if (line === undefined) return
   const box = line.parentElement
@@ -119,8 +119,8 @@ function filterLogs(form, lines) {
 const inSeconds = (at, digits) => `${at < 0 ? '−' : '+'}${Math.abs(at).toFixed(digits)} s`
 
 /**
- * The rows of bars are HTML and lie above the plot, which draws the series below them and knows
- * what is dragged and clicked. Each series has a scale that keeps it inside its own band.
+ * Draws the charts behind the HTML rows of bars, and handles dragging and clicking. Each series has
+ * a scale that keeps it inside its own band.
  */
 function drawTimeline(figure, choose) {
   const { from, to, responses, latency } = JSON.parse(figure.dataset.series)
@@ -156,7 +156,7 @@ function drawTimeline(figure, choose) {
     width: 1.5,
     points: { show: true, size: 3, fill: colour(name) },
   })
-  // A step is drawn up to the next row, so the last second needs one.
+  // A stepped line ends at the next data point, so the last second needs an extra point.
   const steps = [...responses, ...responses.slice(-1).map(([at]) => [at + 1, 0, 0])]
   const column = (rows, i) => rows.map((row) => row[i])
   const plot = new uPlot(
@@ -234,7 +234,7 @@ function drawTimeline(figure, choose) {
   })
 }
 
-/** The lower chart: from 0 to a round number. */
+/** Builds the axis of the response chart, from 0 to a round number. */
 function responseAxisOf(responses) {
   const half = Math.max(2, ...responses.map(([, good, bad]) => good + bad)) / 2
   const power = 10 ** Math.floor(Math.log10(half))
@@ -243,7 +243,7 @@ function responseAxisOf(responses) {
   return { scale: 'responses', place: 0, ticks }
 }
 
-/** The upper chart: powers of ten, because an election takes a thousand times as long as a read. */
+/** Builds a logarithmic latency axis, because an election takes 1,000 times as long as a read. */
 function latencyAxisOf(latency) {
   const values = latency.flatMap(([, p50, p99]) => (p99 === null ? [] : [log10(p50), log10(p99)]))
   const low = Math.floor(Math.min(1, ...values))
@@ -259,7 +259,7 @@ function log10(ms) {
   return ms === null ? null : Math.log10(Math.max(0.1, ms))
 }
 
-/** uPlot's own y axes span the whole plot, so they cannot label a band. */
+/** Labels each band. uPlot's own y axes would span the whole plot. */
 function drawTicks(plot, axes, colour) {
   const { ctx, bbox } = plot
   const ratio = uPlot.pxRatio
@@ -281,14 +281,14 @@ function drawTicks(plot, axes, colour) {
 
 const shortTime = (seconds) => `${Number(seconds.toFixed(2))} s`
 
-/** `1:40` */
+/** Formats seconds as `1:40`. */
 const longTime = (seconds) => {
   const size = Math.abs(seconds)
   const rest = String(Math.floor(size % 60)).padStart(2, '0')
   return `${seconds < 0 ? '−' : ''}${Math.floor(size / 60)}:${rest}`
 }
 
-/** The numbers of the second that contains `at`. */
+/** Returns the readout for the second that contains `at`. */
 function readout(at, responses, latency) {
   const rowIn = (rows) => rows.find(([from]) => from <= at && at < from + 1) ?? []
   const [, good = 0, bad = 0] = rowIn(responses)

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { escapeMarkup } from '../lib/escape.ts'
 
-/** Text that is HTML already. */
+/** Markup that needs no further escaping. */
 export type Html = { readonly text: string }
 
 /** Marks a text as HTML, so that a template does not escape it. */
@@ -10,7 +10,7 @@ export const raw = (text: string): Html => ({ text })
 
 type Part = string | number | false | undefined | Html | readonly Part[]
 
-/** A template whose values are escaped, except for those that are templates themselves. */
+/** A template tag that escapes all values except `Html`, and omits `false` and `undefined`. */
 export const html = (strings: TemplateStringsArray, ...values: readonly Part[]): Html =>
   raw(String.raw({ raw: strings }, ...values.map(asHtml)))
 
@@ -57,7 +57,7 @@ ${body}
 export const inlineFile = (name: string): Html =>
   raw(readFileSync(createRequire(import.meta.url).resolve(name), 'utf8'))
 
-/** Encodes a relative path for a link in HTML or Markdown. No name in it can make it an address. */
+/** Encodes a relative path for a link, so that no file name can turn it into an absolute URL. */
 export const encodeLink = (path: string): string =>
   encodeURIComponent(path.toWellFormed())
     .replaceAll('%2F', '/')

@@ -10,7 +10,7 @@ import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
 /**
- * Faults, steps, leaders, outages, latency and throughput on one time axis. `page.js` draws the charts.
+ * Renders faults, steps, leaders, outages, latency and throughput on one time axis, for `page.js`.
  * @returns `undefined` when no client sent a request
  */
 export async function timelineFigure(scenario: ScenarioRun): Promise<Html | undefined> {
@@ -55,7 +55,7 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
 
 type Sample = Omit<LoadSample, 'operation'>
 
-/** The requests of k6, or else those of the clients that watch each run. The oldest one first. */
+/** Reads the requests of k6, or of the drill's clients if k6 did not run, in chronological order. */
 async function readSamples(folder: string) {
   const samples: Sample[] = []
   for await (const line of readLines(join(folder, 'load.jsonl.gz'), LoadLine)) {
@@ -73,8 +73,8 @@ async function readSamples(folder: string) {
 }
 
 /**
- * Counts and percentiles (ms) of the requests that were sent in each second since `zero`. A second
- * without a successful request has `null` percentiles: a gap in the chart.
+ * Computes counts and latency percentiles (ms) for each second since `zero`. A second without a
+ * successful request has `null` percentiles, which the chart shows as a gap.
  */
 function perSecond(samples: readonly Sample[], zero: number) {
   const bySecond = Map.groupBy(samples, ({ at }) => Math.floor((at - zero) / 1000))
@@ -98,7 +98,7 @@ function perSecond(samples: readonly Sample[], zero: number) {
 const bar = (from: number, to: number, text: string, tone: string) => ({ from, to, text, tone })
 type Bar = ReturnType<typeof bar>
 
-/** The bars of each row, by its name. */
+/** Returns the bars of the timeline, keyed by the name of their row. */
 function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
   const { faults, steps, leaders, outages, regions, instances = [], remarks = [] } = timeline
   /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
@@ -133,7 +133,7 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
   }
 }
 
-/** Its life, divided into the times in which it worked and those in which it was down. */
+/** Divides the lifetime of an application instance into healthy and unhealthy periods. */
 function barsOfInstance({ from, to, downtimes }: InstanceOnTimeline): readonly Bar[] {
   const down = downtimes.map((each) =>
     bar(each.from, each.to, each.isOpen ? 'still down' : formatMs(each.to - each.from), 'bad'),
@@ -144,7 +144,7 @@ function barsOfInstance({ from, to, downtimes }: InstanceOnTimeline): readonly B
   return [...down, ...up]
 }
 
-/** Bars that overlap go to separate lines. */
+/** Distributes bars over lines, so that none overlap. */
 function stacked(bars: readonly Bar[]): readonly (readonly Bar[])[] {
   const lines: Bar[][] = []
   for (const bar of bars.toSorted((a, b) => a.from - b.from)) {

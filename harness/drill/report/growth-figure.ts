@@ -32,7 +32,7 @@ export function listGrowthSections(scenarios: readonly ScenarioRun<Plan>[]): rea
 /** The plot area inside the picture. */
 const AREA = { left: 84, right: 500, top: 16, bottom: 220 }
 
-/** Sizes are on a logarithmic axis: the objective may be missed only at a hundred times the measured size. */
+/** Draws a curve. The size axis is logarithmic, because the crossing may be 100 times further out. */
 function chartOf(curve: Curve): Html {
   const { points, limitMs, ownBytes, title } = curve
   const estimate = estimateOf(curve)
@@ -62,7 +62,7 @@ function chartOf(curve: Curve): Html {
     </svg>`
 }
 
-/** The chart reaches to the crossing, and to the project's size. */
+/** Returns the end of the size axis, which includes the crossing and the project's size. */
 function lastSizeOf(curve: Curve, estimate: Estimate | undefined): number {
   const largest = curve.points.at(-1)?.bytes ?? 1
   if (estimate === undefined) return largest
@@ -71,7 +71,7 @@ function lastSizeOf(curve: Curve, estimate: Estimate | undefined): number {
   return Math.min(REACH * largest, Math.max(...sizes))
 }
 
-/** @param share beyond 1, the result stays at the edge */
+/** Interpolates between two coordinates. A share above 1 is clamped. */
 const along = (from: number, to: number, share: number): number =>
   Math.round(10 * (from + (to - from) * Math.min(1, share))) / 10
 
@@ -82,7 +82,7 @@ function timeTicks(topMs: number): readonly number[] {
   return Array.from({ length: Math.floor(topMs / stepMs) + 1 }, (_, i) => i * stepMs)
 }
 
-/** Powers of ten, and three times each where there is room. */
+/** Returns ticks at 1, 10, 100 and so on, and also at 3, 30, 300 if there is room. */
 function sizeTicks(from: number, to: number): readonly number[] {
   const factors = to / from > 1000 ? [1] : [1, 3]
   return Array.from({ length: 16 }, (_, power) => factors.map((factor) => factor * 10 ** power))

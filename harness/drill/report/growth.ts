@@ -21,23 +21,23 @@ export type Curve = {
   /** `full-restore on vault 2.0.1: RTO`. */
   readonly title: string
   readonly limitMs: number
-  /** The smallest size first. */
+  /** Sorted by size. */
   readonly points: readonly Point[]
   /** Sizes at which the scenario gave no valid time, and why. The smallest first. */
   readonly gaps: readonly {
     readonly bytes: number
     readonly because: string
-    /** Otherwise the run was inconclusive, or the host failed. */
+    /** False if the run was inconclusive, or the host failed. */
     readonly hasFailed: boolean
   }[]
   /** The size of the project's data. */
   readonly ownBytes?: number | undefined
 }
 
-/** Reasons that are about a limit only. With any other, the time is not that of a good recovery. */
+/** Reasons that only concern a limit. Any other reason makes the measured time unusable. */
 const OF_LIMITS: readonly Reason[] = ['slow-recovery', 'limit-inside', 'no-schedule', 'old-loss']
 
-/** Empty for a run with one size. */
+/** Builds a curve for each timed objective that was measured at several sizes. */
 export function curvesOf(scenarios: readonly DrillRun[]): readonly Curve[] {
   const sized = scenarios
     .filter((each) => bytesOf(each) > 0)
@@ -54,7 +54,7 @@ export function curvesOf(scenarios: readonly DrillRun[]): readonly Curve[] {
     })
 }
 
-/** Equal for runs that differ only in their data. A merged report may have others too. */
+/** Returns a key that is equal for runs that differ only in their amount of data. */
 function seriesOf({ plan: { name, product, version, cluster, objectives } }: DrillRun): string {
   return JSON.stringify([name, product, version, { ...cluster, synthetic: undefined }, objectives])
 }
@@ -64,7 +64,7 @@ const bytesOf = ({ plan }: DrillRun): number => plan.cluster.synthetic?.bytes ??
 const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
   (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
 
-/** A busy host spoils no time if it only leaves open whether a time limit is met. */
+/** Returns whether a run's only problem is a limit that it missed, or may have missed. */
 function isAtMostSlow({ reasons, objectives, caveats }: Verdict): boolean {
   const blurred = objectives.filter((each) => each.reason === 'busy-host' && !each.isInformational)
   const hasDoubt = caveats.some(({ code }) => code === 'doubt')
@@ -89,18 +89,18 @@ function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readon
 /** In milliseconds, or in bytes. */
 export type Range = { readonly low: number; readonly likely: number; readonly high: number }
 
-/** The time at a size beyond the measured ones. */
+/** Estimates the time at a size beyond the measured ones. */
 export type Estimate = (bytes: number) => Range
 
-/** Student's t for an interval of 90 %, by the degrees of freedom from 1. More of them get the last. */
+/** Student's t for a 90 % interval, for 1 to 10 degrees of freedom. Higher degrees use the last. */
 const T_90 = [6.31, 2.92, 2.35, 2.13, 2.02, 1.94, 1.89, 1.86, 1.83, 1.81]
-/** Points on a straight line do not show that it stays straight. So this share of the growth is uncertain. */
+/** The minimum uncertainty, as a share of the extrapolated growth, which may not stay linear. */
 const UNCERTAIN_GROWTH = 0.25
 
 /**
  * Fits a straight line by least squares. The range is its prediction interval.
- * @returns `undefined` with fewer than three sizes, if the scenario failed at any, and if a larger one
- *   has no time: that one may be where the line ends
+ * @returns `undefined` with fewer than three sizes, after a failure at any size, or if the largest
+ *   size gave no time
  */
 export function estimateOf({ points, gaps }: Curve): Estimate | undefined {
   const largest = points.at(-1)?.bytes ?? 0
@@ -129,10 +129,10 @@ export function estimateOf({ points, gaps }: Curve): Estimate | undefined {
   })
 }
 
-/** An estimate reaches this many times the largest measured size. */
+/** Estimates extend to this multiple of the largest measured size. */
 export const REACH = 1000
 
-/** The sizes at which the estimate reaches the limit. Infinity: beyond its {@link REACH}. */
+/** Finds the sizes at which the estimate reaches the limit, or Infinity beyond {@link REACH}. */
 export function crossingOf({ points, limitMs }: Curve, estimate: Estimate): Range {
   const largest = points.at(-1)?.bytes ?? 0
   const first = (bound: keyof Range) => {
@@ -144,7 +144,7 @@ export function crossingOf({ points, limitMs }: Curve, estimate: Estimate): Rang
   return { low: first('high'), likely: first('likely'), high: first('low') }
 }
 
-/** Where the curve crosses its objective, in sentences. */
+/** Describes where the curve crosses its objective. */
 export const describeCrossing = (curve: Curve): string =>
   [
     ...describeMeasured(curve),
@@ -185,7 +185,7 @@ function describeEstimate(curve: Curve, largest: number): string {
   return `Estimate: it is not missed below ${reach}${earliest}.`
 }
 
-/** The measured times, and then the estimates: size, time, and how the time is known. */
+/** Returns rows of size, time and origin: first the measurements, then the estimates. */
 export function rowsOf(curve: Curve): readonly (readonly [string, string, string])[] {
   const { points, ownBytes = 0 } = curve
   const largest = points.at(-1)?.bytes ?? 0
@@ -205,6 +205,5 @@ export function rowsOf(curve: Curve): readonly (readonly [string, string, string
   return [...measured, ...estimated]
 }
 
-/** What every estimate assumes. */
 export const ASSUMPTION =
   'An RTO includes the time assumed for manual steps and provisioning. An estimate extends a straight line. It assumes hosts like this one, with enough memory and disk, and no timeout or size limit that the measured sizes did not reach.'

@@ -21,29 +21,26 @@ import { filesOf } from './signature.ts'
 import { StoredVerdict } from './verdict.ts'
 
 const AttemptEntry = z.strictObject({
-  /** Name of the scenario's folder, below that of the run. */
+  /** The attempt's folder, relative to the run's folder. */
   folder: PathBelow,
   result: StoredVerdict.shape.result,
-  /** Its result is `error` because of one of the user's files. */
+  /** The result is `error` because one of the user's files is wrong. */
   isInputWrong: z.literal(true).optional(),
 })
 
 const ScenarioEntry = z.strictObject({
   name: z.string(),
   ...AttemptEntry.shape,
-  /**
-   * All attempts, the first one first, where a scenario was run again: it was stopped, or the host had
-   * been too busy. The entry itself has the last one.
-   */
+  /** All attempts in order, if the scenario ran more than once. The entry repeats the last. */
   attempts: list(AttemptEntry).optional(),
 })
 
 const Names = list(z.string())
 
 /**
- * One call of `./drill run` is a folder `reports/<UTC time>-<name>/`. It has a folder for each
- * scenario (see `record.ts`), the reports, and this file, `run.json`. The file sums up the plans
- * and verdicts of the scenarios, and says nothing else (`describeRun`).
+ * The contents of `run.json`. One call of `./drill run` creates `reports/<UTC time>-<name>/`, with
+ * this file, the reports, and a folder for each scenario (see `record.ts`). `describeRun` derives
+ * the file from the plans and verdicts of the scenarios.
  */
 const RunFile = z.strictObject({
   format: Format,
@@ -57,21 +54,21 @@ const RunFile = z.strictObject({
     inputs: true,
     host: true,
   }).shape,
-  /** Set when shards of the run are not in this folder, with the scenarios that they had to run. */
+  /** The shards that are not in this folder, and the scenarios that they had to run. */
   missing: z.strictObject({ shards: list(Shard), scenarios: Names }).optional(),
   /** When the first scenario started. */
   started: z.iso.datetime(),
-  /** When the last scenario ended. Missing while the run goes on, and when it was killed. */
+  /** When the last scenario ended. Unset if the run is in progress or was killed. */
   ended: z.iso.datetime().optional(),
-  /** Of the scenarios in this folder. Missing when `ended` is missing. */
+  /** The exit code for the scenarios in this folder. Set together with `ended`. */
   exitCode: z.int().optional(),
   /** The versions that the servers reported, and the ids of their images. */
   products: list(z.strictObject({ product: Product, version: z.string(), images: Names })),
-  /** Names of all scenarios in this folder, in their order; for both products where both run. */
+  /** The names of the planned scenarios, in order. A name repeats for each product. */
   asked: Names,
   /** Files in which a secret of a cluster was found. Such a run cannot be signed. */
   leaks: Names.optional(),
-  /** Those that have a result, in the order asked for. */
+  /** The scenarios that have a result, in the planned order. */
   scenarios: list(ScenarioEntry),
 })
 
@@ -83,11 +80,11 @@ export type Attempt<Kind = RecordKind> = {
   readonly kind: Kind
   readonly folder: string
   readonly plan: BegunPlan
-  /** Missing until the attempt has ended, and forever when it was killed. */
+  /** Unset if the attempt is in progress or was killed. */
   readonly outcome?: StoredVerdict | undefined
 }
 
-/** All attempts in the folder of a run. @throws {WrongInput} for an invalid file. */
+/** Reads all attempts in the folder of a run. @throws {WrongInput} for an invalid file */
 export const readAttempts = <Kind extends RecordKind>(
   runFolder: string,
   kinds: readonly Kind[],
@@ -102,13 +99,13 @@ export const readAttempts = <Kind extends RecordKind>(
       return { kind, folder, plan: plan as BegunPlan, outcome }
     })
 
-/** The same for all scenarios of one call of `./drill run`, and for no other. */
+/** Returns a key that identifies the call of `./drill run` that planned an attempt. */
 export const callOf = ({ plan }: Attempt): string => {
   const { id, options, seed, shard } = plan.run
   return JSON.stringify([id, options, seed, shard])
 }
 
-/** The attempts of each scenario, the first one first. Scenarios are in the order asked for. */
+/** Groups attempts by scenario, in the planned order. Each group has its oldest attempt first. */
 export function byScenario(
   attempts: readonly Attempt[],
 ): readonly (readonly [Attempt, ...Attempt[]])[] {
@@ -120,12 +117,12 @@ export function byScenario(
   return [...Map.groupBy(inOrder, place).values()] as [Attempt, ...Attempt[]][]
 }
 
-/** `again-alone`: once more, while no other scenario runs. */
+/** A scenario in the state `again-alone` is retried while no other scenario runs. */
 export type State = 'open' | 'again-alone' | 'done'
 
 /**
- * What a scenario still needs after these attempts. A result is final, with one exception: what a busy
- * host has made doubtful runs again once.
+ * Returns whether a scenario needs another attempt. A result is final, except that a scenario is
+ * retried once if a busy host made it inconclusive.
  */
 export function stateOf(attempts: readonly Attempt[]): State {
   const complete = attempts.flatMap(({ outcome }) =>
@@ -136,8 +133,8 @@ export function stateOf(attempts: readonly Attempt[]): State {
 }
 
 /**
- * Sums up a run. `isOver`: its process came to its end, even if it did not run all scenarios.
- * @param attempts of one run, or of several that were put together
+ * Builds the contents of `run.json` from the attempts of one run, or of several merged runs.
+ * @param isOver whether the process has ended normally, even if it did not run all scenarios
  */
 export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunFile {
   const scenarios = byScenario(attempts)
@@ -176,7 +173,7 @@ export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunF
   }
 }
 
-/** The calls of `./drill run` that made these attempts. */
+/** Lists the calls of `./drill run` that made these attempts. */
 export const partsOf = (attempts: readonly Attempt[]): readonly Part[] =>
   [...Map.groupBy(byScenario(attempts).flat(), callOf).values()].map((same) => {
     const header = (same[0] as Attempt).plan.run
@@ -198,7 +195,7 @@ function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
   ]
 }
 
-/** Set when the runs of several hosts were put together. */
+/** Combines the headers of several merged runs. */
 function joined(parts: readonly Part[], started: string) {
   const calls = parts.map(({ header }) => header)
   const suite = [...new Set(calls.flatMap(({ suite }) => suite ?? []))].sort().join(', ')
@@ -214,7 +211,7 @@ function joined(parts: readonly Part[], started: string) {
   }
 }
 
-/** A product that no server has named yet has the version that was planned. */
+/** Lists the releases that ran. Until a server has reported its version, the planned one counts. */
 function productsOf(all: readonly Attempt[]): RunFile['products'] {
   const attempts = all.filter(({ kind }) => !kind.hasNoServer)
   const seen = attempts.flatMap(({ outcome }) => outcome ?? [])
@@ -232,7 +229,7 @@ function productsOf(all: readonly Attempt[]): RunFile['products'] {
   }))
 }
 
-/** 0 all passed · 1 an objective was missed · 2 inconclusive · 10 harness or host failed · 64 wrong input. */
+/** Returns 0 (passed), 1 (failed), 2 (inconclusive), 10 (harness or host error) or 64 (bad input). */
 export function exitCodeOf(
   results: readonly Pick<AttemptEntry, 'result' | 'isInputWrong'>[],
   asked: number,
@@ -244,7 +241,7 @@ export function exitCodeOf(
   return has('inconclusive') || results.length < asked ? 2 : 0
 }
 
-/** Says what is missing or too much in a run. Each plan knows its place in the run. */
+/** Lists missing, surplus and inconsistent attempts, using the scenario's number in each plan. */
 export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   const planOf = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
   // The host may have been upgraded before the run was resumed.
@@ -272,11 +269,11 @@ export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   return gaps
 }
 
-/** `20260118T020000Z-nightly`. */
+/** Returns an ID such as `20260118T020000Z-nightly`. */
 export const runId = (name: string, started: Date): string =>
   `${started.toISOString().replace(/[-:]|\.\d+/g, '')}-${name.replaceAll(/[^\w.-]+/g, '-')}`
 
-/** The time in the name of a run, as ISO 8601. */
+/** Returns the time in the ID of a run, as ISO 8601. */
 const timeOf = (id: string): string =>
   validate(
     id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z'),
@@ -288,13 +285,13 @@ const timeOf = (id: string): string =>
 export function readRunFile(folder: string): RunFile {
   const path = join(folder, 'run.json')
   if (!existsSync(path)) throw new WrongInput(`${folder} is no run: it has no run.json`)
-  filesOf(folder) // it refuses links, through which we would read or write other files
+  filesOf(folder) // throws for symbolic links, which could lead out of the folder
   return readJson(path, RunFile)
 }
 
 /**
- * Puts the runs of several hosts into one new folder, as if one host had run them all. It does
- * not check the result: `verifyRun` says whether the shards are complete and fit together.
+ * Merges the runs of several hosts into a new folder. Use `verifyRun` to check that the shards are
+ * complete and consistent.
  * @throws {WrongInput} when the folder exists, or a shard has lost a scenario
  */
 export function mergeRuns(
@@ -321,7 +318,7 @@ export function mergeRuns(
     }
   }
   const leaks = runs.flatMap(({ file, rename }) => (file.leaks ?? []).map(rename))
-  // When one was killed, the merged run is not finished.
+  // If any shard was killed, the merged run is unfinished.
   const isOver = runs.every(({ file }) => file.ended !== undefined)
   writeJson(join(to, 'run.json'), {
     ...describeRun(attempts, isOver),

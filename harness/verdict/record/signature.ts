@@ -27,15 +27,15 @@ export type Role = (typeof roles)[number]
 export const signatureFile = (role: Role): string => `${LIST}.${role}.sig`
 const namespaceOf = (role: Role): string => `vault-drill-${role}`
 
-/** Whether this run is signed. Nothing may be written to its folder then. */
+/** Returns whether a run is signed. Nothing may be written to the folder of a signed run. */
 export const isSigned = (folder: string, role: Role = 'operator'): boolean =>
   existsSync(join(folder, signatureFile(role)))
 
 /**
- * Signs a run and gives the SHA-256 of its list. The operator's signature makes the list; the
- * approver's is for the same list.
- * @param key a private key, or a public one whose private half is in the ssh-agent
- * @throws {WrongInput}
+ * Signs a run, and returns the SHA-256 of `SHA256SUMS`. The operator creates and signs that file,
+ * and the approver signs the same file.
+ * @param key a private key, or a public key whose private key is in the ssh-agent
+ * @throws {WrongInput} when signing fails, or one key signs in both roles
  */
 export function signList(folder: string, role: Role, key: string): string {
   const list = join(folder, LIST)
@@ -43,7 +43,7 @@ export function signList(folder: string, role: Role, key: string): string {
     const lines = [...hashFiles(folder)].map(([file, hash]) => `${hash}  ${file}\n`)
     writeFileSync(list, lines.join(''))
   }
-  // It asks for a passphrase at the terminal, or for a touch of a hardware key.
+  // ssh-keygen may ask for a passphrase at the terminal, or for a touch of a hardware key.
   const { status } = sshKeygen(['sign', '-q', '-f', key, '-n', namespaceOf(role), list])
   if (status !== 0) throw new WrongInput(`ssh-keygen could not sign with ${key}`)
   renameSync(`${list}.sig`, join(folder, signatureFile(role)))
@@ -54,12 +54,12 @@ export function signList(folder: string, role: Role, key: string): string {
   return hashOfList(folder)
 }
 
-/** The SHA-256 of the list. Written down elsewhere, such as in a CI log, it shows later changes. */
+/** Returns the SHA-256 of `SHA256SUMS`. If it is kept in a CI log, it reveals later changes. */
 export const hashOfList = (folder: string): string => hashFile(join(folder, LIST))
 
 /**
- * Says what was changed after the signature, one sentence each. It needs no list of allowed
- * signers. Stops at the first kind of problem: broken signatures say nothing about files.
+ * Lists the changes made after signing, without checking who signed. If a signature is broken, only
+ * that is reported, because the list of hashes cannot be trusted.
  */
 export function findChanges(folder: string): readonly string[] {
   if (!existsSync(join(folder, LIST))) return [`${LIST} is missing`]
@@ -81,14 +81,14 @@ export function findChanges(folder: string): readonly string[] {
   ]
 }
 
-/** All files but the list and its signatures, by their path. */
+/** Hashes all files except `SHA256SUMS` and its signatures. */
 function hashFiles(folder: string): ReadonlyMap<string, string> {
   const own = new Set([LIST, ...roles.map(signatureFile)])
   const files = filesOf(folder).filter((file) => !own.has(file))
   return new Map(files.map((file) => [file, hashFile(join(folder, file))]))
 }
 
-/** Reads in chunks: a history may have gigabytes. */
+/** Hashes a file in chunks, because a history can be gigabytes long. */
 function hashFile(path: string): string {
   const sum = createHash('sha256')
   const chunk = Buffer.allocUnsafe(HASH_CHUNK_BYTES)
@@ -106,7 +106,7 @@ function hashFile(path: string): string {
 const HASH_CHUNK_BYTES = 2 ** 16
 
 /**
- * Paths of the files in a folder, without what macOS adds when it is opened or copied.
+ * Lists the files below a folder, without the metadata files that macOS adds.
  * @throws {WrongInput} for a link, a pipe or a device; no link is followed
  */
 export function filesOf(folder: string): readonly string[] {
@@ -124,12 +124,12 @@ export function filesOf(folder: string): readonly string[] {
   return files.sort()
 }
 
-/** `sha256sum` writes such names in another way. U+FFFD stands for bytes that are not UTF-8. */
+/** Characters that `sha256sum` would escape. U+FFFD stands for bytes that are not UTF-8. */
 const UNUSUAL = /[\n\r\\\ufffd]/
 
 const OF_MACOS = /^(\.DS_Store|\._.*)$/
 
-/** Signatures that are not for the list as it is now. */
+/** Describes each signature that does not match the current `SHA256SUMS`. */
 const findBrokenSignatures = (folder: string): readonly string[] =>
   roles
     .filter((role) => isSigned(folder, role))
@@ -140,15 +140,14 @@ const findBrokenSignatures = (folder: string): readonly string[] =>
     })
     .map((role) => `${LIST} and its signature ${signatureFile(role)} do not fit: one was changed`)
 
-/** `ssh-keygen` overlooks changed line breaks. */
+/** The exact format of a signature file. `ssh-keygen` alone would accept changed line breaks. */
 const ARMOR =
   /^-----BEGIN SSH SIGNATURE-----\n([\w+/]{70}\n)*[\w+/=]{1,70}\n-----END SSH SIGNATURE-----\n$/
 
 /**
- * Says why a signature is not that of this person; `undefined` when it is.
- * @param person `Ada Lovelace <ada@example.com>`. The address is the principal in the list of
- *   allowed signers.
- * @param signers path of this list, in the format of `ssh-keygen`
+ * Checks that `person` has signed in this role, and returns the problem if there is one.
+ * @param person `Ada Lovelace <ada@example.com>`; the address is the principal
+ * @param signers the path of an allowed signers file of `ssh-keygen`
  */
 export function checkSigner(
   folder: string,
@@ -168,8 +167,8 @@ export function checkSigner(
 }
 
 /**
- * `Ada Lovelace <ada@example.com>` is `ada@example.com`.
- * @throws {WrongInput} for a name without an address: no list of signers could have it
+ * Returns the email address in `Ada Lovelace <ada@example.com>`.
+ * @throws {WrongInput} if there is no address
  */
 export function identityOf(person: string): string {
   const address = addressOf(person)
@@ -179,7 +178,7 @@ export function identityOf(person: string): string {
   )
 }
 
-/** Like `identityOf`, but `undefined` for a name without an address. */
+/** Returns a person's email address, or `undefined` if there is none. */
 export const addressOf = (person: string): string | undefined =>
   /^(?:[^<>]*<)?([^\s<>@]+@[^\s<>]+)>?$/.exec(person)?.[1]
 
@@ -191,8 +190,8 @@ const signatureOf = (folder: string, role: Role): readonly string[] => [
 ]
 
 /**
- * The public key of a signature. A signature begins with "SSHSIG" and a version of four bytes; the
- * key follows after its length.
+ * Reads the public key from a signature. The key and its length follow "SSHSIG" and a version of
+ * four bytes.
  */
 function keyOf(folder: string, role: Role): string {
   const text = readText(join(folder, signatureFile(role)), 1e5)
@@ -200,18 +199,18 @@ function keyOf(folder: string, role: Role): string {
   return bytes.toString('base64', 14, 14 + bytes.readUInt32BE(10))
 }
 
-/** Two people have to sign, so one key may not have signed in both roles. */
+/** Returns whether one key has signed in both roles, which breaks the four-eyes rule. */
 const hasOneKey = (folder: string): boolean =>
   roles.every((role) => isSigned(folder, role)) &&
   keyOf(folder, 'operator') === keyOf(folder, 'approver')
 
-/** Runs `ssh-keygen -Y`. It reads the list of `folder`, or has the terminal when there is none. */
+/** Runs `ssh-keygen -Y`. Its input is the `SHA256SUMS` of `folder`, or else the terminal. */
 function sshKeygen(args: readonly string[], folder?: string) {
   const { error, status, stdout } = spawnSync('ssh-keygen', ['-Y', ...args], {
     encoding: 'utf8',
     ...(folder === undefined ? { stdio: 'inherit' } : { input: readText(join(folder, LIST)) }),
   })
-  // EPIPE: it ended before it had read the list, and its status says more.
+  // EPIPE means that ssh-keygen exited before reading its input. Its exit status tells why.
   if (error !== undefined && (error as NodeJS.ErrnoException).code !== 'EPIPE') {
     const how = 'install it with "apt-get install openssh-client" or "dnf install openssh"'
     throw new WrongInput(`ssh-keygen is missing; ${how}`, { cause: error })
@@ -219,7 +218,7 @@ function sshKeygen(args: readonly string[], folder?: string) {
   return { status, stdout }
 }
 
-/** `Ada Lovelace <ada@example.com>` without the address. */
+/** Returns the name in `Ada Lovelace <ada@example.com>`. */
 export const nameOfPerson = (person: string): string => (person.split(' <')[0] ?? '').trimEnd()
 
 /**

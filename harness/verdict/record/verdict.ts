@@ -14,7 +14,7 @@ import {
   Span,
 } from './record.ts'
 
-/** Why a snapshot is not the expected one. `backup/expectations.test.ts` plants each. */
+/** Reasons why a snapshot is not the expected one. `backup/expectations.test.ts` tests each. */
 export const SNAPSHOT_REASONS = [
   'empty-snapshot',
   'future-snapshot',
@@ -24,7 +24,7 @@ export const SNAPSHOT_REASONS = [
   'other-cluster',
 ] as const
 
-/** These fail a run even if it is otherwise inconclusive: the data itself shows them. */
+/** Reasons that the data itself proves. They fail a run even if it is otherwise inconclusive. */
 const DATA_REASONS = [
   ...SNAPSHOT_REASONS,
   'damaged-write',
@@ -41,7 +41,7 @@ const DATA_REASONS = [
   'wrong-value',
 ] as const
 
-/** Why a backup location misses its objectives. `snapshot-rpo.test.ts` plants each. */
+/** Reasons why a backup location misses its objectives. `snapshot-rpo.test.ts` tests each. */
 export const LOCATION_REASONS = [
   'backup-gap',
   'corrupt-file',
@@ -106,18 +106,18 @@ export const Reason = z.enum([
 ])
 export type Reason = z.infer<typeof Reason>
 
-/** Whether a reason says that data is lost or contradicts itself. */
+/** Returns whether a reason means that data is lost or inconsistent. */
 export const isAboutData = (reason: Reason): boolean =>
   (DATA_REASONS as readonly Reason[]).includes(reason)
 
 /** The SLO in one phase of a run. */
 const SloPhase = z.strictObject({
-  /** `procedure`: clients are served, and the procedure still runs. */
+  /** In the phase `procedure`, clients are served again while the procedure still runs. */
   name: z.enum(['before', 'outage', 'procedure', 'after']),
-  /** `false`: the number is informational. */
+  /** If false, the value is only informational. */
   isEnforced: z.boolean(),
   requests: z.number(),
-  /** In the unit of the objective. Missing: too many requests failed for this percentile. */
+  /** In the unit of the objective. Unset if too many requests failed to compute the percentile. */
   value: z.number().optional(),
 })
 export type SloPhase = z.infer<typeof SloPhase>
@@ -125,7 +125,7 @@ export type SloPhase = z.infer<typeof SloPhase>
 /** One objective or check, and what was measured. Code reads the numbers; the texts are for display. */
 const ObjectiveResult = z.strictObject({
   id: z.string(),
-  /** That of the objective; `check`; or `fault-repaired`: a procedure has undone a fault. */
+  /** The objective's kind, `check`, or `fault-repaired` (a procedure has undone a fault). */
   kind: z.enum([
     ...Objective.options.map(({ shape }) => shape.kind.value),
     'check',
@@ -142,17 +142,17 @@ const ObjectiveResult = z.strictObject({
   measured: z.string(),
   /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
   detail: z.string().optional(),
-  /** Of `value` and `low`. `share` is from 0 to 1. */
+  /** The unit of `value` and `low`. A share is between 0 and 1. */
   unit: z.enum(['ms', 'count', 'share']).optional(),
-  /** The upper end, where the measurement is an interval; `low` is the lower one. */
+  /** The measurement. For an interval, this is the upper bound, and `low` the lower bound. */
   value: z.number().optional(),
   low: z.number().optional(),
-  /** `false`: what was timed had not ended, so `value` is only a lower bound. */
+  /** False if the measured time had not ended, so that `value` is only a lower bound. */
   hasEnded: z.boolean().optional(),
   /** In milliseconds, or a share for the error rate. */
   limit: z.number().optional(),
   phases: list(SloPhase).optional(),
-  /** Why it is missed or inconclusive. */
+  /** Why the objective is missed or inconclusive. */
   because: z.string().optional(),
   reason: Reason.optional(),
 })
@@ -165,16 +165,16 @@ const FaultOnTimeline = InjectedFault.extend({
 export type FaultOnTimeline = z.infer<typeof FaultOnTimeline>
 
 /**
- * From the first failed response to the next good one; a hole in the record counts as bad. `from` is
- * when the first bad request was sent, `to` when the successful response came.
+ * A time in which clients were not served, or sent no request (a hole). `from` is when the first
+ * failed request was sent, and `to` is when the next successful response arrived.
  */
 const Outage = Span.extend({
   lane: z.enum(['write', 'read', 'fresh']),
   /** When the first failed response came, or the first request after a hole was sent. */
   noticed: Ms,
-  /** When the last failed request was sent. A hole proves nothing, so it has none. */
+  /** When the last failed request was sent. Unset if no request was sent during the outage. */
   lastBad: Ms.optional(),
-  /** It was still going on when the clients stopped. */
+  /** The outage had not ended when the clients stopped. */
   isOpen: z.boolean(),
   /** No request was sent for a while, and no request failed. */
   isHole: z.boolean(),
@@ -184,8 +184,8 @@ const Outage = Span.extend({
 export type Outage = z.infer<typeof Outage>
 
 /**
- * From a failed health check to the end of the first one that passed for good. `isOpen`: there was
- * none, and `to` is the end of the watch.
+ * The time from a failed health check until the checks pass again for good. If they never do,
+ * `isOpen` is true, and `to` is the end of the observation.
  */
 const Downtime = Span.extend({ isOpen: z.boolean() })
 export type Downtime = z.infer<typeof Downtime>
@@ -195,8 +195,8 @@ const InstanceOnTimeline = Span.extend({ ...INSTANCE_FIELDS, downtimes: list(Dow
 export type InstanceOnTimeline = z.infer<typeof InstanceOnTimeline>
 
 /**
- * What happened, derived once; every objective and check reads it. Times are milliseconds since the
- * start of the run.
+ * The course of a run, derived once for all judges. Times are milliseconds since the start of the
+ * run.
  */
 const Timeline = z.strictObject({
   phases: list(Span.extend({ name: Phase })),
@@ -211,11 +211,11 @@ const Timeline = z.strictObject({
   /** Nodes that were restarted on purpose, and not by a step. */
   restarts: list(Span.extend({ node: z.string() })),
   alerts: list(DeliveredAlert.extend({ at: Ms })),
-  /** Only in a watch: what people have typed. */
+  /** The notes that people typed during a watch. */
   remarks: list(z.strictObject({ at: Ms, text: z.string() })).optional(),
-  /** Only where the scenario has applications. */
+  /** Set only if the scenario has applications. */
   instances: list(InstanceOnTimeline).optional(),
-  /** Where clients went, where there are two regions: `us-east-1 40 %, us-west-2 60 %`. */
+  /** The share of requests for each of two regions: `us-east-1 40 %, us-west-2 60 %`. */
   regions: list(Span.extend({ text: z.string() })),
   /** Responses per second at the balancer: good and bad, for the chart. */
   service: list(z.strictObject({ at: Ms, good: z.number(), bad: z.number() })),
@@ -232,11 +232,11 @@ export const Verdict = z.strictObject({
   title: z.string(),
   source: z.string().optional(),
   product: Product,
-  /** What the servers said; several, with commas, when they differed or changed. */
+  /** The version that the servers reported, or several if they differed or changed. */
   version: z.string(),
-  /** The key below `clusters` of the user's cluster. Missing: it is a sandbox. */
+  /** The key of the live cluster below `clusters` in the project file. Unset for a sandbox. */
   cluster: z.string().optional(),
-  /** With how much data its times were measured. Missing: it measures no recovery. */
+  /** The amount of data with which the times were measured. Unset if no recovery was measured. */
   data: z
     .strictObject({
       /** `500 MB: 106,000 secrets (synthetic)`, `an unknown amount`. */
@@ -248,39 +248,37 @@ export const Verdict = z.strictObject({
   /** Ids of the servers' images. */
   images: list(z.string()),
   seed: z.string(),
-  /** The scenarios that have used the cluster before, in their order. A new cluster has no list. */
+  /** The scenarios that used the cluster before, in order. Unset for a new cluster. */
   clusterUsedBy: list(z.string()).optional(),
   started: Time,
   ended: Time,
-  /**
-   * Which procedures ran, where the project has a runbook: `team/RECOVERY.md; backup (built-in)`.
-   */
+  /** The procedures that ran, if the project has a runbook: `RECOVERY.md; backup (built-in)`. */
   procedures: z.string().optional(),
   /**
-   * `inconclusive`: the run shows neither, and that is never success. `error`: the harness or the host
-   * failed, which says nothing about the cluster.
+   * An `inconclusive` run proves neither success nor failure. An `error` is a failure of the
+   * harness or the host, and says nothing about the cluster.
    */
   result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
-  /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
+  /** The sentence for the headline: why the run did not pass, or its main results. */
   because: z.string(),
-  /** All reasons why the run did not pass. The first one is that of `because`. */
+  /** All reasons why the run did not pass. `because` describes the first. */
   reasons: list(Reason),
   objectives: list(ObjectiveResult),
   timeline: Timeline,
   numbers: z.strictObject({
     writesAcknowledged: z.number(),
     writesLost: z.number(),
-    /** Acknowledged, and not read back: they may be lost. */
+    /** Acknowledged writes that were not read back, and so may be lost. */
     writesUnread: z.number(),
     requests: z.number(),
-    /** Only where standbys serve reads: how many lagged, and by how much at most. */
+    /** The number of stale reads and their maximum lag. Set only if standbys serve reads. */
     staleReads: z.strictObject({ count: z.number(), maxAgeMs: Ms }).optional(),
   }),
   gameDay: GameDay.optional(),
   caveats: list(z.custom<Caveat>()),
-  /** The attempt was stopped, or its process died. It shows nothing, so the scenario runs again. */
+  /** The attempt was stopped or its process died, so the scenario has to run again. */
   wasInterrupted: z.boolean(),
-  /** A busy host is the only reason why it is inconclusive. So the scenario runs again, alone. */
+  /** Only a busy host made the attempt inconclusive, so the scenario runs again alone. */
   runAgainAlone: z.boolean(),
 })
 export type Verdict = z.infer<typeof Verdict>
