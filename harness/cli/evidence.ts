@@ -113,7 +113,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
       ? '· no approval was required'
       : `${good} ${describePerson(approver, true)} has approved it`,
     `${good} no file was changed; the list of files has the SHA-256 ${hashOfList(folder)}`,
-    `${good} the files give the verdicts that are reported`,
+    `${good} the reported verdicts match the raw files`,
     ...notCompared.map((file) => {
       return `${chalk.yellow('?')} ${file} was not compared with the files: another version wrote it`
     }),

@@ -57,7 +57,7 @@ test('the command for a red result first runs the scenarios that used its cluste
   expect(await drill('report', run)).toMatchObject({ stderr: '' })
   const page = readFileSync(join(run, 'report.html'), 'utf8')
   expect(page).toContain(`run ${usedBy.join(' ')} ${kept.plan.name} --parallel 1 `)
-  expect(page).toContain(`these scenarios before: ${usedBy.join(', ')}.`)
+  expect(page).toContain(`these scenarios before: ${usedBy.join(', ')}<`)
 })
 
 test('two shards are merged into one run with the same results', async () => {

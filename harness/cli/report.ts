@@ -75,7 +75,7 @@ async function openInBrowser(path: string): Promise<void> {
 
 /** Merges shards after verifying each, because merging would hide an edited `run.json`. */
 async function merge(folders: readonly string[], out: string | undefined): Promise<string> {
-  if (out === undefined) throw new WrongInput('name a new folder for all of them: --out FOLDER')
+  if (out === undefined) throw new WrongInput('name a new folder for the merged run: --out FOLDER')
   for (const folder of folders) {
     const shard = await verifyRun(folder, KINDS)
     if (!isInvalid(shard)) continue

@@ -354,7 +354,7 @@ test('the terminal, the report and the metrics show a gap', async () => {
   const metrics = join(job.root, 'rpo.prom')
   const { stdout } = await job.call('--metrics', metrics)
   expect(stdout).toMatch(/✗ Longest gap +2 h +target 1 h 15 min .* from the archive/)
-  expect(stdout).toMatch(/^ {2}█+_+█+$/m)
+  expect(stdout).toMatch(/^ {4}█+_+█+$/m)
   expect(readFileSync(join(job.out, 'latest/report.html'), 'utf8')).toContain('class="slot-gap"')
   expect(readFileSync(metrics, 'utf8')).toMatch(
     new RegExp(`^vault_drill_backup_gap_seconds{.*primary"} ${hours(2) / 1000}$`, 'm'),
@@ -377,6 +377,8 @@ test('a signed record verifies, and is in the audit report, but is no drill', as
   const runs = ['--from', out, '--project', project]
   const { stdout } = await evidence('report', ...runs, '--out', audit)
   expect(stdout).toContain('0 of 0 drills passed')
-  expect(readFileSync(audit, 'utf8')).toContain('1 of 1 measurement passed. Longest gap: 30 min')
+  expect(readFileSync(audit, 'utf8')).toContain(
+    '1 of 1 measurement passed. Longest gap: 30\u00a0min',
+  )
   expect((await evidence('status', ...runs)).stdout).toContain('there is no signed drill')
 })

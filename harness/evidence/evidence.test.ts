@@ -271,7 +271,7 @@ describe('says of a signature', () => {
 
 describe('does not verify', () => {
   test.for<[what: string, folder: () => string, list: string, message: string]>([
-    ['a folder that is no run', () => home, signers, `${home} is no run`],
+    ['a folder that is not a run', () => home, signers, `${home} is not a run`],
     ['without a list of signers', () => original, '/none', 'there is no list of signers /none'],
   ])('%s', async ([, folder, list, message]) => {
     await expect(verify(folder(), list)).rejects.toThrow(message)
@@ -412,7 +412,7 @@ test('does not sign as approver with the key of the operator', async () => {
 
 test('the first page says what was drilled, by whom, and the corrective actions', async () => {
   const folder = copyOf(join(home, 'unsigned'))
-  const failure = '| key-rotated: the state of the key: false |'
+  const failure = '| key-rotated: the state of the key: expected true, found false |'
   edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
   await prepareEvidence(folder, KINDS, ADA)
   const text = readFileSync(join(folder, 'evidence.html'), 'utf8')
@@ -420,10 +420,8 @@ test('the first page says what was drilled, by whom, and the corrective actions'
     .replaceAll(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
     .replaceAll(/ +/g, ' ')
   expect(text).toMatch(/Operator: Ada Lovelace .* · Approver: none/)
-  expect(text).toContain(
-    'key-rotated The KMS key is as it should be the state of the key false missed',
-  )
-  expect(text).toContain('the key: false Rotate it Linus 1 March')
+  expect(text).toMatch(/Failed key-rotated The KMS key .* the state of the key false missed/)
+  expect(text).toContain('the key: expected true, found false Rotate it Linus 1 March')
   expect(text).toContain('rotate-kms-key, step 1: Tell the others done by Ada')
   expect(text).toContain('rotate-kms-key, step 2: Decide skipped; 10 min assumed')
 })
@@ -470,7 +468,7 @@ describe('finds what was forged before the signature:', () => {
       'a failed scenario that was tried until it passed',
       (folder) => {
         cpSync(join(folder, 'key-rotated'), join(folder, 'key-rotated-again'), { recursive: true })
-        edit(folder, 'key-rotated-again/events.jsonl', '"holds":false', '"holds":true')
+        edit(folder, 'key-rotated-again/events.jsonl', '"outcome":"missed"', '"outcome":"met"')
       },
       'key-rotated-again is one attempt too many: key-rotated has a result',
     ],
@@ -533,7 +531,7 @@ describe('does not sign when one field was changed in', () => {
 test('accepts a verdict to which another version has added a caveat, and says so', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
-  edit(folder, 'key-rotated/verdict.json', '"caveats": [', '"caveats": [{ "code": "newer" }')
+  edit(folder, 'key-rotated/verdict.json', '"caveats": [', '"caveats": [{ "code": "newer" },')
   await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(folder, KINDS, { key: keyOf('grace'), role: 'approver' })
   expect(await verify(folder, signers)).toEqual({

@@ -551,7 +551,7 @@ describe.each<[string, (reports: string) => void, RegExp]>([
   [
     'a run without its run.json',
     (folder) => without(folder, 'run.json'),
-    /other is no run: it has no run\.json/,
+    /other is not a run: it has no run\.json/,
   ],
 ])('%s', (_, spoil, error) => {
   const reports = newFolder()

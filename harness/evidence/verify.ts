@@ -74,7 +74,7 @@ type Demands = {
  * - If the run is signed, no file was changed, operator and approver have signed, and the pages
  *   match the raw files.
  *
- * @throws {WrongInput} when the folder is no run, a file is malformed, or there is no such list of
+ * @throws {WrongInput} when the folder is not a run, a file is malformed, or there is no such list of
  *   signers. The exit code is 1 when a signed file was changed.
  */
 export async function verifyRun(

@@ -46,7 +46,7 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
   })
   const conditions = [
     data && `Data: ${data.text}`,
-    clusterUsedBy && `The cluster had served: ${clusterUsedBy.join(', ')}`,
+    clusterUsedBy && `The cluster had served these scenarios before: ${clusterUsedBy.join(', ')}`,
     procedures !== undefined && `Procedures: ${procedures || 'none'}`,
   ]
   return [

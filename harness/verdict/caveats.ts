@@ -94,10 +94,11 @@ const CAVEATS = {
   // Applications
   'application-not-proven': gap<{ name: string }>(
     ({ name }) => `${name} not proven, as its health check noticed no outage`,
+    ({ name }) => `the run proves nothing about ${name}, whose health check noticed no outage`,
   ),
   'application-not-run': gap<{ name: string; why: string }>(
     ({ name }) => `${name} not run`,
-    ({ name, why }) => `${name} did not run: ${why}`,
+    ({ name, why }) => `the application ${name} did not run: ${why}`,
   ),
   'no-application-after-backup': gap(() => 'no application started after the backup'),
   'outage-shortened': important<{ assumedMs: number }>(
@@ -141,8 +142,12 @@ const CAVEATS = {
   // Watches
   'node-not-serving': gap<{ node: string; state: string }>(
     ({ node, state }) => `${node} is ${state} at the end`,
+    ({ node, state }) => `the node ${node} was ${state} when the watch ended`,
   ),
-  'left-behind': gap<{ path: string }>(({ path }) => `${path} not removed`),
+  'left-behind': gap<{ path: string }>(
+    ({ path }) => `${path} not removed`,
+    ({ path }) => `the secrets in ${path} were not removed`,
+  ),
   'live-cluster': important<{ cluster: string; address: string; clusterId: string }>(
     ({ cluster, address, clusterId }) =>
       `this is not a sandbox: it is ${cluster} at ${address}, with the cluster ID ${clusterId}`,

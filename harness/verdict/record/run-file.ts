@@ -284,7 +284,7 @@ const timeOf = (id: string): string =>
 /** @throws {WrongInput} when there is no `run.json`, or with the field that is invalid */
 export function readRunFile(folder: string): RunFile {
   const path = join(folder, 'run.json')
-  if (!existsSync(path)) throw new WrongInput(`${folder} is no run: it has no run.json`)
+  if (!existsSync(path)) throw new WrongInput(`${folder} is not a run: it has no run.json`)
   filesOf(folder) // throws for symbolic links, which could lead out of the folder
   return readJson(path, RunFile)
 }
