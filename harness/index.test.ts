@@ -6,7 +6,7 @@ import type { Target } from './cluster/target.ts'
 import { FAULTS } from './drill/faults/catalogue.ts'
 import type { Fault, FaultKind } from './drill/faults/fault.ts'
 import { readCatalogue } from './drill/plan/catalogue.ts'
-import { missingOn } from './drill/plan/needs.ts'
+import { findUnmetNeed } from './drill/plan/needs.ts'
 import { CONDITIONS } from './drill/scenario.ts'
 import * as api from './index.ts'
 import { formatMs } from './lib/time.ts'
@@ -115,7 +115,7 @@ async function readSuitesOn(target: Target): Promise<ReadonlyMap<string, readonl
   const { scenarios, suites } = await readCatalogue([], undefined, target)
   const suitesOf = (name: string) =>
     [...suites].flatMap(([suite, each]) => (each.scenarios.includes(name) ? suite : []))
-  const runnable = [...scenarios].filter(([, each]) => !missingOn(target, each))
+  const runnable = [...scenarios].filter(([, each]) => !findUnmetNeed(target, each))
   return new Map(runnable.map(([name]) => [name, suitesOf(name)]))
 }
 

@@ -59,7 +59,7 @@ export const test = base.extend<Fixtures>({
       await Promise.all(runs.map((run) => run.stop()))
     }, CLEAN_UP_MS)
     await use(async (...args) => {
-      const run = startRun([...optionsOf(drillOptions), ...args])
+      const run = startRun([...buildRunArguments(drillOptions), ...args])
       runs.push(run)
       const { exitCode, ...result } = await run.ended
       await annotate(`${result.verdict.result.toUpperCase()}: ${result.report}`)
@@ -95,7 +95,7 @@ function checkTimeout({ timeout }: TestContext['task']): void {
   )
 }
 
-function optionsOf({ project, product, vaultVersion, on, offline }: StartOptions) {
+function buildRunArguments({ project, product, vaultVersion, on, offline }: StartOptions) {
   const named = Object.entries({ project, product, 'vault-version': vaultVersion, on })
   return [
     ...named.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value])),

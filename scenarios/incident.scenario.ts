@@ -1,6 +1,6 @@
 // Incidents that operators have reported publicly. docs/incidents.md has the results.
 import { type Drill, noLostWrites, rto, runbook, type Scenario, scenario } from 'vault-drill'
-import { failedStepOf } from './support/failed-step.ts'
+import { awaitFailedStep } from './support/failed-step.ts'
 import { dataOfRoot, rateLimited } from './support/incident-faults.ts'
 
 /** @param issue the issue number in hashicorp/vault, which is appended to the title */
@@ -21,7 +21,7 @@ export async function checkStops(drill: Drill, procedure: string, values = {}): 
   const starts = async () => (await states()).map((state) => state?.running && state.startedAt)
   const before = await starts()
   await drill.check(`the step at which ${procedure} stops`, 1, () =>
-    failedStepOf(drill.runProcedure(procedure, { values })),
+    awaitFailedStep(drill.runProcedure(procedure, { values })),
   )
   await drill.check(`${procedure} has stopped no server`, before, starts)
 }

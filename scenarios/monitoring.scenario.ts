@@ -16,7 +16,7 @@ import {
   seal,
   seconds,
 } from 'vault-drill'
-import { askPrometheus } from '../harness/cluster/monitoring.ts'
+import { queryPrometheus } from '../harness/cluster/monitoring.ts'
 import { repairDeadBackupJob } from './support/dead-backup-job.ts'
 
 const suites = ['weekly'] as const
@@ -88,7 +88,7 @@ export default {
       const { procedure } = await drill.alert('VaultStandbyBehind')
       await drill.check('the leader has contact with each standby', true, async () => {
         const inContact = 'vault_raft_leader_lastContact{quantile="0.99"} < 1000'
-        return (await askPrometheus(cluster.need('monitoring'), inContact)).length > 0
+        return (await queryPrometheus(cluster.need('monitoring'), inContact)).length > 0
       })
       await drill.runProcedure(procedure)
       await drill.checkPostconditions() // before the next procedure can meet them

@@ -9,7 +9,7 @@ import {
   rto,
   scenario,
 } from 'vault-drill'
-import { failedStepOf } from './support/failed-step.ts'
+import { awaitFailedStep } from './support/failed-step.ts'
 import { install } from './support/upgrade.ts'
 
 const common = {
@@ -38,7 +38,7 @@ const undo = (drill: Drill) => {
 export const upgradeAndRollBack = async (drill: Drill, step: number) => {
   await drill.runProcedure('backup')
   await drill.check('the step at which the procedure upgrade stops', step, () =>
-    failedStepOf(drill.runProcedure('upgrade', { values: drill.upgrade })),
+    awaitFailedStep(drill.runProcedure('upgrade', { values: drill.upgrade })),
   )
   await undo(drill)
 }
@@ -47,7 +47,7 @@ const checkVersions = (drill: Drill, wanted: string) =>
   drill.check(`nodes without ${wanted}`, [], async () => {
     const { cluster } = drill
     const versions = cluster.nodes.map(
-      async (node) => `${node} has ${(await cluster.runningOn(node)).version}`,
+      async (node) => `${node} has ${(await cluster.readRelease(node)).version}`,
     )
     return (await Promise.all(versions)).filter((each) => !each.endsWith(` ${wanted}`))
   })
@@ -88,7 +88,7 @@ export default {
     async body(drill) {
       await upgrade(drill)
       await drill.check('the step at which the procedure undo-upgrade stops', 1, () =>
-        failedStepOf(undo(drill)),
+        awaitFailedStep(undo(drill)),
       )
       // The manual step of undo-upgrade: new hosts get the old version.
       const { nodes, data } = drill.cluster

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { dirname, join } from 'node:path'
-import { codeVersion } from '../harness/lib/code-version.ts'
+import { readCodeVersion } from '../harness/lib/code-version.ts'
 
 /**
  * Builds `dist` for `npm pack`. It has the layout of this checkout, with JavaScript in place of
@@ -42,7 +42,7 @@ function build(): void {
     cpSync(join(ROOT, part), join(DIST, part), { recursive: true, filter })
   }
   compile()
-  writeFileSync(join(DIST, 'version.json'), JSON.stringify(codeVersion()))
+  writeFileSync(join(DIST, 'version.json'), JSON.stringify(readCodeVersion()))
   for (const file of globSync('{docs,runbook}/**/*.md', { cwd: DIST })) {
     const path = join(DIST, file)
     writeFileSync(path, packedMarkdown(readFileSync(path, 'utf8'), dirname(path)))

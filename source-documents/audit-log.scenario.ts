@@ -1,6 +1,6 @@
 import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
-import { disksOf } from '../harness/cluster/disks.ts'
-import { secretsBelow } from '../harness/drill/faults/data.ts'
+import { listNodeDisks } from '../harness/cluster/disks.ts'
+import { listSecretsBelow } from '../harness/drill/faults/data.ts'
 import {
   COLLECT_LOGS,
   find,
@@ -28,7 +28,7 @@ export default scenario(
       await drill.inject(kill('leader'))
       await drill.runProcedure('start-nodes')
       await drill.served()
-      const written = await secretsBelow(cluster, 'journal')
+      const written = await listSecretsBelow(cluster, 'journal')
       await run(drill, COLLECT_LOGS)
       await drill.wait('the nodes send what the log host has missed', seconds(15))
       // Clients also read these secrets. The entry of a read must not count.
@@ -68,7 +68,7 @@ async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
     )
     return found.trim()
   }
-  const disk = `find ${[...disksOf(cluster.paths).keys()].join(' ')} -type f | xargs cat`
+  const disk = `find ${[...listNodeDisks(cluster.paths).keys()].join(' ')} -type f | xargs cat`
   return Promise.all([
     ...cluster.nodes.map((node) => search(cluster.need('rootShell').open(node), disk)),
     search(cluster.operator(), 'tar -xzOf /var/vault/backups/*.snap'),

@@ -11,7 +11,7 @@ import {
 } from 'vault-drill'
 import { PATH } from '../harness/cluster/shell.ts'
 import { HOME } from '../harness/lib/files.ts'
-import { failedStepOf } from '../scenarios/support/failed-step.ts'
+import { awaitFailedStep } from '../scenarios/support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/job.sh backup`
 const COPIES = '/var/vault/backups'
@@ -160,7 +160,7 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
       const onStep = async ({ number }: { readonly number: number }) => {
         if (number === 3) await drill.inject(awsUnreachable('operator', 'reset'))
       }
-      return failedStepOf(drill.runProcedure('backup', { onStep }))
+      return awaitFailedStep(drill.runProcedure('backup', { onStep }))
     })
     await drill.heal()
     await drill.check(

@@ -1,7 +1,7 @@
 /** RB 6.1, for the built-in procedure: the checks quote its messages. */
 
 import { regionLost, scenario, seconds } from 'vault-drill'
-import { KEY_SHARES_SECRET, replicaOf } from '../harness/cluster/aws/aws.ts'
+import { KEY_SHARES_SECRET, nameReplicaBucket } from '../harness/cluster/aws/aws.ts'
 import { common } from '../scenarios/region.scenario.ts'
 
 export default {
@@ -21,7 +21,7 @@ export default {
           return refusal.includes(sentence) ? sentence : refusal
         })
       const host = await drill.operator().then(() => cluster.operator())
-      const replica = replicaOf(cluster.names.bucket)
+      const replica = nameReplicaBucket(cluster.names.bucket)
       const inWest = (command: string) =>
         host.script(
           `export AWS_ENDPOINT_URL=http://aws-west:4566 AWS_DEFAULT_REGION=us-west-2

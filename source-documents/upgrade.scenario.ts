@@ -1,7 +1,7 @@
 /** RB 3.2, for the built-in procedure: the checks name its steps. */
 
 import { minutes, noLostWrites, plannedFailover, scenario } from 'vault-drill'
-import { failedStepOf } from '../scenarios/support/failed-step.ts'
+import { awaitFailedStep } from '../scenarios/support/failed-step.ts'
 import { backup } from '../scenarios/upgrade.scenario.ts'
 
 export default {
@@ -12,7 +12,7 @@ export default {
     objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {
-      const failedStep = () => failedStepOf(drill.runProcedure('upgrade', { lastStep: 2 }))
+      const failedStep = () => awaitFailedStep(drill.runProcedure('upgrade', { lastStep: 2 }))
       await drill.operator()
       await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
       const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`

@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { expect, test } from 'vitest'
 import { ensureTool } from '../harness/lib/packages/packages.ts'
-import { quoted } from '../harness/lib/quoted.ts'
+import { shellQuote } from '../harness/lib/quoted.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { shell } from './support/run-shell.ts'
 
@@ -17,7 +17,7 @@ test.concurrent('shellcheck', async () => {
   const scripts = findShellScripts()
   expect(scripts).toEqual(expect.arrayContaining(['drill', '.ci/run', 'runbook/lib.sh']))
   await ensureTool('shellcheck', ['--version'], ['shellcheck'])
-  await shell(`shellcheck ${scripts.map(quoted).join(' ')}`, CHECKOUT)
+  await shell(`shellcheck ${scripts.map(shellQuote).join(' ')}`, CHECKOUT)
 })
 
 /** Paths, relative to the repository, of all `*.sh` and all files whose `#!` line names a shell. */

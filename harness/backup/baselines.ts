@@ -7,7 +7,7 @@ import { readJson } from '../verdict/record/files.ts'
 import { AnyPlan } from '../verdict/record/plan.ts'
 import { readEventFile } from '../verdict/record/read-record.ts'
 import { StoredVerdict } from '../verdict/record/verdict.ts'
-import { inventoryOf, totalOf } from './judge/expected-data.ts'
+import { buildSnapshotInventory, countInventorySecrets } from './judge/expected-data.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
 
@@ -53,7 +53,7 @@ type Chosen = Pick<Expectations, 'baselines' | 'exception' | 'accepted' | 'unrea
 
 function choose(all: readonly EarlierTest[], search: Search): Chosen {
   const { out, location, clusterId, olderSavedAt } = search
-  const accepted = search.accept && nameOfRun(search.accept)
+  const accepted = search.accept && resolveRunName(search.accept)
   if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
     throw new WrongInput(
       `--accept ${accepted}: ${out} has no such test that restored ${location} without --random`,
@@ -76,20 +76,22 @@ function choose(all: readonly EarlierTest[], search: Search): Chosen {
   const current = earlier.slice(Math.max(0, earlier.findLastIndex(isAccepted)))
   // A test without a token sees less, so it must not replace one that had a token.
   const complete = current.filter(({ baseline }) => baseline.hasAllMounts)
-  return { baselines: [...new Set([current, complete].flatMap(lastAndPeakOf))], accepted }
+  return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeak))], accepted }
 }
 
-function lastAndPeakOf(tests: readonly EarlierTest[]): readonly Baseline[] {
+function pickLastAndPeak(tests: readonly EarlierTest[]): readonly Baseline[] {
   const last = tests.at(-1)
   if (last === undefined) return []
   const peak = tests
     .filter(({ started }) => last.started - started <= DECLINE_MS)
-    .reduceRight((most, test) => (totalOf(test.baseline) > totalOf(most.baseline) ? test : most))
+    .reduceRight((most, test) =>
+      countInventorySecrets(test.baseline) > countInventorySecrets(most.baseline) ? test : most,
+    )
   return [last.baseline, peak.baseline]
 }
 
 /** Returns a run's name, after resolving a link such as `reports/latest`. */
-const nameOfRun = (run: string): string => basename(existsSync(run) ? realpathSync(run) : run)
+const resolveRunName = (run: string): string => basename(existsSync(run) ? realpathSync(run) : run)
 
 /** Returns the location's tests, oldest first, and the names of all runs with an invalid record. */
 async function readTests({ out, location }: Search) {
@@ -118,7 +120,7 @@ async function readTest(folder: string, location: string): Promise<EarlierTest |
   if (backup.location !== maskCredentials(location) || backup.choice?.kind === 'random')
     return undefined
   const events = await readEventFile(folder, SNAPSHOT_TEST)
-  const inventory = inventoryOf({ plan, events })
+  const inventory = buildSnapshotInventory({ plan, events })
   if (inventory === undefined || run === undefined) return undefined
   const { started, objectives } = readJson(join(folder, 'verdict.json'), StoredVerdict)
   return {

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { type Source, withSavedAt } from '../cluster/snapshot/unpack.ts'
-import { type Backup, findBackupIn, isNamedLike } from './find-backup.ts'
-import { type LocationOptions, sourcesOf } from './locations/locations.ts'
+import { type BackupSource, withSavedAt } from '../cluster/snapshot/unpack.ts'
+import { type Backup, findNewestBackup, isNamedLike } from './find-backup.ts'
+import { type LocationOptions, listLocation } from './locations/locations.ts'
 import type { Choice } from './record/expectations.ts'
 
 export type ChosenBackup = Backup & { readonly choice: Choice }
@@ -22,26 +22,26 @@ export async function chooseBackup(
   folder: string,
   { isRandom, isNamed, ...access }: Options = {},
 ): Promise<ChosenBackup> {
-  const all = await dateLastUploads(await sourcesOf(place, access))
-  const newest = await findBackupIn(all, place, folder)
+  const all = await dateLastUploads(await listLocation(place, access))
+  const newest = await findNewestBackup(all, place, folder)
   const { source: newestSource, snapshot } = newest
   if (!isRandom) {
     const kind = isNamed && newestSource.name === place ? 'named' : 'newest'
     return { ...newest, choice: { kind } }
   }
   // An older file of the same job counts even if it is damaged: that is what this test looks for.
-  const isBackup = (source: Source) =>
+  const isBackup = (source: BackupSource) =>
     source.savedAt !== undefined || isNamedLike(newestSource, { name: source.name, source })
-  const isNewest = (source: Source) =>
+  const isNewest = (source: BackupSource) =>
     source === newestSource ||
     (source.savedAt !== undefined && source.savedAt === newestSource.savedAt) ||
     (source.digest !== undefined && source.digest === newestSource.digest)
   const older = all.filter((source) => !isNewest(source) && isBackup(source))
   if (older.length === 0) throw new Error(`${place} has no older backup for --random`)
-  const chosen = older[randomInt(older.length)] as Source
+  const chosen = older[randomInt(older.length)] as BackupSource
   const damaged = snapshot.problem ? [{ name: newest.name, is: snapshot.problem }] : []
   return {
-    ...(await findBackupIn([chosen], chosen.name, folder)),
+    ...(await findNewestBackup([chosen], chosen.name, folder)),
     damaged: [...damaged, ...newest.damaged],
     choice: { kind: 'random', of: older.length },
   }
@@ -54,10 +54,12 @@ const PARALLEL_READS = 16
  * copy of an old one. No snapshot is uploaded before it is saved, so earlier uploads are not read.
  * @param sources the last upload first
  */
-export async function dateLastUploads(sources: readonly Source[]): Promise<readonly Source[]> {
+export async function dateLastUploads(
+  sources: readonly BackupSource[],
+): Promise<readonly BackupSource[]> {
   const isOfStore = sources.length > 1 && sources.every(({ path }) => path === undefined)
   if (!isOfStore) return sources
-  const dated: Source[] = []
+  const dated: BackupSource[] = []
   let newest = 0
   do {
     const next = sources.slice(dated.length, dated.length + PARALLEL_READS)

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { versionOf } from '../lib/packages/recipe.ts'
+import { resolveImageVersion } from '../lib/packages/recipe.ts'
 import { isAllowedRelease } from './choose-images.ts'
 
 test.each<[string, Parameters<typeof isAllowedRelease>[2], boolean]>([
-  [versionOf('vault'), {}, true],
-  [versionOf('vault', 'previous'), {}, true],
+  [resolveImageVersion('vault'), {}, true],
+  [resolveImageVersion('vault', 'previous'), {}, true],
   ['99.0.0', {}, true],
   ['1.9.0', {}, false],
   ['99.0.0-rc1', {}, false],
@@ -12,7 +12,7 @@ test.each<[string, Parameters<typeof isAllowedRelease>[2], boolean]>([
   ['1.15.2', { version: '1.15.2' }, true],
   ['1.15.1', { version: '1.15.2' }, false],
   ['1.15.2', { product: 'openbao', version: '1.15.2' }, false],
-  [versionOf('vault', 'previous'), { version: 'current' }, false],
+  [resolveImageVersion('vault', 'previous'), { version: 'current' }, false],
 ])('a snapshot may select Vault %s in a project with %j: %s', (version, declared, isAllowed) => {
   expect(isAllowedRelease('vault', version, declared)).toBe(isAllowed)
 })

@@ -1,11 +1,11 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { compareVersions } from '../cluster/vault/products.ts'
-import { versionOf } from '../lib/packages/recipe.ts'
+import { resolveImageVersion } from '../lib/packages/recipe.ts'
 import { NotYet, until } from '../lib/until.ts'
 import { createContainer } from '../sandbox/engine/containers.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { labelsOf } from '../sandbox/engine/sweep.ts'
-import { titleOf } from '../sandbox/images/check-upgrade.ts'
+import { buildRunLabels } from '../sandbox/engine/sweep.ts'
+import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
 import {
   type Image,
   ImageMissing,
@@ -58,7 +58,7 @@ export async function chooseImages(
       version: isImage ? undefined : release,
     })
     const found = images[name]
-    return isImage ? { ...found, version: await versionIn(engine, found) } : found
+    return isImage ? { ...found, version: await readImageVersion(engine, found) } : found
   }
   const newer = upgradeTo === undefined ? undefined : await get(target, upgradeTo)
   if (newer && target === source && compareVersions(newer.version, version ?? '') < 0) {
@@ -68,7 +68,7 @@ export async function chooseImages(
   }
   const substitute = async (why: string, hint = '') => {
     const other = newer ?? (await get(source))
-    note(`${source} ${version} ${why}, so only ${titleOf(other)} restores it${hint}`)
+    note(`${source} ${version} ${why}, so only ${formatImageRelease(other)} restores it${hint}`)
     return other
   }
   const chooseServer = async () => {
@@ -106,7 +106,10 @@ export async function chooseImages(
  */
 export function isAllowedRelease(product: Product, version: string, declared: Declared): boolean {
   const ofProject = (declared.product ?? 'vault') === product ? declared.version : undefined
-  const minimums = [versionOf(product, ofProject ?? 'previous'), versionOf(product)]
+  const minimums = [
+    resolveImageVersion(product, ofProject ?? 'previous'),
+    resolveImageVersion(product),
+  ]
   const isFinal = /^\d+\.\d+\.\d+$/.test(version)
   return isFinal && minimums.some((minimum) => compareVersions(version, minimum) >= 0)
 }
@@ -125,13 +128,13 @@ export async function describeImages(
 }
 
 /** Asks the binary for its version, because the tag of a user's image may be `prod`. */
-async function versionIn(engine: Engine, image: Image): Promise<string> {
+async function readImageVersion(engine: Engine, image: Image): Promise<string> {
   await using program = await createContainer(engine.docker, {
     name: `drill-version-${process.pid}`,
     image,
     ...restrictPrivileges(image),
     command: ['version'],
-    labels: labelsOf(`version-${process.pid}`),
+    labels: buildRunLabels(`version-${process.pid}`),
     network: { name: 'none' },
   })
   await program.start()

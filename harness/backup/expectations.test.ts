@@ -12,7 +12,7 @@ import { filterPlan } from '../verdict/record/allow-list.ts'
 import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 import { findBaselines } from './baselines.ts'
 import { dateLastUploads } from './choose-backup.ts'
-import { findBackupIn } from './find-backup.ts'
+import { findNewestBackup } from './find-backup.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Mount } from './record/contents.ts'
 import type { Expectations } from './record/expectations.ts'
@@ -314,7 +314,7 @@ test('in a store, old snapshots that are uploaded again do not hide the newest o
     upload('newest.snap', fresh, hours(1)),
     ...Array.from({ length: 100 }, (_, i) => upload(`earlier-${i}.snap`, old, DAY + i)),
   ]
-  const { name } = await findBackupIn(await dateLastUploads(listed), 'bucket', newFolder())
+  const { name } = await findNewestBackup(await dateLastUploads(listed), 'bucket', newFolder())
   expect(name).toBe('newest.snap')
   expect(opened.size).toBeLessThan(40)
 })

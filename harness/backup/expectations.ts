@@ -1,5 +1,5 @@
 import { hours } from '../lib/time.ts'
-import { normalizeLocation, storeOf } from '../project/location.ts'
+import { detectStore, normalizeLocation } from '../project/location.ts'
 import { isExample, type Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { findBaselines } from './baselines.ts'
@@ -10,11 +10,14 @@ import type { Choice, Expectations } from './record/expectations.ts'
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
 
 /** The example project of a checkout describes another system, so it counts as no project. */
-const isUsers = (project: Project): boolean => project.file !== undefined && !isExample(project)
+const isUserProject = (project: Project): boolean =>
+  project.file !== undefined && !isExample(project)
 
 /** Returns the maximum age of the newest backup in milliseconds, and the source of that limit. */
-export const rpoOf = (project: Project): { readonly limit: number; readonly source: string } =>
-  isUsers(project)
+export const resolveBackupRpo = (
+  project: Project,
+): { readonly limit: number; readonly source: string } =>
+  isUserProject(project)
     ? { limit: project.objectives.rpo.limit, source: `the RPO in ${project.file}` }
     : DEFAULT_RPO
 
@@ -39,21 +42,24 @@ type Options = {
  * Resolves what is expected of a backup: its maximum age, and its data.
  * @throws {WrongInput} when `accept` is not a test of this location
  */
-export async function expectationsOf(backup: ChosenBackup, options: Options): Promise<Expected> {
+export async function resolveExpectations(
+  backup: ChosenBackup,
+  options: Options,
+): Promise<Expected> {
   const { snapshot, choice, source } = backup
   if (snapshot.problem !== undefined) return { objectives: [], facts: {} }
   const { project, maxAgeMs } = options
-  const stated = isUsers(project) ? project.backups.expect : undefined
+  const stated = isUserProject(project) ? project.backups.expect : undefined
   const { 'cluster-id': clusterId, mounts, secrets } = stated ?? {}
   const isPipe = source.bytes === undefined
-  const location = isPipe ? '-' : identityOf(options)
+  const location = isPipe ? '-' : identifyLocation(options)
   const olderSavedAt = choice.kind === 'random' ? snapshot.savedAt : undefined
   const earlier = isPipe
     ? ({ baselines: [], exception: 'pipe' } as const)
     : await findBaselines({ ...options, location, clusterId, olderSavedAt })
   return {
     objectives: [
-      { id: 'snapshot-age', kind: 'snapshot-age', ...ageLimitOf(choice, project, maxAgeMs) },
+      { id: 'snapshot-age', kind: 'snapshot-age', ...resolveAgeLimit(choice, project, maxAgeMs) },
       { id: 'expected-data', kind: 'expected-data', source: 'snapshot test' },
     ],
     facts: { location, expected: { clusterId, mounts, secrets, ...earlier } },
@@ -61,12 +67,12 @@ export async function expectationsOf(backup: ChosenBackup, options: Options): Pr
 }
 
 /** Includes the endpoint, because two stores may have a bucket of the same name. */
-const identityOf = ({ place, endpoint }: Options): string =>
-  `${normalizeLocation(place)}${endpoint && storeOf(place) !== 'folder' ? ` at ${endpoint}` : ''}`
+const identifyLocation = ({ place, endpoint }: Options): string =>
+  `${normalizeLocation(place)}${endpoint && detectStore(place) !== 'folder' ? ` at ${endpoint}` : ''}`
 
-function ageLimitOf(choice: Choice, project: Project, maxAgeMs: number | undefined) {
+function resolveAgeLimit(choice: Choice, project: Project, maxAgeMs: number | undefined) {
   if (maxAgeMs !== undefined) return { maxAgeMs, source: '--max-age' }
   if (choice.kind !== 'newest') return { source: 'snapshot test' }
-  const { limit, source } = rpoOf(project)
+  const { limit, source } = resolveBackupRpo(project)
   return { maxAgeMs: limit, source }
 }

@@ -4,12 +4,18 @@ import { basename } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import {
   DATA_FOLDER,
-  isOfDataFolder,
+  isDataFolderFile,
   PACK_AGAIN,
   SNAPSHOT_NAME,
 } from '../cluster/snapshot/file-kinds.ts'
-import { noSnapshot, readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
-import { type Item, isOfSystem, type Source, save, unpack } from '../cluster/snapshot/unpack.ts'
+import { describeNonSnapshot, readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
+import {
+  type BackupSource,
+  isIoError,
+  save,
+  type UnpackedItem,
+  unpack,
+} from '../cluster/snapshot/unpack.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -22,11 +28,11 @@ export type Backup = {
   readonly skipped: readonly OtherFile[]
   /** Newer backups that are damaged. */
   readonly damaged: readonly Other[]
-  readonly source: Source
+  readonly source: BackupSource
 }
 
 type Other = { readonly name: string; readonly is: string }
-type OtherFile = Other & { readonly source: Source; readonly isLocked: boolean }
+type OtherFile = Other & { readonly source: BackupSource; readonly isLocked: boolean }
 
 /** Folders that are one backup: a file that identifies the format, and the command to extract it. */
 const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[] = [
@@ -36,7 +42,7 @@ const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[]
 ]
 
 /** After this many files without a snapshot, the search ends. */
-const MOST_FILES = 200
+const MAX_SEARCHED_FILES = 200
 
 /**
  * Finds the newest snapshot, valid or damaged, also in archives. Other files are skipped. But a
@@ -45,20 +51,20 @@ const MOST_FILES = 200
  * @param folder receives downloaded and unpacked files
  * @throws when there is no file, or an encrypted one. The message says what to do.
  */
-export async function findBackupIn(
-  all: readonly Source[],
+export async function findNewestBackup(
+  all: readonly BackupSource[],
   place: string,
   folder: string,
 ): Promise<Backup> {
   // Copying a folder changes the times of its files. So the times inside the snapshots count.
   const newest = all.reduce((latest, { savedAt = 0 }) => Math.max(latest, savedAt), 0)
   const wanted = all.filter(({ savedAt = newest }) => savedAt === newest)
-  const sources = wanted.filter(({ savedAt }, i) => savedAt !== undefined || i < MOST_FILES)
+  const sources = wanted.filter(({ savedAt }, i) => savedAt !== undefined || i < MAX_SEARCHED_FILES)
   const skipped: OtherFile[] = []
   let ofConsul: string | undefined
-  for (const source of laterNamesFirst(sources)) {
+  for (const source of sortLaterNamesFirst(sources)) {
     const found: Backup[] = []
-    for await (const item of contentsOf(source, folder)) {
+    for await (const item of unpackSource(source, folder)) {
       if (item.content === undefined) skipped.push({ ...item, source })
       else {
         const isPlain = source.path !== undefined && !item.isPacked
@@ -71,8 +77,8 @@ export async function findBackupIn(
     }
     const [backup] = found.sort((a, b) => savedAt(b) - savedAt(a))
     const failed = backup && skipped.find((other) => isNamedLike(source, other))
-    if (failed) return noBackup(failed, skipped, backup)
-    if (backup) return { ...backup, damaged: damagedBeside(backup, found) }
+    if (failed) return describeFailedBackup(failed, skipped, backup)
+    if (backup) return { ...backup, damaged: listDamagedFiles(backup, found) }
   }
   if (ofConsul !== undefined) {
     throw new Error(
@@ -81,29 +87,29 @@ export async function findBackupIn(
   }
   const [first] = skipped
   if (first === undefined) throw new Error(`there is no file in ${place}`)
-  if (all.some(({ name }) => isOfDataFolder(name))) throw new Error(`${place} has ${DATA_FOLDER}`)
+  if (all.some(({ name }) => isDataFolderFile(name))) throw new Error(`${place} has ${DATA_FOLDER}`)
   const [, is, command] = FOLDERS.find(([file]) => all.some(({ name }) => file.test(name))) ?? []
   if (is !== undefined) throw new Error(`${place} is ${is}: ${command} | ./drill snapshot test -`)
   if (wanted.length > sources.length) {
     throw new Error(
-      `none of the ${MOST_FILES} newest files in ${place} is a backup: name the file, or a folder that has only backups`,
+      `none of the ${MAX_SEARCHED_FILES} newest files in ${place} is a backup: name the file, or a folder that has only backups`,
     )
   }
-  return noBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
+  return describeFailedBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
 }
 
 /** Moves undated files to the front if their names have a later date than the newest snapshot's. */
-function laterNamesFirst(sources: readonly Source[]): readonly Source[] {
+function sortLaterNamesFirst(sources: readonly BackupSource[]): readonly BackupSource[] {
   const { name: newest = '' } = sources.find(({ savedAt }) => savedAt !== undefined) ?? {}
   if (!/20\d\d-?[01]\d-?[0-3]\d/.test(newest)) return sources
   const pattern = (name: string) => name.replace(/\d/g, '#')
-  const isLater = ({ name, savedAt }: Source) =>
+  const isLater = ({ name, savedAt }: BackupSource) =>
     savedAt === undefined && pattern(name) === pattern(newest) && name > newest
   return sources.toSorted((a, b) => Number(isLater(b)) - Number(isLater(a)))
 }
 
 /** Lists skipped files that are named like snapshots, and damaged archive members of unknown age. */
-function damagedBeside(backup: Backup, found: readonly Backup[]): readonly Other[] {
+function listDamagedFiles(backup: Backup, found: readonly Backup[]): readonly Other[] {
   const files = backup.skipped.filter(({ name, isLocked }) => !isLocked && SNAPSHOT_NAME.test(name))
   const members = found.flatMap(({ name, snapshot: { problem, savedAt } }) =>
     problem && !savedAt && name !== backup.name ? [{ name, is: problem }] : [],
@@ -113,15 +119,18 @@ function damagedBeside(backup: Backup, found: readonly Backup[]): readonly Other
 
 /** Returns an error handler that reports a failure to unpack a file as a damaged backup. */
 const reportTruncated =
-  ({ bytes }: Source) =>
+  ({ bytes }: BackupSource) =>
   (error: Error): Pick<Backup, 'snapshot' | 'file'> => {
     // A pipe also ends early when its writer fails.
-    if (bytes === undefined || isOfSystem(error)) throw error
-    return { snapshot: noSnapshot(`truncated or damaged: ${error.message}`) }
+    if (bytes === undefined || isIoError(error)) throw error
+    return { snapshot: describeNonSnapshot(`truncated or damaged: ${error.message}`) }
   }
 
 /** Yields the snapshots in one file, and what else it contains. */
-export async function* contentsOf(source: Source, folder: string): AsyncGenerator<Item> {
+export async function* unpackSource(
+  source: BackupSource,
+  folder: string,
+): AsyncGenerator<UnpackedItem> {
   const content = await source.open()
   try {
     yield* unpack(source.name, content, folder, source.keys)
@@ -145,8 +154,8 @@ const savedAt = ({ snapshot }: Pick<Backup, 'snapshot'>): number =>
  * `vault-1.gz` and `vault-2.gz`. The names of archives may differ only in their numbers.
  */
 export function isNamedLike(
-  backup: Source,
-  { name, source }: { readonly name: string; readonly source: Source },
+  backup: BackupSource,
+  { name, source }: { readonly name: string; readonly source: BackupSource },
 ): boolean {
   const [one = '', other = ''] = [backup.name, source.name].map((path) => {
     return basename(path).replace(/\d+/g, '#')
@@ -160,7 +169,11 @@ export function isNamedLike(
 }
 
 /** Describes a backup without a snapshot. @param like an older backup of the same job */
-function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup): Backup {
+function describeFailedBackup(
+  other: OtherFile,
+  skipped: readonly OtherFile[],
+  like?: Backup,
+): Backup {
   const { name, is, source, isLocked } = other
   if (isLocked) throw new Error(`${name} is ${is}`)
   const inside = skipped.filter((each) => each.source === source)
@@ -169,7 +182,7 @@ function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup
     `an archive without a snapshot (${inside.map((each) => each.name).join(', ')})`
   return {
     name: source.name,
-    snapshot: { ...noSnapshot(problem), product: like?.snapshot.product },
+    snapshot: { ...describeNonSnapshot(problem), product: like?.snapshot.product },
     skipped: skipped.filter((each) => each.source !== source),
     damaged: [],
     source,

@@ -1,20 +1,20 @@
 import { VaultApi } from '../cluster/vault/api.ts'
-import { pluginStanza } from '../cluster/vault/config.ts'
+import { formatPluginStanza } from '../cluster/vault/config.ts'
 import { HOME } from '../lib/files.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { HttpClient } from '../lib/http.ts'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import type { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import { type Container, createContainer } from '../sandbox/engine/containers.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { joinNetwork, ownContainer } from '../sandbox/engine/own-container.ts'
-import { labelsOf } from '../sandbox/engine/sweep.ts'
+import { inspectOwnContainer, joinNetwork } from '../sandbox/engine/own-container.ts'
+import { buildRunLabels } from '../sandbox/engine/sweep.ts'
 import { type Image, restrictPrivileges } from '../sandbox/images/images.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram } from '../sandbox/images/programs.ts'
+import { loadKmsPlugin, PROGRAMS, provideProgram } from '../sandbox/images/programs.ts'
 import { NOBODY, type Route, startRelay } from './seal/relay.ts'
-import { collectorsIn, failuresIn } from './server-log.ts'
-import { type Limits, type Listener, limitsOf, settingsFor } from './upload.ts'
+import { parseAuditCollectors, parseSetupFailures } from './server-log.ts'
+import { type Limits, type Listener, readListenerLimits, toListenerSettings } from './upload.ts'
 
 /** A second listener has the user's limits, so that they apply only to the upload. */
 const UPLOAD_PORT = 8210
@@ -77,7 +77,7 @@ export async function startIsolatedServer(
   images: { readonly server: Image; readonly toolbox: Image },
   autoUnseal: SealAccess | undefined,
   stopped: AbortSignal,
-  limits = limitsOf(),
+  limits = readListenerLimits(),
 ): Promise<IsolatedServer> {
   const { netns, memory, sockets } = await startNamespace(engine, run, images.toolbox)
   const api = new VaultApi('the isolated server', new HttpClient(await netns.endpoint(8200)))
@@ -87,19 +87,19 @@ export async function startIsolatedServer(
   for (const file of [config, ...(autoUnseal?.files ?? [])]) await writeToTmpfs(netns, file)
 
   const startServer = async (image: Image): Promise<IsolatedServer> => {
-    const plugin = autoUnseal?.type === 'awskms' && (await kmsPluginOf(image.name, image.version))
+    const plugin = autoUnseal?.type === 'awskms' && (await loadKmsPlugin(image.name, image.version))
     const server = await createContainer(engine.docker, {
       name: `drill-${run}-server`,
       image: { ...image, reference: image.id }, // its tag may have moved since the user saw the ID
       ...restrictPrivileges(image),
       command: ['server', '-config=/memory/server.json', ...(plugin ? [`-config=${PLUGIN}`] : [])],
       env: { ...autoUnseal?.env, TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
-      labels: labelsOf(run),
+      labels: buildRunLabels(run),
       network: { of: netns.name },
       endsWith: netns.name,
       volumes: { [memory]: '/memory', [sockets]: '/var/run' },
       ...(plugin && {
-        files: [plugin, { path: PLUGIN, content: pluginStanza(plugin.content) }],
+        files: [plugin, { path: PLUGIN, content: formatPluginStanza(plugin.content) }],
       }),
     })
     await server.start()
@@ -118,9 +118,9 @@ export async function startIsolatedServer(
       autoUnseal,
       signal,
       callOutside: () => callOutside(netns),
-      failures: async () => failuresIn(await server.logs()),
+      failures: async () => parseSetupFailures(await server.logs()),
       receiveAudit: async () => {
-        await netns.script(listenFor(collectorsIn(await server.logs())))
+        await netns.script(buildAuditRedirects(parseAuditCollectors(await server.logs())))
       },
       upgrade: async (newer) => {
         await server.stop()
@@ -138,15 +138,15 @@ async function startNamespace(engine: Engine, run: string, toolbox: Image) {
   const sockets = await createTmpfs(engine, run, 'sockets')
   // On Docker's default bridge, any other container could intercept the key shares.
   const network = `drill-${run}-isolated`
-  await engine.docker.createNetwork({ Name: network, Labels: { ...labelsOf(run) } })
+  await engine.docker.createNetwork({ Name: network, Labels: { ...buildRunLabels(run) } })
   const netns = await createContainer(engine.docker, {
     name: `drill-${run}-netns`,
     image: toolbox,
     entrypoint: ['cat'], // it exits when its input closes
     hasInput: true,
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: network },
-    publish: (await ownContainer(engine.docker)) ? [] : PORTS,
+    publish: (await inspectOwnContainer(engine.docker)) ? [] : PORTS,
     volumes: { [memory]: '/memory', [sockets]: '/sockets' },
     dropsPrivileges: true,
     capabilities: ['NET_ADMIN'],
@@ -206,12 +206,12 @@ async function watch(
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
-  for await (const line of server.newLines()) {
+  for await (const line of server.followLog()) {
     if (line.includes('no space left on device')) {
       return ended.abort(new Error("the server's tmpfs is full: give Docker more memory"))
     }
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
-      const failures = failuresIn(await server.logs())
+      const failures = parseSetupFailures(await server.logs())
       return fail(`it cannot become leader: ${failures.join('; ')}`)
     }
     const [, refusal] = SEAL_REFUSES.exec(line) ?? []
@@ -235,7 +235,7 @@ while True: threading.Thread(target=forget, args=[collector.accept()[0]]).start(
 `
 
 /** Redirects connections for these addresses to `RECEIVE_AUDIT`. */
-const listenFor = (addresses: readonly string[]): string =>
+const buildAuditRedirects = (addresses: readonly string[]): string =>
   addresses
     .map((address) => {
       const [, host = '', port] = /^(.*):(\d+)$/.exec(address) ?? []
@@ -257,7 +257,7 @@ except OSError as error: print(error.strerror or error)`
 async function createTmpfs({ docker }: Engine, run: string, name: string): Promise<string> {
   const Name = `drill-${run}-${name}`
   const DriverOpts = { type: 'tmpfs', device: 'tmpfs' }
-  await docker.createVolume({ Name, Labels: { ...labelsOf(run) }, DriverOpts })
+  await docker.createVolume({ Name, Labels: { ...buildRunLabels(run) }, DriverOpts })
   return Name
 }
 
@@ -278,7 +278,7 @@ export async function startShell(
     image: images.operator,
     dropsPrivileges: true, // with NET_RAW, a procedure could bypass the firewall
     capabilities: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'IPC_LOCK', 'SETGID', 'SETUID'], // for tar, sudo and the CLI
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { of: `drill-${run}-netns` },
     endsWith: `drill-${run}-netns`,
     // The engine writes these to disk, so the token is not among them. Bash reads it from the file.
@@ -291,7 +291,7 @@ export async function startShell(
   await shell.put([
     {
       path: `${HOME}/.token`,
-      content: `export VAULT_TOKEN=${quoted(token.reveal())}\n`,
+      content: `export VAULT_TOKEN=${shellQuote(token.reveal())}\n`,
       mode: 0o600,
     },
   ])
@@ -324,7 +324,7 @@ const configuration = (limits: Limits, autoUnseal: SealAccess | undefined): stri
     storage: { raft: { path: '/memory/data', node_id: 'isolated', performance_multiplier: '1' } },
     listener: [
       { address: '0.0.0.0:8200', disable_unauthed_generate_root_endpoints: false },
-      { address: `0.0.0.0:${UPLOAD_PORT}`, ...settingsFor(limits) },
+      { address: `0.0.0.0:${UPLOAD_PORT}`, ...toListenerSettings(limits) },
     ].map((settings) => ({ tcp: { ...settings, tls_disable: true } })),
     enable_unauthenticated_access: ['generate-root'],
     ...(autoUnseal && { seal: { [autoUnseal.type]: autoUnseal.settings } }),

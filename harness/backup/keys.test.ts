@@ -4,17 +4,17 @@ import { open, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import { askForKeys } from './keys.ts'
 
 const SEAL = { type: 'shamir', shares: 5, threshold: 3, keyIds: [] }
 
 /** Enters keys at the prompt of a real terminal, and returns what it shows. */
 async function enterAtTerminal(keys: string): Promise<string> {
-  const script = `const signal = require('../cli/stop-signal.ts').stopSignal()
+  const script = `const signal = require('../cli/stop-signal.ts').createStopSignal()
     require('./keys.ts').askForKeys(${JSON.stringify(SEAL)}, {}, false, signal)
       .catch(({ message, exitCode }) => { console.log(exitCode ?? message); process.exit() })`
-  const command = [process.execPath, '-e', script].map(quoted).join(' ')
+  const command = [process.execPath, '-e', script].map(shellQuote).join(' ')
   const terminal = spawn('script', ['-qec', command, '/dev/null'], { cwd: import.meta.dirname })
   onTestFinished(() => void terminal.kill())
   let shown = ''

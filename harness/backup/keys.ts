@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import type { Seal } from '../cluster/snapshot/snapshot.ts'
-import { keysIn, rootTokenIn, wordsIn } from '../cluster/vault/init-output.ts'
+import { extractKeys, extractRootTokens, parseSecretList } from '../cluster/vault/init-output.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
 import { Secret } from '../lib/secret.ts'
 
@@ -41,8 +41,8 @@ export async function askForKeys(
   isTokenNeeded: boolean,
   signal: AbortSignal,
 ): Promise<Keys> {
-  let shares = readSecrets(sharesFd, keysIn)
-  let [token] = readSecrets(tokenFd, rootTokenIn)
+  let shares = readSecrets(sharesFd, extractKeys)
+  let [token] = readSecrets(tokenFd, extractRootTokens)
   if (process.stdin.isTTY && shares.length === 0) {
     if (type === 'shamir') {
       const numbers = Array.from({ length: threshold }, (_, i) => i + 1)
@@ -83,7 +83,7 @@ function readSecrets(
     )
   }
   const found = find(text)
-  return found.length > 0 ? found : wordsIn(text)
+  return found.length > 0 ? found : parseSecretList(text)
 }
 
 /** Prompts at the terminal, without echo. */

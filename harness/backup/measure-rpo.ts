@@ -1,17 +1,17 @@
 import { platform } from 'node:os'
-import { inNewFolder, type Source } from '../cluster/snapshot/unpack.ts'
-import { hostOf } from '../drill/run.ts'
+import { type BackupSource, inNewFolder } from '../cluster/snapshot/unpack.ts'
+import { describeRunHost } from '../drill/run.ts'
 import { type Run, recordRun, type SinglePlan, type Task } from '../drill/runner.ts'
 import { hours } from '../lib/time.ts'
-import { isBug, messageOf } from '../lib/until.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { normalizeLocation, storeOf } from '../project/location.ts'
+import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import { settingsOf } from '../verdict/record/run-header.ts'
-import { rpoOf } from './expectations.ts'
+import { buildHeaderSettings } from '../verdict/record/run-header.ts'
+import { resolveBackupRpo } from './expectations.ts'
 import { SNAPSHOT_RPO } from './kinds.ts'
-import { type LocationOptions, sourcesOf } from './locations/locations.ts'
+import { type LocationOptions, listLocation } from './locations/locations.ts'
 import type { Listing } from './record/listing.ts'
 import type { LocationPlan } from './record/plan.ts'
 import { survey } from './survey.ts'
@@ -51,9 +51,10 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
   // A copy in the same kind of store uses the same endpoint.
   const list = (place: string) =>
-    sourcesOf(place, storeOf(place) === storeOf(location) ? access : { keys: access.keys }).catch(
-      asValue,
-    )
+    listLocation(
+      place,
+      detectStore(place) === detectStore(location) ? access : { keys: access.keys },
+    ).catch(asValue)
   const sources = await list(location)
   if (sources instanceof WrongInput) throw sources
   if (!(sources instanceof Error) && sources.some(({ bytes }) => bytes === undefined)) {
@@ -76,11 +77,11 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   ]
   const header = {
     options,
-    settings: settingsOf({ location, copy, period: measurement.periodMs }),
+    settings: buildHeaderSettings({ location, copy, period: measurement.periodMs }),
     inputs: {},
-    host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
+    host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
   }
-  const plan = planOf(objectivesOf(measurement, backups, periodMs), location)
+  const plan = buildLocationPlan(buildLocationObjectives(measurement, backups, periodMs), location)
   const run = { kind: SNAPSHOT_RPO, plan, header, servers: [], secrets: [], out, signal }
   return (await recordRun(tasks, run)).folder
 }
@@ -93,26 +94,26 @@ async function recordListing(
   since?: number,
 ): Promise<void> {
   if (listed instanceof Error) {
-    const text = `not measured, because ${messageOf(listed)}`
+    const text = `not measured, because ${getErrorMessage(listed)}`
     return events.add({ type: 'doubt', kind: 'not-tested', text })
   }
   const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
   events.add({ type: 'listing', role, ...found })
 }
 
-type Listed = readonly Source[] | Error
+type Listed = readonly BackupSource[] | Error
 
 function asValue(error: Error): Error {
   if (isBug(error)) throw error
   return error
 }
 
-function objectivesOf(
+function buildLocationObjectives(
   { project, periodMs: namedPeriodMs }: Measurement,
   { copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
   periodMs: number,
 ): readonly Objective[] {
-  const { limit: rpoMs, source } = rpoOf(project)
+  const { limit: rpoMs, source } = resolveBackupRpo(project)
   const about = { kind: 'location', periodMs, source: project.file } as const
   const ofRpo = { ...about, limitMs: rpoMs, source }
   const objectives: Objective[] = [
@@ -131,7 +132,10 @@ function objectivesOf(
   return objectives
 }
 
-const planOf = (objectives: readonly Objective[], location: string): SinglePlan<LocationPlan> => ({
+const buildLocationPlan = (
+  objectives: readonly Objective[],
+  location: string,
+): SinglePlan<LocationPlan> => ({
   kind: 'snapshot-rpo',
   name: NAME,
   title: `Measure the RPO of ${location}`,

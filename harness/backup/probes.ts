@@ -72,7 +72,7 @@ export async function probe(api: VaultApi, url: string, type: string): Promise<P
   } catch (error) {
     if (!(error instanceof VaultError)) throw error
     if (error.errors.some((text) => text.includes('backend is nil'))) return 'missing'
-    return probeOf(error)
+    return classifyProbeError(error)
   }
 }
 
@@ -82,7 +82,7 @@ async function useOne(api: VaultApi, url: string, { folder, noun, use }: Use): P
   for (const name of names.slice(0, CANDIDATES)) {
     const item = await ask<never>(api, `${url}${folder}/${name}`)
     if (use === undefined) return used(`read a ${noun}`)
-    result = (await use(api, url, name, item).catch(probeOf)) ?? result
+    result = (await use(api, url, name, item).catch(classifyProbeError)) ?? result
     if (result.outcome !== 'unchecked') break
   }
   return result
@@ -128,15 +128,15 @@ const used = (text: string): Probe => ({ outcome: 'used', text })
 const failed = (text: string): Probe => ({ outcome: 'failed', text })
 const unchecked = (text: string): Probe => ({ outcome: 'unchecked', text })
 
-function probeOf(error: unknown): Probe {
+function classifyProbeError(error: unknown): Probe {
   if (!(error instanceof VaultError)) throw error
   if (error.status === 403) return unchecked('the token may not use it')
-  const text = oneLine(error)
+  const text = formatVaultErrors(error)
   return error.status >= 500 ? failed(text) : unchecked(text)
 }
 
 /** Joins the errors of a response, which may be a multi-line list, into one line. */
-export const oneLine = ({ errors, status }: VaultError): string =>
+export const formatVaultErrors = ({ errors, status }: VaultError): string =>
   markForeign(
     errors
       .join('; ')

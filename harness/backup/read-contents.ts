@@ -1,8 +1,8 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { seconds } from '../lib/time.ts'
-import { withWayOut } from '../sandbox/images/check-upgrade.ts'
-import { ask, encodePath, list, oneLine, probe } from './probes.ts'
+import { appendUpgradeHint } from '../sandbox/images/check-upgrade.ts'
+import { ask, encodePath, formatVaultErrors, list, probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, Mount, Probe } from './record/contents.ts'
 
@@ -48,10 +48,10 @@ export async function readContents(
 
   const isKv = ({ type }: Listed) => type === 'kv' || type === 'generic'
   const stores = listed.filter(isKv)
-  const kvOf = ({ id, url, hasVersions }: Listed): Kv => {
+  const toKvMount = ({ id, url, hasVersions }: Listed): Kv => {
     return { url, hasVersions, stored: inFile.get(id)?.[hasVersions ? 'secrets' : 'entries'] ?? 0 }
   }
-  const { results, isSample } = await readSecrets(api, stores.map(kvOf), budgetMs, signal)
+  const { results, isSample } = await readSecrets(api, stores.map(toKvMount), budgetMs, signal)
   const mounts: Mount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
 
   for (const mount of listed.filter((each) => !isKv(each) && !BUILT_IN.test(each.type))) {
@@ -86,7 +86,7 @@ function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): M
 async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
   const namespaces = ['']
   for (const parent of namespaces) {
-    const children = (await list(api, `${parent}sys/namespaces`).catch(ifRefused)) ?? []
+    const children = (await list(api, `${parent}sys/namespaces`).catch(ignoreRefusal)) ?? []
     namespaces.push(...children.map((child) => `${parent}${child}`))
   }
   return namespaces
@@ -94,22 +94,22 @@ async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
 
 async function listMounts(api: VaultApi, namespace: string) {
   type Table = Record<string, { uuid: string; type: string; options: { version?: string } | null }>
-  const get = <T>(path: string) => ask<T>(api, `${namespace}sys/${path}`).catch(ifRefused)
+  const get = <T>(path: string) => ask<T>(api, `${namespace}sys/${path}`).catch(ignoreRefusal)
   const [engines, methods] = [await get<Table>('mounts'), await get<Table>('auth')]
   const isComplete = engines !== undefined && methods !== undefined
   // Any token may ask for the mounts on which it has some capability.
   const own = isComplete
     ? undefined
     : await get<{ secret: Table; auth: Table }>('internal/ui/mounts')
-  const mountsOf = (prefix: string, table: Table = {}) =>
+  const parseMountTable = (prefix: string, table: Table = {}) =>
     Object.entries(table).map(([name, { uuid: id, type, options }]): Listed => {
       const path = `${prefix}${name}`
       const url = `${namespace}${encodePath(path)}`
       return { id, namespace, path, type, url, hasVersions: options?.version === '2' }
     })
   const mounts = [
-    ...mountsOf('', engines ?? own?.secret),
-    ...mountsOf('auth/', methods ?? own?.auth),
+    ...parseMountTable('', engines ?? own?.secret),
+    ...parseMountTable('auth/', methods ?? own?.auth),
   ]
   return { mounts, isComplete }
 }
@@ -131,7 +131,7 @@ async function parsePolicies(
   }
   for (const namespace of namespaces) {
     const folder = `${namespace}sys/policies/acl`
-    const names = namespace ? await list(api, folder).catch(ifRefused) : ofRoot.map(encodePath)
+    const names = namespace ? await list(api, folder).catch(ignoreRefusal) : ofRoot.map(encodePath)
     for (const name of names?.filter((each) => each !== 'root') ?? []) {
       if (namespace) policies.stored++
       try {
@@ -142,7 +142,7 @@ async function parsePolicies(
         if (error.status === 403 || error.status === 404) continue
         policies.refused.push({
           name: decodeURIComponent(namespace + name),
-          why: withWayOut(oneLine(error)),
+          why: appendUpgradeHint(formatVaultErrors(error)),
         })
       }
     }
@@ -151,7 +151,7 @@ async function parsePolicies(
 }
 
 /** Ignores an error response. The refused data then counts as not checked. */
-function ifRefused(error: unknown): undefined {
+function ignoreRefusal(error: unknown): undefined {
   if (!(error instanceof VaultError)) throw error
   return undefined
 }

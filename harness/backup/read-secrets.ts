@@ -1,5 +1,5 @@
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
-import { ask, list, oneLine } from './probes.ts'
+import { ask, formatVaultErrors, list } from './probes.ts'
 import type { Mount, SecretCounts } from './record/contents.ts'
 
 /** A KV mount. `url` includes the namespace. `stored` is its number of secrets in the snapshot. */
@@ -54,7 +54,7 @@ export async function readSecrets(
   await drain(first, end, PARALLEL, read)
   await drain(secrets, end, 0, read)
   const isSample = folders.length + first.length + secrets.length > 0
-  return { results: tallies.map(resultOf), isSample }
+  return { results: tallies.map(summarizeTally), isSample }
 }
 
 /**
@@ -113,23 +113,23 @@ async function readSecret(api: VaultApi, tally: Tally, name: string): Promise<vo
     tally.counts[value == null ? 'unreadable' : 'returned']++
   } catch (error) {
     if (!(error instanceof VaultError)) throw error
-    const outcome = outcomeOf(error, hasVersions)
+    const outcome = classifyReadError(error, hasVersions)
     tally.counts[outcome]++
     if (outcome === 'unreadable') tally.error ??= error
   }
 }
 
 /** KV version 2 responds with 404 and the metadata when the current version has no value. */
-function outcomeOf({ status, data }: VaultError, hasVersions: boolean) {
+function classifyReadError({ status, data }: VaultError, hasVersions: boolean) {
   if (status === 403) return 'denied'
   if (status !== 404 || !hasVersions) return 'unreadable'
   const { metadata } = (data ?? {}) as { metadata?: { destroyed: boolean } }
   return metadata?.destroyed === false ? 'deleted' : 'destroyed'
 }
 
-function resultOf({ counts, names, open, error }: Tally): Pick<Mount, 'secrets' | 'probe'> {
+function summarizeTally({ counts, names, open, error }: Tally): Pick<Mount, 'secrets' | 'probe'> {
   return {
     secrets: { ...counts, ...(open === 0 && { listed: names.length }) },
-    ...(error && { probe: { outcome: 'failed', text: oneLine(error) } }),
+    ...(error && { probe: { outcome: 'failed', text: formatVaultErrors(error) } }),
   }
 }

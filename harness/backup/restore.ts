@@ -4,7 +4,7 @@ import { compareVersions } from '../cluster/vault/products.ts'
 import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { minutes } from '../lib/time.ts'
-import { isBug, messageOf, NotYet, pause, until } from '../lib/until.ts'
+import { getErrorMessage, isBug, NotYet, pause, until } from '../lib/until.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { CutOff, upload } from './upload.ts'
 
@@ -49,7 +49,9 @@ export async function restore(
     if (isShamir) {
       await waitFor('sealed', server)
       await unseal(api, shares).catch((cause) => {
-        throw new Error(`these keys do not unseal the snapshot: ${messageOf(cause)}`, { cause })
+        throw new Error(`these keys do not unseal the snapshot: ${getErrorMessage(cause)}`, {
+          cause,
+        })
       })
       areKeysRight = true
     }
@@ -68,13 +70,16 @@ export async function restore(
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
     await autoUnseal?.check() // the seal's token may have expired since the start
-    if (messageOf(error).includes('could not verify hash file') && !autoUnseal?.isKeyOfSnapshot) {
+    if (
+      getErrorMessage(error).includes('could not verify hash file') &&
+      !autoUnseal?.isKeyOfSnapshot
+    ) {
       const question = 'Does the stanza name the key that was in use when it was saved?'
       throw new Error(`the seal cannot decrypt the snapshot. ${question}`, { cause: error })
     }
-    const isOfHost = messageOf(error).includes('no space left')
+    const isOfHost = getErrorMessage(error).includes('no space left')
     if (!areKeysRight || isOfHost || error instanceof CutOff || isBug(error)) throw error
-    throw new RestoreFailed(messageOf(error), { cause: error })
+    throw new RestoreFailed(getErrorMessage(error), { cause: error })
   }
 }
 

@@ -7,7 +7,7 @@ const PARTS: Readonly<Record<string, string>> = {
 }
 
 /** Lists the mounts and audit devices that failed to load, or else the post-unseal errors. */
-export function failuresIn(log: string): readonly string[] {
+export function parseSetupFailures(log: string): readonly string[] {
   const entries = log.matchAll(/failed to create (\w+) entry: .*?path=(\S+) .*?error="(.+)"/g)
   const parts = [...entries].map(([, kind = '', path, error]) => {
     const last = error?.split(': ').slice(-2).join(': ').replaceAll('\\"', '"')
@@ -19,7 +19,7 @@ export function failuresIn(log: string): readonly string[] {
 }
 
 /** Lists the addresses to which the server could not send its audit log. */
-export const collectorsIn = (log: string): readonly string[] => [
+export const parseAuditCollectors = (log: string): readonly string[] => [
   ...new Set(
     [...log.matchAll(/error connecting to \\?"tcp\\?" address \\?"([\w.-]+:\d+)/g)].map(
       ([, at = '']) => at,

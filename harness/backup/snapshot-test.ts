@@ -4,25 +4,25 @@ import { hostname, platform, userInfo } from 'node:os'
 import { describeKeys, type Seal } from '../cluster/snapshot/snapshot.ts'
 import type { VaultApi } from '../cluster/vault/api.ts'
 import { generateRootToken } from '../cluster/vault/root-token.ts'
-import { errorEvent } from '../drill/describe-error.ts'
-import { hostOf } from '../drill/run.ts'
+import { buildErrorEvent } from '../drill/describe-error.ts'
+import { describeRunHost } from '../drill/run.ts'
 import { recordRun, type SinglePlan, type TaskList } from '../drill/runner.ts'
 import { fingerprint } from '../lib/code-version.ts'
 import { type Progress, withProgress } from '../lib/progress.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
-import { isBug, messageOf } from '../lib/until.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
 import { Operator, StepFailed } from '../runbook/operator.ts'
 import { createContainerHost } from '../runbook/procedure-host.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
-import { connectEngine, type Engine, memoryFor } from '../sandbox/engine/engine.ts'
+import { connectEngine, type Engine, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { removeRun, sweep } from '../sandbox/engine/sweep.ts'
-import { titleOf } from '../sandbox/images/check-upgrade.ts'
+import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
 import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Blame, Event, EventBody } from '../verdict/record/record.ts'
-import { settingsOf } from '../verdict/record/run-header.ts'
+import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import { chooseImages, describeImages, type ImageOptions, type Images } from './choose-images.ts'
 import type { Expected } from './expectations.ts'
@@ -39,12 +39,16 @@ import { checkMemory } from './memory.ts'
 import { type Excuse, readContents } from './read-contents.ts'
 import type { SnapshotPlan } from './record/plan.ts'
 import { acceptsToken, RestoreFailed, restore } from './restore.ts'
-import { accessToSeal, withoutSealSecrets } from './seal/seal.ts'
+import { resolveSealAccess, withoutSealSecrets } from './seal/seal.ts'
 import { checkConfig, checkNeeds, tryUpgrade } from './upgrade.ts'
 import { CutOff, describeLimits, type Limits } from './upload.ts'
 
 /** The user's procedure that checks the restored data, and the file that has it. */
-export type Checks = { readonly name: string; readonly path: string; readonly runbook: UserRunbook }
+export type CheckProcedure = {
+  readonly name: string
+  readonly path: string
+  readonly runbook: UserRunbook
+}
 
 type SnapshotTest = ImageOptions & {
   readonly backup: ChosenBackup
@@ -58,7 +62,7 @@ type SnapshotTest = ImageOptions & {
   /** The limits of the listener in that configuration. */
   readonly limits: Limits
   readonly keys: KeySource
-  readonly procedure?: Checks | undefined
+  readonly procedure?: CheckProcedure | undefined
   /** Where the folder of the run is created. */
   readonly out: string
   /** The command line. */
@@ -80,13 +84,15 @@ export async function testSnapshot(test: SnapshotTest): ReturnType<typeof record
   // A test that cannot reach Docker still leaves a record.
   const engine = await connectEngine().catch((error: Error) => error)
   const userFiles = [procedure?.path, config].filter((path) => path !== undefined)
-  const plan = planOf(test)
+  const plan = buildSnapshotPlan(test)
   const servers = [{ product: plan.product, version: plan.version }]
   const header = {
     options,
-    settings: settingsOf({ location, image, upgradeTo, config, runbook: procedure?.path }),
+    settings: buildHeaderSettings({ location, image, upgradeTo, config, runbook: procedure?.path }),
     inputs: Object.fromEntries(userFiles.map((path) => [path, fingerprint(path)])),
-    host: hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine),
+    host: describeRunHost(
+      engine instanceof Error ? { os: platform(), version: 'missing' } : engine,
+    ),
   }
   const run = { kind: SNAPSHOT_TEST, plan, header, servers, describeError }
   return recordRun(TASKS, { ...test, ...run, connection: engine, secrets: [] })
@@ -98,8 +104,12 @@ function describeError(blame: Blame, error: unknown): EventBody {
     error instanceof RestoreFailed ||
     error instanceof StepFailed ||
     (error instanceof CutOff && !error.isAssumed)
-  if (isAboutSnapshot || isBug(error)) return errorEvent(blame, error)
-  return { type: 'doubt', kind: 'not-tested', text: `not tested, because ${messageOf(error)}` }
+  if (isAboutSnapshot || isBug(error)) return buildErrorEvent(blame, error)
+  return {
+    type: 'doubt',
+    kind: 'not-tested',
+    text: `not tested, because ${getErrorMessage(error)}`,
+  }
 }
 
 /** What the tasks of a snapshot test share. */
@@ -139,9 +149,9 @@ const TASKS: TaskList<Context> = [
 async function checkFile(context: Context): Promise<void> {
   const { backup, connection, events } = context
   context.step = createStepRecorder(events)
-  context.file = await context.step('Read the snapshot', async () => validFileOf(backup), 0)
+  context.file = await context.step('Read the snapshot', async () => requireValidFile(backup), 0)
   if (!(connection instanceof Error)) {
-    const memory = { available: memoryFor(connection), total: connection.memoryBytes }
+    const memory = { available: getAvailableMemory(connection), total: connection.memoryBytes }
     events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
   }
   Object.assign(context, await getAccess(context))
@@ -162,8 +172,8 @@ async function getImagesAndKeys(context: Context): Promise<void> {
 async function checkData(context: Context): Promise<void> {
   const { server, images, events, step } = context
   const token = await findToken(context, server.api)
-  const read = readerOf(context, server.api, token)
-  const { clusterId } = await step('Read its data', () => read(excusesOf(context, images.server)))
+  const read = createContentsReader(context, server.api, token)
+  const { clusterId } = await step('Read its data', () => read(listExcuses(context, images.server)))
   events.add({ type: 'note', text: `cluster ID: ${clusterId}` })
   const isRunning = await checkUpgrade(context, server, read)
   if (isRunning && token) await runChecks(context, token)
@@ -183,7 +193,12 @@ function createStepRecorder(events: EventLog): Step {
       events.add({ ...step, to: events.clock.now(), outcome: 'done' })
       return result
     } catch (error) {
-      events.add({ ...step, to: events.clock.now(), outcome: 'failed', why: messageOf(error) })
+      events.add({
+        ...step,
+        to: events.clock.now(),
+        outcome: 'failed',
+        why: getErrorMessage(error),
+      })
       throw error
     }
   }
@@ -191,7 +206,7 @@ function createStepRecorder(events: EventLog): Step {
 
 type File = NonNullable<Backup['file']>
 
-function validFileOf({ file, snapshot }: Backup): File {
+function requireValidFile({ file, snapshot }: Backup): File {
   if (file && !snapshot.problem) return file
   throw new RestoreFailed(`it cannot be restored: it is ${snapshot.problem}`)
 }
@@ -209,7 +224,7 @@ async function getAccess(context: Context): Promise<Access> {
   const { seal } = backup.snapshot
   if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
   const checkSeal = async () => {
-    const access = await accessToSeal(seal, config ? readFileSync(config, 'utf8') : '')
+    const access = await resolveSealAccess(seal, config ? readFileSync(config, 'utf8') : '')
     secrets.push(...(access?.secrets ?? []))
     await access?.check()
     return access
@@ -244,10 +259,10 @@ async function restoreFile(context: Context): Promise<void> {
     restore(server, file.path, { ...backup.snapshot, seal }, shares, progress).catch((cause) => {
       // Another release may refuse good data, and so may a server without Enterprise.
       const isSameRelease = image !== undefined || version === backup.snapshot.version
-      const isConclusive = isSameRelease && !messageOf(cause).includes('no namespace')
+      const isConclusive = isSameRelease && !getErrorMessage(cause).includes('no namespace')
       if (isConclusive || !(cause instanceof RestoreFailed)) throw cause
       throw new Error(
-        `${version} cannot restore the snapshot, but your servers may. Name their image with --image NAME. ${messageOf(cause)}`,
+        `${version} cannot restore the snapshot, but your servers may. Name their image with --image NAME. ${getErrorMessage(cause)}`,
         { cause },
       )
     }),
@@ -272,7 +287,7 @@ async function findToken(
 }
 
 /** Returns a function that reads and records the server's data. `upgrade` names a newer release. */
-const readerOf =
+const createContentsReader =
   ({ backup, events, signal }: Context, api: VaultApi, token: Secret | undefined) =>
   async (excuses: readonly Excuse[], upgrade?: string) => {
     const options = { hasToken: token !== undefined, excuses, signal }
@@ -282,7 +297,7 @@ const readerOf =
   }
 
 /** Lists the failures to excuse. Without `--image`, the user's edition or release may differ. */
-function excusesOf({ backup, image, upgradeTo }: SnapshotTest, server: Image): readonly Excuse[] {
+function listExcuses({ backup, image, upgradeTo }: SnapshotTest, server: Image): readonly Excuse[] {
   const { product = 'vault', version } = backup.snapshot
   if (image !== undefined || server.name !== product) return []
   const isSubstitute = upgradeTo === undefined && server.version !== version
@@ -293,11 +308,11 @@ function excusesOf({ backup, image, upgradeTo }: SnapshotTest, server: Image): r
 async function checkUpgrade(
   { backup, config, engine, images, seal, shares, events, step }: Context,
   server: IsolatedServer,
-  read: ReturnType<typeof readerOf>,
+  read: ReturnType<typeof createContentsReader>,
 ): Promise<boolean> {
   const { newer } = images
   if (newer === undefined) return true
-  const title = titleOf(newer)
+  const title = formatImageRelease(newer)
   const old = {
     version: backup.snapshot.version ?? '0', // snapshots name their version since 1.9
     image: images.server === newer ? undefined : images.server,
@@ -337,7 +352,7 @@ async function runChecks(
   })
 }
 
-function planOf({
+function buildSnapshotPlan({
   backup,
   expected,
   product = backup.snapshot.product ?? 'vault',

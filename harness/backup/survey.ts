@@ -1,23 +1,23 @@
 import { basename } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { kindOf, SNAPSHOT_NAME } from '../cluster/snapshot/file-kinds.ts'
+import { detectFileKind, SNAPSHOT_NAME } from '../cluster/snapshot/file-kinds.ts'
 import { readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
 import {
+  type BackupSource,
   HEADER_BYTES,
+  identifyPacking,
   type Packing,
-  packingOf,
-  type Source,
-  savedAtOf,
+  readSavedAt,
 } from '../cluster/snapshot/unpack.ts'
-import { isBug, messageOf } from '../lib/until.ts'
-import { contentsOf, isNamedLike } from './find-backup.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
+import { isNamedLike, unpackSource } from './find-backup.ts'
 import {
+  getFileTime,
+  getNamePattern,
   isMisdated,
   type ListedFile,
   type Listing,
-  patternOf,
   TOLERANCE_MS,
-  timeOfFile,
 } from './record/listing.ts'
 
 /** Limits for one location. docs/rpo.md states them. */
@@ -41,7 +41,7 @@ type Options = {
 }
 
 type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & {
-  readonly source: Source
+  readonly source: BackupSource
   /** Set if the file is compressed, encrypted or an archive. */
   packing?: Packing
 }
@@ -54,20 +54,20 @@ type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'mounts' | 'packing'>
  */
 export async function survey(
   location: string,
-  sources: readonly Source[],
+  sources: readonly BackupSource[],
   { since, folder, signal }: Options,
 ): Promise<Omit<Listing, 'role'>> {
   const reader = new Reader(folder, signal)
-  const all = sources.toReversed().map((source) => fileOf(source, location))
+  const all = sources.toReversed().map((source) => toSurveyedFile(source, location))
   await reader.readHeaders(spread(lastOfEachName(all), SAMPLE_OF_SUSPECTS))
-  const candidates = filesOfJob(all)
+  const candidates = filterBackupFiles(all)
   if (since !== undefined) await compareTimes(candidates, reader)
   const newest = await readNewest(candidates, reader)
-  const files = filesOfJob(candidates)
+  const files = filterBackupFiles(candidates)
   if (since !== undefined && newest !== undefined) {
-    const older = newestFirst(files).filter((file) => timeOfFile(file) <= timeOfFile(newest))
+    const older = newestFirst(files).filter((file) => getFileTime(file) <= getFileTime(newest))
     // The last snapshot before the period ends its first gap.
-    const start = older.findIndex((file) => timeOfFile(file) < since)
+    const start = older.findIndex((file) => getFileTime(file) < since)
     const inPeriod = start === -1 ? older : older.slice(0, start + 1)
     // The oldest snapshot shows whether the whole period is from the same cluster.
     await reader.readAll(inPeriod.findLast(mayBeValid) ?? newest)
@@ -84,11 +84,11 @@ export async function survey(
   }
 }
 
-function fileOf(source: Source, location: string): File {
+function toSurveyedFile(source: BackupSource, location: string): File {
   const { name, at, bytes = 0, digest, savedAt } = source
   const below = name.startsWith(location) ? name.slice(location.length).replace(/^\//, '') : ''
   const file = { source, name: below || basename(name), bytes, digest, listedAt: Math.round(at) }
-  if (bytes === 0) return { ...file, content: 'empty', is: kindOf(Buffer.alloc(0)).is }
+  if (bytes === 0) return { ...file, content: 'empty', is: detectFileKind(Buffer.alloc(0)).is }
   return savedAt === undefined ? file : { ...file, content: 'header', savedAt }
 }
 
@@ -96,10 +96,10 @@ const mayBeValid = ({ content }: File): boolean =>
   content === undefined || content === 'header' || content === 'valid'
 
 const newestFirst = (files: readonly File[]): readonly File[] =>
-  files.toReversed().sort((a, b) => timeOfFile(b) - timeOfFile(a))
+  files.toReversed().sort((a, b) => getFileTime(b) - getFileTime(a))
 
 const lastOfEachName = (files: readonly File[]): readonly File[] => [
-  ...new Map(files.map((file) => [patternOf(file), file])).values(),
+  ...new Map(files.map((file) => [getNamePattern(file), file])).values(),
 ]
 
 /** Returns at most `most` evenly spaced items, including the first and the last. */
@@ -111,7 +111,7 @@ const spread = <T>(items: readonly T[], most: number): readonly T[] =>
       })
 
 /** Keeps snapshots, and files that are named like them. Unrelated files must not hide a gap. */
-function filesOfJob(files: readonly File[]): readonly File[] {
+function filterBackupFiles(files: readonly File[]): readonly File[] {
   const snapshots = files.filter(({ savedAt }) => savedAt !== undefined)
   if (snapshots.length === 0) return withoutTexts(files)
   const models = spread(snapshots, SAMPLE).map(({ source }) => source)
@@ -133,8 +133,8 @@ function withoutTexts(files: readonly File[]): readonly File[] {
     (content === 'other' || content === 'empty') &&
     !SNAPSHOT_NAME.test(name) &&
     !models.some((model) => isNamedLike(model, { name: source.name, source }))
-  const strayNames = new Set(files.filter(isStray).map(patternOf))
-  return files.filter((file) => !strayNames.has(patternOf(file)))
+  const strayNames = new Set(files.filter(isStray).map(getNamePattern))
+  return files.filter((file) => !strayNames.has(getNamePattern(file)))
 }
 
 /**
@@ -166,7 +166,7 @@ async function compareTimes(files: readonly File[], reader: Reader): Promise<voi
 
 /** Returns the newest valid snapshot. Sorts after each download, which may correct a file's time. */
 async function readNewest(files: readonly File[], reader: Reader): Promise<File | undefined> {
-  const isPast = (file: File) => timeOfFile(file) <= Date.now() + TOLERANCE_MS
+  const isPast = (file: File) => getFileTime(file) <= Date.now() + TOLERANCE_MS
   for (;;) {
     const [newest] = newestFirst(files.filter((file) => mayBeValid(file) && isPast(file)))
     if (newest === undefined || newest.content === 'valid') return newest
@@ -258,7 +258,7 @@ class Reader {
     if (!this.#contents.has(key)) {
       if (this.downloads.full === MAX_DOWNLOADS.full) return false
       this.downloads.full++
-      this.#contents.set(key, await contentOf(file.source, this.#folder).catch(asLocked))
+      this.#contents.set(key, await classifyContent(file.source, this.#folder).catch(asLocked))
     }
     Object.assign(file, this.#contents.get(key))
     return true
@@ -271,32 +271,32 @@ class Reader {
     if (!this.#headers.has(key)) {
       if (this.downloads.ranged === MAX_DOWNLOADS.ranged) return
       this.downloads.ranged++
-      this.#headers.set(key, headerOf(file.source).catch(asLocked))
+      this.#headers.set(key, classifyHeader(file.source).catch(asLocked))
     }
     Object.assign(file, await this.#headers.get(key))
   }
 }
 
 /** Classifies a file by its first bytes. For a packed or encrypted file, returns only the packing. */
-async function headerOf(source: Source): Promise<Found> {
+async function classifyHeader(source: BackupSource): Promise<Found> {
   const head = await buffer(await source.open({ firstBytes: HEADER_BYTES }))
-  const savedAt = savedAtOf(head)
+  const savedAt = readSavedAt(head)
   if (savedAt !== undefined) return { content: 'header', savedAt }
-  const { is, isLocked, command } = kindOf(head, source.name)
+  const { is, isLocked, command } = detectFileKind(head, source.name)
   if (!isLocked && command === undefined) return { content: 'other', is }
-  return { packing: packingOf(head) }
+  return { packing: identifyPacking(head) }
 }
 
 /** Downloads and classifies a file. In an archive with several snapshots, the newest counts. */
-async function contentOf(source: Source, folder: string): Promise<Found> {
+async function classifyContent(source: BackupSource, folder: string): Promise<Found> {
   const snapshots: Found[] = []
   const others: Found[] = []
-  for await (const item of contentsOf(source, folder)) {
+  for await (const item of unpackSource(source, folder)) {
     if (item.content === undefined) {
       others.push({ content: item.isLocked ? 'locked' : 'other', is: item.is })
       continue
     }
-    const found = foundIn(await readSnapshot(item.content))
+    const found = classifySnapshot(await readSnapshot(item.content))
     ;(found.content === 'other' ? others : snapshots).push(found)
   }
   const [newest] = snapshots.sort((a, b) => (b.savedAt ?? 0) - (a.savedAt ?? 0))
@@ -304,7 +304,13 @@ async function contentOf(source: Source, folder: string): Promise<Found> {
   return newest ?? locked ?? others.at(-1) ?? { content: 'other', is: 'an empty archive' }
 }
 
-function foundIn({ problem, isOfConsul, isTruncated, mounts, ...snapshot }: Snapshot): Found {
+function classifySnapshot({
+  problem,
+  isOfConsul,
+  isTruncated,
+  mounts,
+  ...snapshot
+}: Snapshot): Found {
   if (isOfConsul) return { content: 'other', is: problem }
   const time = snapshot.savedAt !== undefined && { savedAt: Date.parse(snapshot.savedAt) }
   if (problem !== undefined) {
@@ -316,5 +322,5 @@ function foundIn({ problem, isOfConsul, isTruncated, mounts, ...snapshot }: Snap
 /** An archived object or a broken connection says nothing about the backup. */
 function asLocked(error: unknown): Found {
   if (isBug(error)) throw error
-  return { content: 'locked', is: `not readable: ${messageOf(error)}` }
+  return { content: 'locked', is: `not readable: ${getErrorMessage(error)}` }
 }

@@ -4,13 +4,13 @@ import { markForeign } from '../lib/foreign-text.ts'
 import { readHcl } from '../lib/hcl.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { refusalOf } from '../sandbox/images/check-input.ts'
+import { findStartupError } from '../sandbox/images/check-input.ts'
 import {
+  appendUpgradeHint,
   explainRefusal,
+  findUpgradeObstacle,
+  formatImageRelease,
   type OldRelease,
-  obstacleIn,
-  titleOf,
-  withWayOut,
 } from '../sandbox/images/check-upgrade.ts'
 import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
@@ -30,11 +30,14 @@ export async function checkConfig(
 ): Promise<void> {
   const refusal = await explainRefusal(engine, old, newer, userConfig)
   // An error about this host is no failure, but the server has not checked the rest of the file.
-  const stop = refusal === undefined ? await refusalOf(engine, newer, userConfig) : undefined
+  const stop = refusal === undefined ? await findStartupError(engine, newer, userConfig) : undefined
   if (stop === undefined) {
-    events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
+    events.check(`${formatImageRelease(newer)} accepts your configuration`, 'no error', refusal)
   } else {
-    events.check(`${titleOf(newer)} accepts a copy of your configuration for this host`, 'no error')
+    events.check(
+      `${formatImageRelease(newer)} accepts a copy of your configuration for this host`,
+      'no error',
+    )
     events.notChecked('your unchanged configuration', markForeign(stop))
   }
   if (!asksForToken(old, newer)) return
@@ -64,18 +67,18 @@ export async function checkNeeds(
 ): Promise<void> {
   events.notChecked('your configuration', 'name the file with --vault-config')
   if (asksForToken(old, newer)) {
-    const text = `${titleOf(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
+    const text = `${formatImageRelease(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
     events.add({ type: 'note', text })
   }
   if (type === 'shamir') return
   const config = `disable_mlock = true\nstorage "raft" {}\nseal "${type}" {}`
-  const refusal = await obstacleIn(engine, old, newer, config)
+  const refusal = await findUpgradeObstacle(engine, old, newer, config)
   if (refusal === undefined) return
-  const found = withWayOut(markForeign(refusal))
+  const found = appendUpgradeHint(markForeign(refusal))
   if (old.image === undefined) {
     const text = `it is unknown whether your servers can use the seal "${type}": ${found}. To check that, add --vault-config FILE`
     events.add({ type: 'doubt', kind: 'not-tested', text })
-  } else events.check(`${titleOf(newer)} has the seal "${type}"`, 'yes', found)
+  } else events.check(`${formatImageRelease(newer)} has the seal "${type}"`, 'yes', found)
 }
 
 /**
@@ -90,7 +93,7 @@ export async function tryUpgrade(
   shares: readonly Secret[],
   events: EventLog,
 ): Promise<boolean> {
-  const title = titleOf(image)
+  const title = formatImageRelease(image)
   if (image.name === 'vault' && NEEDS_IPC_LOCK.test(image.version)) {
     const text = `in a container, ${title} starts only with the capability IPC_LOCK; the next patch release does not need it`
     events.add({ type: 'note', text })
@@ -109,7 +112,7 @@ export async function tryUpgrade(
     await resumeAfterRestart(server, seal, shares)
   } catch (error) {
     if (!(error instanceof ServerFailed)) throw error
-    events.check(becomesLeader, 'a leader', withWayOut(error.message))
+    events.check(becomesLeader, 'a leader', appendUpgradeHint(error.message))
     return false
   }
   events.check(becomesLeader, 'a leader')
@@ -119,7 +122,7 @@ export async function tryUpgrade(
   const missing = (await server.failures()).filter(
     (failure) => !before.includes(failure) && !failure.includes(' agent-registry/: '),
   )
-  const lacks = missing.map(withWayOut).join('; ') || undefined
+  const lacks = missing.map(appendUpgradeHint).join('; ') || undefined
   const all = before.length > 0 ? 'all else' : 'all'
   events.check(`${title} has ${all} that the snapshot uses`, 'nothing is missing', lacks)
   return true

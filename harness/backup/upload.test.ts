@@ -1,14 +1,20 @@
 import { describe, expect, test } from 'vitest'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
-import { describeLimits, findCause, limitsOf } from './upload.ts'
+import { describeLimits, findCause, readListenerLimits } from './upload.ts'
 
 const listener = (settings = '') => `listener "tcp" { ${settings} }`
 const limitsIn = (...lines: readonly string[]) =>
-  limitsOf(readUserConfig(['storage "raft" { path = "/raft" }', ...lines].join('\n'), 'vault.hcl'))
+  readListenerLimits(
+    readUserConfig(['storage "raft" { path = "/raft" }', ...lines].join('\n'), 'vault.hcl'),
+  )
 
 describe('the limits of a configuration', () => {
   test.each<[string, readonly string[], object]>([
-    ['are the defaults when it sets none', [listener()], { ...limitsOf(), source: 'vault.hcl:2' }],
+    [
+      'are the defaults when it sets none',
+      [listener()],
+      { ...readListenerLimits(), source: 'vault.hcl:2' },
+    ],
     ['are the defaults for 0', [listener('http_read_timeout = "0"')], { readTimeoutMs: 30_000 }],
     ['may be seconds', [listener('http_read_timeout = 45')], { readTimeoutMs: 45_000 }],
     ['may have two units', [listener('http_read_timeout = "1m30s"')], { readTimeoutMs: 90_000 }],
@@ -41,7 +47,7 @@ describe('the limits of a configuration', () => {
 })
 
 test('the verdict names assumed limits, and the bandwidth that they require', () => {
-  expect(describeLimits(limitsOf(), 3e9)).toMatch(
+  expect(describeLimits(readListenerLimits(), 3e9)).toMatch(
     /^http_read_timeout 30 s \(assumed default\); 3 GB needs at least 800 Mbit\/s$/,
   )
 })
@@ -54,5 +60,5 @@ test.each<[string, number, string | undefined, string | undefined]>([
   ['an early reset', 10, undefined, undefined],
   ['damage that is found late', 91_000, 'failed to read or write snapshot data', undefined],
 ])('%s is blamed on the right limit, or on none', (_, tookMs, refusal, cause) => {
-  expect(findCause(limitsOf(), { size: 1e9, tookMs, refusal })).toBe(cause)
+  expect(findCause(readListenerLimits(), { size: 1e9, tookMs, refusal })).toBe(cause)
 })

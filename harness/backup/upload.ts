@@ -1,6 +1,6 @@
 import { createReadStream, statSync } from 'node:fs'
 import parseDuration from 'parse-duration'
-import { settingsAt, valueAt } from '../cluster/vault/user-config.ts'
+import { findSettings, findSettingValue } from '../cluster/vault/user-config.ts'
 import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { type HttpClient, RequestFailed } from '../lib/http.ts'
@@ -32,19 +32,19 @@ const DEFAULTS: Limits = {
  * use.
  * @throws {WrongInput} with file and line, for a value that is not a duration or a number
  */
-export function limitsOf(config?: UserConfig): Limits {
+export function readListenerLimits(config?: UserConfig): Limits {
   if (config === undefined) return DEFAULTS
   const read = (parent: UserConfig | ConfigSetting, name: string, parse = parseServerDuration) => {
-    const text = valueAt(parent, name) || '0'
+    const text = findSettingValue(parent, name) || '0'
     const value = parse(text)
     if (!Number.isNaN(value)) return value
-    const line = settingsAt(parent, name).at(-1)?.line
+    const line = findSettings(parent, name).at(-1)?.line
     const wanted = parse === parseServerDuration ? 'a duration such as "90s"' : 'a number of bytes'
     throw new WrongInput(`${config.file}:${line}: ${name} must be ${wanted}, not "${text}"`)
   }
   const requestDurationMs = read(config, 'default_max_request_duration')
-  const all = settingsAt(config, 'listener')
-    .filter((listener) => valueAt(listener, 'role') !== 'metrics_only')
+  const all = findSettings(config, 'listener')
+    .filter((listener) => findSettingValue(listener, 'role') !== 'metrics_only')
     .map((listener) => ({
       readTimeoutMs: read(listener, 'http_read_timeout') || DEFAULTS.readTimeoutMs,
       requestDurationMs:
@@ -63,7 +63,7 @@ function parseServerDuration(text: string): number {
   return GO_DURATION.test(text) ? Number(parseDuration(text)) : Number.NaN
 }
 
-export const settingsFor = ({ readTimeoutMs, requestDurationMs, requestBytes }: Limits) => ({
+export const toListenerSettings = ({ readTimeoutMs, requestDurationMs, requestBytes }: Limits) => ({
   http_read_timeout: `${readTimeoutMs}ms`,
   max_request_duration: `${requestDurationMs}ms`,
   max_request_size: requestBytes,

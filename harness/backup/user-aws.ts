@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { seconds } from '../lib/time.ts'
 
 /** Returns SDK settings that reach the user's AWS account in the same way as the AWS CLI. */
-export function settings() {
+export function readAwsSettings() {
   // The AWS CLI reads these variables, but the SDK does not.
   const { AWS_DEFAULT_REGION, AWS_DEFAULT_PROFILE, AWS_CA_BUNDLE } = process.env
   if (AWS_DEFAULT_REGION) process.env.AWS_REGION ||= AWS_DEFAULT_REGION
@@ -15,5 +15,5 @@ export function settings() {
 }
 
 /** Returns the hint for credentials that the AWS CLI finds, but the SDK does not. */
-export const advice = (command: string): string =>
+export const buildCredentialsHint = (command: string): string =>
   `If "aws ${command}" works, run this first: eval "$(aws configure export-credentials --format env)"`

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
-import { pagesOf } from '../evidence/verify.ts'
+import { renderPages } from '../evidence/verify.ts'
 import { readRun } from '../report/read-run.ts'
 import type { Caveat, CaveatCode } from '../verdict/caveats.ts'
 import { KINDS } from './kinds.ts'
@@ -79,7 +79,7 @@ async function renderOutputs(names: readonly string[]): Promise<Record<string, s
     verdict: { ...each.verdict, caveats },
   }))
   const terminal = scenarios.flatMap(({ verdict }) => describeVerdict('a', verdict)).join('\n')
-  return { terminal, ...(await pagesOf({ ...run, scenarios })) }
+  return { terminal, ...(await renderPages({ ...run, scenarios })) }
 }
 
 const removeEscapes = (text: string): string =>

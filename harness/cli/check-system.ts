@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs'
 import chalk from 'chalk'
 import { NO_MLOCK } from '../cluster/vault/adapt-config.ts'
 import { products } from '../cluster/vault/products.ts'
-import { settingIn, settingsAt } from '../cluster/vault/user-config.ts'
-import { imagesOf, type RunImages } from '../drill/clusters.ts'
+import { findMentionedSetting, findSettings } from '../cluster/vault/user-config.ts'
+import { pickImages, type RunImages } from '../drill/clusters.ts'
 import {
   type Overrides,
   resolveSystem,
@@ -14,22 +14,26 @@ import {
 } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { count } from '../lib/count.ts'
-import { nearest } from '../lib/nearest.ts'
+import { findSimilarNames } from '../lib/nearest.ts'
 import { say } from '../lib/say.ts'
-import { isBug, messageOf } from '../lib/until.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { describeMissingStore, findContradictions, type Project } from '../project/project.ts'
 import { connectEngine, type Engine } from '../sandbox/engine/engine.ts'
 import { checkRules, checkServerInput, type Refusal } from '../sandbox/images/check-input.ts'
-import { explainRefusal, titleOf } from '../sandbox/images/check-upgrade.ts'
-import { type Image, type ImageRef, localImage } from '../sandbox/images/images.ts'
-import { amountsOf } from '../sandbox/synthetic/count.ts'
+import { explainRefusal, formatImageRelease } from '../sandbox/images/check-upgrade.ts'
+import { findLocalImage, type Image, type ImageRef } from '../sandbox/images/images.ts'
+import { resolveAmounts } from '../sandbox/synthetic/count.ts'
 import type { UserConfig } from '../verdict/record/plan.ts'
 import { print } from './print.ts'
 
 /** Resolves the system with its data, and warns about settings that a sandbox run cannot honour. */
 export async function readSystem(written: Project, overrides: Overrides): Promise<SandboxSystem> {
-  const system = resolveSystem(written, overrides, overrides.data ?? (await amountsOf(written)))
+  const system = resolveSystem(
+    written,
+    overrides,
+    overrides.data ?? (await resolveAmounts(written)),
+  )
   const { project, target, cluster } = system
   const warnings = findContradictions(project).concat(describeMissingStore(project) ?? [])
   if (cluster.nodes !== (project.server.nodes ?? cluster.nodes)) {
@@ -47,7 +51,7 @@ export function checkAlertEntries({ project, cluster }: System, scenarios: strin
   for (const [scenario, alert] of Object.entries(project.alerts?.scenarios ?? {})) {
     const place = project.placeOf(['alerts', 'scenarios', scenario])
     if (!scenarios.includes(scenario)) {
-      const [near] = nearest(scenario, scenarios)
+      const [near] = findSimilarNames(scenario, scenarios)
       const hint = near ? `did you mean "${near}"?` : '"./drill list" shows all'
       throw new WrongInput(`${place}: there is no scenario "${scenario}"; ${hint}`)
     }
@@ -65,9 +69,9 @@ export async function checkFilesOffline(system: SandboxSystem, hasMonitoring: bo
   const hasAlerts = hasMonitoring && cluster.alerts !== undefined
   if (!cluster.config && !cluster.policies && !hasAlerts) return
   const engine = await connectEngine().catch(() => undefined)
-  const vault = engine && product !== 'openbao' && (await localImage(engine, 'vault', version))
-  const server = vault || (engine && (await localImage(engine, 'openbao', version)))
-  const monitoring = engine && hasAlerts ? await localImage(engine, 'monitoring') : undefined
+  const vault = engine && product !== 'openbao' && (await findLocalImage(engine, 'vault', version))
+  const server = vault || (engine && (await findLocalImage(engine, 'openbao', version)))
+  const monitoring = engine && hasAlerts ? await findLocalImage(engine, 'monitoring') : undefined
   if (engine) await checkFiles(engine, { servers: server ? [server] : [], monitoring }, system)
   const missing = [
     ...(server ? [] : [product === 'openbao' ? product : 'vault']),
@@ -92,7 +96,7 @@ export async function checkFiles(
 ): Promise<void> {
   if (alerts && images.monitoring) {
     const says = await checkRules(engine, images.monitoring, alerts.rules)
-    if (says !== undefined) throw refusedAlerts(says, files.alerts ?? '')
+    if (says !== undefined) throw buildRulesError(says, files.alerts ?? '')
   }
   if (config === undefined && policies === undefined) return
   const input =
@@ -108,7 +112,7 @@ export async function checkFiles(
   }
 }
 
-function refusedAlerts(says: string, file: string): WrongInput {
+function buildRulesError(says: string, file: string): WrongInput {
   const [, alert = ''] = /rule \d+, "([^"]+)"/.exec(says) ?? []
   const lines = readFileSync(file, 'utf8').split('\n')
   const line = lines.findIndex((each) => alert !== '' && each.includes(`alert: ${alert}`)) + 1
@@ -117,14 +121,14 @@ function refusedAlerts(says: string, file: string): WrongInput {
 
 /** Adds `disable_mlock` if the configuration lacks it, as the Helm chart does. */
 const withMlock = (config: UserConfig): UserConfig =>
-  settingsAt(config, NO_MLOCK.name).length > 0
+  findSettings(config, NO_MLOCK.name).length > 0
     ? config
     : { ...config, settings: [...config.settings, NO_MLOCK] }
 
 /** Returns `line 12 of vault.hcl, max_lease_ttl`, or `the policy trading`. */
 function nameRefused({ policy, says }: Refusal, config: UserConfig | undefined): string {
   if (policy !== undefined || config === undefined) return `the policy ${policy}`
-  const setting = settingIn(config, says)
+  const setting = findMentionedSetting(config, says)
   return setting?.line ? `line ${setting.line} of ${config.file}, ${setting.name}` : config.file
 }
 
@@ -146,15 +150,17 @@ export async function checkUpgrades(
     plans.map((plan) => [`${plan.product} ${plan.version} ${plan.upgradeTo}`, plan]),
   )
   for (const { product, version, upgradeTo = version } of pairs.values()) {
-    const image = imagesOf({ product, version }, images).server
-    const newer = imagesOf({ product, version: upgradeTo }, images).server
+    const image = pickImages({ product, version }, images).server
+    const newer = pickImages({ product, version: upgradeTo }, images).server
     const refusal = await explainRefusal(engine, { version, image }, newer, text).catch((error) => {
       if (isBug(error)) throw error
       // The server may wait for a service that only the user's hosts can reach.
-      say(`could not check whether ${titleOf(newer)} accepts ${config}: ${messageOf(error)}`)
+      say(
+        `could not check whether ${formatImageRelease(newer)} accepts ${config}: ${getErrorMessage(error)}`,
+      )
     })
     if (refusal) {
-      throw new WrongInput(`${titleOf(newer)} refuses ${config}: ${refusal}`)
+      throw new WrongInput(`${formatImageRelease(newer)} refuses ${config}: ${refusal}`)
     }
   }
 }

@@ -37,14 +37,14 @@ export async function chooseScenarios(
 ): Promise<Selection> {
   const { project, target, runbook } = system
   const suite = options.suite ?? (named.length === 0 ? 'smoke' : undefined)
-  const files = filesIn(named)
+  const files = extractScenarioFiles(named)
   const catalogue = await readCatalogue(files, project, target, options.durations)
   const { scenarios, userScenarios, broken } = catalogue
   const lines = broken.map(({ file, why }) => `${chalk.yellow('not readable')} ${file}: ${why}`)
   const isNamed = broken.some(({ file }) => files.some((name) => resolve(name) === file))
   if (isNamed || (suite !== undefined && lines.length > 0)) throw new WrongInput(lines.join('\n'))
   for (const line of lines) say(line)
-  const selected = select(catalogue, { names: named.map(withoutPath), suite })
+  const selected = select(catalogue, { names: named.map(stripScenarioPath), suite })
   checkAlertEntries(system, [...scenarios.keys()])
   const { all, notApplicable } = splitApplicable(system, selected, { scenarios, named })
   const [index, count] = options.shard
@@ -97,7 +97,7 @@ function splitApplicable(
       return { why, hint: same[0]?.hint, scenarios: same.map(({ name }) => name) }
     })
   const refused = skipped.filter(
-    ({ name }) => all.length === 0 || named.map(withoutPath).includes(name),
+    ({ name }) => all.length === 0 || named.map(stripScenarioPath).includes(name),
   )
   if (refused.length > 0) {
     const lines = byReason(refused).map((each) => explainSkip(each.scenarios, each))
@@ -110,9 +110,9 @@ const pick = (scenarios: Catalogue['scenarios'], names: readonly string[]) =>
   new Map(names.map((name) => [name, scenarios.get(name) as Scenario]))
 
 /** Returns the files in arguments such as `my.scenario.ts` and `my.scenario.ts:one`. */
-export const filesIn = (names: readonly string[]): readonly string[] =>
+export const extractScenarioFiles = (names: readonly string[]): readonly string[] =>
   names.flatMap((name) => /^.*\.[jt]s(?=:|$)/.exec(name) ?? [])
 
 /** Turns `dr/my.scenario.ts:one` into `my:one`. */
-const withoutPath = (name: string): string =>
+const stripScenarioPath = (name: string): string =>
   basename(name).replace(/(\.scenario)?\.[jt]s(?=:|$)/, '')

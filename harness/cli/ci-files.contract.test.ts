@@ -284,7 +284,7 @@ test('reports of the action name the commit', async () => {
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const parts = 'version.json package.json harness/lib'
   execSync(`git archive HEAD ${parts} | tar -x -C '${folder}'`, { cwd: ROOT })
-  const { codeVersion } = await import(join(folder, 'harness/lib/code-version.ts'))
+  const { readCodeVersion } = await import(join(folder, 'harness/lib/code-version.ts'))
   const commit = execSync('git rev-parse HEAD', { cwd: ROOT, encoding: 'utf8' }).trim()
-  expect(codeVersion()).toEqual({ commit, isChanged: false })
+  expect(readCodeVersion()).toEqual({ commit, isChanged: false })
 })

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { loadProgram } from './command-line.ts'
-import { pathOf } from './suggest.ts'
+import { formatCommandPath } from './suggest.ts'
 
 const withSubcommands = (command: Command): readonly Command[] => [
   command,
@@ -11,21 +11,26 @@ const withSubcommands = (command: Command): readonly Command[] => [
 const commands = withSubcommands(await loadProgram())
 const drill = (line: string) => callDrill(line.split(' '))
 
-test.each(commands.map(pathOf))('the help of %s has examples that exist', async (path) => {
-  const { stdout, status } = await callDrill([...path.split(' ').slice(1), '--help'])
-  expect(status).toBe(0)
-  expect(stdout.match(/^Examples:$/gm)).toHaveLength(1)
-  expect(stdout.split('\n').filter((line) => line.length > 100)).toEqual([])
-  const examples = stdout.split('Examples:')[1]?.match(/(?<=^ {2})\.\/drill [^#\n]*/gm) ?? []
-  expect(examples).not.toEqual([])
-  for (const example of examples) {
-    const command = commands.findLast((each) => `${example} `.startsWith(`${pathOf(each)} `))
-    expect(command?.commands, example).toEqual([])
-    if (command?.name() === 'gameday') continue // it passes its options on to `run`
-    const known = command?.options.map(({ long }) => long)
-    for (const flag of example.match(/(?<= )--[\w-]+/g) ?? []) expect(known).toContain(flag)
-  }
-})
+test.each(commands.map(formatCommandPath))(
+  'the help of %s has examples that exist',
+  async (path) => {
+    const { stdout, status } = await callDrill([...path.split(' ').slice(1), '--help'])
+    expect(status).toBe(0)
+    expect(stdout.match(/^Examples:$/gm)).toHaveLength(1)
+    expect(stdout.split('\n').filter((line) => line.length > 100)).toEqual([])
+    const examples = stdout.split('Examples:')[1]?.match(/(?<=^ {2})\.\/drill [^#\n]*/gm) ?? []
+    expect(examples).not.toEqual([])
+    for (const example of examples) {
+      const command = commands.findLast((each) =>
+        `${example} `.startsWith(`${formatCommandPath(each)} `),
+      )
+      expect(command?.commands, example).toEqual([])
+      if (command?.name() === 'gameday') continue // it passes its options on to `run`
+      const known = command?.options.map(({ long }) => long)
+      for (const flag of example.match(/(?<= )--[\w-]+/g) ?? []) expect(known).toContain(flag)
+    }
+  },
+)
 
 test("the first help has headings and the field's terms, and no command for contributors", async () => {
   const { stdout } = await drill('help')

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import module from 'node:module' // as a whole: an old Node lacks findPackageJSON
 import { Command, CommanderError } from 'commander'
 import { say } from '../lib/say.ts'
-import { isBug, messageOf } from '../lib/until.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
 import { addExamples } from './examples.ts'
 import { strict } from './strict.ts'
 
@@ -82,7 +82,7 @@ export async function runCommandLine(): Promise<void> {
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 64
     else {
       // Reword Node's "EACCES: permission denied, open 'FILE'" as "FILE: permission denied".
-      const message = messageOf(error).replace(/^E[A-Z]+: (.+), \w+ '(.+)'$/, '$2: $1')
+      const message = getErrorMessage(error).replace(/^E[A-Z]+: (.+), \w+ '(.+)'$/, '$2: $1')
       say(`${isBug(error) ? (error as Error).stack : message}`)
       process.exitCode = exitCode
     }

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs'
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { connectEngine, EngineMissing, memoryFor } from '../sandbox/engine/engine.ts'
+import { connectEngine, EngineMissing, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 
 /** One cluster with its supporting containers needs 0.8 GiB. */
@@ -15,13 +15,13 @@ export const doctorCommand = (): Command =>
     .action(examine)
 
 async function examine(): Promise<void> {
-  good(`Node ${process.versions.node}`)
+  printOk(`Node ${process.versions.node}`)
   const { bavail, bsize } = statfsSync('.')
-  isEnough('disk', bavail * bsize, DISK_GIB)
+  reportFreeSpace('disk', bavail * bsize, DISK_GIB)
   try {
     const engine = await connectEngine()
-    good(`Docker ${engine.version} on ${engine.os}`)
-    isEnough('memory', memoryFor(engine), MEMORY_GIB)
+    printOk(`Docker ${engine.version} on ${engine.os}`)
+    reportFreeSpace('memory', getAvailableMemory(engine), MEMORY_GIB)
     const obstacle = TARGETS[0].obstacle(engine, { secondRegion: true })
     if (obstacle !== undefined) warn(obstacle)
   } catch (error) {
@@ -31,13 +31,13 @@ async function examine(): Promise<void> {
   }
 }
 
-function isEnough(what: string, freeBytes: number, neededGib: number): void {
+function reportFreeSpace(what: string, freeBytes: number, neededGib: number): void {
   const free = freeBytes / 2 ** 30
   const text = `${what}: ${free.toFixed(1)} GiB free`
   if (free < neededGib) warn(`${text}; ${neededGib} GiB are needed`)
-  else good(text)
+  else printOk(text)
 }
 
-const good = (text: string) => print(chalk.green('ok  '), text)
+const printOk = (text: string) => print(chalk.green('ok  '), text)
 const warn = (text: string) => print(chalk.yellow('warn'), text)
 const print = (state: string, text: string) => process.stdout.write(`${state} ${text}\n`)

@@ -3,8 +3,8 @@ import { dirname, join, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { readCoverage, wasLooser } from '../evidence/coverage.ts'
-import { readDrills, standingOf } from '../evidence/drills.ts'
-import { type Period, periodPage } from '../evidence/period-page.ts'
+import { assessStanding, readDrills } from '../evidence/drills.ts'
+import { type Period, renderPeriodPage } from '../evidence/period-page.ts'
 import { REVIEW } from '../evidence/review.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
@@ -12,9 +12,9 @@ import { say } from '../lib/say.ts'
 import { formatMs, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
-import { dateOf, overviewOf } from '../report/overview.ts'
-import { describePerson, hashOfList, type Role } from '../verdict/record/signature.ts'
-import { checkPeriod, FROM, since, until } from './history.ts'
+import { buildOverview, formatRunDate } from '../report/overview.ts'
+import { describePerson, hashChecksumFile, type Role } from '../verdict/record/signature.ts'
+import { buildSinceOption, buildUntilOption, checkPeriod, FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { describeCoverage } from './print-coverage.ts'
@@ -50,8 +50,8 @@ export function evidenceCommand(): Command {
     .description('write the audit report of a period; exit with 1 if it shows a gap')
     .addOption(FROM)
     .addOption(PROJECT)
-    .addOption(since(startOfQuarter(), 'the start of this quarter'))
-    .addOption(until())
+    .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
+    .addOption(buildUntilOption())
     .addOption(signers())
     .option('--out <file>', 'where to write it', 'audit-report.html')
     .action(report)
@@ -104,15 +104,15 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     return
   }
   const { operator, approver } = review
-  const { title, sentence, counts } = overviewOf(run)
+  const { title, sentence, counts } = buildOverview(run)
   const good = chalk.green('✓')
   print(
-    `The drill took place on ${dateOf(run.file)}.`,
+    `The drill took place on ${formatRunDate(run.file)}.`,
     `${good} ${describePerson(operator, true)} has signed as operator`,
     approver === ''
       ? '· no approval was required'
       : `${good} ${describePerson(approver, true)} has approved it`,
-    `${good} no file was changed; the list of files has the SHA-256 ${hashOfList(folder)}`,
+    `${good} no file was changed; the list of files has the SHA-256 ${hashChecksumFile(folder)}`,
     `${good} the reported verdicts match the raw files`,
     ...notCompared.map((file) => {
       return `${chalk.yellow('?')} ${file} was not compared with the files: another version wrote it`
@@ -134,7 +134,7 @@ async function report(options: Runs & Period & { readonly out: string }): Promis
   const drills = await readDrills(from, KINDS, { signers })
   const coverage = await readCoverage(loadProject(options.project))
   const place = { coverage, folder: dirname(resolve(out)), signers }
-  const { html, isGood, summary } = periodPage(drills, { since, until }, place)
+  const { html, isGood, summary } = renderPeriodPage(drills, { since, until }, place)
   writeFileSync(out, html)
   print(summary, `report ${out}`)
   process.exitCode = isGood ? 0 : 1
@@ -147,14 +147,18 @@ async function status(
   const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that met the project's objectives`
   const coverage = await readCoverage(loadProject(project))
   const drills = await readDrills(from, KINDS, { signers })
-  const { lastGood, bad, open } = standingOf(drills, scenario, (run) => !wasLooser(run, coverage))
+  const { lastGood, bad, open } = assessStanding(
+    drills,
+    scenario,
+    (run) => !wasLooser(run, coverage),
+  )
   const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
   print(
     lastGood === undefined
       ? `there is no ${what}`
       : `the last ${what} is ${formatMs(ageMs)} old: ${lastGood.run.folder}`,
     ...bad.map(({ run }) => {
-      const { title, sentence, counts } = overviewOf(run)
+      const { title, sentence, counts } = buildOverview(run)
       return `${chalk.red('✗')} ${run.folder}: ${title}. ${sentence} ${counts}`.trimEnd()
     }),
     ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { align } from '../lib/columns.ts'
-import { pathOf } from './suggest.ts'
+import { formatCommandPath } from './suggest.ts'
 
 type Example = readonly [commandLine: string, purpose?: string]
 
@@ -115,7 +115,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
 
 /** Appends the examples to the help of a command and of all its subcommands. */
 export function addExamples(command: Command): void {
-  const examples = EXAMPLES[pathOf(command).split(' ').slice(1).join(' ')] ?? []
+  const examples = EXAMPLES[formatCommandPath(command).split(' ').slice(1).join(' ')] ?? []
   const lines = align(
     examples.map(([line, purpose]) => [line, purpose === undefined ? '' : `# ${purpose}`]),
   ).map((line) => `  ./drill ${line}`)

@@ -9,9 +9,9 @@ import { loadProject } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { readSystem } from './check-system.ts'
 import { prepareRun } from './prepare-run.ts'
-import { count, PROJECT, VERSION } from './run-options.ts'
+import { buildCountParser, PROJECT, VERSION } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 type Options = Overrides & {
   readonly for: number
@@ -35,7 +35,7 @@ export const exploreCommand = (): Command =>
       'the same seed draws the same rounds, and continues where it stopped',
       'a',
     )
-    .option('--steps <n>', 'steps in a round', count(50), 4)
+    .option('--steps <n>', 'steps in a round', buildCountParser(50), 4)
     .addOption(
       new Option('--kinds <kinds...>', 'kinds of faults').choices(KINDS).default(KINDS, 'all'),
     )
@@ -47,7 +47,11 @@ export const exploreCommand = (): Command =>
     )
     .addOption(VERSION)
     .addOption(PROJECT)
-    .option('--parallel <n>', 'rounds at the same time (default: by cores and memory)', count(32))
+    .option(
+      '--parallel <n>',
+      'rounds at the same time (default: by cores and memory)',
+      buildCountParser(32),
+    )
     .action(explore)
 
 async function explore(options: Options): Promise<void> {
@@ -57,7 +61,7 @@ async function explore(options: Options): Promise<void> {
       'explore tests elections, so it needs at least 3 nodes, and your cluster has 1. Run what applies: ./drill run --suite nightly',
     )
   }
-  const signal = stopSignal()
+  const signal = createStopSignal()
   const system = await readSystem(project, options)
   stayAwake()
   const engine = await connectEngine()

@@ -1,30 +1,30 @@
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { isIn, type Period } from '../evidence/period-page.ts'
+import { isWithinPeriod, type Period } from '../evidence/period-page.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
+  buildHistogram,
+  buildTrends,
   COMPARED,
-  histogram,
-  inOrder,
-  medianOf,
+  getMedian,
+  listRunFolders,
   type PastResult,
   readPastResults,
-  runFoldersIn,
+  sortPastResults,
   type Trend,
-  trendsOf,
 } from '../report/history.ts'
 import { print, printJson } from './print.ts'
 
 export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
 
 /** Builds `--since`. The help shows its default `day` as `name`. */
-export const since = (day: string, name: string): Option =>
+export const buildSinceOption = (day: string, name: string): Option =>
   new Option('--since <date>', 'the first day, such as 2026-10-01')
     .argParser(parseDate)
     .default(day, name)
 
-export const until = (): Option =>
+export const buildUntilOption = (): Option =>
   new Option('--until <date>', 'the last day')
     .argParser(parseDate)
     .default(new Date().toISOString().slice(0, 10), 'today')
@@ -44,8 +44,8 @@ export const historyCommand = (): Command =>
     .description('show recovery times across runs, regressions and flaky scenarios')
     .argument('[scenario]', 'only this one, with its distribution and latest results')
     .addOption(FROM)
-    .addOption(since('0000-01-01', 'all'))
-    .addOption(until())
+    .addOption(buildSinceOption('0000-01-01', 'all'))
+    .addOption(buildUntilOption())
     .option('--json', 'print JSON')
     .action(history)
 
@@ -53,10 +53,10 @@ type Options = Period & { readonly from: string; readonly json?: true }
 
 function history(scenario: string | undefined, { from, json, ...period }: Options): void {
   checkPeriod(period)
-  const past = inOrder(runFoldersIn(from).flatMap(readPastResults)).filter(
-    (each) => (scenario ?? each.scenario) === each.scenario && isIn(period, each.started),
+  const past = sortPastResults(listRunFolders(from).flatMap(readPastResults)).filter(
+    (each) => (scenario ?? each.scenario) === each.scenario && isWithinPeriod(period, each.started),
   )
-  const trends = trendsOf(past)
+  const trends = buildTrends(past)
   if (trends.length === 0) {
     throw new WrongInput(`${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`)
   }
@@ -65,10 +65,10 @@ function history(scenario: string | undefined, { from, json, ...period }: Option
     return
   }
   const lines = [
-    ...trends.map(summary),
-    ...(scenario === undefined ? [] : trends.flatMap(details)),
+    ...trends.map(summarizeTrend),
+    ...(scenario === undefined ? [] : trends.flatMap(describeDistribution)),
     '',
-    ...trends.flatMap(warnings),
+    ...trends.flatMap(listTrendWarnings),
   ]
   print(lines.join('\n').trimEnd())
 }
@@ -80,9 +80,9 @@ const MARKS: Readonly<Record<PastResult['result'], string>> = {
   error: chalk.magenta('!'),
 }
 
-function summary({ scenario, product, results, recoveriesMs }: Trend): string {
+function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): string {
   const passed = results.filter(({ result }) => result === 'passed').length
-  const [fastest, median, slowest] = [recoveriesMs[0], medianOf(recoveriesMs), recoveriesMs.at(-1)]
+  const [fastest, median, slowest] = [recoveriesMs[0], getMedian(recoveriesMs), recoveriesMs.at(-1)]
   const times =
     fastest === undefined || median === undefined || slowest === undefined
       ? ''
@@ -96,8 +96,8 @@ function summary({ scenario, product, results, recoveriesMs }: Trend): string {
 const BAR = 40
 const NEWEST = 10
 
-function details({ results, recoveriesMs }: Trend): readonly string[] {
-  const bins = histogram(recoveriesMs)
+function describeDistribution({ results, recoveriesMs }: Trend): readonly string[] {
+  const bins = buildHistogram(recoveriesMs)
   const most = Math.max(...bins.map(({ count }) => count))
   return [
     '',
@@ -113,7 +113,7 @@ function details({ results, recoveriesMs }: Trend): readonly string[] {
   ]
 }
 
-function warnings({ scenario, product, slower, changes }: Trend): readonly string[] {
+function listTrendWarnings({ scenario, product, slower, changes }: Trend): readonly string[] {
   const name = chalk.yellow(`${scenario} on ${product}`)
   const lines: string[] = []
   if (slower !== undefined) {

@@ -20,17 +20,17 @@ import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
-import { pagesOf, verifyRun } from '../evidence/verify.ts'
+import { renderPages, verifyRun } from '../evidence/verify.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { prometheusText } from '../report/metrics.ts'
-import { overviewOf } from '../report/overview.ts'
+import { renderMetrics } from '../report/metrics.ts'
+import { buildOverview } from '../report/overview.ts'
 import { type Run, readRun } from '../report/read-run.ts'
 import { encodeLink } from '../report/template.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
 import { CommonEvent, hashPlan } from '../verdict/record/record.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
-import { filesOf } from '../verdict/record/signature.ts'
+import { listRegularFiles } from '../verdict/record/signature.ts'
 import { KINDS } from './kinds.ts'
 
 /** Anyone can write a record. For a longer search, set FUZZ_RUNS=5000. */
@@ -48,7 +48,7 @@ function copyRun(index = 0) {
   const run = join(home, 'copies/run')
   rmSync(run, { recursive: true, force: true })
   cpSync(ORIGINALS[index] as string, run, { recursive: true })
-  const plan = filesOf(run).find((file) => file.endsWith('plan.json')) as string
+  const plan = listRegularFiles(run).find((file) => file.endsWith('plan.json')) as string
   return { run, scenario: join(run, dirname(plan)) }
 }
 
@@ -58,13 +58,13 @@ const edit = (path: string, change: (text: string) => string) =>
 const ATTACK = '"\'`|\n\n</script><evil>[a](//evil)\u001b]0;\u0007\u009b\u202e\ud800$(evil)'
 
 async function expectEscaped(run: Run): Promise<void> {
-  const { 'report.md': markdown = '', ...pages } = await pagesOf(run)
+  const { 'report.md': markdown = '', ...pages } = await renderPages(run)
   for (const page of [...Object.values(pages), await marked(markdown)]) {
     expect(
       /.{0,80}(<evil|href="\/\/evil|(?![\n\t])[\p{Cc}\u202e])/u.exec(page)?.[0],
     ).toBeUndefined()
   }
-  for (const line of prometheusText(run).trimEnd().split('\n')) {
+  for (const line of renderMetrics(run).trimEnd().split('\n')) {
     expect(line).toMatch(/^(# .*|\w+(\{(\w+="([^"\\\p{Cc}]|\\["\\n])*",?)+\})? \S+)$/u)
   }
 }
@@ -174,7 +174,7 @@ test('an error about a record has no control sequence', async () => {
 test('the command to reproduce a run is one command of its kind', async () => {
   const options = ['heal', 'production', "a'; echo $(echo evil)"]
   const run = writeRun(home, [readKeptRun<AnyPlan>('made-snapshot-test')], { options })
-  const command = overviewOf(await readRun(run, KINDS)).rows[0]?.command
+  const command = buildOverview(await readRun(run, KINDS)).rows[0]?.command
   const words = execFileSync('sh', ['-c', `printf '%s|' ${command}`], { encoding: 'utf8' })
   expect(words).toBe(`./drill|snapshot|test|${options[2]}|`)
 })

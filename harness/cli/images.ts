@@ -3,9 +3,14 @@ import { products } from '../cluster/vault/products.ts'
 import { STACK_IMAGES } from '../drill/clusters.ts'
 import { imageNames } from '../lib/packages/recipe.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
-import { type ImageName, localImage, releaseOf, resolveImages } from '../sandbox/images/images.ts'
+import {
+  findLocalImage,
+  type ImageName,
+  resolveImages,
+  resolveRelease,
+} from '../sandbox/images/images.ts'
 import { print } from './print.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 /** Builds the `images` command. For saving and removing images, its help refers to Docker. */
 export function imagesCommand(): Command {
@@ -40,16 +45,16 @@ async function list({ names }: { names?: true }): Promise<void> {
   const engine = await connectEngine()
   const previous = Object.keys(products).map((name) => [name as ImageName, 'previous'] as const)
   for (const [name, release] of [...imageNames.map((name) => [name] as const), ...previous]) {
-    const image = await localImage(engine, name, release)
+    const image = await findLocalImage(engine, name, release)
     const where = image?.reference ?? 'missing; it is pulled or built when a run needs it'
-    if (!names) print(`${name.padEnd(11)} ${releaseOf(name, release).padEnd(8)} ${where}`)
+    if (!names) print(`${name.padEnd(11)} ${resolveRelease(name, release).padEnd(8)} ${where}`)
     else if (image !== undefined) print(image.reference)
   }
 }
 
 async function get(names: readonly ImageName[]): Promise<void> {
   const wanted = names.length === 0 ? (['openbao', 'awskms', ...STACK_IMAGES] as const) : names
-  const options = { signal: stopSignal() }
+  const options = { signal: createStopSignal() }
   const images = await resolveImages<ImageName>(await connectEngine(), wanted, options)
   for (const { reference } of Object.values(images)) print(reference)
 }

@@ -2,16 +2,16 @@ import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { Command } from 'commander'
 import { parse, parseDocument } from 'yaml'
-import { findingsInConfig } from '../cluster/vault/config-findings.ts'
+import { detectConfigSettings } from '../cluster/vault/config-findings.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { projectFileText, REQUIRED_KEYS, type Settings, whyInvalid } from '../project/init.ts'
+import { formatProjectFile, REQUIRED_KEYS, type Settings, whyInvalid } from '../project/init.ts'
 import { findContradictions, loadProject, PROJECT_FILE } from '../project/project.ts'
 import { ProjectFile } from '../project/schema.ts'
 import { readText, readYamlFile } from '../project/yaml-file.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
-import { adaptValues, findingsInValues } from '../sandbox/targets.ts'
+import { adaptValues, inferSettingsFromValues } from '../sandbox/targets.ts'
 import { print } from './print.ts'
 
 type Options = {
@@ -67,8 +67,13 @@ function init({ runbook, ...options }: Options): void {
 function writeProject(options: Options, hasRunbook = false): void {
   const settings: Settings = {
     // Helm values come last and win: `replicas` is more reliable than `retry_join`.
-    ...takeFrom(options.vaultConfig, 'server.config', findingsInConfig, readUserConfig),
-    ...takeFrom(options.helmValues, 'targets.kubernetes.values', findingsInValues, adaptValues),
+    ...takeFrom(options.vaultConfig, 'server.config', detectConfigSettings, readUserConfig),
+    ...takeFrom(
+      options.helmValues,
+      'targets.kubernetes.values',
+      inferSettingsFromValues,
+      adaptValues,
+    ),
     'objectives.rto': options.rto,
     'objectives.rpo': options.rpo,
     'objectives.failover': options.failover,
@@ -77,7 +82,7 @@ function writeProject(options: Options, hasRunbook = false): void {
   }
   // A relative path to a project-local installation works in every checkout.
   const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
-  writeFileSync(PROJECT_FILE, projectFileText(settings, schema), { flag: 'wx' })
+  writeFileSync(PROJECT_FILE, formatProjectFile(settings, schema), { flag: 'wx' })
   print(`Wrote ${PROJECT_FILE}.`)
   if (hasRunbook) copyRunbook()
   for (const key of REQUIRED_KEYS.filter((each) => settings[each] === undefined)) {
@@ -97,7 +102,7 @@ function writeProject(options: Options, hasRunbook = false): void {
 function takeFrom(
   file: string | undefined,
   pathKey: string,
-  findingsIn: typeof findingsInConfig,
+  findingsIn: typeof detectConfigSettings,
   validate: (text: string, file: string) => unknown,
 ): Settings {
   if (file === undefined) return {}

@@ -1,26 +1,32 @@
 import { Command } from 'commander'
-import { faultKind } from '../drill/faults/catalogue.ts'
-import { aim, nameOf, type PlannedFault, probe, untilGone } from '../drill/faults/fault.ts'
+import { getFaultKind } from '../drill/faults/catalogue.ts'
+import {
+  aim,
+  formatPlannedFault,
+  type PlannedFault,
+  probe,
+  waitUntilFaultGone,
+} from '../drill/faults/fault.ts'
 import { seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { print } from './print.ts'
-import { PROJECT, pairs } from './run-options.ts'
+import { buildPairsOption, PROJECT } from './run-options.ts'
 import { openSandbox } from './sandbox.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 export const injectCommand = (): Command =>
   new Command('inject')
     .description('inject a fault')
     .argument('<fault>', 'a name from "./drill list --faults"')
     .argument('[target]', 'leader, standby, a node, …; optional if the fault has only one')
-    .addOption(pairs('--set <name=value>', 'a setting of the fault', 'how=timeout'))
+    .addOption(buildPairsOption('--set <name=value>', 'a setting of the fault', 'how=timeout'))
     .action(inject)
 
 type Options = { readonly set: Readonly<Record<string, string>> }
 
 async function inject(name: string, target: string | undefined, { set }: Options): Promise<void> {
-  const kind = faultKind(name)
+  const kind = getFaultKind(name)
   const { selectors } = kind
   if (target === undefined && selectors.length > 1) {
     throw new WrongInput(
@@ -28,7 +34,7 @@ async function inject(name: string, target: string | undefined, { set }: Options
     )
   }
   const fault = aim(kind, target, set)
-  const signal = stopSignal()
+  const signal = createStopSignal()
   const sandbox = await openSandbox({ signal })
   const { cluster } = sandbox
   const restarted = new Set<string>()
@@ -37,7 +43,7 @@ async function inject(name: string, target: string | undefined, { set }: Options
   if (kind.endsWithRestart && restarted.size > 0) {
     // Wait for the restart, because the simulated service manager runs in this process.
     const withinMs = seconds(cluster.names.service.restartSec + 30)
-    await untilGone(cluster, planned, { withinMs, signal })
+    await waitUntilFaultGone(cluster, planned, { withinMs, signal })
     sandbox.forget(planned)
     print(`the service manager has restarted ${[...restarted].join(', ')}`)
   } else if (kind.heal !== undefined) print('undo it: ./drill heal')
@@ -78,9 +84,9 @@ export const healCommand = (): Command =>
 
 async function healSandbox(): Promise<void> {
   const sandbox = await openSandbox()
-  print(`healed: ${(await sandbox.heal()).map(nameOf).join(', ') || 'nothing'}`)
+  print(`healed: ${(await sandbox.heal()).map(formatPlannedFault).join(', ') || 'nothing'}`)
   for (const fault of sandbox.faults) {
     const { seen } = await probe(sandbox.cluster, fault)
-    if (seen.length > 0) print(`still active: ${nameOf(fault)}; ${ONLY_REPAIR}`)
+    if (seen.length > 0) print(`still active: ${formatPlannedFault(fault)}; ${ONLY_REPAIR}`)
   }
 }

@@ -2,7 +2,7 @@ import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { FAULTS } from '../drill/faults/catalogue.ts'
 import { type Catalogue, readCatalogue, search, select } from '../drill/plan/catalogue.ts'
-import { missingOn } from '../drill/plan/needs.ts'
+import { findUnmetNeed } from '../drill/plan/needs.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario.ts'
@@ -76,7 +76,7 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   const found = search(text, scenarios)
   const rows = [...names]
     .filter((name) => found.includes(name))
-    .map((name) => rowOf(name, catalogue, system))
+    .map((name) => buildScenarioRow(name, catalogue, system))
   if (rows.length === 0)
     throw new WrongInput(`no scenario matches "${text}"; ./drill list shows all`)
   if (json) {
@@ -94,7 +94,11 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   print(chalk.bold('Suites, with their number of scenarios'), ...align(about))
 }
 
-function rowOf(name: string, { scenarios, suites, userScenarios }: Catalogue, system: System) {
+function buildScenarioRow(
+  name: string,
+  { scenarios, suites, userScenarios }: Catalogue,
+  system: System,
+) {
   const { runbook } = system
   const { product } = system.project.server
   const scenario = scenarios.get(name) as Scenario
@@ -107,16 +111,18 @@ function rowOf(name: string, { scenarios, suites, userScenarios }: Catalogue, sy
     title,
     takesMs,
     group: userScenarios.includes(name) ? PROJECT_GROUP : topic,
-    targets: TARGETS.filter((each) => !missingOn(each, scenario, runbook)).map((each) => each.name),
+    targets: TARGETS.filter((each) => !findUnmetNeed(each, scenario, runbook)).map(
+      (each) => each.name,
+    ),
     notApplicable: findSkipReason(name, scenario, system, product && [product]),
     suites: [...suites].filter(([, each]) => each.scenarios.includes(name)).map(([each]) => each),
   }
 }
 
-function describeGroup(rows: readonly ReturnType<typeof rowOf>[]): readonly string[] {
+function describeGroup(rows: readonly ReturnType<typeof buildScenarioRow>[]): readonly string[] {
   const nameWidth = Math.max(...rows.map(({ name }) => name.length))
   return rows.flatMap(({ name, title, takesMs, notApplicable }) => {
-    const duration = (takesMs === undefined ? '' : roughly(takesMs)).padStart(6)
+    const duration = (takesMs === undefined ? '' : formatRoughly(takesMs)).padStart(6)
     const indent = `  ${name.padEnd(nameWidth)}  ${duration}  `.length
     const width = Math.max(COLUMNS - indent, 20)
     const { why, hint } = notApplicable ?? {}
@@ -130,7 +136,7 @@ function describeGroup(rows: readonly ReturnType<typeof rowOf>[]): readonly stri
 }
 
 /** Formats a duration such as `40 s` or `3 min`. */
-const roughly = (ms: number): string =>
+const formatRoughly = (ms: number): string =>
   ms < 60_000 ? formatMs(ms) : `${Math.round(ms / 60_000)} min`
 
 function listFaults(text: string, { json }: Options): void {

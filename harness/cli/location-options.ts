@@ -4,7 +4,7 @@ import { readDescriptor } from '../lib/descriptors.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { endpointOf } from '../project/location.ts'
+import { findStoreEndpoint } from '../project/location.ts'
 import { DEFAULT_PROJECT, isExample, type Project } from '../project/project.ts'
 
 export const PLACE =
@@ -56,7 +56,7 @@ export function locationOptionsOf(
   project?: Project,
 ): LocationOptions {
   return {
-    endpoint: endpoint ?? (project && endpointOf(place, project.backups)),
+    endpoint: endpoint ?? (project && findStoreEndpoint(place, project.backups)),
     keys: {
       passphrase: readKey('--passphrase-fd', passphraseFd),
       identity: readKey('--identity-fd', identityFd),

@@ -7,36 +7,45 @@ import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { rememberPlans, requireOwnPlans } from '../drill/own-runs.ts'
 import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
-import { applicationFilesOf, getApplicationImages } from '../drill/plan/plan-applications.ts'
-import { scenariosRunning } from '../drill/plan/procedures.ts'
+import { getApplicationImages, listApplicationFiles } from '../drill/plan/plan-applications.ts'
+import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
 import type { SandboxSystem, System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
-import { hostOf, type Job, type PreparedRun } from '../drill/run.ts'
+import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import {
-  codeVersion,
   findChanged,
+  HARNESS_INPUT,
   hashInput,
-  IMAGES,
-  OURS,
-  PROCEDURES,
+  IMAGES_INPUT,
+  RUNBOOK_INPUT,
+  readCodeVersion,
 } from '../lib/code-version.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, loadProject } from '../project/project.ts'
-import { runbookOf, type UserRunbook } from '../runbook/user-runbook.ts'
+import { resolveRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine, EngineMissing } from '../sandbox/engine/engine.ts'
 import { sweep } from '../sandbox/engine/sweep.ts'
-import { type ImageOptions, releaseOf } from '../sandbox/images/images.ts'
-import { checkCapacity, resourcesOf, whyTooLarge } from '../sandbox/synthetic/capacity.ts'
+import { type ImageOptions, resolveRelease } from '../sandbox/images/images.ts'
+import {
+  checkCapacity,
+  explainTooLarge,
+  measureFreeResources,
+} from '../sandbox/synthetic/capacity.ts'
 import { formatAmounts } from '../verdict/record/amounts.ts'
-import { settingsOf } from '../verdict/record/run-header.ts'
+import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
 import { checkFiles, checkFilesOffline, checkUpgrades } from './check-system.ts'
-import { chooseScenarios, filesIn, type Selection, skipOtherProducts } from './choose-scenarios.ts'
+import {
+  chooseScenarios,
+  extractScenarioFiles,
+  type Selection,
+  skipOtherProducts,
+} from './choose-scenarios.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { listNotApplicable } from './print-verdict.ts'
@@ -62,20 +71,20 @@ export async function prepareRun(
     ...buildRunHeader(system, selection, servers, options),
     ...(shard[1] > 1 && { shard: { index: shard[0], count: shard[1] } }),
     ...(leftOut.length > 0 && { leftOut }),
-    host: hostOf(engine),
+    host: describeRunHost(engine),
   }
   const plans = planRepeats(chosen, system, servers, { ...options, seed: header.seed })
   const images = await getImages(engine, plans, { ...options, version: system.version, signal })
   await checkFiles(engine, images, system, signal)
   await checkUpgrades(engine, images, plans, system.files.config)
-  const name = options.sizes ? 'scale' : (header.suite ?? folderNameOf(plans))
+  const name = options.sizes ? 'scale' : (header.suite ?? nameRunFolder(plans))
   const folder = RunFolder.create(DRILL, options.out, name, header, plans)
   rememberPlans(folder.plans)
   return { engine, images, folder, jobs: buildJobs(folder.plans, chosen, system.runbook) }
 }
 
 /** Names a run after its only scenario or its only scenario file. Any other run is `run`. */
-export function folderNameOf(plans: readonly Plan[]): string {
+export function nameRunFolder(plans: readonly Plan[]): string {
   const about = new Set(plans.map(({ name }) => (plans.length > 1 ? name.split(':')[0] : name)))
   const [name = 'run'] = about.size === 1 ? about : []
   return name
@@ -102,9 +111,16 @@ export function buildRunHeader(
   const paths = [
     ...Object.values(files),
     ...procedurePaths,
-    ...applicationFilesOf(project),
+    ...listApplicationFiles(project),
   ].flatMap((path) => (path && existsSync(path) && !isProjectFolder(path) ? path : []))
-  const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(named), ...paths]
+  const inputs = [
+    HARNESS_INPUT,
+    RUNBOOK_INPUT,
+    IMAGES_INPUT,
+    ...project.scenarios,
+    ...extractScenarioFiles(named),
+    ...paths,
+  ]
   const limit = Object.entries(options.limit ?? {})
     .sort()
     .join(' ')
@@ -117,7 +133,7 @@ export function buildRunHeader(
     options: process.argv.slice(2),
     seed: options.seed ?? randomBytes(4).toString('hex'),
     ...(options.operator !== undefined && { operator: options.operator }),
-    settings: settingsOf({
+    settings: buildHeaderSettings({
       ...files,
       version,
       upgradeTo,
@@ -129,17 +145,17 @@ export function buildRunHeader(
       data: (options.sizes ?? [options.data]).map((each) => each && formatAmounts(each)).join(' '),
       bandwidth: options.bandwidth,
     }),
-    code: codeVersion(),
+    code: readCodeVersion(),
     inputs: Object.fromEntries(inputs.map((name) => [name, hashInput(name) ?? ''])),
   }
 }
 
 /** Returns the scenarios that this engine can run, and prints why the others are left out. */
 function keepRunnable(engine: Engine, system: SandboxSystem, { chosen }: Selection) {
-  const free = resourcesOf(engine)
+  const free = measureFreeResources(engine)
   const byObstacle = Map.groupBy(chosen, ([, { cluster = {} }]) => {
     const nodes = cluster.secondRegion ? 3 : system.cluster.nodes
-    return system.target.obstacle(engine, cluster) ?? whyTooLarge({ nodes, ...cluster }, free)
+    return system.target.obstacle(engine, cluster) ?? explainTooLarge({ nodes, ...cluster }, free)
   })
   const runnable = new Map(byObstacle.get(undefined))
   for (const [obstacle, entries] of byObstacle) {
@@ -154,20 +170,20 @@ function keepRunnable(engine: Engine, system: SandboxSystem, { chosen }: Selecti
 export async function planDry(system: SandboxSystem, names: readonly string[], options: Options) {
   const product = system.product === 'openbao' ? 'openbao' : 'vault'
   const asked = await chooseScenarios(system, names, options)
-  const servers = [{ product, version: releaseOf(product, system.version) }] as const
+  const servers = [{ product, version: resolveRelease(product, system.version) }] as const
   const selection = skipOtherProducts(system, asked, servers)
   const { chosen, notApplicable } = selection
   print(...listNotApplicable(notApplicable))
   const hasMonitoring = chosen.values().some(({ cluster }) => cluster?.monitoring)
   await checkFilesOffline(system, hasMonitoring)
-  nameUntested(system, selection)
+  printUncheckedProcedures(system, selection)
   return buildJobs(planScenarios(chosen, system, servers, 'any'), chosen, system.runbook)
 }
 
 /** Prints the user's procedures that a dry run does not check, because no scenario of it runs them. */
-function nameUntested({ runbook }: System, { scenarios, all }: Selection): void {
+function printUncheckedProcedures({ runbook }: System, { scenarios, all }: Selection): void {
   const untested = Object.keys(runbook.procedures).flatMap((procedure) => {
-    const running = scenariosRunning(procedure, scenarios)
+    const running = findScenariosRunning(procedure, scenarios)
     if (running.length === 0 || running.some((name) => all.includes(name))) return []
     return `${procedure} (in ${running[0]})`
   })
@@ -218,10 +234,10 @@ export async function reopenRun(
   if (changed !== undefined) {
     throw new WrongInput(`${changed} has changed since ${path} was started; start a new run`)
   }
-  const { scenarios } = await readCatalogue(filesIn(Object.keys(inputs)))
+  const { scenarios } = await readCatalogue(extractScenarioFiles(Object.keys(inputs)))
   // A plan omits the values of substitutions and secrets, so they come from the project file.
   const file = first.runbook?.project ?? first.cluster.secrets?.project
-  const runbook = runbookOf(file === undefined ? DEFAULT_PROJECT : loadProject(file))
+  const runbook = resolveRunbook(file === undefined ? DEFAULT_PROJECT : loadProject(file))
   const engine = await openEngine()
   const images = await getImages(engine, folder.plans, { ...options, signal })
   return { engine, images, folder, jobs: buildJobs(folder.plans, scenarios, runbook) }
@@ -229,7 +245,7 @@ export async function reopenRun(
 
 /** Checks that each cluster fits on this host, and then pulls or builds all images. */
 async function getImages(engine: Engine, plans: readonly Plan[], options: ImageOptions) {
-  for (const { cluster } of plans) checkCapacity(cluster, resourcesOf(engine))
+  for (const { cluster } of plans) checkCapacity(cluster, measureFreeResources(engine))
   const images = await resolveClusterImages(engine, plans, options)
   await getApplicationImages(engine, plans, options)
   return images
@@ -264,14 +280,14 @@ export function buildJobs(
   runbook: UserRunbook,
 ): readonly Job[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
-  const sizeOf = ({ name, cluster: { synthetic } }: Plan) => {
+  const formatSizeLabel = ({ name, cluster: { synthetic } }: Plan) => {
     const isOther = (other: Plan) => other.cluster.synthetic?.bytes !== synthetic?.bytes
     const hasSizes = plans.some((other) => other.name === name && isOther(other))
     return hasSizes && formatBytes(synthetic?.bytes ?? 0)
   }
   return plans.map((plan) => ({
     plan,
-    label: [plan.name, hasBoth && plan.product, sizeOf(plan)].filter(Boolean).join(' '),
+    label: [plan.name, hasBoth && plan.product, formatSizeLabel(plan)].filter(Boolean).join(' '),
     scenario: scenarios.get(plan.name) as Scenario,
     runbook,
   }))

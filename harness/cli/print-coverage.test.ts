@@ -7,11 +7,11 @@ import { checkRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { readCoverage, wasLooser } from '../evidence/coverage.ts'
-import { readDrills, standingOf } from '../evidence/drills.ts'
-import { periodPage } from '../evidence/period-page.ts'
+import { assessStanding, readDrills } from '../evidence/drills.ts'
+import { renderPeriodPage } from '../evidence/period-page.ts'
 import { signRun } from '../evidence/sign.ts'
 import { minutes } from '../lib/time.ts'
-import { objectivesOf } from '../project/objectives.ts'
+import { applyProjectLimits } from '../project/objectives.ts'
 import { loadProject } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { KINDS } from './kinds.ts'
@@ -40,7 +40,7 @@ function projectOf(more = '', requirements?: string) {
 function restore(day: number, changes: Readonly<Record<string, object>> = {}) {
   const record = startedAt(on(day), readKeptRun('full-restore'))
   const listed = (['rto', 'rpo'] as const).map((name) => ({ kind: 'project', name }) as const)
-  const objectives = objectivesOf('full-restore', listed, projectOf()).map(
+  const objectives = applyProjectLimits('full-restore', listed, projectOf()).map(
     (each): Objective => ({ ...each, ...changes[each.id] }),
   )
   return { ...record, plan: { ...record.plan, source: '', objectives, site: {} } }
@@ -118,9 +118,13 @@ describe('a full restore that passed', () => {
     const options = { folder, coverage: await readCoverage(projectOf()) }
     const period = { since: '2026-01-01', until: '2026-01-31' }
     const drills = await readDrills(folder, KINDS)
-    const { lastGood } = standingOf(drills, undefined, (each) => !wasLooser(each, options.coverage))
+    const { lastGood } = assessStanding(
+      drills,
+      undefined,
+      (each) => !wasLooser(each, options.coverage),
+    )
     expect(lastGood !== undefined).toBe(isGood)
-    const page = periodPage(drills, period, options)
+    const page = renderPeriodPage(drills, period, options)
     expect(page).toMatchObject({ isGood, summary: expect.stringContaining(says) })
     expect(page.html).not.toMatch(/\b(RB|HLD|alphapulse|claims?)\b/)
   })

@@ -1,10 +1,10 @@
 import chalk from 'chalk'
 import {
   type CoverageRow,
-  datesOf,
   type Evidence,
-  lastResultsOf,
-  notApplicableIn,
+  findLastResults,
+  groupNotApplicable,
+  listDutyDates,
   readCoverage,
 } from '../evidence/coverage.ts'
 import { readDrills } from '../evidence/drills.ts'
@@ -33,11 +33,11 @@ export async function describeCoverage(
     const heading = `${title}${target ? `: ${target}` : ''}  ${chalk.dim(source)}`
     if (notTested !== undefined) return [heading, `  ${chalk.yellow('not tested')}: ${notTested}`]
     const names = tests.flatMap(({ scenario, notApplicable }) => (notApplicable ? [] : scenario))
-    const results = describeResults(lastResultsOf(row, drills, project), names.length, now)
+    const results = describeResults(findLastResults(row, drills, project), names.length, now)
     const lines = [
       ...(names.length > 0 ? [results] : []),
       ...(names.length > 0 ? wrap(names.join(', '), 96) : []).map((line) => chalk.dim(line)),
-      ...listNotApplicable(notApplicableIn(row)),
+      ...listNotApplicable(groupNotApplicable(row)),
     ]
     return [heading, ...lines.map((line) => `  ${line}`)]
   }
@@ -46,7 +46,7 @@ export async function describeCoverage(
   return [
     ...section(`Objectives (${project.file ?? 'defaults'})`, objectives),
     ...section(`Requirements (${project.requirements})`, requirements),
-    ...datesOf(project).map(([what, day]) => {
+    ...listDutyDates(project).map(([what, day]) => {
       const days = Math.floor((now - Date.parse(day)) / hours(24))
       return `${what}: ${day}${days > 0 ? `, ${count(days, 'day')} ago` : ''}`
     }),

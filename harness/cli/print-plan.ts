@@ -12,7 +12,7 @@ import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
-import { plannedSubstitutions } from '../runbook/user-shell.ts'
+import { listPlannedSubstitutions } from '../runbook/user-shell.ts'
 import { describeSubstitution } from '../verdict/caveats.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Application } from '../verdict/record/applications.ts'
@@ -63,8 +63,10 @@ export function describeJob(
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),
-    Substitute: [...new Set(procedures.flatMap(plannedSubstitutions).map(describeSubstitution))],
-    Objectives: align(objectives.map(cellsOf)),
+    Substitute: [
+      ...new Set(procedures.flatMap(listPlannedSubstitutions).map(describeSubstitution)),
+    ],
+    Objectives: align(objectives.map(formatObjectiveCells)),
     Options: changes,
   }
   return [
@@ -113,7 +115,7 @@ export function describeProcedure(
   ]
 }
 
-function cellsOf(objective: Objective): readonly string[] {
+function formatObjectiveCells(objective: Objective): readonly string[] {
   const { label, target } = describeObjective(objective)
   const { source, isInformational } = objective
   const notes = [isInformational && 'informational', source && chalk.dim(`[${source}]`)]

@@ -1,7 +1,7 @@
 import chalk from 'chalk'
 import { listInputCaveats } from '../drill/judge/user-inputs.ts'
 import type { Job } from '../drill/run.ts'
-import { momentOf } from '../report/moments.ts'
+import { toMoment } from '../report/moments.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
 import type { Event } from '../verdict/record/record.ts'
@@ -33,7 +33,7 @@ export class RunScreen {
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
     const text = describeEvent(event, this.#kind)
     if (text === undefined) return
-    const time = timeOf(performance.now() - this.#from)
+    const time = formatElapsedPrefix(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
     const line = job.plan.isGameDay ? '\n' : '' // below the player's prompt
     this.above(() => print(`${line}${time}  ${name}${text}`))
@@ -73,11 +73,12 @@ const isShownToPlayer = (event: Event): boolean =>
   ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
 
 /** Formats the time since the start of a run, as the prefix of a line. */
-export const timeOf = (ms: number): string => chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)
+export const formatElapsedPrefix = (ms: number): string =>
+  chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)
 
 /** Returns the coloured line for an event, or `undefined` if the event is not printed. */
 export function describeEvent(event: Event, kind?: RunKind): string | undefined {
-  const moment = momentOf(event, kind)
+  const moment = toMoment(event, kind)
   return moment && PAINT[moment.tone](moment.text)
 }
 

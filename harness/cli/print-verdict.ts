@@ -2,9 +2,9 @@ import chalk from 'chalk'
 import { products } from '../cluster/vault/products.ts'
 import { align, wrap } from '../lib/columns.ts'
 import { formatMs } from '../lib/time.ts'
-import { adviceFor } from '../report/advice.ts'
+import { findAdvice } from '../report/advice.ts'
 import { listRunSections, listVerdictSections } from '../report/content.ts'
-import { missingIn, type Run } from '../report/read-run.ts'
+import { listMissingScenarios, type Run } from '../report/read-run.ts'
 import { renderTerminal, type Section } from '../report/section.ts'
 import { countSubstitutions, findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
@@ -25,12 +25,12 @@ const COLORS = {
 export function describeVerdict(
   name: string,
   verdict: Verdict,
-  { sections = listVerdictSections(verdict), next = adviceFor(verdict) } = {},
+  { sections = listVerdictSections(verdict), next = findAdvice(verdict) } = {},
 ): readonly string[] {
   const { result, product, version, because, caveats } = verdict
   const server = version && ` (${products[product].title} ${version})`
   const substitutions = countSubstitutions(findCaveats(caveats, 'substitution'))
-  const title = `${wordOf(result)} ${chalk.bold(name)}${server}${substitutions && ` with ${substitutions}`}`
+  const title = `${formatResultWord(result)} ${chalk.bold(name)}${server}${substitutions && ` with ${substitutions}`}`
   const body = [
     ...(result === 'passed' ? [] : [because]),
     ...renderTerminal(sections),
@@ -39,12 +39,13 @@ export function describeVerdict(
   return [[title, ...listHeadlinePhrases(caveats)].join('; '), ...body.map((line) => `  ${line}`)]
 }
 
-const wordOf = (result: Verdict['result']): string => COLORS[result].bold(result.toUpperCase())
+const formatResultWord = (result: Verdict['result']): string =>
+  COLORS[result].bold(result.toUpperCase())
 
 /** Returns the summary of a run: its sections, each scenario that did not pass, and the counts. */
 export function describeTotals(run: Run): readonly string[] {
   const { scenarios, started, ended, notApplicable = [] } = run.file
-  const missing = missingIn(run)
+  const missing = listMissingScenarios(run)
   const counts = Object.entries(COLORS).flatMap(([result, color]) => {
     const { length } = scenarios.filter((entry) => entry.result === result)
     return length === 0 ? [] : color(`${length} ${result}`)
@@ -58,7 +59,7 @@ export function describeTotals(run: Run): readonly string[] {
     ...align(
       run.scenarios
         .filter(({ entry }) => entry.result !== 'passed')
-        .map(({ entry, verdict }) => [wordOf(entry.result), entry.name, verdict.because]),
+        .map(({ entry, verdict }) => [formatResultWord(entry.result), entry.name, verdict.because]),
     ),
     ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
     `${total} ${total === 1 ? 'scenario' : 'scenarios'}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,

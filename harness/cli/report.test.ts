@@ -11,7 +11,7 @@ import { callDrill } from '../../tests/support/call-drill.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
-import { describeRun, readAttempts, readRunFile } from '../verdict/record/run-file.ts'
+import { buildRunFile, readAttempts, readRunFile } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
 
 const CLI = join(import.meta.dirname, '../cli.ts')
@@ -153,7 +153,10 @@ test.each([
 test('report names what a killed run did not do, and ends with 2', async () => {
   const run = writeRun(newFolder(), ['leader-crash-2', 'standby-loss-2'].map(readKeptRun))
   rmSync(join(run, 'standby-loss/verdict.json'))
-  writeFileSync(join(run, 'run.json'), JSON.stringify(describeRun(readAttempts(run, KINDS), false)))
+  writeFileSync(
+    join(run, 'run.json'),
+    JSON.stringify(buildRunFile(readAttempts(run, KINDS), false)),
+  )
   expect(await drill('report', run)).toMatchObject({
     status: 2,
     stdout: expect.stringContaining('no result for standby-loss'),

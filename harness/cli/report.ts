@@ -9,9 +9,9 @@ import { isInvalid, verifyRun } from '../evidence/verify.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { announce, notifyAddress } from '../report/announce.ts'
-import { prometheusText } from '../report/metrics.ts'
-import { exitCodeOfRun } from '../report/read-run.ts'
+import { announce, readNotifyAddress } from '../report/announce.ts'
+import { renderMetrics } from '../report/metrics.ts'
+import { getRunExitCode } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { mergeRuns } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
@@ -47,7 +47,7 @@ export const reportCommand = (): Command =>
 
 async function report(folders: readonly string[], options: Options): Promise<void> {
   const { out, metrics, durations, notify, expect, open } = options
-  const address = notify ? notifyAddress() : undefined
+  const address = notify ? readNotifyAddress() : undefined
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
   await RunFolder.endKilledRun(folder, KINDS)
   const { run, notCompared } = await verifyRun(folder, KINDS, { suites: expect })
@@ -56,11 +56,11 @@ async function report(folders: readonly string[], options: Options): Promise<voi
     const notes = notCompared.map((file) => `${file} differs: another version wrote it`)
     print(...describeTotals(run), ...notes, `report ${path}`)
     if (open) await openInBrowser(path)
-  } else replaceFile(metrics, prometheusText(run))
+  } else replaceFile(metrics, renderMetrics(run))
   if (durations !== undefined) recordDurations(durations, run.scenarios)
   await announce(run, address)
   for (const { text } of run.problems) say(`the run does not count: ${text}`)
-  process.exitCode = exitCodeOfRun(run)
+  process.exitCode = getRunExitCode(run)
 }
 
 /** Opens a page. A missing browser does not change the exit code, which is the run's result. */

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
 import type { Command } from 'commander'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
-import { hostOf, type Job } from '../drill/run.ts'
+import { describeRunHost, type Job } from '../drill/run.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import { hashInput } from '../lib/code-version.ts'
 import { align } from '../lib/columns.ts'
@@ -13,14 +13,14 @@ import { computeCode, isConfirmed } from '../live/confirmation.ts'
 import { describeConsent } from '../live/consent.ts'
 import { LIVE_DRILL } from '../live/kinds.ts'
 import { buildLiveSystem, checkJob, type LiveJob } from '../live/plan.ts'
-import { type Cleared, preflight } from '../live/preflight.ts'
-import { clearAgain, runLiveJobs } from '../live/run.ts'
+import { type PreflightResult, preflight } from '../live/preflight.ts'
+import { repeatPreflight, runLiveJobs } from '../live/run.ts'
 import { findScripts } from '../live/shell-input.ts'
 import type { Project } from '../project/project.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { askWho, checkTerminal } from './attend.ts'
 import { chooseScenarios, skipOtherProducts } from './choose-scenarios.ts'
-import { buildJobs, buildRunHeader, folderNameOf } from './prepare-run.ts'
+import { buildJobs, buildRunHeader, nameRunFolder } from './prepare-run.ts'
 import { print } from './print.ts'
 import { describeJob, describeProcedure } from './print-plan.ts'
 import { RunScreen } from './print-run.ts'
@@ -46,7 +46,7 @@ const ONLY_IN_SANDBOX = [
  * @returns `undefined` for a dry run
  * @throws {WrongInput} before any change, unless an earlier scenario has run
  */
-export async function runAsGuest(
+export async function runLive(
   project: Project,
   names: readonly string[],
   options: Options & { readonly on: string },
@@ -65,9 +65,9 @@ export async function runAsGuest(
     const other = `${options.yes} is the code of another plan: a file, the consent or an environment variable differs`
     throw new WrongInput(options.yes ? `${other}. ${next}` : next)
   }
-  if (await confirmDataLoss(cleared, jobs, signal)) cleared = await clearAgain(cleared)
+  if (await confirmDataLoss(cleared, jobs, signal)) cleared = await repeatPreflight(cleared)
   const plans = jobs.map((job) => job.plan)
-  const name = header.suite ?? folderNameOf(plans)
+  const name = header.suite ?? nameRunFolder(plans)
   const folder = RunFolder.create(LIVE_DRILL, options.out, name, header, plans)
   const begun = buildJobs(folder.plans, selection.chosen, runbook)
   const screen = new RunScreen(LIVE_DRILL, begun, process.stdout.isTTY && !options.attended)
@@ -89,7 +89,7 @@ function checkOptions(names: readonly string[], options: Options, command: Comma
   if (options.attended) checkTerminal()
 }
 
-async function plan(cleared: Cleared, names: readonly string[], options: Options) {
+async function plan(cleared: PreflightResult, names: readonly string[], options: Options) {
   const { name, product } = cleared
   if (![product, 'auto'].includes(options.product ?? 'auto')) {
     throw new WrongInput(`${name} runs ${product}; leave out --product`)
@@ -113,13 +113,13 @@ async function plan(cleared: Cleared, names: readonly string[], options: Options
     ...whole,
     inputs: { ...whole.inputs, ...hashes },
     settings: { ...whole.settings, cluster: name },
-    host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
+    host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
   }
   return { header, jobs, live, selection, runbook }
 }
 
 function describePlan(
-  cleared: Cleared,
+  cleared: PreflightResult,
   jobs: readonly Job[],
   live: readonly LiveJob[],
 ): readonly string[] {
@@ -173,7 +173,11 @@ function describeRehearsal({ rehearsal, procedures: [first] }: LiveJob): readonl
 }
 
 /** In a terminal, asks once more before nodes lose their data. Returns whether it has asked. */
-async function confirmDataLoss({ name }: Cleared, jobs: readonly Job[], signal: AbortSignal) {
+async function confirmDataLoss(
+  { name }: PreflightResult,
+  jobs: readonly Job[],
+  signal: AbortSignal,
+) {
   const kinds = jobs.flatMap(({ scenario }) => scenario.fault ?? []).map(({ kind }) => kind)
   if (!process.stdin.isTTY || !kinds.some(({ isRepairable, heal }) => isRepairable && !heal))
     return false

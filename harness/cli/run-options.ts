@@ -30,7 +30,7 @@ export type Options = Overrides & {
  * Normalizes a version such as `v2.0.1+ent` to `2.0.1`. Refuses `2.0` and `latest`, because
  * procedures compare the version with the server's exact output.
  */
-export function release(text: string): string {
+export function parseReleaseOption(text: string): string {
   const version = text.replace(/^v(?=\d)/, '').replace(/^([\d.]+)\+.*/, '$1')
   if (!/^(\d+(\.\d+)?|latest)$/.test(version)) return version
   throw new InvalidArgumentError('Write all three numbers, such as 2.0.1.')
@@ -39,7 +39,7 @@ export function release(text: string): string {
 export const VERSION = new Option(
   '--vault-version <version>',
   'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
-).argParser(release)
+).argParser(parseReleaseOption)
 
 export const ON = new Option(
   '--on <target>',
@@ -52,7 +52,7 @@ export const PROJECT = new Option(
 )
 
 /** Builds `./drill run` with its options, but without an action. */
-export const commandWithOptions = (): Command =>
+export const buildRunCommand = (): Command =>
   new Command('run')
     .description('inject a failure, run the runbook, and check the objectives')
     .argument(
@@ -75,16 +75,16 @@ export const commandWithOptions = (): Command =>
     .addOption(VERSION)
     .addOption(
       new Option('--upgrade-to <version>', 'the target release of upgrade scenarios').argParser(
-        release,
+        parseReleaseOption,
       ),
     )
     .option(
       '--parallel <n>',
       'scenarios at the same time (default: by cores and memory)',
-      count(32),
+      buildCountParser(32),
     )
     .addOption(
-      pairs(
+      buildPairsOption(
         '--limit <objective=value>',
         'replace the limit of rto, rpo, failover, application, p99, p99-read, p99-write, p99-list, errors or alert',
         'rto=10min',
@@ -93,15 +93,15 @@ export const commandWithOptions = (): Command =>
     .option(
       '--data <amounts>',
       'in place of the project\'s "data": bytes=500MB,secrets=100000,leases=2000,entities=50',
-      amounts,
+      parseAmountsOption,
     )
     .option('--bandwidth <rate>', 'in place of backups.bandwidth: 100Mbit/s', parseBandwidth)
     .option('--seed <text>', 'repeat the random choices of a run')
-    .option('--repeat <n>', 'how many times each scenario runs', count(1000), 1)
+    .option('--repeat <n>', 'how many times each scenario runs', buildCountParser(1000), 1)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(
       new Option('--shard <i/n>', 'run only this shard, for several CI runners')
-        .argParser(shard)
+        .argParser(parseShardOption)
         .default([1, 1], '1/1'),
     )
     .option('--durations <file>', 'balance the shards by this file of "report --durations"')
@@ -135,7 +135,7 @@ export const findGivenOption = (command: Command, matches: (key: string) => bool
   })?.long
 
 /** Returns a parser for an integer from 1 to `max`. */
-export function count(max: number): (text: string) => number {
+export function buildCountParser(max: number): (text: string) => number {
   return (text) => {
     const number = Number(text)
     if (!Number.isInteger(number) || number < 1 || number > max) {
@@ -145,7 +145,7 @@ export function count(max: number): (text: string) => number {
   }
 }
 
-function amounts(text: string): Amounts {
+function parseAmountsOption(text: string): Amounts {
   const stated = text.split(',').map((part) => {
     const [, name, value = ''] =
       /^(bytes(?==)|(?:secrets|leases|entities)(?==\d{1,12}$))=(.+)$/.exec(part) ?? []
@@ -162,7 +162,7 @@ function amounts(text: string): Amounts {
   return complete
 }
 
-function shard(text: string): readonly [number, number] {
+function parseShardOption(text: string): readonly [number, number] {
   const [, i = '0', n = '0'] = /^(\d+)\/(\d{1,3})$/.exec(text) ?? []
   if (Number(i) < 1 || Number(i) > Number(n)) {
     throw new InvalidArgumentError('Write it like 1/3.')
@@ -171,7 +171,7 @@ function shard(text: string): readonly [number, number] {
 }
 
 /** Builds a repeatable `name=value` option. Each name may occur once. */
-export const pairs = (flags: string, description: string, example: string): Option =>
+export const buildPairsOption = (flags: string, description: string, example: string): Option =>
   new Option(flags, `${description}, such as ${example}`)
     .default({}, 'none')
     .argParser((text, before) => {

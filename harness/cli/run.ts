@@ -1,21 +1,21 @@
 import type { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
-import { defaultParallelism } from '../drill/clusters.ts'
+import { chooseParallelism } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { type PreparedRun, runAll } from '../drill/run.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
-import { announce, notifyAddress } from '../report/announce.ts'
+import { announce, readNotifyAddress } from '../report/announce.ts'
 import { readResultsBefore, readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { suggest } from '../runbook/user-runbook.ts'
+import { suggestName } from '../runbook/user-runbook.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
-import { TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { getTarget, TARGETS } from '../sandbox/targets.ts'
 import { describeReplacements } from '../verdict/caveats.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
-import { identityOf } from '../verdict/record/signature.ts'
+import { requireEmail } from '../verdict/record/signature.ts'
 import { askWho } from './attend.ts'
 import { readSystem } from './check-system.ts'
 import { KINDS } from './kinds.ts'
@@ -24,19 +24,17 @@ import { print, printResultAsJson } from './print.ts'
 import { describePlans } from './print-plan.ts'
 import { printUserInputs, RunScreen } from './print-run.ts'
 import { describeTotals } from './print-verdict.ts'
-import { commandWithOptions, type Options } from './run-options.ts'
+import { buildRunCommand, type Options } from './run-options.ts'
 import { keepCluster } from './sandbox.ts'
 import { stayAwake } from './stay-awake.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 export const runCommand = (): Command =>
-  commandWithOptions().action(
-    async (names: readonly string[], options: Options, command: Command) => {
-      if (options.operator !== undefined) identityOf(options.operator)
-      const work = () => dispatch(names, options, command)
-      await (options.json ? printResultAsJson(work) : work())
-    },
-  )
+  buildRunCommand().action(async (names: readonly string[], options: Options, command: Command) => {
+    if (options.operator !== undefined) requireEmail(options.operator)
+    const work = () => dispatch(names, options, command)
+    await (options.json ? printResultAsJson(work) : work())
+  })
 
 /** Chooses between a resumed, a live, a dry and a sandbox run. Returns the output of `--json`. */
 async function dispatch(names: readonly string[], options: Options, command: Command) {
@@ -47,8 +45,8 @@ async function dispatch(names: readonly string[], options: Options, command: Com
   const project = loadProject(options.project)
   const on = findLiveCluster(options, project)
   if (on !== undefined) {
-    const { runAsGuest } = await import('./run-live.ts')
-    const run: Run = (signal) => runAsGuest(project, names, { ...options, on }, command, signal)
+    const { runLive } = await import('./run-live.ts')
+    const run: Run = (signal) => runLive(project, names, { ...options, on }, command, signal)
     return runAndReport(options, run, on)
   }
   if (options.yes !== undefined) {
@@ -66,7 +64,7 @@ export function findLiveCluster({ on }: Options, { clusters }: Project): string 
   if (on === undefined || targets.includes(on)) return undefined
   if (Object.hasOwn(clusters, on)) return on
   const all = [...targets, ...Object.keys(clusters)]
-  throw new WrongInput(`--on: there is no target or cluster "${on}"; ${suggest(on, all)}`)
+  throw new WrongInput(`--on: there is no target or cluster "${on}"; ${suggestName(on, all)}`)
 }
 
 async function showPlans(project: Project, names: readonly string[], options: Options) {
@@ -87,8 +85,8 @@ type Run = (signal: AbortSignal) => Promise<{ path: string; file: RunFile } | un
  * @returns the output of `--json`: `run.json`, with the objectives of each scenario
  */
 async function runAndReport(options: Options, execute: Run, on?: string) {
-  const address = options.notify ? notifyAddress() : undefined
-  const signal = stopSignal(
+  const address = options.notify ? readNotifyAddress() : undefined
+  const signal = createStopSignal(
     on && `the hosts undo their faults, and "./drill heal ${on}" does the rest`,
   )
   stayAwake()
@@ -129,7 +127,7 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const open = work.jobs.filter(({ plan }) => work.folder.stateOf(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
   const isGameDay = open.some(({ plan }) => plan.isGameDay)
-  const target = targetNamed(work.jobs[0]?.plan.cluster.target)
+  const target = getTarget(work.jobs[0]?.plan.cluster.target)
   // The status line would overwrite the user's input.
   const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended && !isGameDay)
   try {
@@ -139,7 +137,7 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
       keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
       // One person can attend only one scenario at a time.
       parallel:
-        isAttended || isGameDay ? 1 : (options.parallel ?? defaultParallelism(work.engine, target)),
+        isAttended || isGameDay ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
       failFast: options.failFast,
       ...(isAttended && { askWho: askWho(signal) }),
       signal,

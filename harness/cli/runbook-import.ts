@@ -2,19 +2,24 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import chalk from 'chalk'
 import { Command } from 'commander'
 import { readCatalogue } from '../drill/plan/catalogue.ts'
-import { missingOn } from '../drill/plan/needs.ts'
-import { scenariosRunning } from '../drill/plan/procedures.ts'
+import { findUnmetNeed } from '../drill/plan/needs.ts'
+import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { align } from '../lib/columns.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
-import { procedureNames } from '../runbook/built-in.ts'
-import { noteOn } from '../runbook/describe-procedure.ts'
-import { mergeInto, yamlOf } from '../runbook/import/findings.ts'
+import { listProcedureNames } from '../runbook/built-in.ts'
+import { formatStepNote } from '../runbook/describe-procedure.ts'
+import { formatProposedEntries, mergeProposedEntries } from '../runbook/import/findings.ts'
 import { type FileImport, importFile } from '../runbook/import/import-file.ts'
 import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
-import { runbookOf, SNAPSHOT_CHECKS, splitHeading, suggest } from '../runbook/user-runbook.ts'
-import { targetNamed } from '../sandbox/targets.ts'
+import {
+  resolveRunbook,
+  SNAPSHOT_CHECKS,
+  splitHeading,
+  suggestName,
+} from '../runbook/user-runbook.ts'
+import { getTarget } from '../sandbox/targets.ts'
 import { print, printJson } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
@@ -38,10 +43,10 @@ export const importCommand = (): Command =>
     .action(runImport)
 
 async function runImport(reference: string, options: Options): Promise<void> {
-  const known = [...procedureNames(), SNAPSHOT_CHECKS]
+  const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
   if (options.as !== undefined && !known.includes(options.as)) {
     throw new WrongInput(
-      `--as: there is no procedure "${options.as}"; ${suggest(options.as, known)}`,
+      `--as: there is no procedure "${options.as}"; ${suggestName(options.as, known)}`,
     )
   }
   const { file } = splitHeading(reference)
@@ -53,7 +58,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
   const project = loadProject(options.project)
   const imported = importFile(reference, project, {
     as: options.as,
-    operator: targetNamed(options.on).operator,
+    operator: getTarget(options.on).operator,
   })
   const { pieces, sections, findings, needsSection, procedure } = imported
   if (options.write) write(imported, project)
@@ -83,10 +88,10 @@ async function runImport(reference: string, options: Options): Promise<void> {
 async function printScenarios({ replaces }: FileImport, project: Project, { on }: Options) {
   if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
   const { scenarios } = await readCatalogue([], project)
-  const runbook = runbookOf(project)
-  const [first, ...others] = scenariosRunning(replaces, scenarios).filter((name) => {
+  const runbook = resolveRunbook(project)
+  const [first, ...others] = findScenariosRunning(replaces, scenarios).filter((name) => {
     const scenario = scenarios.get(name) as Scenario
-    return missingOn(targetNamed(on), scenario, runbook) === undefined
+    return findUnmetNeed(getTarget(on), scenario, runbook) === undefined
   })
   if (first === undefined) {
     print('', `No scenario runs ${replaces}. In a sandbox: ./drill runbook run ${replaces}`)
@@ -111,7 +116,7 @@ function printLines({ pieces, procedure: { steps } }: FileImport): void {
   const waiting = [...steps]
   for (const { line, kind, text } of pieces) {
     for (const step of waiting.splice(0, waiting.filter((each) => each.line <= line).length)) {
-      print(chalk.cyan(`Step ${step.number} "${step.title}"${noteOn(step)}`))
+      print(chalk.cyan(`Step ${step.number} "${step.title}"${formatStepNote(step)}`))
     }
     const [first = '', ...more] = text.trim().split('\n')
     const range = more.length === 0 ? `${line}` : `${line}-${line + more.length}`
@@ -139,7 +144,10 @@ function printFindings(
   const title = options.write
     ? `Added to ${file}, except`
     : `Proposed for ${file}. --write adds all but`
-  section(`${title} the commented-out entries, which need a value from you`, yamlOf(findings))
+  section(
+    `${title} the commented-out entries, which need a value from you`,
+    formatProposedEntries(findings),
+  )
   if (findings.length === 0) print('', `Nothing is proposed for ${file}.`)
 }
 
@@ -151,5 +159,5 @@ function write({ findings, needsSection }: FileImport, project: Project): void {
   if (findings.some(({ entry }) => entry?.keys[2] === 'NAME')) {
     throw new WrongInput('--write needs --as, with a name from "./drill runbook list"')
   }
-  if (!needsSection) writeFileSync(file, mergeInto(readFileSync(file, 'utf8'), findings))
+  if (!needsSection) writeFileSync(file, mergeProposedEntries(readFileSync(file, 'utf8'), findings))
 }

@@ -5,12 +5,12 @@ import { maskSecrets } from '../lib/secret.ts'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
-import { pathFromHere } from '../runbook/procedure.ts'
+import { shortenPath } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
-import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
-import { targetNamed } from '../sandbox/targets.ts'
+import { listProcedures, resolveRunbook } from '../runbook/user-runbook.ts'
+import { getTarget } from '../sandbox/targets.ts'
 import { print } from './print.ts'
-import { ON, PROJECT, pairs } from './run-options.ts'
+import { buildPairsOption, ON, PROJECT } from './run-options.ts'
 import { importCommand } from './runbook-import.ts'
 import { openSandbox } from './sandbox.ts'
 
@@ -27,7 +27,7 @@ export const runbookCommand = (): Command =>
 const listCommand = (): Command =>
   subcommand('list', 'list the procedures, and say which of them are yours').action(
     ({ project }: Options) => {
-      const rows = listProcedures(runbookOf(loadProject(project)))
+      const rows = listProcedures(resolveRunbook(loadProject(project)))
       const width = (key: 'name' | 'title') => Math.max(...rows.map((row) => row[key].length))
       for (const { name, title, file } of rows) {
         const origin = file ?? chalk.dim('built-in')
@@ -39,18 +39,20 @@ const listCommand = (): Command =>
   )
 
 const showCommand = (): Command =>
-  withProcedure(subcommand('show', 'print the numbered steps of a procedure, as they would run'))
+  addProcedureArguments(
+    subcommand('show', 'print the numbered steps of a procedure, as they would run'),
+  )
     .addOption(ON)
     .action((name: string, { project, set, on }: Options & { readonly on?: string }) => {
       const loaded = loadProject(project)
       const procedure = findProcedure(name, {
-        runbook: runbookOf(loaded),
+        runbook: resolveRunbook(loaded),
         seal: loaded.server.seal,
         values: set,
-        operator: targetNamed(on).operator,
+        operator: getTarget(on).operator,
       })
       const { title, origin, path, isFreeForm, before, steps, secrets } = procedure
-      print(`${chalk.bold(title)}  ${origin === 'user' ? pathFromHere(path) : 'built-in'}`)
+      print(`${chalk.bold(title)}  ${origin === 'user' ? shortenPath(path) : 'built-in'}`)
       if (!isFreeForm) {
         const commands = maskSecrets(before.join('\n'), secrets).replaceAll(/^/gm, '   ')
         print(`\n${chalk.cyan('Before you start')}\n${commands}`)
@@ -59,16 +61,18 @@ const showCommand = (): Command =>
     })
 
 const runCommand = (): Command =>
-  withProcedure(subcommand('run', 'run a procedure in the sandbox of "up", from its first step'))
+  addProcedureArguments(
+    subcommand('run', 'run a procedure in the sandbox of "up", from its first step'),
+  )
     .option('--step', 'wait for Enter before each step')
-    .option('--last-step <n>', 'stop after this step', stepNumber)
+    .option('--last-step <n>', 'stop after this step', parseStepNumber)
     .action(runProcedure)
 
 async function runProcedure(
   name: string,
   options: Options & { readonly step?: true; readonly lastStep?: number },
 ): Promise<void> {
-  const sandbox = await openSandbox({ runbook: runbookOf(loadProject(options.project)) })
+  const sandbox = await openSandbox({ runbook: resolveRunbook(loadProject(options.project)) })
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
   try {
     await sandbox.runProcedure(name, {
@@ -89,12 +93,14 @@ async function runProcedure(
 const subcommand = (name: string, description: string): Command =>
   new Command(name).description(description).addOption(PROJECT)
 
-const withProcedure = (command: Command): Command =>
+const addProcedureArguments = (command: Command): Command =>
   command
     .argument('<procedure>', 'a name from "runbook list", or a Markdown file: FILE or FILE#HEADING')
-    .addOption(pairs('--set <name=value>', 'a variable of the procedure', 'node=vault-2'))
+    .addOption(
+      buildPairsOption('--set <name=value>', 'a variable of the procedure', 'node=vault-2'),
+    )
 
-function stepNumber(text: string): number {
+function parseStepNumber(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Give the number of a step.')
   return Number(text)
 }

@@ -3,7 +3,7 @@ import { formatBytes, parseBytes } from '../lib/bytes.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
-import { largestSize, resourcesOf } from '../sandbox/synthetic/capacity.ts'
+import { findLargestSize, measureFreeResources } from '../sandbox/synthetic/capacity.ts'
 import {
   type Amounts,
   describeAmounts,
@@ -16,7 +16,7 @@ import { chooseScenarios } from './choose-scenarios.ts'
 import { prepareRun } from './prepare-run.ts'
 import { print } from './print.ts'
 import { findLiveCluster, runInSandbox } from './run.ts'
-import { commandWithOptions, type Options } from './run-options.ts'
+import { buildRunCommand, type Options } from './run-options.ts'
 
 const SCENARIOS = ['full-restore', 'node-replacement:standby', 'leader-crash']
 
@@ -49,7 +49,7 @@ export function scaleCommand(): Command {
       'such as 10MB,100MB,250MB (default: four, up to your size or what this host can hold)',
       parseSizes,
     )
-  for (const option of commandWithOptions().options) {
+  for (const option of buildRunCommand().options) {
     if (OF_RUN.includes(option.attributeName())) command.addOption(option)
   }
   return command.action(scale)
@@ -96,10 +96,10 @@ async function scale(
 const LEAST_BYTES = 25e6
 
 async function chooseSizes(shape: Amounts, clusters: readonly ClusterOptions[]) {
-  const { memory, disk } = resourcesOf(await connectEngine())
+  const { memory, disk } = measureFreeResources(await connectEngine())
   // Leave a margin, because free resources may shrink before the run checks them again.
   const free = { memory: 0.9 * memory, disk: 0.9 * disk }
-  const fitting = clusters.map((cluster) => largestSize(shape, cluster, free))
+  const fitting = clusters.map((cluster) => findLargestSize(shape, cluster, free))
   const largest = Math.max(LEAST_BYTES, Math.min(...fitting))
   return STEPS.map((share) => (share === 1 ? largest : Number((share * largest).toPrecision(2))))
 }

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { datedSnapshot } from '../../tests/support/dated-snapshot.ts'
 import { type Store, startS3 } from '../../tests/support/store-emulators.ts'
-import { s3Client } from '../cluster/aws/aws.ts'
+import { createS3Client } from '../cluster/aws/aws.ts'
 import { minutes } from '../lib/time.ts'
 
 /** 90 days of half-hourly backups. File 0 is the newest. */
@@ -24,7 +24,7 @@ const project = join(folder, 'vault-drill.yaml')
 let store: Store
 
 async function upload(files: readonly number[], contentOf: (i: number) => Buffer): Promise<void> {
-  using s3 = await s3Client(store.endpoint)
+  using s3 = await createS3Client(store.endpoint)
   const queue = files.values()
   const work = async () => {
     for (const i of queue) {

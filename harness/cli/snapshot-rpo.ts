@@ -1,15 +1,15 @@
 import { Command } from 'commander'
-import { pointsOf } from '../backup/judge/recovery-points.ts'
+import { findRecoveryPoints } from '../backup/judge/recovery-points.ts'
 import { measureRpo } from '../backup/measure-rpo.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { parseMs } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
-import { prometheusText } from '../report/metrics.ts'
+import { renderMetrics } from '../report/metrics.ts'
 import { readEvents, readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
-import { exitCodeOf } from '../verdict/record/run-file.ts'
+import { chooseExitCode } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
 import {
   ENDPOINT,
@@ -22,7 +22,7 @@ import {
 import { print, printJson } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { PROJECT } from './run-options.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 type Options = LocationFlags & {
   readonly period?: number
@@ -51,7 +51,7 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   const project = loadProject(options.project)
   const location = named ?? locationOf(project)
   const access = locationOptionsOf(location, options, project)
-  const signal = stopSignal()
+  const signal = createStopSignal()
   const run = await readRun(
     await measureRpo({
       location,
@@ -65,16 +65,16 @@ async function measure(named: string | undefined, options: Options): Promise<voi
     KINDS,
   )
   const report = await writeReport(run)
-  if (metrics !== undefined) replaceFile(metrics, prometheusText(run))
+  if (metrics !== undefined) replaceFile(metrics, renderMetrics(run))
   const [scenario] = run.scenarios as [ScenarioRun]
   const { verdict } = scenario
   if (json) {
     const { result, because, reasons, objectives, caveats } = verdict
-    const { downloads } = pointsOf(await readEvents(scenario), 'primary')?.listing ?? {}
+    const { downloads } = findRecoveryPoints(await readEvents(scenario), 'primary')?.listing ?? {}
     printJson({ location, result, because, reasons, objectives, caveats, downloads, report })
   } else {
     const sections = await readSections(scenario)
     print(...describeVerdict(location, verdict, { sections }), '', `report ${report}`)
   }
-  process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
+  process.exitCode = signal.aborted ? signal.reason.exitCode : chooseExitCode([verdict], 1)
 }

@@ -7,15 +7,15 @@ import { text } from 'node:stream/consumers'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
-import { CREDENTIALS, REGION, s3Client } from '../cluster/aws/aws.ts'
-import { imagesOf, resolveClusterImages } from '../drill/clusters.ts'
+import { CREDENTIALS, createS3Client, REGION } from '../cluster/aws/aws.ts'
+import { pickImages, resolveClusterImages } from '../drill/clusters.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet, until } from '../lib/until.ts'
 import type { DockerCluster } from '../sandbox/docker/docker-cluster.ts'
 import { startCluster } from '../sandbox/docker/start.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { KEPT_BY, RUN, removeRun, SANDBOX } from '../sandbox/engine/sweep.ts'
-import { localImage, releaseOf } from '../sandbox/images/images.ts'
+import { findLocalImage, resolveRelease } from '../sandbox/images/images.ts'
 import type { Product } from '../verdict/record/plan.ts'
 
 const engine = await connectEngine()
@@ -131,10 +131,10 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
     let cluster: DockerCluster
 
     beforeAll(async () => {
-      const release = { product, version: releaseOf(product) }
+      const release = { product, version: resolveRelease(product) }
       const plans = [{ ...release, cluster: {} }]
       const all = await resolveClusterImages(engine, plans, { offline: true })
-      const images = imagesOf(release, all)
+      const images = pickImages(release, all)
       cluster = await startCluster(engine, { ...release, run, cluster: { seal }, images })
       const api = cluster.vault(await cluster.waitForLeader())
       for (const name of ['a', 'b', 'c']) {
@@ -179,7 +179,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
           join(folder, run),
         ]
         const { stdout, stderr, status } = await callDrill(args)
-        expect(stderr).toContain((await localImage(engine, product))?.id)
+        expect(stderr).toContain((await findLocalImage(engine, product))?.id)
         expect(stdout).toContain('file descriptor 99999 cannot be read')
         expect(status).toBe(2)
       })
@@ -256,7 +256,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
 
     if (seal === 'awskms') {
       test('the newest of a bucket is taken', async () => {
-        const s3 = await s3Client(cluster.data.awsUrl)
+        const s3 = await createS3Client(cluster.data.awsUrl)
         const put = (Key: string, Body: string) =>
           s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
         await put('nightly/2.snap', 'older')
@@ -271,7 +271,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       })
 
       test('a job that writes to S3 is tested', async () => {
-        const s3 = await s3Client(cluster.data.awsUrl)
+        const s3 = await createS3Client(cluster.data.awsUrl)
         const put = (Key: string, Body: Buffer | string) =>
           s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
         await put('cronjob/vaultsnapshot-2026-12-23-02-00-00.snap', readFileSync(backup))

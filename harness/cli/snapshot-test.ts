@@ -1,15 +1,15 @@
 import { Command, Option } from 'commander'
 import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
-import { expectationsOf } from '../backup/expectations.ts'
-import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
-import { limitsOf } from '../backup/upload.ts'
+import { resolveExpectations } from '../backup/expectations.ts'
+import { type CheckProcedure, testSnapshot } from '../backup/snapshot-test.ts'
+import { readListenerLimits } from '../backup/upload.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { withProgress } from '../lib/progress.ts'
 import { readFile } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import { Clock, parseMs } from '../lib/time.ts'
-import { isBug, messageOf } from '../lib/until.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
@@ -17,10 +17,10 @@ import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
-import { runbookOf, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
+import { resolveRunbook, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
-import { exitCodeOf } from '../verdict/record/run-file.ts'
+import { chooseExitCode } from '../verdict/record/run-file.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { KINDS } from './kinds.ts'
 import {
@@ -33,10 +33,10 @@ import {
   PLACE,
 } from './location-options.ts'
 import { print, printJson } from './print.ts'
-import { describeEvent, timeOf } from './print-run.ts'
+import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { PROJECT, release } from './run-options.ts'
-import { stopSignal } from './stop-signal.ts'
+import { PROJECT, parseReleaseOption } from './run-options.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 type Options = LocationFlags & {
   readonly product?: Product
@@ -69,7 +69,7 @@ export const snapshotTestCommand = (): Command =>
     .option(
       '--upgrade-to <release>',
       'then start this version or image on the same data',
-      (text) => (/[:/]/.test(text) ? text : release(text)),
+      (text) => (/[:/]/.test(text) ? text : parseReleaseOption(text)),
     )
     .option(
       '--vault-config <file>',
@@ -111,15 +111,17 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const project = loadProject(options.project)
   const place = named ?? locationOf(project)
   const config = vaultConfig ?? project.server.config
-  const limits = limitsOf(config === undefined ? undefined : readFile(config, readUserConfig))
+  const limits = readListenerLimits(
+    config === undefined ? undefined : readFile(config, readUserConfig),
+  )
   const access = locationOptionsOf(place, options, project)
-  const signal = stopSignal()
-  const procedure = findChecks(options.procedure, project)
+  const signal = createStopSignal()
+  const procedure = findCheckProcedure(options.procedure, project)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
     const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
     const backup = await findBackup(place, temporary, how)
-    const expected = await expectationsOf(backup, {
+    const expected = await resolveExpectations(backup, {
       place,
       endpoint: access.endpoint,
       project,
@@ -155,10 +157,14 @@ async function run(named: string | undefined, options: Options): Promise<void> {
     } else {
       const explained = { ...(run.scenarios[0] as ScenarioRun), verdict: explain() }
       const sections = await readSections(explained)
-      print(...describeVerdict(titleOf(backup.name, verdict), explained.verdict, { sections }))
+      print(
+        ...describeVerdict(formatSnapshotTitle(backup.name, verdict), explained.verdict, {
+          sections,
+        }),
+      )
       print('', `report ${report}`)
     }
-    process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
+    process.exitCode = signal.aborted ? signal.reason.exitCode : chooseExitCode([verdict], 1)
   })
 }
 
@@ -167,7 +173,7 @@ async function findBackup(...args: Parameters<typeof chooseBackup>): Promise<Cho
   const find = () => chooseBackup(...args)
   const backup = await withProgress('Read the snapshot', find).catch((error) => {
     if (error instanceof WrongInput || isBug(error)) throw error
-    const why = `not tested, because ${messageOf(error)}`
+    const why = `not tested, because ${getErrorMessage(error)}`
     throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
   })
   for (const { name, is } of backup.skipped) say(`skipped ${name}: ${is}`)
@@ -179,11 +185,11 @@ function printEvent(event: Event): void {
   const isFailedStep = event.type === 'error' && event.kind === 'step-failed'
   if (event.type !== 'step' && event.type !== 'note' && !isFailedStep) return
   const text = describeEvent(event)
-  if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
+  if (text !== undefined) print(`${formatElapsedPrefix(event.at)}  ${text}`)
 }
 
 /** Formats the verdict's title: `vault.snap, 200 days old`. */
-function titleOf(name: string, { objectives }: Verdict): string {
+function formatSnapshotTitle(name: string, { objectives }: Verdict): string {
   const age = objectives.find(({ kind }) => kind === 'snapshot-age')
   return age?.value === undefined ? name : `${name}, ${age.measured} old`
 }
@@ -192,8 +198,11 @@ function titleOf(name: string, { objectives }: Verdict): string {
  * Returns the user's checks: the named file, or else the project's procedure for them, if it has one.
  * @throws {WrongInput} when the procedure is missing or invalid
  */
-function findChecks(file: string | undefined, project: Project): Checks | undefined {
-  const runbook = runbookOf(project)
+function findCheckProcedure(
+  file: string | undefined,
+  project: Project,
+): CheckProcedure | undefined {
+  const runbook = resolveRunbook(project)
   if (file === undefined && runbook.procedures[SNAPSHOT_CHECKS] === undefined) return undefined
   const name = file ?? SNAPSHOT_CHECKS
   return { name, runbook, path: findProcedure(name, { runbook }).path }

@@ -1,14 +1,14 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { contentsOf, isNamedLike } from '../backup/find-backup.ts'
-import { sourcesOf } from '../backup/locations/locations.ts'
+import { isNamedLike, unpackSource } from '../backup/find-backup.ts'
+import { listLocation } from '../backup/locations/locations.ts'
 import {
   describeKeys,
-  noSnapshot,
+  describeNonSnapshot,
   readSnapshot,
   type Snapshot,
 } from '../cluster/snapshot/snapshot.ts'
-import { inNewFolder, type Source } from '../cluster/snapshot/unpack.ts'
+import { type BackupSource, inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { products } from '../cluster/vault/products.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { count } from '../lib/count.ts'
@@ -53,16 +53,17 @@ async function inspect(
   { json, ...flags }: LocationFlags & { readonly json?: true },
 ): Promise<void> {
   const all: Seen[] = []
-  const listed = await sourcesOf(place, locationOptionsOf(place, flags))
+  const listed = await listLocation(place, locationOptionsOf(place, flags))
   const sources = listed.toSorted((a, b) => a.name.localeCompare(b.name))
   // A folder may have hundreds of snapshots.
   const describe = sources.length > 1 ? summary : details
   await inNewFolder(async (folder) => {
     for (const source of sources) {
-      for await (const item of contentsOf(source, folder)) {
+      for await (const item of unpackSource(source, folder)) {
         const { name, is, content } = item
         const isLocked = content === undefined && item.isLocked
-        const snapshot = content === undefined ? noSnapshot(is) : await readSnapshot(content)
+        const snapshot =
+          content === undefined ? describeNonSnapshot(is) : await readSnapshot(content)
         all.push({ name, source, snapshot, isOther: content === undefined, isLocked })
         if (!json) print(`${name}: ${describe(snapshot)}`)
       }
@@ -76,7 +77,7 @@ async function inspect(
 
 type Seen = {
   readonly name: string
-  readonly source: Source
+  readonly source: BackupSource
   readonly snapshot: Snapshot
   readonly isOther: boolean
   /** The file could not be opened, so it may still be a good backup. */

@@ -3,7 +3,7 @@ import type { Job } from '../drill/run.ts'
 import { formatMs, seconds } from '../lib/time.ts'
 import type { Event, Phase } from '../verdict/record/record.ts'
 
-const DOING: Readonly<Record<Phase, string>> = {
+const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   start: 'starting the cluster',
   steady: 'waiting for steady state',
   body: 'fault and recovery',
@@ -34,7 +34,7 @@ export class StatusLine {
 
   follow(job: Job, event: Event): void {
     if (event.type !== 'phase') return
-    this.#running.set(job, { doing: DOING[event.name], from: performance.now() })
+    this.#running.set(job, { doing: PHASE_LABELS[event.name], from: performance.now() })
   }
 
   /** Removes a job from the line. `isFinal` is false if the job will be retried. */

@@ -2,13 +2,13 @@ import chalk from 'chalk'
 import { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
 import { describeClusters, findClusters } from '../cluster/membership.ts'
-import { autopilot, health } from '../cluster/vault/api.ts'
-import { inShort, nameOf, probe } from '../drill/faults/fault.ts'
+import { health, readAutopilot } from '../cluster/vault/api.ts'
+import { formatPlannedFault, probe, summarizeProbes } from '../drill/faults/fault.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { print, printJson } from './print.ts'
 import { openSandbox } from './sandbox.ts'
 
@@ -28,18 +28,20 @@ async function readStatus({ cluster, faults: injected }: Sandbox) {
     name,
     process: await describeProcess(cluster, name),
     health: await health(cluster.vault(name)).catch(({ cause }) => {
-      return `unreachable: ${messageOf(cause)}`
+      return `unreachable: ${getErrorMessage(cause)}`
     }),
   }))
   const clusters = await findClusters(cluster)
   const write = await tryToWrite(cluster)
-  const raft = await autopilot(cluster.vault('balancer'), { withinMs: 2000 }).then(
+  const raft = await readAutopilot(cluster.vault('balancer'), { withinMs: 2000 }).then(
     ({ voters, healthy }) => ({ voters: voters.map(({ id }) => id), healthy }),
     () => undefined,
   )
   const faults = await Array.fromAsync(injected, async (fault) => {
-    const { seen } = await probe(cluster, fault).catch((error) => ({ seen: [messageOf(error)] }))
-    return { name: nameOf(fault), seen }
+    const { seen } = await probe(cluster, fault).catch((error) => ({
+      seen: [getErrorMessage(error)],
+    }))
+    return { name: formatPlannedFault(fault), seen }
   })
   return { nodes, clusters, write, raft, faults: faults.filter(({ seen }) => seen.length > 0) }
 }
@@ -57,7 +59,7 @@ async function tryToWrite(cluster: Cluster) {
   const error = await cluster
     .vault('balancer')
     .call('POST', 'secret/data/drill/canary', { body: { data: {} }, withinMs: 5000 })
-    .then(() => undefined, messageOf)
+    .then(() => undefined, getErrorMessage)
   return { tookMs: Math.round(performance.now() - from), error }
 }
 
@@ -78,6 +80,6 @@ function describeStatus({ nodes, clusters, write, raft, faults }: Status): reado
       : []),
     `a write through the load balancer: ${result}`,
     ...(raft ? [`${count(raft.voters.length, 'voter')}, ${raftHealth}`] : []),
-    ...faults.map(({ name, seen }) => `active fault: ${name} (${inShort(seen)})`),
+    ...faults.map(({ name, seen }) => `active fault: ${name} (${summarizeProbes(seen)})`),
   ]
 }

@@ -10,8 +10,8 @@ test.each([
   ['that is pressed again ends it at once', 600, ''],
 ])('a Ctrl-C %s', async (_, pauseMs, printed) => {
   const script = `
-    const { stopSignal } = await import(${STOP_SIGNAL})
-    const signal = stopSignal()
+    const { createStopSignal } = await import(${STOP_SIGNAL})
+    const signal = createStopSignal()
     const press = () => process.kill(process.pid, 'SIGINT')
     signal.addEventListener('abort', () => setTimeout(press, ${pauseMs}))
     let pressed = 0
@@ -29,8 +29,8 @@ test.each([
 function startRun() {
   const script = `
     process.stdout.on('error', () => process.exit(1)) // as cli.ts has it
-    const { stopSignal } = await import(${STOP_SIGNAL})
-    const signal = stopSignal()
+    const { createStopSignal } = await import(${STOP_SIGNAL})
+    const signal = createStopSignal()
     while (!signal.aborted) {
       process.stdout.write('a line')
       await new Promise((resolve) => setTimeout(resolve, 10))

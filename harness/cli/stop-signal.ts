@@ -9,7 +9,7 @@ const CLOSED = 'a closed output'
  * second Ctrl-C exits without cleaning up.
  * @param afterwards tells the user the consequence of a second Ctrl-C
  */
-export function stopSignal(afterwards = 'the next run removes what is left'): AbortSignal {
+export function createStopSignal(afterwards = 'the next run removes what is left'): AbortSignal {
   const controller = new AbortController()
   let stoppedAt = 0
   const stop = (by: string, exitCode: number) => {

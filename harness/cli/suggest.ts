@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { nearest } from '../lib/nearest.ts'
+import { findSimilarNames } from '../lib/nearest.ts'
 
 /** Words that users may try as commands, and the real commands to suggest. */
 const COMMAND_SYNONYMS: readonly (readonly [words: string, ...commands: string[]])[] = [
@@ -52,7 +52,7 @@ const PROJECT_KEYS: Readonly<Record<string, string>> = {
   '--bucket': 'backups.location',
 }
 
-const MOST_SUGGESTIONS = 3
+const MAX_SUGGESTIONS = 3
 
 /** Returns the error message for an unknown subcommand of `parent`, with suggestions. */
 export function explainCommand(parent: Command, word: string): string {
@@ -61,13 +61,13 @@ export function explainCommand(parent: Command, word: string): string {
     .flatMap(([, ...commands]) => commands)
     .filter((command) => root || command.startsWith(`${parent.name()} `))
     .map((command) => `./drill ${command}`)
-  const below = visibleBelow(parent)
+  const below = listVisibleCommands(parent)
   const names = below.map((command) => command.name())
-  const similar = nearest(word, names).flatMap((name) =>
-    below.filter((command) => command.name() === name).map(pathOf),
+  const similar = findSimilarNames(word, names).flatMap((name) =>
+    below.filter((command) => command.name() === name).map(formatCommandPath),
   )
   const meant = synonyms.length > 0 ? synonyms : [...new Set(similar)]
-  return `unknown command "${word}". ${didYouMean(meant) ?? `See ${pathOf(parent)} --help`}`
+  return `unknown command "${word}". ${didYouMean(meant) ?? `See ${formatCommandPath(parent)} --help`}`
 }
 
 /** Returns the error message for an unknown option, with suggested options or a project key. */
@@ -78,25 +78,27 @@ export function explainOption(command: Command, flag: string): string {
   const synonyms = OPTION_SYNONYMS[flag]?.filter(isKnown) ?? []
   // Compare without the dashes, which would make any two short names look similar.
   const names = known.map((long) => long.slice(2))
-  const similar = nearest(flag.replace(/^-+/, ''), names).map((name) => `--${name}`)
+  const similar = findSimilarNames(flag.replace(/^-+/, ''), names).map((name) => `--${name}`)
   const advice = [
     key && `Set ${key} in vault-drill.yaml ("./drill init" writes one).`,
     didYouMean(key || synonyms.length > 0 ? synonyms : similar),
   ].filter((sentence) => sentence !== undefined)
-  return `unknown option ${flag}. ${advice.join(' ') || `See ${pathOf(command)} --help`}`
+  return `unknown option ${flag}. ${advice.join(' ') || `See ${formatCommandPath(command)} --help`}`
 }
 
 /** Returns the full name of a command: `./drill snapshot test`. */
-export const pathOf = (command: Command): string =>
-  command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+export const formatCommandPath = (command: Command): string =>
+  command.parent === null
+    ? command.name()
+    : `${formatCommandPath(command.parent)} ${command.name()}`
 
-function visibleBelow(parent: Command): readonly Command[] {
+function listVisibleCommands(parent: Command): readonly Command[] {
   const visible = parent.createHelp().visibleCommands(parent)
   const children = parent.commands.filter((command) => visible.includes(command))
-  return [...children, ...children.flatMap(visibleBelow)]
+  return [...children, ...children.flatMap(listVisibleCommands)]
 }
 
 function didYouMean(meant: readonly string[]): string | undefined {
-  const quoted = meant.slice(0, MOST_SUGGESTIONS).map((each) => `"${each}"`)
+  const quoted = meant.slice(0, MAX_SUGGESTIONS).map((each) => `"${each}"`)
   return quoted.length === 0 ? undefined : `Did you mean ${quoted.join(' or ')}?`
 }

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
-import { namesOf } from '../cluster/cluster.ts'
+import { resolveSiteNames } from '../cluster/cluster.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { prepareSandbox, type StartOptions, startSandbox } from '../drill/library/start.ts'
 import { align } from '../lib/columns.ts'
@@ -12,7 +12,7 @@ import type { ClusterOptions } from '../verdict/record/plan.ts'
 import { print, printResultAsJson } from './print.ts'
 import { ON, PROJECT, VERSION } from './run-options.ts'
 import { FOLDER, findSandbox, keepCluster } from './sandbox.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 type UpOptions = StartOptions & { readonly json?: true; readonly compose?: true | string }
 
@@ -38,11 +38,13 @@ export const upCommand = (): Command =>
 
 /** @returns the output of `--json` */
 async function up({ compose, ...given }: UpOptions) {
-  const options = { ...given, signal: stopSignal() }
+  const options = { ...given, signal: createStopSignal() }
   if (compose !== undefined) {
     const { engine, parts, cluster } = await prepareSandbox(options, print, checkCompose)
     const folder = compose === true ? composeFolder : compose
-    print(`cd ${await writeCompose(engine, folder, parts, namesOf(cluster))}\n${COMPOSE_USAGE}`)
+    print(
+      `cd ${await writeCompose(engine, folder, parts, resolveSiteNames(cluster))}\n${COMPOSE_USAGE}`,
+    )
     return undefined
   }
   const present = await findSandbox()

@@ -15,14 +15,14 @@ import { writeReport } from '../report/report.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Event } from '../verdict/record/record.ts'
-import { exitCodeOf } from '../verdict/record/run-file.ts'
+import { chooseExitCode } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
-import { describeEvent, timeOf } from './print-run.ts'
+import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { count, PROJECT } from './run-options.ts'
+import { buildCountParser, PROJECT } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
-import { stopSignal } from './stop-signal.ts'
+import { createStopSignal } from './stop-signal.ts'
 
 type Options = {
   readonly expect?: WatchPlan['watch']['expects']
@@ -47,7 +47,7 @@ export const watchCommand = (): Command =>
         .argParser(parseMs)
         .default(hours(8), '8h'),
     )
-    .option('--rate <n>', 'probes a second; each is a read and a write', count(500), 2)
+    .option('--rate <n>', 'probes a second; each is a read and a write', buildCountParser(500), 2)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
     .action(run)
@@ -84,7 +84,9 @@ async function run(name: string, options: Options): Promise<void> {
     watched,
     options: process.argv.slice(2),
     end: AbortSignal.any([
-      stopSignal('the secrets of the watch then stay, and "./drill report" judges the record'),
+      createStopSignal(
+        'the secrets of the watch then stay, and "./drill report" judges the record',
+      ),
       screen.ended,
     ]),
     onStart: screen.readNotes,
@@ -97,7 +99,7 @@ async function run(name: string, options: Options): Promise<void> {
   const result = await readRun(path, KINDS)
   const [{ verdict }] = result.scenarios as [ScenarioRun]
   print(...describeVerdict(name, verdict), '', `report ${await writeReport(result)}`)
-  process.exitCode = exitCodeOf([verdict], 1)
+  process.exitCode = chooseExitCode([verdict], 1)
 }
 
 /** Prints each change. In a terminal, the prompt for notes shows the nodes and the running outage. */
@@ -156,7 +158,7 @@ class WatchScreen {
 
   #print(at: number, text: string): void {
     this.#clear()
-    print(`${timeOf(at)}  ${text}`)
+    print(`${formatElapsedPrefix(at)}  ${text}`)
     this.#draw()
   }
 

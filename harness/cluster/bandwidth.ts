@@ -1,4 +1,4 @@
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import type { Shell } from './shell.ts'
 
 /**
@@ -36,7 +36,7 @@ const tokenBucket = (bitsPerSecond: number): string =>
 const shape = (shell: Pick<Shell, 'script'>, script: string): Promise<unknown> =>
   shell.script(`set -e; ${script}`).catch((cause) => {
     throw new Error(
-      `the bandwidth cannot be limited: ${messageOf(cause)}. The Docker host needs these kernel modules: modprobe -a sch_tbf sch_ingress cls_u32 act_mirred ifb`,
+      `the bandwidth cannot be limited: ${getErrorMessage(cause)}. The Docker host needs these kernel modules: modprobe -a sch_tbf sch_ingress cls_u32 act_mirred ifb`,
       { cause },
     )
   })

@@ -35,7 +35,7 @@ export type CapabilitiesOf<Cluster> = {
     /** Whether the host of a node exists. Its server may be down. */
     exists(node: string): Promise<boolean>
     /** Returns the ID of a node's data disk, if it has one. A new disk has a new ID. */
-    diskOf(node: string): Promise<string | undefined>
+    findDiskId(node: string): Promise<string | undefined>
     /** Removes the host and its disks. A cluster that `restartsServers` then creates an empty host. */
     destroy(node: string): Promise<void>
     /** Replaces the host with one that has empty disks, and starts its server. */
@@ -43,7 +43,7 @@ export type CapabilitiesOf<Cluster> = {
   }
   readonly power: {
     /** Returns the machine on which a node was last scheduled. Two nodes may share one. */
-    machineOf(node: string): Promise<string>
+    findMachine(node: string): Promise<string>
     isOn(machine: string): Promise<boolean>
     turnOff(machine: string): Promise<void>
     turnOn(machine: string): Promise<void>
@@ -99,7 +99,7 @@ export type CapabilitiesOf<Cluster> = {
     /** Sets the cgroup limit of a node's server, without swap. `undefined` lifts it. */
     limit(node: string, bytes: number | undefined): Promise<void>
     /** Returns the limit in bytes, if one is set. */
-    limitOf(node: string): Promise<number | undefined>
+    getLimit(node: string): Promise<number | undefined>
     /** Whether the server is down because the kernel has killed it for lack of memory. */
     wasKilled(node: string): Promise<boolean>
   }
@@ -115,7 +115,7 @@ export type CapabilitiesOf<Cluster> = {
   }
   readonly pods: {
     /** Returns the UID of a node's pod, if the pod exists. */
-    idOf(node: string): Promise<string | undefined>
+    findPodUid(node: string): Promise<string | undefined>
     /** Force-deletes a pod, and returns at once. Its disk stays. */
     delete(node: string): Promise<void>
   }
@@ -141,15 +141,15 @@ export type CapabilitiesOf<Cluster> = {
     /** Creates a ServiceAccount and its namespace, unless they exist. */
     createAccount(account: ServiceAccount): Promise<void>
     /** Returns `undefined` if the ServiceAccount does not exist. */
-    uidOf(account: ServiceAccount): Promise<string | undefined>
+    findAccountUid(account: ServiceAccount): Promise<string | undefined>
     /** Returns a token with which the pods of the ServiceAccount log in. */
-    tokenOf(account: ServiceAccount): Promise<Secret>
+    getToken(account: ServiceAccount): Promise<Secret>
     /** Returns a token that may call the TokenReview API, and the API server's CA certificate. */
     reviewer(): Promise<{ readonly token: Secret; readonly ca: string }>
   }
   readonly drain: {
     /** `machine` is unset while the pod is not scheduled, and `pod` while it does not exist. */
-    placementOf(node: string): Promise<Placement>
+    getPlacement(node: string): Promise<Placement>
     /** Evicts the pods of one machine after the other, in the background. */
     start(machines: readonly string[]): Promise<void>
     /** Returns the last line that the eviction has printed. */
@@ -225,7 +225,7 @@ export type CapabilitiesOf<Cluster> = {
     /** The unsealing server's API, with its root token. */
     readonly api: VaultApi
     /** Returns the seal token that a node would use if it started now. */
-    tokenOf(node: string): Promise<Secret>
+    getToken(node: string): Promise<Secret>
     kill(): Promise<void>
     /** Starts and unseals the unsealing server, and waits until it serves. */
     start(): Promise<void>

@@ -7,17 +7,17 @@ import type { Cluster } from './cluster.ts'
 type Variables = Readonly<Record<string, string>>
 
 /** OpenBao's clients prefer BAO_ADDR, so an inherited value could lead them to a real cluster. */
-const OF_ADDRESS = ['VAULT_ADDR', 'BAO_ADDR']
-const OF_CA = ['VAULT_CACERT', 'BAO_CACERT', 'NODE_EXTRA_CA_CERTS']
+const ADDRESS_VARIABLES = ['VAULT_ADDR', 'BAO_ADDR']
+const CA_VARIABLES = ['VAULT_CACERT', 'BAO_CACERT', 'NODE_EXTRA_CA_CERTS']
 /** These variables replace a program's trust store, so their file includes the public CAs. */
-const OF_BUNDLE = ['CURL_CA_BUNDLE', 'REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE']
+const BUNDLE_VARIABLES = ['CURL_CA_BUNDLE', 'REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE']
 
 /** All variables that are set for a client. Without TLS, only the addresses are set. */
-export const CLIENT_VARIABLES = [...OF_ADDRESS, ...OF_CA, ...OF_BUNDLE]
+export const CLIENT_VARIABLES = [...ADDRESS_VARIABLES, ...CA_VARIABLES, ...BUNDLE_VARIABLES]
 
 /** Returns the variables and CA files that a container needs to reach the load balancer. */
-export const containerEnvironmentOf = (cluster: Cluster) =>
-  environmentFor(cluster.need('applications').url, cluster, '/etc/vault-drill')
+export const buildContainerEnvironment = (cluster: Cluster) =>
+  buildClientEnvironment(cluster.need('applications').url, cluster, '/etc/vault-drill')
 
 /**
  * Writes the CA files to `folder`, and returns the variables that a program on this host needs to
@@ -26,7 +26,7 @@ export const containerEnvironmentOf = (cluster: Cluster) =>
 export function writeHostEnvironment(cluster: Cluster, folder: string): Variables {
   const { host, port, ca } = cluster.endpoint('balancer')
   const url = `${ca === undefined ? 'http' : 'https'}://${host}:${port}`
-  const { variables, files } = environmentFor(url, cluster, resolve(folder))
+  const { variables, files } = buildClientEnvironment(url, cluster, resolve(folder))
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   for (const { path, content } of files) writeFileSync(path, content)
   // A corporate proxy cannot reach a local container.
@@ -35,7 +35,7 @@ export function writeHostEnvironment(cluster: Cluster, folder: string): Variable
   return { ...variables, NO_PROXY: direct, no_proxy: direct }
 }
 
-function environmentFor(
+function buildClientEnvironment(
   url: string,
   cluster: Cluster,
   folder: string,
@@ -43,11 +43,15 @@ function environmentFor(
   const set = (names: readonly string[], value: string) =>
     Object.fromEntries(names.map((name) => [name, value]))
   const { ca } = cluster.endpoint('balancer')
-  if (ca === undefined) return { variables: set(OF_ADDRESS, url), files: [] }
+  if (ca === undefined) return { variables: set(ADDRESS_VARIABLES, url), files: [] }
   const own = { path: `${folder}/ca.pem`, content: ca }
   const bundle = { path: `${folder}/bundle.pem`, content: [ca, ...rootCertificates, ''].join('\n') }
   return {
-    variables: { ...set(OF_ADDRESS, url), ...set(OF_CA, own.path), ...set(OF_BUNDLE, bundle.path) },
+    variables: {
+      ...set(ADDRESS_VARIABLES, url),
+      ...set(CA_VARIABLES, own.path),
+      ...set(BUNDLE_VARIABLES, bundle.path),
+    },
     files: [own, bundle],
   }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
-import { disksOf } from './disks.ts'
+import { listNodeDisks } from './disks.ts'
 
 const tlsIn = (folder: string) => ({
   ca: `${folder}/ca`,
@@ -22,7 +22,7 @@ test.each([
     ['/srv/v'],
   ],
 ])("a node's disks hold all its files %s", (_, paths, mountPoints) => {
-  const disks = disksOf({ ...DEFAULT_PATHS, ...paths })
+  const disks = listNodeDisks({ ...DEFAULT_PATHS, ...paths })
   expect([...disks.keys()]).toEqual(mountPoints)
   expect(new Set(disks.values()).size).toBe(disks.size)
   expect([...disks.values()]).toContain('data')

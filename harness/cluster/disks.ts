@@ -9,23 +9,23 @@ export const SERVICE_UID = 900
  * Returns the mount point of a node's data disk. Where possible, this is the parent of the Raft
  * folder, so that a procedure can move that folder away and create a new one.
  */
-export const dataDiskOf = ({ data }: SitePaths): string =>
+export const getDataDisk = ({ data }: SitePaths): string =>
   isSystemFolder(dirname(data)) ? data : dirname(data)
 
 /** Returns the mount point of a node's audit disk. */
-export const auditDiskOf = ({ audit }: SitePaths): string => dirname(audit)
+export const getAuditDisk = ({ audit }: SitePaths): string => dirname(audit)
 
 /**
  * Lists the disks that a node's server shares with its shell: mount point → name. The names are
  * `data`, `audit` (unless both have one mount point), and `files-N` for configuration and
  * certificates.
  */
-export function disksOf(paths: SitePaths): ReadonlyMap<string, string> {
+export function listNodeDisks(paths: SitePaths): ReadonlyMap<string, string> {
   const disks = new Map([
-    [auditDiskOf(paths), 'audit'],
-    [dataDiskOf(paths), 'data'],
+    [getAuditDisk(paths), 'audit'],
+    [getDataDisk(paths), 'data'],
   ])
-  for (const folder of fileFoldersOf(paths).toSorted()) {
+  for (const folder of listConfigFolders(paths).toSorted()) {
     if (![...disks.keys()].some((disk) => `${folder}/`.startsWith(`${disk}/`))) {
       disks.set(folder, `files-${disks.size}`)
     }
@@ -34,10 +34,10 @@ export function disksOf(paths: SitePaths): ReadonlyMap<string, string> {
 }
 
 /** Lists the folders that the service user owns, as the official package would create them. */
-export const serviceFoldersOf = (paths: SitePaths): readonly Folder[] =>
-  [...new Set([...disksOf(paths).keys(), ...fileFoldersOf(paths), paths.data])]
+export const listServiceFolders = (paths: SitePaths): readonly Folder[] =>
+  [...new Set([...listNodeDisks(paths).keys(), ...listConfigFolders(paths), paths.data])]
     .toSorted()
     .map((path) => ({ path, owner: SERVICE_UID }))
 
-const fileFoldersOf = ({ config, ca, cert, key }: SitePaths): readonly string[] =>
+const listConfigFolders = ({ config, ca, cert, key }: SitePaths): readonly string[] =>
   [config, ca, cert, key].map((file) => dirname(file))

@@ -5,22 +5,22 @@ import { checkReplication } from './replication.ts'
 import { health, type Initialized, initialize, type VaultApi } from './vault/api.ts'
 
 /** Initializes the running server of a node, and waits until it is the leader. */
-export async function firstLeader(
+export async function initializeLeader(
   cluster: Cluster,
   node: string,
   signal: AbortSignal | undefined,
 ): Promise<Initialized> {
   const { seal = 'awskms', keyShares } = cluster.data.options
   const api = cluster.vault(node)
-  await nodeIs(cluster, node, 'uninitialized', signal)
+  await waitForNodeHealth(cluster, node, 'uninitialized', signal)
   const initialized = await initialize(api.withToken(undefined), seal, signal, keyShares)
   if (seal === 'shamir') await unseal(api, initialized.keys, signal)
-  await nodeIs(cluster, node, 'leader', signal)
+  await waitForNodeHealth(cluster, node, 'leader', signal)
   return initialized
 }
 
 /** Waits until a node has a health status. @throws with its last log lines on exit or timeout */
-export async function nodeIs(
+export async function waitForNodeHealth(
   cluster: Cluster,
   node: string,
   wanted: string,
@@ -62,7 +62,7 @@ export async function withLastLines(
 }
 
 /** Waits until all nodes are voters and a write through the load balancer is acknowledged. */
-export async function clusterServes(
+export async function waitUntilClusterServes(
   cluster: Cluster,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -79,17 +79,21 @@ export async function clusterServes(
   )
 }
 
-/** Restarts the server of a node, and then waits for it with {@link nodeServes}. */
+/** Restarts the server of a node, and then waits for it with {@link waitUntilNodeServes}. */
 export async function restartNode(cluster: Cluster, node: string, wait: Wait): Promise<void> {
   await cluster.server(node).restart()
-  await nodeServes(cluster, node, wait)
+  await waitUntilNodeServes(cluster, node, wait)
 }
 
 /**
  * Waits until a starting server is the leader or a standby. A server with a Shamir seal is
  * unsealed, unless it is waiting for a seal migration.
  */
-export async function nodeServes(cluster: Cluster, node: string, wait: Wait): Promise<void> {
+export async function waitUntilNodeServes(
+  cluster: Cluster,
+  node: string,
+  wait: Wait,
+): Promise<void> {
   const api = cluster.vault(node)
   const serves = async () => {
     const state = await health(api)

@@ -17,7 +17,7 @@ export type Rule = {
 const PROBE_PORT = 9
 
 /** Returns the name of the iptables chain of a fault. */
-export const chainOf = (id: number): string => `DRILL-${id}`
+export const nameChain = (id: number): string => `DRILL-${id}`
 
 /** Adds the rules of a fault to a host. */
 export async function addRules(
@@ -26,7 +26,7 @@ export async function addRules(
   id: number,
   rules: readonly Rule[],
 ): Promise<void> {
-  const target = chainOf(id)
+  const target = nameChain(id)
   const commands = rules.map(async ({ chain, condition, peer }) => {
     const address = peer ? `${chain === 'INPUT' ? '-s' : '-d'} ${await firewall.ip(peer)}` : ''
     return `iptables -w -I ${chain} ${condition} ${address} -j ${target}`
@@ -43,7 +43,7 @@ export async function deleteRules(firewall: Firewall, host: string, words: strin
 }
 
 /** Returns rules that drop all TCP traffic from and to a peer. DNS still works. */
-export const bothWays = (peer: string): readonly Rule[] => [
+export const dropBothWays = (peer: string): readonly Rule[] => [
   { chain: 'INPUT', condition: '-p tcp', peer },
   { chain: 'OUTPUT', condition: '-p tcp', peer },
 ]
@@ -60,12 +60,12 @@ except OSError as error:
 }
 
 /** Implements the capability `partitions` with iptables. */
-export function partitionsBy(
+export function createIptablesPartitions(
   firewall: Firewall,
   { port, clusterPort }: NetworkNames,
 ): Capabilities['partitions'] {
-  function rulesOf({ scope, peers }: Partition): readonly Rule[] {
-    if (scope === 'peers') return peers.flatMap(bothWays)
+  function buildPartitionRules({ scope, peers }: Partition): readonly Rule[] {
+    if (scope === 'peers') return peers.flatMap(dropBothWays)
     if (scope === 'outbound') {
       const condition = `-p tcp -m multiport --dports ${port},${clusterPort},${PROBE_PORT}`
       return peers.map((peer) => ({ chain: 'OUTPUT', condition, peer }))
@@ -78,8 +78,8 @@ export function partitionsBy(
   }
   return {
     prepare: async (node) => void (await firewall.shell(node)),
-    add: (node, id, partition) => addRules(firewall, node, id, rulesOf(partition)),
-    remove: (node, id) => deleteRules(firewall, node, chainOf(id)),
+    add: (node, id, partition) => addRules(firewall, node, id, buildPartitionRules(partition)),
+    remove: (node, id) => deleteRules(firewall, node, nameChain(id)),
     connects: (from, to) => connects(firewall, from, to),
   }
 }

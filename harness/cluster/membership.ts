@@ -10,11 +10,12 @@ export type Members = { readonly id: string; readonly nodes: readonly string[] }
  * case one of them has not yet noticed an election.
  */
 export async function findClusters(cluster: Cluster): Promise<readonly Members[]> {
-  const asked = await Promise.all(cluster.nodes.map((node) => ask(cluster.vault(node))))
+  const asked = await Promise.all(cluster.nodes.map((node) => readMembership(cluster.vault(node))))
   const byId = Map.groupBy(asked.flat(), ({ id }) => id)
   const groups = [...byId].map(async ([id, members]) => {
     const leaders = members.filter(({ isLeader }) => isLeader)
-    const peers = leaders.length > 1 ? leaders.map(({ node }) => peersOf(cluster.vault(node))) : []
+    const peers =
+      leaders.length > 1 ? leaders.map(({ node }) => readPeerIds(cluster.vault(node))) : []
     // A split lists only the leaders, because the ID does not show which one a standby follows.
     const isSplit = new Set((await Promise.all(peers)).flat()).size > 1
     const parts = isSplit ? leaders.map((leader) => [leader]) : [members]
@@ -30,7 +31,7 @@ export function describeClusters(clusters: readonly Members[]): string {
 }
 
 /** Reads a node's cluster ID and role. Returns `[]` if the node is unreachable or has no ID. */
-async function ask(api: VaultApi) {
+async function readMembership(api: VaultApi) {
   type Response = { readonly cluster_id?: string; readonly standby: boolean }
   const path = 'sys/health?standbyok=true&perfstandbyok=true&haunhealthycode=200'
   const response = await api.call<Response>('GET', path, { withinMs: 1000 }).catch(() => undefined)
@@ -39,7 +40,7 @@ async function ask(api: VaultApi) {
 }
 
 /** Returns a leader's Raft peers as one string, or `[]` on an error, such as after a step-down. */
-async function peersOf(api: VaultApi): Promise<readonly string[]> {
+async function readPeerIds(api: VaultApi): Promise<readonly string[]> {
   type Response = { data: { config: { servers: readonly { node_id: string }[] } } }
   const response = await api
     .call<Response>('GET', 'sys/storage/raft/configuration', { withinMs: 2000 })

@@ -1,6 +1,6 @@
 import { Secret } from '../lib/secret.ts'
 import { seconds } from '../lib/time.ts'
-import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
+import { describeLastSeen, NotYet, until, WaitTimeoutError } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Cluster } from './cluster.ts'
 import type { VaultApi } from './vault/api.ts'
@@ -44,7 +44,7 @@ export async function checkNamespace(
   const found = await until('the namespace is read', () => readNamespace(root), wait).then(
     () => 'yes',
     (error: unknown) => {
-      if (error instanceof NeverHappened) return lastSeen(error)
+      if (error instanceof WaitTimeoutError) return describeLastSeen(error)
       throw error
     },
   )

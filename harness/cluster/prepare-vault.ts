@@ -5,7 +5,7 @@ import { seedNamespace } from './namespace.ts'
 import type { VaultApi } from './vault/api.ts'
 import { hasFeature, products } from './vault/products.ts'
 
-type Wanted = Pick<ClusterOptions, 'policies'> & {
+type VaultSetup = Pick<ClusterOptions, 'policies'> & {
   readonly product: Product
   readonly version: string
   /** Audit devices: name → file on each node. */
@@ -18,7 +18,7 @@ type Wanted = Pick<ClusterOptions, 'policies'> & {
  */
 export async function prepareVault(
   root: VaultApi,
-  { product, version, audit, policies }: Wanted,
+  { product, version, audit, policies }: VaultSetup,
   signal: AbortSignal | undefined,
 ): Promise<Secret> {
   const verbs = await root.verbs({ withinMs: 10_000, signal })

@@ -13,16 +13,16 @@ export const SECOND_REGION: Region = { name: REPLICA_REGION, balancer: 'west-bal
 const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
 
 /** Lists the nodes of a region. The first region uses `site.hosts`. */
-export const nodesIn = (region: Region, { hosts }: NetworkNames): readonly string[] =>
+export const listRegionNodes = (region: Region, { hosts }: NetworkNames): readonly string[] =>
   region === SECOND_REGION ? WEST_NODES : hosts
 
-export const regionOf = (netns: string): Region =>
+export const getHostRegion = (netns: string): Region =>
   [...WEST_NODES, SECOND_REGION.balancer].includes(netns) ? SECOND_REGION : FIRST_REGION
 
 /** Returns the DNS zone: `example.com` for both `vault.example.com` and `example.com`. */
-export const zoneOf = ({ hostname }: NetworkNames): string =>
+export const getDnsZone = ({ hostname }: NetworkNames): string =>
   hostname.replace(/^[^.]+\.(?=.*\.)/, '')
 
 /** Returns the DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
-export const balancerNameOf = (region: Region, names: NetworkNames): string =>
-  `lb.${region.name}.${zoneOf(names)}`
+export const getBalancerName = (region: Region, names: NetworkNames): string =>
+  `lb.${region.name}.${getDnsZone(names)}`

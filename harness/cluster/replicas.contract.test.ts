@@ -5,7 +5,7 @@ import { connectEngine } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
 import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
-import { compareCopies } from './replicas.ts'
+import { compareReplicas } from './replicas.ts'
 
 const run = `copies-test-${process.pid}`
 const engine = await connectEngine()
@@ -37,7 +37,7 @@ const write = () =>
 
 test('a healthy cluster has the same data on all disks', async () => {
   await write()
-  const { entries, different } = await compareCopies(cluster)
+  const { entries, different } = await compareReplicas(cluster)
   expect(entries).toBeGreaterThan(40)
   expect(different).toEqual([])
 })
@@ -46,7 +46,7 @@ test('a node that lags is waited for', async () => {
   const server = cluster.server(standby).raw
   await server.pause()
   await write()
-  const compared = compareCopies(cluster)
+  const compared = compareReplicas(cluster)
   setTimeout(() => server.unpause(), 1000)
   expect(await compared).toMatchObject({ different: [] })
 })
@@ -62,7 +62,7 @@ for name in re.finditer(b'sys/policy/tenant-access', data):
     file.write(bytes([data[name.end() + 60] ^ 1]))`
   const tools = await cluster.need('rootShell').open(standby)
   await tools.script(`python3 -c "${change}"`)
-  expect(await compareCopies(cluster)).toMatchObject({
+  expect(await compareReplicas(cluster)).toMatchObject({
     different: [{ node: standby, entries: 1, example: 'data/sys/policy/tenant-access' }],
   })
 })

@@ -1,5 +1,5 @@
-import { maxOf } from '../lib/extremes.ts'
-import { varintAt } from '../lib/protobuf.ts'
+import { findMax } from '../lib/extremes.ts'
+import { decodeVarint } from '../lib/protobuf.ts'
 import { NotYet } from '../lib/until.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 
@@ -64,7 +64,7 @@ export function checkReplicas({ entries, different }: Comparison): EventBody {
     saw: `${counts.join(' and ') || 'none'} differ`,
     detail: different.map(({ node, example }) => `${node}: ${example}`).join(', '),
     entries,
-    different: maxOf([0, ...different.map((each) => each.entries)]),
+    different: findMax([0, ...different.map((each) => each.entries)]),
   }
 }
 
@@ -111,7 +111,7 @@ function describe(position: string | null | undefined): string {
   if (typeof position !== 'string') return 'in a write'
   const stored = Buffer.from(position, 'hex')
   // Protobuf: field 1 is the term, field 2 the index. Each follows a one-byte tag.
-  const term = varintAt(stored, 1)
-  const index = varintAt(stored, (term?.end ?? 0) + 1)
+  const term = decodeVarint(stored, 1)
+  const index = decodeVarint(stored, (term?.end ?? 0) + 1)
   return `at entry ${index?.number} of term ${term?.number}`
 }

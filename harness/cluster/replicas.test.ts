@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest'
 import { Clock } from '../lib/time.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
 import { checkReplicas } from './replicas.decide.ts'
-import { type Disk, readDisk, recordCopies } from './replicas.ts'
+import { type Disk, readDisk, recordReplicas } from './replicas.ts'
 
 /**
  * Written by bbolt 1.4 in six transactions, with pages of 1 KiB: a tree of several levels, a value
@@ -49,7 +49,7 @@ async function compareDisks(disks: readonly Disk[]) {
     need: () => ({ open }),
   }
   const events = new EventLog(mkdtempSync(join(folder, 'run-')), new Clock())
-  await recordCopies(cluster, events).finally(() => events.close())
+  await recordReplicas(cluster, events).finally(() => events.close())
   return events.all[0]
 }
 

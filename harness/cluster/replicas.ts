@@ -20,17 +20,17 @@ export type Disk = {
   readonly shell: Pick<Shell, 'exec'>
 }
 
-/** Records the result of {@link compareCopies} for the judge. */
-export async function recordCopies(cluster: Nodes, events: EventLog, signal?: AbortSignal) {
-  events.add(decide.checkReplicas(await compareCopies(cluster, signal)))
+/** Records the result of {@link compareReplicas} for the judge. */
+export async function recordReplicas(cluster: Nodes, events: EventLog, signal?: AbortSignal) {
+  events.add(decide.checkReplicas(await compareReplicas(cluster, signal)))
 }
 
 /**
  * Compares the replicas, entry by entry. Nodes that have applied the Raft log up to the same
  * index must have the same data. A lagging node has 20 s to catch up.
- * @throws {NeverHappened} when a node keeps lagging, or its data cannot be read
+ * @throws {WaitTimeoutError} when a node keeps lagging, or its data cannot be read
  */
-export async function compareCopies(cluster: Nodes, signal?: AbortSignal) {
+export async function compareReplicas(cluster: Nodes, signal?: AbortSignal) {
   const file = `${cluster.paths.data}/vault.db`
   const opened = cluster.nodes.map(async (node) => {
     return { node, file, shell: await cluster.need('rootShell').open(node) }

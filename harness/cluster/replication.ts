@@ -1,5 +1,5 @@
 import { seconds } from '../lib/time.ts'
-import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
+import { describeLastSeen, NotYet, until, WaitTimeoutError } from '../lib/until.ts'
 import type { Cluster } from './cluster.ts'
 import * as decide from './replication.decide.ts'
 
@@ -18,16 +18,16 @@ export async function checkReplication(
   const healths = await cluster.healths()
   const leader = cluster.nodes.find((node) => healths.get(node) === 'leader')
   if (leader === undefined) throw new NotYet('there is no leader')
-  const wanted = await appliedIndexOf(cluster, leader)
+  const wanted = await readAppliedIndex(cluster, leader)
   const haveApplied = () =>
-    decide.haveApplied(wanted, nodes, (node) => appliedIndexOf(cluster, node))
+    decide.haveApplied(wanted, nodes, (node) => readAppliedIndex(cluster, node))
   await until('they follow', haveApplied, { withinMs: seconds(2), signal }).catch((error) => {
-    throw error instanceof NeverHappened ? new NotYet(lastSeen(error)) : error
+    throw error instanceof WaitTimeoutError ? new NotYet(describeLastSeen(error)) : error
   })
 }
 
 /** Returns the last Raft index that a node has applied. @throws {NotYet} if it reports none */
-export async function appliedIndexOf(cluster: Cluster, node: string): Promise<number> {
+export async function readAppliedIndex(cluster: Cluster, node: string): Promise<number> {
   type Leader = { readonly raft_applied_index?: number }
   const { raft_applied_index: index } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')
   if (index === undefined) throw new NotYet(`${node} reports no applied index`)

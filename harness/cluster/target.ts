@@ -9,7 +9,7 @@ import type {
 } from '../verdict/record/plan.ts'
 import type { Capability } from './capabilities.ts'
 import type { Stub } from './stubs/stub.ts'
-import type { Sandbox } from './vault/adapt-config.ts'
+import type { NodeOverrides } from './vault/adapt-config.ts'
 
 /** What manages the servers. The runbook has the verbs of each in `lib/<platform>.sh`. */
 export const PLATFORMS = ['systemd', 'kubernetes'] as const
@@ -69,8 +69,8 @@ export type Target = {
    */
   readonly dropsStandbyWithinMs?: number
   /** Returns the site's names, with the platform's own values where the platform dictates them. */
-  namesOf(site: SiteNames): SiteNames
-  nodesOf(product: Product, options: ClusterOptions): readonly string[]
+  adaptNames(site: SiteNames): SiteNames
+  listNodeNames(product: Product, options: ClusterOptions): readonly string[]
   /** Returns an option that the target does not support, such as `5 nodes`, if there is one. */
   lacks(options: ClusterOptions): string | undefined
   /** The scenarios of `nightly`, if the whole suite is too slow here. `weekly` gets the rest. */
@@ -81,7 +81,7 @@ export type Target = {
 
 /** A target on which the drill starts its own clusters. `--on` and the project's `targets` name it. */
 export type SandboxTarget = Target & {
-  filesOf(project: Project): ServerFiles
+  listServerFiles(project: Project): ServerFiles
   /** @throws {WrongInput} that names a file that the drill cannot use */
   read(files: ServerFiles, product: string | undefined): Servers
   /** Runs the checks that need network access. @throws {WrongInput} */
@@ -89,7 +89,11 @@ export type SandboxTarget = Target & {
   /** Whether the platform adds `disable_mlock` and a node's addresses to the configuration. */
   readonly completesConfig: boolean
   /** Returns the values that replace the user's on a node, with placeholders for per-node values. */
-  sandboxOf(release: Release, options: ClusterOptions, plugin: string | undefined): Sandbox
+  buildOverrides(
+    release: Release,
+    options: ClusterOptions,
+    plugin: string | undefined,
+  ): NodeOverrides
   /** Returns why this engine cannot run such a cluster, with a hint, or `undefined` if it can. */
   obstacle(engine: Engine, options: ClusterOptions): string | undefined
   /** The images that this target needs, in addition to the images that all targets need. */

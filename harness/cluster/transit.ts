@@ -24,7 +24,7 @@ export type TransitData = {
 export const ANY_TRANSIT_ADDRESS = 'https://<unsealing server>:8200'
 
 /** Returns the auto-unseal that the options select, or `undefined` for a Shamir seal. */
-export function autoUnsealFor(
+export function chooseAutoUnseal(
   { seal = 'awskms' }: ClusterOptions,
   kms: KmsSeal,
   transit: TransitSeal = { address: ANY_TRANSIT_ADDRESS },
@@ -33,9 +33,9 @@ export function autoUnsealFor(
 }
 
 /** Lists the tokens and keys of the unsealing server, which must not appear in a run's files. */
-export const transitSecretsOf = (transit: TransitData | undefined): readonly Secret[] =>
+export const listTransitSecrets = (transit: TransitData | undefined): readonly Secret[] =>
   transit ? [transit.rootToken, transit.token, transit.issuerToken, ...transit.keys] : []
 
 /** Lists the files that a host needs to trust the unsealing server. */
-export const transitFilesOf = (transit: TransitData | undefined): readonly File[] =>
+export const listTransitFiles = (transit: TransitData | undefined): readonly File[] =>
   transit ? [{ path: TRANSIT.caFile, content: transit.endpoint.ca }] : []

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { plainValueOf } from '../lib/yaml.ts'
+import { convertYaml } from '../lib/yaml.ts'
 import type { Replacement, UserAlerts } from '../verdict/record/plan.ts'
 
 /** Validates only the fields that the drill reads. Prometheus validates the rest. */
@@ -26,10 +26,10 @@ export function readAlerts(
   file: string,
   labels: UserAlerts['labels'] = {},
 ): { readonly alerts: UserAlerts; readonly replacements: readonly Replacement[] } {
-  const all = groupsIn(text)
+  const all = parseGroups(text)
   const recorded = all.flatMap(({ rules }) => rules ?? []).filter(({ record }) => record)
   const isUseful = (rule: Rule) => !rule.alert || isAboutVault(rule, recorded, labels)
-  const replacements = alertsIn(all)
+  const replacements = listAlertRules(all)
     .filter((rule) => !isUseful(rule))
     .map(({ alert }): Replacement => {
       return { file, setting: String(alert), written: `alert: ${alert}`, reason: 'outside-service' }
@@ -42,9 +42,9 @@ export function readAlerts(
     if (isRepeated) replacements.push({ file, setting: 'groups.name', ...names, reason: 'sandbox' })
     return { ...group, name, rules: (group.rules ?? []).filter(isUseful) }
   })
-  if (alertsIn(groups).length === 0) {
+  if (listAlertRules(groups).length === 0) {
     throw new WrongInput(
-      alertsIn(all).length === 0
+      listAlertRules(all).length === 0
         ? 'it has no rule with `alert:`'
         : 'no alert in it reads metrics of Vault, such as vault_core_unsealed or up{job="vault"}. The drill has no other metrics',
     )
@@ -53,7 +53,8 @@ export function readAlerts(
   for (const { interval, rules } of groups) {
     for (const rule of rules.filter(({ alert }) => alert)) {
       // Prometheus evaluates a rule once per interval, and again when `for` has passed.
-      const ms = durationOf(rule.for) + 2 * durationOf(interval) + DELIVERY_MS
+      const ms =
+        parsePrometheusDuration(rule.for) + 2 * parsePrometheusDuration(interval) + DELIVERY_MS
       withinMs[String(rule.alert)] = Math.max(ms, withinMs[String(rule.alert)] ?? 0)
     }
   }
@@ -66,7 +67,7 @@ export function readAlerts(
 /** The time allowed for scraping, rule evaluation and delivery by Alertmanager. */
 const DELIVERY_MS = minutes(2)
 
-const alertsIn = (groups: readonly Group[]): readonly Rule[] =>
+const listAlertRules = (groups: readonly Group[]): readonly Rule[] =>
   groups.flatMap(({ rules }) => rules ?? []).filter(({ alert }) => alert)
 
 /**
@@ -78,7 +79,7 @@ function isAboutVault(
   recorded: readonly Rule[],
   { job }: UserAlerts['labels'],
 ): boolean {
-  const text = readBy(rule, recorded)
+  const text = expandExpression(rule, recorded)
   const reached = [...text.matchAll(/(?<![\w:])up(?![\w:])\s*(\{[^}]*\})?/g)]
   return (
     /\b(vault|bao|openbao)[_:]/.test(text.replaceAll(/\{[^}]*\}|"[^"]*"/g, '')) ||
@@ -92,14 +93,14 @@ function isAboutVault(
 }
 
 /** Returns the expression of a rule, followed by the recording rules that it depends on. */
-function readBy({ expr }: Rule, recorded: readonly Rule[]): string {
+function expandExpression({ expr }: Rule, recorded: readonly Rule[]): string {
   const metrics: readonly string[] = String(expr).match(/[\w:]+/g) ?? []
   const isRead = ({ record }: Rule) => metrics.includes(String(record))
   const others = recorded.filter((rule) => !isRead(rule))
-  return [expr, ...recorded.filter(isRead).map((rule) => readBy(rule, others))].join('\n')
+  return [expr, ...recorded.filter(isRead).map((rule) => expandExpression(rule, others))].join('\n')
 }
 
-function groupsIn(text: string): readonly Group[] {
+function parseGroups(text: string): readonly Group[] {
   return [...parseAllDocuments(text)].flatMap((document) => {
     const [error] = document.errors
     if (error !== undefined) {
@@ -112,12 +113,13 @@ function groupsIn(text: string): readonly Group[] {
           : error.message.split(' at line')[0]
       throw new WrongInput(`line ${line}: ${problem}`)
     }
-    return groupsBelow(plainValueOf(document, text), [])
+    return findGroups(convertYaml(document, text), [])
   })
 }
 
-function groupsBelow(value: unknown, field: readonly PropertyKey[]): readonly Group[] {
-  if (typeof value === 'string') return /^groups:/m.test(value) ? groupsInside(value, field) : []
+function findGroups(value: unknown, field: readonly PropertyKey[]): readonly Group[] {
+  if (typeof value === 'string')
+    return /^groups:/m.test(value) ? parseEmbeddedGroups(value, field) : []
   if (typeof value !== 'object' || value === null) return []
   // Values of the official charts and Ansible variables list rules without groups.
   if (Array.isArray(value) && value.some((each) => each?.alert)) {
@@ -126,14 +128,14 @@ function groupsBelow(value: unknown, field: readonly PropertyKey[]): readonly Gr
   const { groups } = value as { groups?: unknown }
   if (Array.isArray(groups)) return checkShape(z.array(Group), groups, [...field, 'groups'])
   return Object.entries(value).flatMap(([key, each]) =>
-    groupsBelow(each, [...field, Array.isArray(value) ? Number(key) : key]),
+    findGroups(each, [...field, Array.isArray(value) ? Number(key) : key]),
   )
 }
 
 /** Parses a rule file embedded as a string, as in a ConfigMap. Line numbers count from its start. */
-function groupsInside(text: string, field: readonly PropertyKey[]): readonly Group[] {
+function parseEmbeddedGroups(text: string, field: readonly PropertyKey[]): readonly Group[] {
   try {
-    return groupsIn(text)
+    return parseGroups(text)
   } catch (error) {
     if (!(error instanceof WrongInput)) throw error
     throw new WrongInput(`in ${z.core.toDotPath(field)}, ${error.message}`)
@@ -141,4 +143,4 @@ function groupsInside(text: string, field: readonly PropertyKey[]): readonly Gro
 }
 
 /** Converts a Prometheus duration such as `1h30m` to milliseconds. */
-const durationOf = (text: Rule['for']): number => parseDuration(String(text)) ?? 0
+const parsePrometheusDuration = (text: Rule['for']): number => parseDuration(String(text)) ?? 0

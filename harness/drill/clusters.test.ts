@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { failover, noOutage, rto } from '../project/objective-factories.ts'
-import { isLeftIntact, timesElection } from './clusters.ts'
+import { isLeftIntact, measuresFailover } from './clusters.ts'
 
 test.each([
   ['made-leader-crash-passed', true],
@@ -25,5 +25,5 @@ test.each([
   ['an RTO', rto(60_000), false],
   ['any outage', noOutage(), false],
 ])('a limit for %s: a new cluster or not', (_, objective, isNew) => {
-  expect(timesElection({ objectives: [objective] })).toBe(isNew)
+  expect(measuresFailover({ objectives: [objective] })).toBe(isNew)
 })

@@ -5,22 +5,22 @@ import { allOrNone } from '../lib/all-or-none.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
 import { hours, minutes } from '../lib/time.ts'
-import { type Engine, EngineMissing, memoryFor } from '../sandbox/engine/engine.ts'
+import { type Engine, EngineMissing, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import {
   type Image,
   ImageMissing,
   type ImageName,
   type ImageOptions,
-  releaseOf,
   resolveImages,
+  resolveRelease,
 } from '../sandbox/images/images.ts'
 import {
+  getTarget,
   isReplaceable,
   replaceCluster,
   startAnyCluster,
   TARGETS,
-  targetNamed,
 } from '../sandbox/targets.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
@@ -52,11 +52,11 @@ export async function resolveClusterImages(
     database: clusters.some(({ database }) => database),
   }
   const obstacle = clusters
-    .map((cluster) => targetNamed(cluster.target).obstacle(engine, cluster))
+    .map((cluster) => getTarget(cluster.target).obstacle(engine, cluster))
     .find(Boolean)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
   const ofTargets = new Set(
-    clusters.flatMap((cluster) => targetNamed(cluster.target).images as ImageName[]),
+    clusters.flatMap((cluster) => getTarget(cluster.target).images as ImageName[]),
   )
   const wanted = [
     ...(Object.keys(parts) as ImageName[]).filter((name) => parts[name]),
@@ -81,7 +81,10 @@ export async function resolveClusterImages(
 }
 
 /** Returns the images for a cluster that runs this release. */
-export function imagesOf({ product, version }: Pick<Plan, 'product' | 'version'>, all: RunImages) {
+export function pickImages(
+  { product, version }: Pick<Plan, 'product' | 'version'>,
+  all: RunImages,
+) {
   const server = all.servers.find((image) => image.name === product && image.version === version)
   if (server === undefined) throw new Error(`there is no image of ${product} ${version}`)
   return { ...all, server }
@@ -95,7 +98,7 @@ export async function chooseServers(
 ): Promise<readonly Release[]> {
   const chosen = asked === 'auto' ? await chooseProduct(engine, { ...options, version }) : asked
   const products: readonly Product[] = chosen === 'both' ? ['openbao', 'vault'] : [chosen]
-  return products.map((product) => ({ product, version: releaseOf(product, version) }))
+  return products.map((product) => ({ product, version: resolveRelease(product, version) }))
 }
 
 /** Returns Vault if its image is available, and otherwise OpenBao. */
@@ -152,7 +155,7 @@ export class Clusters {
 
   /** Registers upcoming scenarios. A returned cluster that none of them needs is removed. */
   expect(plans: readonly ClusterPlan[]): void {
-    for (const plan of plans) this.#count(keyOf(plan), 1)
+    for (const plan of plans) this.#count(buildPoolKey(plan), 1)
   }
 
   /** Tokens and keys of all clusters of this run. None of them may appear in its files. */
@@ -165,11 +168,11 @@ export class Clusters {
   }
 
   async take(plan: ClusterPlan): Promise<Taken> {
-    const key = keyOf(plan)
+    const key = buildPoolKey(plan)
     this.#count(key, -1)
     const index = this.#free.findIndex((free) => free.key === key)
     const [known] = index < 0 ? [] : this.#free.splice(index, 1)
-    if (known !== undefined && !timesElection(plan)) {
+    if (known !== undefined && !measuresFailover(plan)) {
       return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
     }
     const start = this.#start(plan, this.#starts.length + 1, known?.cluster)
@@ -181,7 +184,7 @@ export class Clusters {
   async #start(plan: ClusterPlan, number: number, retired?: Cluster) {
     this.#signal.throwIfAborted()
     const from = performance.now()
-    const options = { ...plan, images: imagesOf(plan, this.#images), signal: this.#signal }
+    const options = { ...plan, images: pickImages(plan, this.#images), signal: this.#signal }
     const used = retired ?? this.#takeReplaceable()
     let cluster = used && isReplaceable(used) ? await replaceCluster(used, options) : undefined
     if (cluster === undefined) {
@@ -193,7 +196,7 @@ export class Clusters {
     }
     // Latency depends on a cluster's data and history, so each load gets a new cluster.
     if (plan.load !== undefined) cluster.isReusable = false
-    this.#started.set(cluster, { key: keyOf(plan), from })
+    this.#started.set(cluster, { key: buildPoolKey(plan), from })
     return { cluster, bootMs: Math.round(performance.now() - from) }
   }
 
@@ -257,7 +260,7 @@ export const isLeftIntact = ({ result, runAgainAlone }: Verdict): boolean =>
  * Whether a scenario measures a failover, and so needs a new cluster. A server keeps up to three
  * stale Raft connections to a peer that was restarted, and each costs it one election round.
  */
-export const timesElection = ({ objectives = [] }: Pick<ClusterPlan, 'objectives'>): boolean =>
+export const measuresFailover = ({ objectives = [] }: Pick<ClusterPlan, 'objectives'>): boolean =>
   objectives.some(
     (each) =>
       (each.kind === 'recovery' && each.isFailover) ||
@@ -270,15 +273,15 @@ type ClusterPlan = Partial<Pick<Plan, 'objectives'>> &
 type Taken = { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
 
 /** Returns the pool key. Scenarios with the same key can share a cluster. */
-export const keyOf = ({ product, version, upgradeTo, cluster, load }: ClusterPlan): string =>
+export const buildPoolKey = ({ product, version, upgradeTo, cluster, load }: ClusterPlan): string =>
   JSON.stringify([product, version, upgradeTo, cluster, load])
 
 /**
  * Returns how many scenarios can run in parallel. Each needs one core and 0.75 GiB. With three
  * scenarios on two cores, many verdicts were inconclusive.
  */
-export const defaultParallelism = (engine: Engine, target = TARGETS[0]): number => {
+export const chooseParallelism = (engine: Engine, target = TARGETS[0]): number => {
   const cores = Math.min(availableParallelism(), engine.cores)
-  const fits = Math.min(cores, Math.floor(memoryFor(engine) / (0.75 * 2 ** 30)))
+  const fits = Math.min(cores, Math.floor(getAvailableMemory(engine) / (0.75 * 2 ** 30)))
   return Math.max(1, Math.min(12, Math.floor(fits / target.cores)))
 }

@@ -2,9 +2,9 @@ import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
-import { isBug, messageOf, TimedOut } from '../lib/until.ts'
+import { getErrorMessage, isBug, TimedOut } from '../lib/until.ts'
 import { StepFailed } from '../runbook/operator.ts'
-import { ExecTooSlow, isOfDocker } from '../sandbox/engine/containers.ts'
+import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
 import type { Blame, EventBody } from '../verdict/record/record.ts'
 import { ApplicationFailed } from './applications/instance.ts'
 import { PostconditionMissed } from './checks/procedure-checks.ts'
@@ -14,10 +14,10 @@ import { ProcessFailed } from './traffic/child-process.ts'
  * Converts the error of a task into an event. The judge reads only `blame` and `kind`.
  * @param blame who is at fault, unless the type of the error says otherwise
  */
-export function errorEvent(blame: Blame, error: unknown): EventBody {
-  const place = isBug(error) ? placeInScenario(error as Error) : undefined
+export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
+  const place = isBug(error) ? findScenarioFrame(error as Error) : undefined
   if (place !== undefined && (error as Error).name === 'AssertionError') {
-    const message = `${place}: ${messageOf(error).replaceAll(/\s+/g, ' ').trim()}`
+    const message = `${place}: ${getErrorMessage(error).replaceAll(/\s+/g, ' ').trim()}`
     return { type: 'error', blame: 'cluster', kind: 'assertion', message }
   }
   if (error instanceof ApplicationFailed) {
@@ -26,9 +26,9 @@ export function errorEvent(blame: Blame, error: unknown): EventBody {
   if (error instanceof PostconditionMissed) {
     return { type: 'error', blame: 'cluster', kind: 'postcondition', message: error.message }
   }
-  const isHarness = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
+  const isHarness = error instanceof ProcessFailed || isBug(error) || isDockerError(error)
   // The runtime quotes the data that it could not handle, as in an error of JSON.parse.
-  const message = isBug(error) ? markForeign(messageOf(error)) : messageOf(error)
+  const message = isBug(error) ? markForeign(getErrorMessage(error)) : getErrorMessage(error)
   return {
     type: 'error',
     blame: isHarness ? 'harness' : blame,
@@ -39,13 +39,13 @@ export function errorEvent(blame: Blame, error: unknown): EventBody {
 
 const isTimeout = (error: unknown): boolean =>
   error instanceof TimedOut ||
-  error instanceof ExecTooSlow ||
+  error instanceof ExecTimeoutError ||
   (error instanceof RequestFailed && error.isTimeout)
 
 const HARNESS = join(import.meta.dirname, '..')
 
 /** Returns the innermost stack frame outside the harness and libraries, as `my.scenario.ts:12`. */
-function placeInScenario({ stack = '' }: Error): string | undefined {
+function findScenarioFrame({ stack = '' }: Error): string | undefined {
   for (const [, file = '', line] of stack.matchAll(
     /^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm,
   )) {

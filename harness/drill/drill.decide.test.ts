@@ -1,6 +1,6 @@
 import { testDecision } from '../../tests/support/test-decision.ts'
 import { Secret } from '../lib/secret.ts'
-import { ExecTooSlow } from '../sandbox/engine/containers.ts'
+import { ExecTimeoutError } from '../sandbox/engine/containers.ts'
 import * as decide from './drill.decide.ts'
 
 const event = (expected: string, found: string, holds: boolean) => ({
@@ -31,7 +31,7 @@ testDecision(decide.check, [
 ])
 
 const ofEngine = Object.assign(new Error('server error'), { statusCode: 500 })
-const hang = new ExecTooSlow('operator', ['backup'], 1000)
+const hang = new ExecTimeoutError('operator', ['backup'], 1000)
 
 testDecision(decide.describeFailure, [
   ['a request fails', [new Error('sealed')], 'failed: sealed'],

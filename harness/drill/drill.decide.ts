@@ -1,13 +1,13 @@
 import { Secret } from '../lib/secret.ts'
-import { isBug, messageOf } from '../lib/until.ts'
-import { ExecTooSlow, isOfDocker } from '../sandbox/engine/containers.ts'
-import { type CheckTitle, checkOf } from '../verdict/record/record.ts'
+import { getErrorMessage, isBug } from '../lib/until.ts'
+import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
+import { type CheckTitle, normalizeCheckTitle } from '../verdict/record/record.ts'
 
 /** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
 export function check(title: CheckTitle, expected: unknown, found: unknown) {
   const outcome = toJson(expected, reveal) === toJson(found, reveal) ? 'met' : 'missed'
   const texts = { expected: asText(expected), saw: asText(found) }
-  return { type: 'check', kind: 'fact', ...checkOf(title), ...texts, outcome } as const
+  return { type: 'check', kind: 'fact', ...normalizeCheckTitle(title), ...texts, outcome } as const
 }
 
 /** In plain JSON, all Sets, all Maps and all Secrets are equal. */
@@ -25,6 +25,6 @@ const asText = (value: unknown): string =>
 /** Turns an error into what a check has found. @throws an error that says nothing about the cluster */
 export function describeFailure(error: unknown): string {
   // A job that hangs is a result, too.
-  if (isBug(error) || (isOfDocker(error) && !(error instanceof ExecTooSlow))) throw error
-  return `failed: ${messageOf(error)}`
+  if (isBug(error) || (isDockerError(error) && !(error instanceof ExecTimeoutError))) throw error
+  return `failed: ${getErrorMessage(error)}`
 }

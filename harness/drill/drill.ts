@@ -1,23 +1,23 @@
 import type { Cluster } from '../cluster/cluster.ts'
-import { nodeServes, restartNode } from '../cluster/form-cluster.ts'
-import { type Alert, procedureOf } from '../cluster/monitoring.ts'
+import { restartNode, waitUntilNodeServes } from '../cluster/form-cluster.ts'
+import { type Alert, findAlertProcedure } from '../cluster/monitoring.ts'
 import { choose } from '../lib/choose.ts'
 import { hours, minutes, seconds } from '../lib/time.ts'
 import { NotYet, pause, until } from '../lib/until.ts'
-import { findProcedure, originOf } from '../runbook/find-procedure.ts'
+import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
 import type { Tool } from '../runbook/stubs/stubs.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
-import { faultsOf, ofType } from '../verdict/judge/timeline.ts'
+import { listInjectedFaults, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import { BY_HAND, type CheckTitle } from '../verdict/record/record.ts'
-import { nameOfPerson } from '../verdict/record/signature.ts'
+import { parsePersonName } from '../verdict/record/signature.ts'
 import type { Applications } from './applications/applications.ts'
 import { type Check, runCheck } from './checks/check.ts'
 import { prepareChecks } from './checks/postconditions/condition.ts'
-import { conditionsOf } from './checks/postconditions/table.ts'
+import { listConditions } from './checks/postconditions/table.ts'
 import { ProcedureChecks } from './checks/procedure-checks.ts'
 import { readInventory } from './checks/side-effects/inventory.ts'
 import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
@@ -26,19 +26,19 @@ import * as decide from './drill.decide.ts'
 import {
   describeFault,
   type Fault,
+  formatPlannedFault,
   healFaults,
   injectFaults,
-  inShort,
-  nameOf,
   type PlannedFault,
   planFault,
   probe,
-  untilGone,
+  summarizeProbes,
+  waitUntilFaultGone,
 } from './faults/fault.ts'
 import { freeze, stepDown } from './faults/processes.ts'
 import { playGameDay } from './game-day.ts'
 import type { Plan } from './record/plan.ts'
-import { timeForFailover, timeForRecovery } from './timeouts.ts'
+import { getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import type { Clients } from './traffic/start-clients.ts'
 
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
@@ -129,7 +129,7 @@ export class Drill {
     const { plan, clients, applications, events, checkFaults, hooks, signal } = this.#parts
     checkFaults?.(faults)
     await this.checkPostconditions()
-    await this.startNewCopies()
+    await this.startNewInstances()
     await hooks?.checkBeforeFault()
     const { sideEffects } = this.#checks
     // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
@@ -149,7 +149,7 @@ export class Drill {
       await pause(1000, signal)
       // A longer wait would change the timing of a sequence, or outdate the check above.
       const mayWait = !plan.isSequence && !hooks?.checkBeforeFault
-      if (mayWait) await clients?.written(0.65 * plan.clients.burst)
+      if (mayWait) await clients?.waitForWrites(0.65 * plan.clients.burst)
       setTimeout(() => clients?.burst(false), 1500).unref()
     }
     for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
@@ -161,7 +161,7 @@ export class Drill {
    * Starts the application instances that are newer than the backup, which takes seconds. The first
    * `inject` calls this, so call it earlier only if the exact time of the fault matters.
    */
-  async startNewCopies(): Promise<void> {
+  async startNewInstances(): Promise<void> {
     const { applications, events, signal } = this.#parts
     // A snapshot that is saved inside a pod shows only after its restore.
     const hasBackup = this.#hasRunBackup || ofType(events.all, 'snapshot').length > 0
@@ -178,7 +178,7 @@ export class Drill {
     })
     const checks = attempted.map(async ([fault]) => {
       const wait = { withinMs: AFTER_PROCEDURE_MS, signal }
-      const observe = () => untilGone(this.cluster, fault, wait).then(() => 'yes')
+      const observe = () => waitUntilFaultGone(this.cluster, fault, wait).then(() => 'yes')
       const check: Check = { kind: 'repair', title: 'the fault is gone', fault: fault.id, observe }
       await runCheck(check, { ...this.#parts, signal })
       // Later procedures are not responsible for this fault.
@@ -224,7 +224,7 @@ export class Drill {
     await this.checkPostconditions().catch(() => {})
     if (entries.some(([, since]) => since === 'a procedure ran')) {
       // If clients are not served, the judge sees that in the record.
-      await clients?.served(events.clock.now(), 500, AFTER_PROCEDURE_MS).catch(() => {})
+      await clients?.waitUntilServed(events.clock.now(), 500, AFTER_PROCEDURE_MS).catch(() => {})
     }
     // In a sequence, one fault may end another: a server that is killed is no longer frozen.
     const alone = entries.filter(([, since]) => since === 'nothing' && !plan.isSequence)
@@ -269,19 +269,21 @@ export class Drill {
     this.note(`vault-drill stands in for the key holders of ${nodes.join(', ')}`)
     // A host may have to boot first.
     const wait = { withinMs: minutes(3), everyMs: 250, signal }
-    await Promise.all(nodes.map((node) => nodeServes(cluster, node, wait)))
+    await Promise.all(nodes.map((node) => waitUntilNodeServes(cluster, node, wait)))
   }
 
   /** Whether the platform or the service manager takes care of a fault, as far as the record shows. */
   #endsByItself({ id }: PlannedFault): boolean {
-    return faultsOf(this.#parts.events.all).some((each) => each.fault === id && each.endsByItself)
+    return listInjectedFaults(this.#parts.events.all).some(
+      (each) => each.fault === id && each.endsByItself,
+    )
   }
 
   async #checkStillActive(fault: PlannedFault): Promise<void> {
     if (this.#endsByItself(fault)) return
     const { missing } = await probe(this.cluster, fault).catch(() => ({ missing: [] }))
     if (missing.length === 0) return
-    const text = `${nameOf(fault)} was over before it was healed: ${inShort(missing)}`
+    const text = `${formatPlannedFault(fault)} was over before it was healed: ${summarizeProbes(missing)}`
     this.#parts.events.add({ type: 'doubt', kind: 'fault-ended', text })
   }
 
@@ -316,7 +318,7 @@ export class Drill {
     const { cluster, mayBeUnreachable } = this
     const isRepair = faults.length > 0
     const runAgain = () => operator.run(procedure, { runbook, site: plan.site, values })
-    const origin = originOf(procedure, runbook)
+    const origin = getProcedureOrigin(procedure, runbook)
     const context = {
       cluster,
       events,
@@ -349,7 +351,7 @@ export class Drill {
     }
     try {
       // A player may try a procedure that does not fit the fault. Only the repair counts there.
-      const prepare = () => prepareChecks(context, plan.isGameDay ? [] : conditionsOf(procedure))
+      const prepare = () => prepareChecks(context, plan.isGameDay ? [] : listConditions(procedure))
       await this.#checks.around({ ...context, isPartial }, run, prepare)
     } catch (error) {
       this.signal.throwIfAborted()
@@ -403,7 +405,7 @@ export class Drill {
       () => {}, // the person has left
     )
     await this.operator()
-    const player = nameOfPerson(this.#parts.plan.run?.operator ?? BY_HAND)
+    const player = parsePersonName(this.#parts.plan.run?.operator ?? BY_HAND)
     const play = () =>
       playGameDay({
         player,
@@ -413,9 +415,9 @@ export class Drill {
         hints: [
           'Run "runbook list", then the first command that it shows',
           ...procedures.map((procedure) => `Read this procedure: ${procedure}`),
-          `This is broken: ${faults.map(nameOf).join(', ')}`,
+          `This is broken: ${faults.map(formatPlannedFault).join(', ')}`,
         ],
-        pathOf: (procedure) => this.findProcedure(procedure).path,
+        findProcedurePath: (procedure) => this.findProcedure(procedure).path,
         // A player who runs a procedure has made the decisions of its manual steps.
         run: (procedure) => this.runProcedure(procedure, { askWho: async () => player }),
         signal: ends,
@@ -432,11 +434,11 @@ export class Drill {
     const repairable = faults.filter(({ kind }) => kind.isRepairable)
     for (const fault of repairable) {
       const { seen } = await probe(this.cluster, fault)
-      if (seen.length > 0) throw new NotYet(inShort(seen))
+      if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
     }
     if (repairable.length === faults.length) await this.cluster.waitUntilHealthy({ withinMs: 0 })
     const { clients, events } = this.#parts
-    await clients?.served(events.clock.now(), seconds(10), seconds(15))
+    await clients?.waitUntilServed(events.clock.now(), seconds(10), seconds(15))
   }
 
   /**
@@ -459,7 +461,7 @@ export class Drill {
    * Makes one of three nodes the leader, within 1 min. Raft transfers leadership to the node with the
    * longest log, and breaks a tie always the same way. So the third node is frozen until it lags.
    * Sometimes the old leader wins anyway, and has to step down again.
-   * @throws {NeverHappened} with the node that led instead
+   * @throws {WaitTimeoutError} with the node that led instead
    */
   async letLead(node: string): Promise<void> {
     const { cluster, signal } = this
@@ -495,9 +497,11 @@ export class Drill {
    * @param withinMs default: 2 min, or the tightest recovery objective if that is longer
    * @throws when the timeout expires
    */
-  async served(withinMs = Math.max(minutes(2), timeForRecovery(this.#parts.plan))): Promise<void> {
+  async served(
+    withinMs = Math.max(minutes(2), getRecoveryWaitMs(this.#parts.plan)),
+  ): Promise<void> {
     const { clients, events } = this.#parts
-    await clients?.served(events.clock.now(), seconds(5), withinMs, this.signal)
+    await clients?.waitUntilServed(events.clock.now(), seconds(5), withinMs, this.signal)
   }
 
   /**
@@ -508,7 +512,7 @@ export class Drill {
     this.note('no repair is attempted')
     const { clock } = this.#parts.events
     const from = clock.now()
-    await this.served(Math.max(withinMs, timeForFailover(this.#parts.plan))).catch(async () => {
+    await this.served(Math.max(withinMs, getFailoverWaitMs(this.#parts.plan))).catch(async () => {
       this.#parts.events.add({ type: 'wait', from, to: clock.now() })
       await this.diagnose()
     })
@@ -520,7 +524,7 @@ export class Drill {
    * @internal
    */
   async diagnose(): Promise<void> {
-    const text = await this.cluster.reasonOfOutage()
+    const text = await this.cluster.diagnoseOutage()
     if (text !== undefined) this.#parts.events.add({ type: 'diagnosis', text })
   }
 
@@ -573,7 +577,7 @@ export class Drill {
         )
       }
       // The user's rules need not link to a procedure.
-      const procedure = this.cluster.data.options.alerts && name && procedureOf(name)
+      const procedure = this.cluster.data.options.alerts && name && findAlertProcedure(name)
       return procedure ? { ...found, procedure } : found
     }
     const what = isAny ? 'an alert' : `the alert ${wanted}`

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { s3Client } from '../cluster/aws/aws.ts'
+import { createS3Client } from '../cluster/aws/aws.ts'
 import type { Capability } from '../cluster/capabilities.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { askPrometheus, reportSuccess } from '../cluster/monitoring.ts'
+import { queryPrometheus, reportSuccess } from '../cluster/monitoring.ts'
 import type { Target } from '../cluster/target.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { Clock, minutes } from '../lib/time.ts'
@@ -14,13 +14,13 @@ import { NotYet, until } from '../lib/until.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
-import { releaseOf } from '../sandbox/images/images.ts'
-import { startAnyCluster, TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { resolveRelease } from '../sandbox/images/images.ts'
+import { getTarget, startAnyCluster, TARGETS } from '../sandbox/targets.ts'
 import { findChecks } from '../verdict/judge/timeline.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
-import { imagesOf, resolveClusterImages } from './clusters.ts'
+import { pickImages, resolveClusterImages } from './clusters.ts'
 import { Drill } from './drill.ts'
 import { kmsKeyPendingDeletion } from './faults/aws.ts'
 import { FAULTS } from './faults/catalogue.ts'
@@ -32,7 +32,7 @@ import {
   type PlannedFault,
   planFault,
   probe,
-  untilGone,
+  waitUntilFaultGone,
 } from './faults/fault.ts'
 import { isolated } from './faults/network.ts'
 import { podDeleted } from './faults/pods.ts'
@@ -73,13 +73,13 @@ const VICTIMS: Readonly<Record<string, () => Promise<unknown>>> = {
     const monitoring = cluster.need('monitoring')
     await reportSuccess(monitoring, 'backup', Date.now())
     const isScraped = async () => {
-      const [at] = await askPrometheus(monitoring, 'vault_backup_success_timestamp')
+      const [at] = await queryPrometheus(monitoring, 'vault_backup_success_timestamp')
       if (at === undefined) throw new NotYet('it has no such metric')
     }
     await until('Prometheus knows of a backup', isScraped, { withinMs: minutes(1) })
   },
   async 'backup-damaged'() {
-    using s3 = await s3Client(cluster.data.awsUrl)
+    using s3 = await createS3Client(cluster.data.awsUrl)
     const backup = { Bucket: cluster.names.bucket, Key: 'victim.snap', Body: 'a snapshot' }
     await s3.send(new PutObjectCommand(backup))
   },
@@ -114,7 +114,7 @@ const LEFT_OUT: Capability = 'transit'
 
 const SYSTEMS = [
   ...TARGETS.map((target) => ({ target, product: 'vault' }) as const),
-  { target: targetNamed('docker'), product: 'openbao' } as const,
+  { target: getTarget('docker'), product: 'openbao' } as const,
 ]
 
 describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
@@ -182,10 +182,10 @@ async function start({ name, offers }: Target, product: Product, run: string): P
   const options = Object.assign({}, ...offers.map((capability) => OPTIONS[capability]))
   const plan = resolvePlan(
     scenario('', { source: '', cluster: options, objectives: [] }),
-    { name: '', product, version: releaseOf(product), seed: '' },
+    { name: '', product, version: resolveRelease(product), seed: '' },
     resolveSystem(DEFAULT_PROJECT, { on: name }),
   )
-  const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
+  const images = pickImages(plan, await resolveClusterImages(engine, [plan], {}))
   cluster = await startAnyCluster(engine, { ...plan, run, images })
   const log = new EventLog(folder, new Clock(), (event) => events.push(event))
   drill = new Drill({ plan, cluster, events: log, clients: undefined, alerts: [], signal })
@@ -232,7 +232,7 @@ async function findTraces(): Promise<readonly string[]> {
   })
   const ofNodes = cluster.nodes.map(async (node) => {
     await cluster.need('rootShell').open(node) // otherwise its container would count as a trace
-    const isCordoned = power && (await drain?.isCordoned(await power.machineOf(node)))
+    const isCordoned = power && (await drain?.isCordoned(await power.findMachine(node)))
     return `${node} is cordoned: ${isCordoned}`
   })
   const traces = await Promise.all([...ofHosts, ...ofLinks, ...ofNodes])
@@ -320,7 +320,7 @@ on ${node} sudo systemctl reload vault`,
     expect(events.at(-1)?.type).toBe('witnessed')
     const planned = await promise
     await short.kind.heal?.(cluster, planned)
-    await untilGone(cluster, planned, { withinMs: 60_000 })
+    await waitUntilFaultGone(cluster, planned, { withinMs: 60_000 })
     expect(await drill.heal()).toEqual([])
     expect(events).toContainEqual(expect.objectContaining({ type: 'doubt' }))
   })

@@ -33,7 +33,7 @@ type Session = {
   readonly tools: Record<string, Tool>
   /** The hints, from the vaguest to the most specific. */
   readonly hints: readonly string[]
-  readonly pathOf: (procedure: string) => string
+  readonly findProcedurePath: (procedure: string) => string
   readonly run: (procedure: string) => Promise<void>
   /** Aborted when all is repaired, or the run is stopped. */
   readonly signal: AbortSignal
@@ -41,7 +41,7 @@ type Session = {
 
 /** Lets a person diagnose and repair the fault. Each of their commands is recorded. */
 export async function playGameDay(session: Session): Promise<void> {
-  const { cluster, events, player, tools, hints, pathOf, run, signal } = session
+  const { cluster, events, player, tools, hints, findProcedurePath, run, signal } = session
   let number = 0
   let hinted = 0
   let performed = 0
@@ -72,7 +72,7 @@ export async function playGameDay(session: Session): Promise<void> {
         return tables
       }
       if (verb === 'show' && name !== undefined) {
-        const text = readWithoutLinks(pathOf(name))
+        const text = readWithoutLinks(findProcedurePath(name))
         note(`${player} reads ${name}`)
         return text
       }

@@ -8,16 +8,16 @@ import type { AnyPlan } from '../verdict/record/plan.ts'
 import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import {
   type Attempt,
-  byScenario,
-  describeRun,
+  buildRunFile,
+  buildRunId,
   findGaps,
+  getScenarioState,
+  groupByScenario,
   linkLatest,
   type RunFile,
   readAttempts,
   readRunFile,
-  runId,
-  type State,
-  stateOf,
+  type ScenarioState,
 } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { isSigned } from '../verdict/record/signature.ts'
@@ -52,9 +52,9 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   ): RunFolder<Planned> {
     // Claim the name by creating the folder, because another process may be racing for it.
     const isTaken = (id: string) => mkdirSync(join(out, id), { recursive: true }) === undefined
-    const id = firstFree(runId(name, new Date()), isTaken)
+    const id = findFreeName(buildRunId(name, new Date()), isTaken)
     const run = new RunFolder<Planned>(join(out, id))
-    folderNames(plans).forEach((folder, i) => {
+    nameScenarioFolders(plans).forEach((folder, i) => {
       const place = { number: i + 1, of: plans.length }
       const plan = { ...(plans[i] as AnyPlan), kind: kind.name, run: { id, ...header, ...place } }
       run.#attempts.set(plan, [run.#write(kind, folder, plan)])
@@ -85,7 +85,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
       const attempts = readAttempts(path, kinds)
       const gaps = findGaps(attempts)
       if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
-      for (const same of byScenario(attempts)) run.#attempts.set(same[0].plan, same)
+      for (const same of groupByScenario(attempts)) run.#attempts.set(same[0].plan, same)
       return run
     } catch (error) {
       run.#unlock()
@@ -114,14 +114,14 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   }
 
   /** Returns whether a scenario is open, done, or due for a retry. */
-  stateOf = (plan: AnyPlan): State => stateOf(this.#attemptsOf(plan))
+  stateOf = (plan: AnyPlan): ScenarioState => getScenarioState(this.#attemptsOf(plan))
 
   /** Creates the folder for a scenario's next attempt, writes the plan to it, and returns its path. */
   begin(plan: AnyPlan, host: RunHeader['host']): string {
     const attempts = this.#attemptsOf(plan)
     const [{ kind, folder: first, plan: planned }] = attempts
     const isTaken = (name: string) => hasBegun(join(this.path, name))
-    const folder = isTaken(first) ? firstFree(`${first}-again`, isTaken) : first
+    const folder = isTaken(first) ? findFreeName(`${first}-again`, isTaken) : first
     const begun = this.#write(kind, folder, { ...planned, run: { ...planned.run, host } })
     const before = attempts.filter((each) => each.folder !== folder)
     this.#attempts.set(plan, [...before, begun] as readonly Attempt[] as [Attempt, ...Attempt[]])
@@ -168,7 +168,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
 
   #sumUp(isOver: boolean): RunFile {
     const leaks = this.#leaks.length > 0 && { leaks: this.#leaks }
-    const file = { ...describeRun([...this.#attempts.values()].flat(), isOver), ...leaks }
+    const file = { ...buildRunFile([...this.#attempts.values()].flat(), isOver), ...leaks }
     writeJson(join(this.path, 'run.json'), file)
     return file
   }
@@ -179,19 +179,19 @@ const hasBegun = (folder: string): boolean =>
   (statSync(join(folder, 'events.jsonl'), { throwIfNoEntry: false })?.size ?? 0) > 0
 
 /** Returns the first of `name`, `name-2`, `name-3`, … that is not taken. */
-function firstFree(name: string, isTaken: (name: string) => boolean): string {
+function findFreeName(name: string, isTaken: (name: string) => boolean): string {
   let free = name
   for (let i = 2; isTaken(free); i++) free = `${name}-${i}`
   return free
 }
 
 /** Names the folder of each plan. Adds the product if the run has both, and numbers repeats. */
-function folderNames(plans: readonly AnyPlan[]): readonly string[] {
+function nameScenarioFolders(plans: readonly AnyPlan[]): readonly string[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
   const taken = new Set<string>()
   return plans.map(({ name, product }) => {
     const base = `${name.replaceAll(':', '-')}${hasBoth ? `-${product}` : ''}`
-    const free = firstFree(base, (each) => taken.has(each))
+    const free = findFreeName(base, (each) => taken.has(each))
     taken.add(free)
     return free
   })

@@ -1,9 +1,9 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
-import { recordCopies } from '../cluster/replicas.ts'
+import { recordReplicas } from '../cluster/replicas.ts'
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
-import { messageOf, pause, TimedOut } from '../lib/until.ts'
+import { getErrorMessage, pause, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
@@ -18,7 +18,7 @@ import { recordUnseenRestores } from './checks/unseen-restores.ts'
 import { Drill, type DrillHooks } from './drill.ts'
 import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
-import { checkDeclared, needsOf } from './plan/needs.ts'
+import { checkDeclared, listNeededCapabilities } from './plan/needs.ts'
 import type { Plan } from './record/plan.ts'
 import {
   type RecordOptions,
@@ -29,7 +29,12 @@ import {
   type TaskList,
 } from './runner.ts'
 import type { Scenario } from './scenario.ts'
-import { failoverLimit, timeForApplications, timeForFailover, timeForRecovery } from './timeouts.ts'
+import {
+  getApplicationWaitMs,
+  getFailoverLimitMs,
+  getFailoverWaitMs,
+  getRecoveryWaitMs,
+} from './timeouts.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
 import { HostSampler, type SampledHost } from './traffic/host-sampler.ts'
 import { startLoad } from './traffic/load.ts'
@@ -109,7 +114,7 @@ const CREATE_APPLICATIONS: Task<DrillState> = {
   setup(run) {
     const { plan, cluster, events, folder } = run
     const planned = plan.applications
-    const limitMs = timeForApplications(plan)
+    const limitMs = getApplicationWaitMs(plan)
     run.applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
   },
   teardown: ({ applications }) => applications?.close(),
@@ -242,7 +247,7 @@ async function takeCluster(run: DrillRun): Promise<void> {
 
 async function recordServers(cluster: Cluster, events: EventLog): Promise<void> {
   for (const node of cluster.nodes) {
-    events.add({ type: 'server', node, ...(await cluster.runningOn(node)) })
+    events.add({ type: 'server', node, ...(await cluster.readRelease(node)) })
   }
 }
 
@@ -281,7 +286,7 @@ function createDrill(run: DrillRun): void {
   run.drill = new Drill({
     ...run,
     procedures: scenario.procedures,
-    checkFaults: (faults) => checkDeclared(faults, needsOf(scenario)),
+    checkFaults: (faults) => checkDeclared(faults, listNeededCapabilities(scenario)),
     alerts: plan.cluster.monitoring === undefined ? [] : receiveAlerts(run),
     signal: run.stops,
   })
@@ -310,7 +315,7 @@ function watchForHangs(run: DrillRun): void {
   const watches = [cluster, ...second].map((region) =>
     // A dump is a diagnosis. The verdict does not depend on it.
     watchUnresponsive(region, watch).catch((error) => {
-      drill.note(`no further goroutine dumps are taken: ${messageOf(error)}`)
+      drill.note(`no further goroutine dumps are taken: ${getErrorMessage(error)}`)
     }),
   )
   run.endHangWatch = async () => {
@@ -328,7 +333,7 @@ async function waitUntilSteady(run: DrillRun): Promise<void> {
     await applications.start(stops)
   }
   // k6 sends for a fixed time. So all long waits come before it starts.
-  const served = plan.load === undefined ? clients.steady() : waitUntilMeasurable(run)
+  const served = plan.load === undefined ? clients.waitUntilSteady() : waitUntilMeasurable(run)
   await Promise.all([served, scenario.repair && drill.operator()])
   run.isSteady = true
 }
@@ -336,7 +341,7 @@ async function waitUntilSteady(run: DrillRun): Promise<void> {
 /** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
 async function waitUntilMeasurable({ plan, cluster, clients, stops }: DrillRun): Promise<void> {
   if (plan.objectives.some(({ kind }) => kind === 'recovery')) await cluster.settled(stops)
-  await clients.steady()
+  await clients.waitUntilSteady()
 }
 
 /** Runs the scenario's faults and procedures, under its k6 load if it has one. */
@@ -347,7 +352,7 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
   const load = plan.load && (await startLoad(cluster, plan.load, options))
   try {
     await before?.(drill)
-    if (fault !== undefined) await drill.startNewCopies()
+    if (fault !== undefined) await drill.startNewInstances()
     // The judge compares with the latency before anything is broken.
     if (load !== undefined) drill.note('k6 measures the usual latency')
     await load?.measure(Math.max(seconds(10), (plan.load?.lengthMs ?? 0) / 10))
@@ -362,7 +367,7 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
       const alone = aloneMs ?? (isLeft ? minutes(1) : undefined)
       // A failover is the cluster's own work. The procedure must not meet that objective for it.
       const awaitsFailover =
-        repair !== undefined && lastsMs === undefined && timeForFailover(plan) > 0
+        repair !== undefined && lastsMs === undefined && getFailoverWaitMs(plan) > 0
       if (alone !== undefined || awaitsFailover) await drill.leaveAlone(alone ?? 0)
       await repair?.(drill)
     }
@@ -381,10 +386,10 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
 /** Keeps a fault active past the failover limit, so that healing cannot meet that objective. */
 async function letFaultLast({ plan, drill }: DrillRun, lastsMs: number): Promise<void> {
   // The cause of a slow failover can be seen only while it lasts.
-  const limitMs = Math.min(failoverLimit(plan) || lastsMs, lastsMs)
+  const limitMs = Math.min(getFailoverLimitMs(plan) || lastsMs, lastsMs)
   const diagnosed = pause(limitMs, drill.signal).then(() => drill.diagnose())
   await Promise.all([drill.wait('the fault lasts', lastsMs), diagnosed])
-  if (timeForFailover(plan) > lastsMs) await drill.leaveAlone(0)
+  if (getFailoverWaitMs(plan) > lastsMs) await drill.leaveAlone(0)
   await drill.heal()
 }
 
@@ -409,8 +414,8 @@ async function waitForNodes(run: DrillRun): Promise<void> {
 function waitUntilServed({ plan, drill, clients, isBodyDone }: DrillRun, sinceMs: number) {
   const isRepaired = isBodyDone && !drill.hasMissedPostcondition
   // After a failure there is no further repair: a new leader comes soon or never.
-  const waitMs = isRepaired ? Math.max(minutes(1), timeForRecovery(plan)) : seconds(10)
-  return clients.served(sinceMs, plan.holdMs, plan.holdMs + waitMs)
+  const waitMs = isRepaired ? Math.max(minutes(1), getRecoveryWaitMs(plan)) : seconds(10)
+  return clients.waitUntilServed(sinceMs, plan.holdMs, plan.holdMs + waitMs)
 }
 
 const findServingRegion = async ({ cluster }: DrillRun): Promise<Cluster> =>
@@ -455,7 +460,7 @@ async function checkReplicas({ cluster, serving, reads, events, signal }: Run & 
   // After a restore, the next check restarts a node, which would disturb the reads.
   if (ofType(events.all, 'restore').length > 0) await reads
   if (!(await checkRestartAfterRestore(serving, events, signal))) return
-  await recordCopies(serving, events, signal)
+  await recordReplicas(serving, events, signal)
 }
 
 /** Saves the server logs, and checks for leftovers of the faults. */

@@ -3,13 +3,17 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { ProcedureOptions } from '../runbook/operator.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { howManyFit, resourcesFor, resourcesOf } from '../sandbox/synthetic/capacity.ts'
+import {
+  countFittingClusters,
+  estimateResources,
+  measureFreeResources,
+} from '../sandbox/synthetic/capacity.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
-import { Clusters, keyOf, type RunImages } from './clusters.ts'
+import { buildPoolKey, Clusters, type RunImages } from './clusters.ts'
 import type { Plan } from './record/plan.ts'
 import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
@@ -75,7 +79,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
     }
   }
   const runTogether = async (some: readonly Job[], parallel: number) => {
-    const queue = inOrder(some, parallel).values() // shared by all workers
+    const queue = orderJobs(some, parallel).values() // shared by all workers
     await Promise.all(Array.from({ length: parallel }, () => runEach(queue)))
   }
   const { small = [], large = [] } = Object.groupBy(
@@ -84,7 +88,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   )
   try {
     await runTogether(small, options.parallel)
-    await runTogether(large, parallelismWithData(large, options))
+    await runTogether(large, limitParallelismByData(large, options))
     const loads = open.filter(({ plan }) => plan.load !== undefined)
     // If the image is unavailable, each load scenario records the error itself.
     if (loads.length > 0 && !isOver) await options.getLoadImage?.().catch(() => {})
@@ -92,7 +96,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
     if (!options.onlyOnce) {
       const again = jobs.filter(({ plan }) => folder.stateOf(plan) === 'again-alone')
       clusters.expect(again.map(({ plan }) => plan))
-      await runEach(inOrder(again, 1))
+      await runEach(orderJobs(again, 1))
     }
   } finally {
     if (options.clusters === undefined) await clusters.close()
@@ -101,10 +105,13 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
 }
 
 /** A cluster with much data needs two cores. Sharing them would inflate its recovery times. */
-function parallelismWithData(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
+function limitParallelismByData(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
   const fitting = jobs.flatMap(({ plan: { cluster } }) =>
     cluster.synthetic
-      ? howManyFit(resourcesFor(cluster.synthetic, cluster), resourcesOf(engine))
+      ? countFittingClusters(
+          estimateResources(cluster.synthetic, cluster),
+          measureFreeResources(engine),
+        )
       : [],
   )
   return Math.max(1, Math.min(Math.floor(parallel / 2), ...fitting))
@@ -114,16 +121,16 @@ function parallelismWithData(jobs: readonly Job[], { engine, parallel }: RunOpti
  * Orders jobs longest first. A serial run instead groups the jobs that can share a cluster, and
  * keeps their order, so that a command line can reproduce a cluster's history.
  */
-function inOrder(jobs: readonly Job[], parallel: number): readonly Job[] {
-  if (parallel > 1) return jobs.toSorted((a, b) => lengthOf(b) - lengthOf(a))
-  return [...Map.groupBy(jobs, ({ plan }) => keyOf(plan)).values()].flat()
+function orderJobs(jobs: readonly Job[], parallel: number): readonly Job[] {
+  if (parallel > 1) return jobs.toSorted((a, b) => estimateJobDuration(b) - estimateJobDuration(a))
+  return [...Map.groupBy(jobs, ({ plan }) => buildPoolKey(plan)).values()].flat()
 }
 
 /** Estimates the duration of a job. The deadline stands in for an unknown duration. */
-const lengthOf = ({ scenario, plan }: Job): number => scenario.takesMs ?? plan.deadlineMs
+const estimateJobDuration = ({ scenario, plan }: Job): number => scenario.takesMs ?? plan.deadlineMs
 
 /** Describes the host of a run. On macOS, this is Docker's virtual machine. */
-export const hostOf = ({
+export const describeRunHost = ({
   os,
   version,
   cores = availableParallelism(),
@@ -144,7 +151,7 @@ async function runJob(
   const { plan } = job
   const run = {
     ...job,
-    folder: folder.begin(plan, hostOf(engine)),
+    folder: folder.begin(plan, describeRunHost(engine)),
     started: clusters.take(plan),
     host: { docker: engine.docker, toolbox: images.toolbox },
     signal,

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { HEADER } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
-import { NeverHappened } from '../lib/until.ts'
+import { WaitTimeoutError } from '../lib/until.ts'
 import { DRILL } from './kind.ts'
 import { type RecordOptions, recordTasks, type Task, type TaskList } from './runner.ts'
 
@@ -87,7 +87,11 @@ test('all tear-downs run even if errors cannot be recorded', async () => {
 
 test.each([
   ['Docker fails', ofDocker(500), 'harness'],
-  ['Docker fails while something is awaited', new NeverHappened('', 0, ofDocker(500)), 'harness'],
+  [
+    'Docker fails while something is awaited',
+    new WaitTimeoutError('', 0, ofDocker(500)),
+    'harness',
+  ],
   ['a container is not there', ofDocker(404), 'cluster'],
   ['a step of a procedure fails', new Error('it is sealed'), 'cluster'],
 ])('when %s, the record names the cause', async (_, error, blame) => {

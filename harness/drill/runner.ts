@@ -2,10 +2,10 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Capability, REQUIREMENTS } from '../cluster/capabilities.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { codeVersion, findChanged, isReadAgain } from '../lib/code-version.ts'
+import { findChanged, isReadAgain, readCodeVersion } from '../lib/code-version.ts'
 import type { Secret } from '../lib/secret.ts'
 import { Clock } from '../lib/time.ts'
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { timeInContainers } from '../sandbox/engine/engine.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
 import { FORMAT } from '../verdict/record/files.ts'
@@ -14,7 +14,7 @@ import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import { type Blame, type Event, hashPlan, type Phase } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
-import { errorEvent } from './describe-error.ts'
+import { buildErrorEvent } from './describe-error.ts'
 import { RunFolder } from './run-folder.ts'
 
 /**
@@ -107,7 +107,7 @@ export type RecordOptions = {
   readonly onEvent?: (event: Event) => void
   /** Pass a clock if the work began before the run had a folder. */
   readonly clock?: Clock
-  readonly describeError?: typeof errorEvent
+  readonly describeError?: typeof buildErrorEvent
 }
 
 /** Runs tasks, and judges their record. Errors of tasks are recorded, not thrown. */
@@ -115,13 +115,20 @@ export async function recordTasks<State>(
   tasks: TaskList<State>,
   options: RecordOptions & NoInfer<Partial<State>>,
 ) {
-  const { kind, plan, folder, signal, onEvent, describeError = errorEvent }: RecordOptions = options
+  const {
+    kind,
+    plan,
+    folder,
+    signal,
+    onEvent,
+    describeError = buildErrorEvent,
+  }: RecordOptions = options
   mkdirSync(join(folder, 'logs'), { recursive: true })
   const events = new EventLog(folder, options.clock ?? new Clock(), onEvent, kind)
   const addTime = () =>
     events.add({ type: 'clock', utc: new Date(timeInContainers()).toISOString() })
   const addStop = () => {
-    const message = messageOf(signal.reason)
+    const message = getErrorMessage(signal.reason)
     events.add({ type: 'error', blame: 'stopped', kind: 'other', message })
   }
   const onError = (blame: Blame, error: unknown) => {
@@ -179,7 +186,7 @@ export async function recordRun<State>(
 ) {
   const { kind, plan: planned, header, servers, out, secrets }: SingleRun = options
   const selection = { scenarios: [planned.name], servers }
-  const whole = { ...header, selection, userScenarios: [], seed: '', code: codeVersion() }
+  const whole = { ...header, selection, userScenarios: [], seed: '', code: readCodeVersion() }
   const plans = [{ format: FORMAT, ...planned, changes: [] }] as const
   const run = RunFolder.create(kind, out, planned.name, whole, plans)
   const [plan] = run.plans as [AnyPlan]

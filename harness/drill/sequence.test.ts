@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { resolvePlan } from './plan/resolve-plan.ts'
-import { drawSteps, KINDS, parseFaults, sequence, shrink, timeWithoutLeader } from './sequence.ts'
+import { drawSteps, KINDS, measureLeaderGap, parseFaults, sequence, shrink } from './sequence.ts'
 
 const draw = (seed: string) => drawSteps(seed, { steps: 8, kinds: KINDS, procedures: true })
 
@@ -73,5 +73,5 @@ test.each([
   ['is not known before a node has led for 1 s', 'LL..L..L', undefined],
 ])('the time without a leader %s', (_, seen, expected) => {
   const samples = [...seen].map((each, i) => ({ at: 500 * i, leads: each === 'L' }))
-  expect(timeWithoutLeader(samples)).toBe(expected)
+  expect(measureLeaderGap(samples)).toBe(expected)
 })

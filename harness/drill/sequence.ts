@@ -1,9 +1,9 @@
 import { choose } from '../lib/choose.ts'
 import { formatMs, minutes, parseMs, seconds } from '../lib/time.ts'
-import { isBug, messageOf, NeverHappened, NotYet } from '../lib/until.ts'
+import { getErrorMessage, isBug, NotYet, WaitTimeoutError } from '../lib/until.ts'
 import { consistency, noLostWrites } from '../project/objective-factories.ts'
 import type { Drill } from './drill.ts'
-import { faultKind } from './faults/catalogue.ts'
+import { getFaultKind } from './faults/catalogue.ts'
 import { aim, type Fault } from './faults/fault.ts'
 import { stepDown } from './faults/processes.ts'
 import { type Scenario, scenario } from './scenario.ts'
@@ -29,7 +29,7 @@ export const sequence = (
   steps: readonly string[],
   { maySkip = false }: { readonly maySkip?: boolean } = {},
 ): Scenario => {
-  const faults = steps.flatMap(faultsOf)
+  const faults = steps.flatMap(parseStepFaults)
   const procedures = steps
     .filter((step) => /^run\b/.test(step))
     .map((step) => step.slice('run '.length))
@@ -56,7 +56,9 @@ export const sequence = (
       await healAndUnseal(drill)
       const healthy = { id: 'healthy', title: 'all nodes are healthy within 60 s' }
       let isHealthy = await drill.check(healthy, 'yes', () =>
-        yesAfter(drill.cluster.waitUntilHealthy({ withinMs: seconds(60), signal: drill.signal })),
+        describeWait(
+          drill.cluster.waitUntilHealthy({ withinMs: seconds(60), signal: drill.signal }),
+        ),
       )
       drill.note('the leader steps down twice, as before maintenance; each step-down may take 5 s')
       const others = new Set(drill.cluster.nodes)
@@ -72,7 +74,7 @@ export const sequence = (
       // Leadership has usually moved to one node and back, so the third node is still untested.
       for (const node of isHealthy ? others : []) {
         const canLead = { id: 'can-lead', title: `${node} can lead, too` }
-        await drill.check(canLead, 'yes', () => yesAfter(drill.letLead(node)))
+        await drill.check(canLead, 'yes', () => describeWait(drill.letLead(node)))
       }
     },
   })
@@ -85,7 +87,7 @@ async function healAndUnseal(drill: Drill): Promise<void> {
 }
 
 /** Returns the faults of a step. @throws {WrongInput} if the step is invalid */
-function faultsOf(step: string): readonly Fault[] {
+function parseStepFaults(step: string): readonly Fault[] {
   const [verb, value = ''] = step.split(/ (.*)/)
   if (verb === 'wait') parseMs(value)
   return ['wait', 'heal', 'run'].includes(verb ?? '') ? [] : parseFaults(step)
@@ -100,7 +102,7 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
     else await drill.inject(...(await readFaults(drill, step)))
   } catch (error) {
     if (drill.signal.aborted || isBug(error)) throw error
-    const [why = ''] = messageOf(error).split('\n')
+    const [why = ''] = getErrorMessage(error).split('\n')
     // A procedure that fails halfway may have changed the cluster, so it does not count as skipped.
     if (verb !== 'run') drill.skipped(step, why, maySkip)
     else if (maySkip) drill.note(`the procedure ${value} stopped: ${why}`)
@@ -122,15 +124,19 @@ async function readFaults(drill: Drill, step: string): Promise<readonly Fault[]>
 export const parseFaults = (step: string): readonly Fault[] =>
   step.split(' + ').map((text) => {
     const [name = '', target, ...settings] = text.split(' ')
-    return aim(faultKind(name), target, Object.fromEntries(settings.map((each) => each.split('='))))
+    return aim(
+      getFaultKind(name),
+      target,
+      Object.fromEntries(settings.map((each) => each.split('='))),
+    )
   })
 
 /** Returns `yes` if the wait succeeds, or its last observation if it times out. */
-const yesAfter = (wait: Promise<unknown>): Promise<string> =>
+const describeWait = (wait: Promise<unknown>): Promise<string> =>
   wait.then(
     () => 'yes',
     (error) => {
-      if (error instanceof NeverHappened) return messageOf(error.cause)
+      if (error instanceof WaitTimeoutError) return getErrorMessage(error.cause)
       throw error
     },
   )
@@ -142,7 +148,7 @@ async function checkStepDown(drill: Drill): Promise<boolean> {
     tookMs = await measureStepDown(drill)
   }
   const ends = { id: 'step-down-ends', title: 'a node leads within 60 s after a step-down' }
-  if (!(await drill.check(ends, 'yes', () => yesAfter(measure())))) return false
+  if (!(await drill.check(ends, 'yes', () => describeWait(measure())))) return false
   const isFast = { id: 'step-down-time', title: 'a step-down takes less than 5 s' }
   return drill.check(isFast, 'yes', async () =>
     tookMs < 5000 ? 'yes' : `it took ${formatMs(tookMs)}`,
@@ -156,7 +162,7 @@ async function measureStepDown(drill: Drill): Promise<number> {
   const sample = async () => {
     const states = [...(await drill.cluster.healths()).values()]
     samples.push({ at: performance.now(), leads: states.includes('leader') })
-    const tookMs = timeWithoutLeader(samples)
+    const tookMs = measureLeaderGap(samples)
     if (!isAsked || tookMs === undefined) throw new NotYet('no node has led for 1 s')
     return tookMs
   }
@@ -173,7 +179,7 @@ type Sample = { readonly at: number; readonly leads: boolean }
  * Returns the time from the last sample with the old leader to the first with a stable new leader,
  * in milliseconds. Returns `undefined` until a node has led for 1 s without a break.
  */
-export function timeWithoutLeader(samples: readonly Sample[]): number | undefined {
+export function measureLeaderGap(samples: readonly Sample[]): number | undefined {
   const lost = samples.findIndex(({ leads }) => !leads)
   const back = samples[samples.findLastIndex(({ leads }) => !leads) + 1]
   if (back === undefined || (samples.at(-1) ?? back).at - back.at < 1000) return undefined
@@ -214,12 +220,12 @@ export function drawSteps(
 ): readonly string[] {
   const names: readonly string[] = kinds.flatMap((kind) => FAULTS[kind])
   const ends = names.filter((name) => ENDS_OF_LEAD.includes(name))
-  const targetsOf = (name: string) =>
-    faultKind(name).selectors.filter(
+  const listTargets = (name: string) =>
+    getFaultKind(name).selectors.filter(
       // A node has to be left for the next steps.
       (target) => OTHERS.includes(target) && !(target === 'all' && ENDS_OF_LEAD.includes(name)),
     )
-  const others = names.filter((name) => targetsOf(name).length > 0)
+  const others = names.filter((name) => listTargets(name).length > 0)
   /** The number of nodes that cannot lead until all is healed. */
   let gone = 0
   return Array.from({ length: steps }).flatMap((_, i) => {
@@ -228,7 +234,7 @@ export function drawSteps(
     }
     const drawFault = (some = names) => {
       const name = pick('fault', some)
-      return `${name} ${pick('target', targetsOf(name)) ?? 'leader'}`
+      return `${name} ${pick('target', listTargets(name)) ?? 'leader'}`
     }
     const changeLead = () => `${pick('end', [...ends, ...STEP_DOWNS])} leader`
     // A leader that is frozen cannot be sealed.

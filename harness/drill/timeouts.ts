@@ -1,18 +1,18 @@
 import { seconds } from '../lib/time.ts'
 import type { Plan } from './record/plan.ts'
 
-const recoveriesOf = ({ objectives }: Plan) =>
+const listRecoveryObjectives = ({ objectives }: Plan) =>
   objectives.flatMap((each) => (each.kind === 'recovery' && !each.isInformational ? each : []))
 
 /** Returns the failover limit in milliseconds, or 0 if the plan has none. */
-export function failoverLimit(plan: Plan): number {
-  const failovers = recoveriesOf(plan).filter(({ isFailover }) => isFailover)
+export function getFailoverLimitMs(plan: Plan): number {
+  const failovers = listRecoveryObjectives(plan).filter(({ isFailover }) => isFailover)
   return Math.max(0, ...failovers.map(({ withinMs }) => withinMs))
 }
 
 /** Returns the failover limit plus 5 s to observe a miss, in milliseconds, or 0 without a limit. */
-export function timeForFailover(plan: Plan): number {
-  const limitMs = failoverLimit(plan)
+export function getFailoverWaitMs(plan: Plan): number {
+  const limitMs = getFailoverLimitMs(plan)
   return limitMs === 0 ? 0 : limitMs + seconds(5)
 }
 
@@ -20,11 +20,11 @@ export function timeForFailover(plan: Plan): number {
  * Returns the tightest recovery limit in milliseconds, or 0 if the plan has none. A wait for service
  * must last at least this long, or its timeout would act as a stricter objective.
  */
-export function timeForRecovery(plan: Plan): number {
-  const limits = recoveriesOf(plan).map(({ withinMs }) => withinMs)
+export function getRecoveryWaitMs(plan: Plan): number {
+  const limits = listRecoveryObjectives(plan).map(({ withinMs }) => withinMs)
   return limits.length === 0 ? 0 : Math.min(...limits)
 }
 
 /** Returns how long applications may take to recover after Vault, in milliseconds, or 0. */
-export const timeForApplications = ({ objectives }: Plan): number =>
+export const getApplicationWaitMs = ({ objectives }: Plan): number =>
   Math.max(0, ...objectives.map((each) => (each.kind === 'application' ? each.withinMs : 0)))

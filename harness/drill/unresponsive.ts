@@ -96,7 +96,7 @@ async function dumpGoroutines(cluster: Cluster, node: string): Promise<string | 
  */
 export function findCompleteDump(log: string, earlier: string): string | undefined {
   const count = (text: string) => text.split(GOROUTINE).length
-  const text = log.split('\n').slice(0, -1).map(messageIn).join('\n')
+  const text = log.split('\n').slice(0, -1).map(readLogMessage).join('\n')
   const start = text.search(GOROUTINE)
   return start !== -1 && count(log) === count(earlier) ? text.slice(start) : undefined
 }
@@ -104,7 +104,7 @@ export function findCompleteDump(log: string, earlier: string): string | undefin
 const GOROUTINE = /goroutine \d+ \[/
 
 /** A server that logs JSON puts the whole dump into one line. */
-function messageIn(line: string): string {
+function readLogMessage(line: string): string {
   try {
     return JSON.parse(line)['@message'] ?? line
   } catch {

@@ -11,7 +11,7 @@ import { readRun } from '../report/read-run.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
-import { type CorrectiveAction, openCorrectiveActions } from './corrective-actions.ts'
+import { type CorrectiveAction, listOpenActions } from './corrective-actions.ts'
 import type { Reviewed } from './page.ts'
 import { readReview } from './review.ts'
 import { isEvidenceFor, STANDARDS } from './standards.ts'
@@ -107,7 +107,7 @@ describe('the corrective action of a failed snapshot test with --upgrade-to', ()
     ],
   ])('%s', async (_, change, open) => {
     expect(
-      openCorrectiveActions([await snapshotTest(false, {}), await snapshotTest(true, change)]),
+      listOpenActions([await snapshotTest(false, {}), await snapshotTest(true, change)]),
     ).toHaveLength(open)
   })
 })
@@ -147,7 +147,7 @@ describe('a corrective action', async () => {
     ],
     ['ends when a later review says "done"', [failed, withRows(other, rows({ due: 'done' }))], 0],
   ])('%s', (_, drills, open) => {
-    expect(openCorrectiveActions(drills)).toHaveLength(open)
+    expect(listOpenActions(drills)).toHaveLength(open)
   })
 
   test.each([
@@ -174,7 +174,7 @@ describe('a corrective action', async () => {
       await drillOf({ ...record, plan, events: withCheck(false) }),
       await drillOf({ ...record, plan: { ...plan, objectives }, events: withCheck(true) }),
     ]
-    expect(openCorrectiveActions(drills)).toHaveLength(open)
+    expect(listOpenActions(drills)).toHaveLength(open)
   })
 })
 

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { compareVersions } from '../cluster/vault/products.ts'
-import { isBuiltIn, missingIn, type Run } from '../report/read-run.ts'
+import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
-import { nameOfObjective } from '../verdict/judge/describe-objective.ts'
+import { formatObjectiveName } from '../verdict/judge/describe-objective.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -20,11 +20,11 @@ export type CorrectiveAction = {
 export type OpenAction = CorrectiveAction & { readonly failed: readonly ScenarioRun[] }
 
 /** Drafts a corrective action for each scenario that did not pass, or has no result. */
-export function failuresOf(run: Run): readonly CorrectiveAction[] {
-  const byId = Map.groupBy(notPassedIn(run), idOf)
+export function draftActions(run: Run): readonly CorrectiveAction[] {
+  const byId = Map.groupBy(listNotPassed(run), getFailureId)
   const failures = [
     ...[...byId].map(([id, same]) => ({ id, failure: same.map(describeFailure).join('; ') })),
-    ...[...new Set(missingIn(run))].map((name) => ({
+    ...[...new Set(listMissingScenarios(run))].map((name) => ({
       id: shortHash(name),
       failure: `${name} was not run`,
     })),
@@ -34,10 +34,10 @@ export function failuresOf(run: Run): readonly CorrectiveAction[] {
   })
 }
 
-const notPassedIn = ({ scenarios }: Run) =>
+const listNotPassed = ({ scenarios }: Run) =>
   scenarios.filter(({ entry }) => entry.result !== 'passed')
 
-const missedIn = ({ verdict }: ScenarioRun) =>
+const listMissedObjectives = ({ verdict }: ScenarioRun) =>
   verdict.objectives.filter(
     ({ isInformational, result }) => !isInformational && result === 'missed',
   )
@@ -45,15 +45,16 @@ const missedIn = ({ verdict }: ScenarioRun) =>
 function describeFailure(scenario: ScenarioRun): string {
   const { name, because } = scenario.verdict
   // Without a target, "Data: 32 secrets" or "Restore: no" does not say what is wrong.
-  const missed = missedIn(scenario).map(
+  const missed = listMissedObjectives(scenario).map(
     (each) =>
-      (each.target === undefined && each.because) || `${nameOfObjective(each)}: ${each.measured}`,
+      (each.target === undefined && each.because) ||
+      `${formatObjectiveName(each)}: ${each.measured}`,
   )
   return `${name}: ${missed.join('; ') || because}`
 }
 
-const idOf = (scenario: ScenarioRun): string =>
-  shortHash([setupOf(scenario), missedIn(scenario).map(({ id }) => id)])
+const getFailureId = (scenario: ScenarioRun): string =>
+  shortHash([getRequiredSetup(scenario), listMissedObjectives(scenario).map(({ id }) => id)])
 
 const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
 
@@ -61,7 +62,7 @@ const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(valu
 const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth']
 
 /** Returns what a correcting drill must repeat. The user's files may change: that may be the fix. */
-function setupOf(scenario: ScenarioRun) {
+function getRequiredSetup(scenario: ScenarioRun) {
   const { name, product, run } = scenario.plan
   const settings = Object.fromEntries(
     Object.entries(run?.settings ?? {}).filter(([setting]) => !MAY_DIFFER.includes(setting)),
@@ -80,17 +81,17 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
   const isMet = ({ id, limit = Infinity }: (typeof met)[number]) =>
     met.some((each) => each.id === id && (each.limit ?? Infinity) <= limit)
   return (
-    isDeepStrictEqual(setupOf(passed), setupOf(failed)) &&
+    isDeepStrictEqual(getRequiredSetup(passed), getRequiredSetup(failed)) &&
     passed.kind === failed.kind &&
     (failed.kind.coversData?.(passed.plan, failed.plan) ?? true) &&
     compareVersions(passed.plan.version, failed.plan.version) >= 0 &&
     failed.verdict.objectives.every((each) => each.isInformational || isMet(each)) &&
-    delayLimitOf(passed) <= delayLimitOf(failed)
+    getDelayLimit(passed) <= getDelayLimit(failed)
   )
 }
 
 /** Returns how long applications may lag behind Vault. Only the plan has this limit. */
-const delayLimitOf = ({ plan }: ScenarioRun): number =>
+const getDelayLimit = ({ plan }: ScenarioRun): number =>
   plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
 
 /**
@@ -98,7 +99,7 @@ const delayLimitOf = ({ plan }: ScenarioRun): number =>
  * or a later review marks it as `done`.
  * @param drills the drills that count, from oldest to newest
  */
-export function openCorrectiveActions(
+export function listOpenActions(
   drills: readonly {
     readonly run: Run
     readonly review: { readonly actions: readonly CorrectiveAction[] }
@@ -112,10 +113,10 @@ export function openCorrectiveActions(
       if (failed.length === 0 && action.failed.length > 0) open.delete(key)
       else open.set(key, { ...action, failed })
     }
-    const idsOfRun = failuresOf(run).map(({ id }) => id)
+    const idsOfRun = draftActions(run).map(({ id }) => id)
     for (const action of review.actions) {
       const key = action.id || action.failure
-      const now = notPassedIn(run).filter((scenario) => idOf(scenario) === key)
+      const now = listNotPassed(run).filter((scenario) => getFailureId(scenario) === key)
       if (/^done\.?$/i.test(action.due) && !idsOfRun.includes(key)) open.delete(key)
       else open.set(key, { ...action, failed: [...(open.get(key)?.failed ?? []), ...now] })
     }

@@ -1,25 +1,25 @@
 import { readCatalogue } from '../drill/plan/catalogue.ts'
-import { missingOn } from '../drill/plan/needs.ts'
-import { objectivesWithApplications } from '../drill/plan/plan-applications.ts'
+import { findUnmetNeed } from '../drill/plan/needs.ts'
+import { resolveScenarioObjectives } from '../drill/plan/plan-applications.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { buildSystem, type System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
-import { nearest } from '../lib/nearest.ts'
+import { findSimilarNames } from '../lib/nearest.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed, TIMED } from '../project/objectives.ts'
-import { type Project, withObjectivesOf } from '../project/project.ts'
+import { applyTargetObjectives, type Project } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
 import { isBuiltIn } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
-import { amountsOf } from '../sandbox/synthetic/count.ts'
+import { resolveAmounts } from '../sandbox/synthetic/count.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { coversSize, type Size } from '../verdict/record/amounts.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
-import { type Drill, isInvalid } from './verify.ts'
+import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /** What a project wants to be tested, and the scenarios that test it. */
 export type Coverage = {
@@ -63,13 +63,16 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   if (broken.length > 0) {
     throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
   }
-  const systems = TARGETS.map((each) => buildSystem(withObjectivesOf(each.name, project), each))
+  const systems = TARGETS.map((each) =>
+    buildSystem(applyTargetObjectives(each.name, project), each),
+  )
   const usual = systems[0] as System
-  const amounts = await amountsOf(project)
+  const amounts = await resolveAmounts(project)
   const all = [...scenarios].map(([name, scenario]) => {
-    const system = systems.find((each) => !missingOn(each.target, scenario, each.runbook)) ?? usual
+    const system =
+      systems.find((each) => !findUnmetNeed(each.target, scenario, each.runbook)) ?? usual
     const there = system.project
-    const objectives = objectivesWithApplications(name, scenario, there).filter(
+    const objectives = resolveScenarioObjectives(name, scenario, there).filter(
       (each) => !each.isInformational,
     )
     const notApplicable = findSkipReason(name, scenario, system)?.why
@@ -86,16 +89,16 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   })
   const tests = all.map(({ test }) => test)
   const stated = all.flatMap((each) => each.stated)
-  const informational = informationalRows(usual.project)
+  const informational = buildInformationalRows(usual.project)
   return {
     project,
-    objectives: [...objectiveRows(stated), ...informational],
-    requirements: readRequirements(project).map((each) => requirementRow(each, tests)),
+    objectives: [...buildObjectiveRows(stated), ...informational],
+    requirements: readRequirements(project).map((each) => buildRequirementRow(each, tests)),
   }
 }
 
 /** Lists informational objectives as untested, so that a report without an RTO shows the gap. */
-function informationalRows({ objectives, file = '' }: Project): readonly CoverageRow[] {
+function buildInformationalRows({ objectives, file = '' }: Project): readonly CoverageRow[] {
   const { rto, rpo, failover, alert, latency } = objectives
   const all = { RTO: rto, RPO: rpo, Failover: failover, 'Time to alert': alert, SLO: latency }
   const notTested = 'it is informational in the project file, so no run enforces it'
@@ -117,7 +120,7 @@ function isStated({ id }: Objective, scenario: string, { objectives }: Project):
 const ORDER = ['rto', 'rpo', 'failover', 'p99', 'errors']
 
 /** Builds a row for each limit. Among rows with the same title, the most tested comes first. */
-function objectiveRows(
+function buildObjectiveRows(
   stated: readonly { readonly objective: Objective; readonly test: Test }[],
 ): readonly CoverageRow[] {
   const described = stated.map(({ objective, test }) => {
@@ -148,13 +151,13 @@ function objectiveRows(
     .map(({ row }) => row)
 }
 
-function requirementRow(requirement: Requirement, all: readonly Test[]): CoverageRow {
+function buildRequirementRow(requirement: Requirement, all: readonly Test[]): CoverageRow {
   const { title, source, limit, place, 'not-tested': notTested } = requirement
   const target = describeLimit(requirement)
   const tests = requirement.scenarios.map((name) => {
     const test = all.find(({ scenario }) => scenario === name)
     if (test === undefined) {
-      const [near] = nearest(
+      const [near] = findSimilarNames(
         name,
         all.map(({ scenario }) => scenario),
       )
@@ -162,7 +165,7 @@ function requirementRow(requirement: Requirement, all: readonly Test[]): Coverag
       throw new WrongInput(`${place}: there is no scenario "${name}"; ${advice}`)
     }
     if (limit === undefined || notTested !== undefined) return { ...test, objectives: [] }
-    const objectives = test.objectives.filter((each) => limitOf(each) === limit.value)
+    const objectives = test.objectives.filter((each) => getObjectiveLimit(each) === limit.value)
     if (objectives.length > 0) return { ...test, objectives }
     throw new WrongInput(
       `${place}: ${name} enforces no limit of ${target}; set one below objectives.per-scenario in the project file`,
@@ -179,11 +182,11 @@ export function describeLimit({ limit, 'limit-source': source }: Requirement): s
   return source === undefined ? text : `${text} (${source})`
 }
 
-const limitOf = (objective: Objective): number | undefined =>
+const getObjectiveLimit = (objective: Objective): number | undefined =>
   objective.kind === 'no-outage' ? objective.ignoreBelowMs : describeObjective(objective).limit
 
 /** Groups the scenarios of a row that do not apply to the project by their reason. */
-export const notApplicableIn = ({ tests }: CoverageRow): readonly NotApplicable[] =>
+export const groupNotApplicable = ({ tests }: CoverageRow): readonly NotApplicable[] =>
   [...Map.groupBy(tests, ({ notApplicable }) => notApplicable)].flatMap(([why, same]) =>
     why === undefined ? [] : { why, scenarios: same.map(({ scenario }) => scenario) },
   )
@@ -192,7 +195,7 @@ export const notApplicableIn = ({ tests }: CoverageRow): readonly NotApplicable[
 export type Evidence = {
   readonly scenario: string
   readonly product: string
-  readonly drill: Drill
+  readonly drill: VerifiedRun
   /** A `looser` run passed with a looser limit or less data than the project has now. */
   readonly result: Verdict['result'] | 'invalid' | 'looser'
 }
@@ -202,9 +205,9 @@ export type Evidence = {
  * another result, and within one run a pass never replaces a failure.
  * @param drills sorted from oldest to newest
  */
-export function lastResultsOf(
+export function findLastResults(
   { tests }: CoverageRow,
-  drills: readonly Drill[],
+  drills: readonly VerifiedRun[],
   project: Project,
 ): readonly Evidence[] {
   const all = drills.flatMap((drill) =>
@@ -253,7 +256,7 @@ function enforces(plan: Plan, wanted: Objective, { site }: Project): boolean {
     enforced.find(({ id }) => id === wanted.id) ?? enforced.find(({ kind }) => kind === 'alert')
   if (judged === undefined) return false
   return (
-    (limitOf(judged) ?? Infinity) <= (limitOf(wanted) ?? Infinity) &&
+    (getObjectiveLimit(judged) ?? Infinity) <= (getObjectiveLimit(wanted) ?? Infinity) &&
     assumedMs(judged, plan.site?.provisioningMs) >= assumedMs(wanted, site['provisioning-time'])
   )
 }
@@ -266,7 +269,7 @@ function assumedMs(objective: Objective, provisioningMs = 0): number {
 }
 
 /** Lists the dates of manual duties that the project file records, such as `2026-10-02`. */
-export const datesOf = ({ site, runbook }: Project): readonly (readonly [string, string])[] =>
+export const listDutyDates = ({ site, runbook }: Project): readonly (readonly [string, string])[] =>
   Object.entries({
     'Recovery keys last rotated': site['keys-rotated'],
     'Runbook last reviewed': runbook.reviewed,

@@ -6,13 +6,13 @@ import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
-import { replacementsOf } from '../drill/plan/replacements.ts'
+import { planReplacements } from '../drill/plan/replacements.ts'
 import { Secret } from '../lib/secret.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { masked, type Substitution } from '../runbook/substitutions.ts'
+import { maskSubstitution, type Substitution } from '../runbook/substitutions.ts'
 import { readReview } from './review.ts'
-import { runPage } from './run-page.ts'
+import { renderRunPage } from './run-page.ts'
 
 const CONFIG = `api_addr = "https://10.0.0.1:8200"
 storage "raft" { node_id = "<i>one</i>" }
@@ -35,15 +35,17 @@ const pages = { report: '', evidence: '' }
 beforeAll(async () => {
   const kept = readKeptRun('full-restore')
   const config = readUserConfig(CONFIG, 'vault.hcl')
-  const replacements = replacementsOf({ config }, { product: 'vault', version: '2.0.1' }, {})
-  const substitutions = SUBSTITUTIONS.map((each) => masked(each, [new Secret('planted-2')]))
+  const replacements = planReplacements({ config }, { product: 'vault', version: '2.0.1' }, {})
+  const substitutions = SUBSTITUTIONS.map((each) =>
+    maskSubstitution(each, [new Secret('planted-2')]),
+  )
   const events = kept.events.map((each) =>
     each.type === 'step' ? { ...each, substitutions } : each,
   )
   const record = { ...kept, plan: { ...kept.plan, replacements }, events }
   const run = await readRun(writeRun(out, [record]), KINDS)
   pages.report = readFileSync(await writeReport(run), 'utf8')
-  pages.evidence = await runPage({ run, review: readReview(run) }, run.file.code)
+  pages.evidence = await renderRunPage({ run, review: readReview(run) }, run.file.code)
 })
 
 const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"' }

@@ -1,10 +1,10 @@
-import { runFoldersIn } from '../report/history.ts'
-import { overviewOf } from '../report/overview.ts'
+import { listRunFolders } from '../report/history.ts'
+import { buildOverview } from '../report/overview.ts'
 import { isMeasurement } from '../report/read-run.ts'
 import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
 import { isSigned } from '../verdict/record/signature.ts'
-import { type OpenAction, openCorrectiveActions } from './corrective-actions.ts'
-import { type Drill, isInvalid, verifyRun } from './verify.ts'
+import { listOpenActions, type OpenAction } from './corrective-actions.ts'
+import { isInvalid, type VerifiedRun, verifyRun } from './verify.ts'
 
 /**
  * Verifies all runs in a folder, and returns them from oldest to newest. Skips duplicates, and
@@ -16,15 +16,17 @@ export async function readDrills(
   reports: string,
   kinds: readonly RunKind[],
   { signers, onlySigned }: { signers?: string | undefined; onlySigned?: boolean } = {},
-): Promise<readonly Drill[]> {
-  const all: Drill[] = []
-  for (const folder of runFoldersIn(reports)) {
+): Promise<readonly VerifiedRun[]> {
+  const all: VerifiedRun[] = []
+  for (const folder of listRunFolders(reports)) {
     if (!onlySigned || isSigned(folder)) all.push(await verifyRun(folder, kinds, { signers }))
   }
   const bestFirst = all.toSorted(
-    (a, b) => Number(counts(b)) - Number(counts(a)) || b.contents.size - a.contents.size,
+    (a, b) =>
+      Number(countsAsEvidence(b)) - Number(countsAsEvidence(a)) ||
+      b.contents.size - a.contents.size,
   )
-  const isRepeated = (drill: Drill, i: number) =>
+  const isRepeated = (drill: VerifiedRun, i: number) =>
     !isInvalid(drill) &&
     bestFirst.slice(0, i).some((other) => !isInvalid(other) && contains(other, drill))
   return bestFirst
@@ -33,21 +35,22 @@ export async function readDrills(
 }
 
 /** Returns whether `merged` replaces `shard`. A signed shard is replaced only by a duplicate. */
-const contains = (merged: Drill, shard: Drill): boolean =>
+const contains = (merged: VerifiedRun, shard: VerifiedRun): boolean =>
   shard.contents.isSubsetOf(merged.contents) &&
-  (!counts(shard) || shard.contents.size === merged.contents.size)
+  (!countsAsEvidence(shard) || shard.contents.size === merged.contents.size)
 
 /** Returns whether a run is evidence: it is signed, and `verifyRun` has found no problem. */
-export const counts = ({ run, isSigned }: Drill): boolean => isSigned && run.problems.length === 0
+export const countsAsEvidence = ({ run, isSigned }: VerifiedRun): boolean =>
+  isSigned && run.problems.length === 0
 
 /** Returns whether all scenarios of a run passed without a problem, signed or not. */
-export const hasPassed = ({ run }: Drill): boolean => overviewOf(run).result === 'passed'
+export const hasPassed = ({ run }: VerifiedRun): boolean => buildOverview(run).result === 'passed'
 
 /** The newest drill that passed, and the findings that weaken it. */
 type Standing = {
-  readonly lastGood: Drill | undefined
+  readonly lastGood: VerifiedRun | undefined
   /** Later runs that did not pass, and all invalid runs, whose dates cannot be trusted. */
-  readonly bad: readonly Drill[]
+  readonly bad: readonly VerifiedRun[]
   /** Failures of earlier drills that are not corrected. */
   readonly open: readonly OpenAction[]
 }
@@ -58,16 +61,16 @@ type Standing = {
  * @param name if set, only this scenario is considered
  * @param isEvidence whether a pass of this scenario can be relied on
  */
-export function standingOf(
-  drills: readonly Drill[],
+export function assessStanding(
+  drills: readonly VerifiedRun[],
   name?: string,
   isEvidence: (scenario: ScenarioRun) => boolean = () => true,
 ): Standing {
   const isWanted = ({ entry }: ScenarioRun) => name === undefined || entry.name === name
-  const isAbout = ({ run: { file } }: Drill) =>
+  const isAbout = ({ run: { file } }: VerifiedRun) =>
     name === undefined ||
     [...file.asked, ...(file.leftOut ?? []), ...(file.missing?.scenarios ?? [])].includes(name)
-  const isGood = (drill: Drill) => {
+  const isGood = (drill: VerifiedRun) => {
     if (name === undefined) return hasPassed(drill)
     const { scenarios, file, problems } = drill.run
     const passed = scenarios.filter((each) => isWanted(each) && each.entry.result === 'passed')
@@ -79,7 +82,9 @@ export function standingOf(
   )
   const last = relevant.findLastIndex(
     (drill) =>
-      counts(drill) && isGood(drill) && drill.run.scenarios.filter(isWanted).every(isEvidence),
+      countsAsEvidence(drill) &&
+      isGood(drill) &&
+      drill.run.scenarios.filter(isWanted).every(isEvidence),
   )
   const later = relevant.slice(last + 1).filter((drill) => !isGood(drill))
   const isEarlier = (failed: ScenarioRun) =>
@@ -87,7 +92,7 @@ export function standingOf(
   return {
     lastGood: relevant[last],
     bad: drills.filter((drill) => isInvalid(drill) || later.includes(drill)),
-    open: openCorrectiveActions(drills.filter(counts)).filter(({ failed }) =>
+    open: listOpenActions(drills.filter(countsAsEvidence)).filter(({ failed }) =>
       failed.some((each) => isWanted(each) && isEarlier(each)),
     ),
   }

@@ -17,7 +17,7 @@ import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { resolvePlan } from '../drill/plan/resolve-plan.ts'
 import { scenario } from '../drill/scenario.ts'
-import { codeVersion } from '../lib/code-version.ts'
+import { readCodeVersion } from '../lib/code-version.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import { mergeRuns, type RunFile, readRunFile } from '../verdict/record/run-file.ts'
@@ -542,7 +542,7 @@ test('accepts a verdict to which another version has added a caveat, and says so
 
 test('does not call pages good that it cannot compare', async () => {
   const folder = copyOf(original)
-  const { commit } = codeVersion()
+  const { commit } = readCodeVersion()
   for (const file of ['evidence.html', 'pages.json']) edit(folder, file, commit, '0ddba11')
   edit(folder, 'report.html', 'Failed', 'Passed')
   signList(folder, 'operator', keyOf('ada'))

@@ -8,8 +8,8 @@ import { keptRuns, readKeptRun } from '../../tests/support/kept-run.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
-import { codeVersion } from '../lib/code-version.ts'
-import { filesOf, signList } from '../verdict/record/signature.ts'
+import { readCodeVersion } from '../lib/code-version.ts'
+import { listRegularFiles, signList } from '../verdict/record/signature.ts'
 import { toStoredVerdict } from '../verdict/record/verdict.ts'
 import { signRun } from './sign.ts'
 import { verifyRun } from './verify.ts'
@@ -22,7 +22,7 @@ let signed = ''
 beforeAll(async () => {
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
   const record = startedAt('2026-01-18T02:00:00.000Z', readKeptRun('full-restore'))
-  signed = writeRun(home, [record], { code: codeVersion() })
+  signed = writeRun(home, [record], { code: readCodeVersion() })
   await signRun(signed, [DRILL], { key, role: 'operator', name: 'Ada <ada@example.com>' })
 }, 60_000)
 
@@ -42,7 +42,7 @@ function signEdited(files: readonly string[], from: string, to: string): string 
 }
 
 test('a record from the package, whose command has another name, is verified in full', async () => {
-  const pages = filesOf(signed).filter((file) =>
+  const pages = listRegularFiles(signed).filter((file) =>
     readFileSync(join(signed, file), 'utf8').includes('./drill '),
   )
   expect(pages).toEqual(['evidence.html', 'junit.xml', 'report.html', 'report.md'])

@@ -1,6 +1,6 @@
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
-import { manualStepsOf } from '../report/overview.ts'
+import { collectManualSteps } from '../report/overview.ts'
 import { collectCaveats, groupByKind, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { renderHtml, type Section } from '../report/section.ts'
@@ -36,7 +36,10 @@ export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${commit}${isChanged ? ', with changes' : ''}`
 
 /** Summarizes one field of the reviews. An answer that only some drills give has a count. */
-export function statedIn(drills: readonly Reviewed[], read: (review: Review) => string): string {
+export function summarizeReviews(
+  drills: readonly Reviewed[],
+  read: (review: Review) => string,
+): string {
   const said = Map.groupBy(drills, ({ review }) => read(review))
   said.delete('')
   return [...said]
@@ -57,19 +60,19 @@ export function renderAnswers(answers: readonly Answer[]) {
 }
 
 /** Answers the usual questions of an auditor from the records. */
-export function answersOf(
+export function listAuditAnswers(
   drills: readonly Reviewed[],
   open: readonly unknown[],
 ): readonly Answer[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
-  const skipped = manualStepsOf(scenarios).filter(({ by }) => by === undefined).length
+  const skipped = collectManualSteps(scenarios).filter(({ by }) => by === undefined).length
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
   const substitutions = findCaveats(collectCaveats(scenarios), 'substitution')
   return [
-    ['How long did recovery take (RTO)?', outageOf(scenarios)],
-    ['How much data was lost (RPO)?', lossOf(scenarios)],
+    ['How long did recovery take (RTO)?', describeWorstOutage(scenarios)],
+    ['How much data was lost (RPO)?', describeWorstLoss(scenarios)],
     ...groupByKind(scenarios).flatMap(([kind, same]) => kind.listAnswers?.(same) ?? []),
     [
       'Which procedures of our runbook were run?',
@@ -91,7 +94,7 @@ export function answersOf(
     ],
     [
       'Which system is in scope?',
-      `${statedIn(drills, ({ system }) => system) || 'Not stated'}. ${describeSubjects(scenarios)}`,
+      `${summarizeReviews(drills, ({ system }) => system) || 'Not stated'}. ${describeSubjects(scenarios)}`,
     ],
     [
       'Could it be forged?',
@@ -115,7 +118,7 @@ function describeSubjects(scenarios: readonly ScenarioRun[]): string {
  * Describes the worst data loss for each result. A restore may lose many writes, and must not hide
  * a smaller loss that is forbidden, or writes that could not be read back.
  */
-function lossOf(scenarios: readonly ScenarioRun[]): string {
+function describeWorstLoss(scenarios: readonly ScenarioRun[]): string {
   const numbers = scenarios.map(({ verdict }) => verdict.numbers)
   const written = numbers.reduce((sum, { writesAcknowledged }) => sum + writesAcknowledged, 0)
   if (written === 0) return 'No drill has measured it.'
@@ -134,7 +137,7 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
 }
 
 /** Describes the longest outage. An outage that did not end counts as the longest. */
-function outageOf(scenarios: readonly ScenarioRun[]): string {
+function describeWorstOutage(scenarios: readonly ScenarioRun[]): string {
   const [worst] = scenarios
     .flatMap(({ entry, verdict, recovery, noOutage }) => {
       const outage = recovery ?? noOutage

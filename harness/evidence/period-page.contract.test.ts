@@ -10,10 +10,10 @@ import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { readRun } from '../report/read-run.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
-import { readDrills, standingOf } from './drills.ts'
-import { answersOf, type Reviewed } from './page.ts'
+import { assessStanding, readDrills } from './drills.ts'
+import { listAuditAnswers, type Reviewed } from './page.ts'
 import { readReview } from './review.ts'
-import type { Drill } from './verify.ts'
+import type { VerifiedRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'quarter-'))
 const reports = join(home, 'reports')
@@ -139,12 +139,12 @@ describe('an auditor reads', () => {
       `3.26–3.61 s, in leader-crash. ${data}`,
     ],
   ])('%s', async (_, records, question, answer) => {
-    expect(answersOf([await drillOf(...records)], [])).toContainEqual([question, answer])
+    expect(listAuditAnswers([await drillOf(...records)], [])).toContainEqual([question, answer])
   })
 })
 
 describe('the last good drill', () => {
-  let drills: readonly Drill[] = []
+  let drills: readonly VerifiedRun[] = []
   beforeAll(async () => {
     drills = await readDrills(reports, KINDS)
   })
@@ -154,6 +154,6 @@ describe('the last good drill', () => {
     ['snapshot-test', '2026-10-14'],
     ['region:failback', undefined],
   ])('with %s is that of %s', (scenario, day) => {
-    expect(standingOf(drills, scenario).lastGood?.run.file.started.slice(0, 10)).toBe(day)
+    expect(assessStanding(drills, scenario).lastGood?.run.file.started.slice(0, 10)).toBe(day)
   })
 })

@@ -1,7 +1,7 @@
 import { relative } from 'node:path'
-import { codeVersion } from '../lib/code-version.ts'
+import { readCodeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
-import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
+import { buildOverview, collectManualSteps, nameReleases } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
 import {
   encodeLink,
@@ -12,27 +12,27 @@ import {
   renderTable,
 } from '../report/template.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
-import { describePerson, hashOfList } from '../verdict/record/signature.ts'
-import { openCorrectiveActions } from './corrective-actions.ts'
+import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
+import { listOpenActions } from './corrective-actions.ts'
 import {
   type Coverage,
   type CoverageRow,
-  datesOf,
-  lastResultsOf,
-  notApplicableIn,
+  findLastResults,
+  groupNotApplicable,
+  listDutyDates,
 } from './coverage.ts'
-import { counts, hasPassed } from './drills.ts'
+import { countsAsEvidence, hasPassed } from './drills.ts'
 import {
   AUDIT_HEAD,
-  answersOf,
   describeCode,
+  listAuditAnswers,
   renderActions,
   renderAnswers,
   renderLimitations,
-  statedIn,
+  summarizeReviews,
 } from './page.ts'
-import { ABOUT_STANDARDS, conclusiveIn, isEvidenceFor, STANDARDS } from './standards.ts'
-import { type Drill, isInvalid } from './verify.ts'
+import { ABOUT_STANDARDS, isEvidenceFor, listConclusive, STANDARDS } from './standards.ts'
+import { isInvalid, type VerifiedRun } from './verify.ts'
 
 export type Period = {
   /** The first day and the last one, such as `2026-10-01`, UTC. */
@@ -40,7 +40,7 @@ export type Period = {
   readonly until: string
 }
 
-export const isIn = ({ since, until }: Period, started: string): boolean =>
+export const isWithinPeriod = ({ since, until }: Period, started: string): boolean =>
   started.slice(0, 10) >= since && started.slice(0, 10) <= until
 
 type Options = {
@@ -57,65 +57,69 @@ type Options = {
  * @param all every drill on disk, from oldest to newest; earlier ones may have left actions open
  * @returns the page, whether it shows no gap, and the text of its headline
  */
-export function periodPage(
-  all: readonly Drill[],
+export function renderPeriodPage(
+  all: readonly VerifiedRun[],
   period: Period,
   { coverage, folder, signers }: Options,
 ): { readonly html: string; readonly isGood: boolean; readonly summary: string } {
-  const audit = auditOf(all, period, coverage)
+  const audit = buildAudit(all, period, coverage)
   const { drills, measurements, open, unsigned, unsignedBad } = audit
-  const { title, findings, isGood } = headlineOf(audit)
-  const when = `${dayOf(period.since)} to ${dayOf(period.until)}`
+  const { title, findings, isGood } = buildAuditHeadline(audit)
+  const when = `${formatAuditDay(period.since)} to ${formatAuditDay(period.until)}`
   const link: Link = ({ run, notCompared }) =>
-    html`<a href="${encodeLink(relative(folder, run.folder))}/evidence.html">${titleOf(run)}</a>${notCompared.length > 0 && html` <small>Written by another version, and not verified: ${notCompared.join(', ')}</small>`}`
+    html`<a href="${encodeLink(relative(folder, run.folder))}/evidence.html">${getRunTitle(run)}</a>${notCompared.length > 0 && html` <small>Written by another version, and not verified: ${notCompared.join(', ')}</small>`}`
   // Only drills that count are listed. With a list of signers, each of their signatures was checked.
   const name = (person: string) => person && describePerson(person, signers !== undefined)
   const answers = [
-    ...answersOf([...drills, ...measurements], open),
+    ...listAuditAnswers([...drills, ...measurements], open),
     [
       'Who approved?',
-      statedIn(drills, ({ approver }) => name(approver)) || 'No approver is named.',
+      summarizeReviews(drills, ({ approver }) => name(approver)) || 'No approver is named.',
     ] as const,
-    ...datesOf(coverage.project).map(([what, day]) => {
-      return [what, `${dayOf(day)}, according to the project file.`] as const
+    ...listDutyDates(coverage.project).map(([what, day]) => {
+      return [what, `${formatAuditDay(day)}, according to the project file.`] as const
     }),
   ]
   const body = html`<p class="about">Audit report: signed disaster recovery drills and snapshot tests, ${when}</p>
 <h1><span class="result ${isGood && 'passed'}">${title}</span> <span>${findings}</span></h1>
 ${renderAnswers(answers)}
 <h2>Objectives</h2>
-${coverageTable('Objective', audit.objectives)}
+${renderCoverageTable('Objective', audit.objectives)}
 <h2>Drills</h2>
-${drillTable(drills, link, name) || 'None.'}
-${measurements.length > 0 && html`<h2>Measured RPO</h2>${measurementTable(measurements, link)}`}
+${renderDrillTable(drills, link, name) || 'None.'}
+${measurements.length > 0 && html`<h2>Measured RPO</h2>${renderMeasurementTable(measurements, link)}`}
 <p>${unsigned.length > 0 && `Unsigned runs do not count: ${unsigned.length}.`}${unsignedBad.length > 0 && ' These did not pass:'}</p>
-${renderList(unsignedBad.map(({ run }) => `${dayOf(run.file.started)}, ${titleOf(run)}: ${overviewOf(run).title}`))}
+${renderList(unsignedBad.map(({ run }) => `${formatAuditDay(run.file.started)}, ${getRunTitle(run)}: ${buildOverview(run).title}`))}
 <h2>Open corrective actions</h2>
 ${renderActions(open)}
-${audit.requirements.length > 0 && html`<h2>Requirements of the DR plan</h2>${coverageTable('Requirement', audit.requirements)}`}
+${audit.requirements.length > 0 && html`<h2>Requirements of the DR plan</h2>${renderCoverageTable('Requirement', audit.requirements)}`}
 <h2>Evidence for standards and regulations</h2>
 <p>${ABOUT_STANDARDS}</p>
-${standardsTable(drills.filter(hasPassed), link)}
+${renderStandardsTable(drills.filter(hasPassed), link)}
 ${renderLimitations([...drills, ...measurements].map(({ run }) => run))}
-<footer>This report: ${describeCode(codeVersion())}. It is not signed; the drills are.
+<footer>This report: ${describeCode(readCodeVersion())}. It is not signed; the drills are.
 ${signers === undefined ? 'Their keys were not checked against a list of allowed signers.' : `Their keys are in ${signers}.`}</footer>`
   const page = renderPage(`Audit report, ${when}`, AUDIT_HEAD, body)
   return { html: page, isGood, summary: `${title}. ${findings}` }
 }
 
-type Audit = ReturnType<typeof auditOf>
-type Link = (drill: Drill) => Html
+type Audit = ReturnType<typeof buildAudit>
+type Link = (drill: VerifiedRun) => Html
 
-function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
+function buildAudit(all: readonly VerifiedRun[], period: Period, coverage: Coverage) {
   // The date of an invalid run may be forged too.
-  const inPeriod = all.filter((drill) => isInvalid(drill) || isIn(period, drill.run.file.started))
-  const signed = inPeriod.filter(counts)
+  const inPeriod = all.filter(
+    (drill) => isInvalid(drill) || isWithinPeriod(period, drill.run.file.started),
+  )
+  const signed = inPeriod.filter(countsAsEvidence)
   const drills = signed.filter((drill) => !isMeasurement(drill))
   const unsigned = inPeriod.filter(({ isSigned }) => !isSigned)
-  const before = all.filter((drill) => counts(drill) && drill.run.file.started < period.since)
-  const conclusive = drills.filter((drill) => conclusiveIn(drill).length > 0)
+  const before = all.filter(
+    (drill) => countsAsEvidence(drill) && drill.run.file.started < period.since,
+  )
+  const conclusive = drills.filter((drill) => listConclusive(drill).length > 0)
   const withResults = (row: CoverageRow) => {
-    return { ...row, results: lastResultsOf(row, drills, coverage.project) }
+    return { ...row, results: findLastResults(row, drills, coverage.project) }
   }
   return {
     drills,
@@ -123,14 +127,14 @@ function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
     unsigned,
     unsignedBad: unsigned.filter((drill) => !hasPassed(drill)),
     rejected: inPeriod.filter(({ run }) => run.problems.length > 0),
-    open: openCorrectiveActions([...before, ...signed]),
-    months: emptyMonths(period, conclusive),
+    open: listOpenActions([...before, ...signed]),
+    months: listEmptyMonths(period, conclusive),
     objectives: coverage.objectives.map(withResults),
     requirements: coverage.requirements.map(withResults),
   }
 }
 
-function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Audit) {
+function buildAuditHeadline({ drills, months, open, unsignedBad, rejected, ...rows }: Audit) {
   const { objectives, requirements, measurements } = rows
   const badMeasurements = measurements.filter((each) => !hasPassed(each)).length
   const passed = drills.filter(hasPassed)
@@ -166,21 +170,21 @@ function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Au
 /** A longer list of scenarios is collapsed. */
 const MAX_NAMES = 4
 
-const coverageTable = (name: string, rows: Audit['objectives']) =>
+const renderCoverageTable = (name: string, rows: Audit['objectives']) =>
   renderTable(
     [name, 'Target', 'Source', 'Last result in this period', 'Not drilled in this period'],
     rows.map((row) => {
       const { title, target, source, tests, notTested, results } = row
       const lines = results.map(({ scenario, product, result, drill }) => {
         const word = result === 'looser' ? 'no evidence (looser limit or less data)' : result
-        const when = `${product}, ${dayOf(drill.run.file.started)}`
+        const when = `${product}, ${formatAuditDay(drill.run.file.started)}`
         return html`${scenario}: <span class="${result}">${word}</span> <small>${when}</small>`
       })
       const others = tests
         .flatMap(({ scenario, notApplicable }) => (notApplicable ? [] : scenario))
         .filter((scenario) => !results.some((each) => each.scenario === scenario))
       const none = html`<span class="inconclusive">${notTested ? 'no test' : 'not drilled'}</span>`
-      const excluded = notApplicableIn(row)
+      const excluded = groupNotApplicable(row)
       const reasons = excluded.map((each) => `Not applicable: ${describeNotApplicable(each)}`)
       const parts = [notTested ?? others.join(', '), ...reasons].filter((part) => part !== '')
       const names = parts.map((part) => html`<small>${part}</small>`)
@@ -191,59 +195,63 @@ const coverageTable = (name: string, rows: Audit['objectives']) =>
     }),
   )
 
-const drillTable = (drills: readonly Drill[], link: Link, name: (person: string) => string) =>
+const renderDrillTable = (
+  drills: readonly VerifiedRun[],
+  link: Link,
+  name: (person: string) => string,
+) =>
   renderTable(
     ['Date', 'Drill', 'Conditions', 'Result', 'Manual steps', 'Operator', 'Approver', 'SHA-256'],
     drills.map((drill) => {
-      const { result, title } = overviewOf(drill.run)
-      const steps = manualStepsOf(drill.run.scenarios)
+      const { result, title } = buildOverview(drill.run)
+      const steps = collectManualSteps(drill.run.scenarios)
       const done = steps.filter(({ by }) => by !== undefined).length
       return [
-        dayOf(drill.run.file.started),
+        formatAuditDay(drill.run.file.started),
         link(drill),
-        conditionsOf(drill.run),
+        describeRunConditions(drill.run),
         html`<span class="${result}">${title}</span>`,
         steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
         name(drill.review.operator),
         name(drill.review.approver) || 'none',
-        html`<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
+        html`<code>${hashChecksumFile(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),
   )
 
-const measurementTable = (measurements: readonly Drill[], link: Link) =>
+const renderMeasurementTable = (measurements: readonly VerifiedRun[], link: Link) =>
   renderTable(
     ['Date', 'Record', 'Location', 'Result', 'Finding', 'SHA-256'],
     measurements.map((drill) => {
-      const { result, title, sentence } = overviewOf(drill.run)
+      const { result, title, sentence } = buildOverview(drill.run)
       return [
-        dayOf(drill.run.file.started),
+        formatAuditDay(drill.run.file.started),
         link(drill),
         nameSubjects(drill.run).join(', '),
         html`<span class="${result}">${title}</span>`,
         sentence,
-        html`<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
+        html`<code>${hashChecksumFile(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),
   )
 
-const standardsTable = (passed: readonly Drill[], link: Link) =>
+const renderStandardsTable = (passed: readonly VerifiedRun[], link: Link) =>
   renderTable(
     ['Standard', 'Requirement', 'Newest passed drill that is evidence'],
     STANDARDS.map((standard) => {
       const newest = passed.findLast((drill) => isEvidenceFor(standard, drill))
-      const shown = newest && html`${link(newest)}, ${dayOf(newest.run.file.started)}`
+      const shown = newest && html`${link(newest)}, ${formatAuditDay(newest.run.file.started)}`
       return [standard.name, standard.requires, shown ?? html`<b>none</b>`]
     }),
   )
 
-const titleOf = ({ file }: Run): string => file.suite ?? file.asked.join(', ')
+const getRunTitle = ({ file }: Run): string => file.suite ?? file.asked.join(', ')
 
 /** Describes the conditions of a run: `sandbox, HashiCorp Vault 2.0.1, --limit rto=10min`. */
-const conditionsOf = ({ file, scenarios }: Run): string =>
+const describeRunConditions = ({ file, scenarios }: Run): string =>
   [
     ...nameSubjects({ scenarios }),
-    ...serversOf(file),
+    ...nameReleases(file),
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),
     ...(file.code.isChanged ? ['a modified vault-drill'] : []),
   ].join(', ')
@@ -253,7 +261,10 @@ const nameSubjects = ({ scenarios }: Pick<Run, 'scenarios'>): readonly string[] 
 ]
 
 /** Lists the months without a drill, such as `November 2026`. */
-function emptyMonths({ since, until }: Period, drills: readonly Drill[]): readonly string[] {
+function listEmptyMonths(
+  { since, until }: Period,
+  drills: readonly VerifiedRun[],
+): readonly string[] {
   const today = new Date().toISOString()
   const last = (until < today ? until : today).slice(0, 7)
   const months: string[] = []
@@ -271,5 +282,5 @@ const monthName = new Intl.DateTimeFormat('en-GB', {
   year: 'numeric',
   timeZone: 'UTC',
 })
-const dayOf = (date: string): string => dayName.format(new Date(date))
+const formatAuditDay = (date: string): string => dayName.format(new Date(date))
 const dayName = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeZone: 'UTC' })

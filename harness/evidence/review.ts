@@ -1,10 +1,10 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { escapeControls, escapeMarkdown } from '../lib/escape.ts'
-import { tableRows } from '../lib/markdown-table.ts'
+import { parseTableRows } from '../lib/markdown-table.ts'
 import type { Run } from '../report/read-run.ts'
 import { readText } from '../verdict/record/files.ts'
-import { type CorrectiveAction, failuresOf } from './corrective-actions.ts'
+import { type CorrectiveAction, draftActions } from './corrective-actions.ts'
 
 /** The review of a run: its file `review.md`, filled in before the run is signed. */
 export type Review = {
@@ -48,12 +48,12 @@ export function writeReview(
   operator?: string,
 ): void {
   const path = join(run.folder, REVIEW)
-  const text = existsSync(path) ? readText(path, MAX_BYTES) : draft(run, earlier)
+  const text = existsSync(path) ? readText(path, MAX_BYTES) : draftReview(run, earlier)
   const line = (old: string) => (operator === undefined ? old : `- Operator: ${operator}`)
   writeFileSync(path, text.replace(/^- Operator:.*$/m, line))
 }
 
-const draft = (
+const draftReview = (
   run: Run,
   earlier: readonly CorrectiveAction[],
 ): string => `# Review of ${escapeMarkdown(run.file.id)}
@@ -67,15 +67,15 @@ ${Object.values(LINES)
   .join('')}
 | Finding | Corrective action | Owner | Due date | ID |
 | --- | --- | --- | --- | --- |
-${withFailures(run, earlier).map(rowOf).join('')}`
+${withFailures(run, earlier).map(formatActionRow).join('')}`
 
 /** Adds the failures of a run that have no row. */
 const withFailures = (run: Run, rows: readonly CorrectiveAction[]): readonly CorrectiveAction[] => [
   ...rows,
-  ...failuresOf(run).filter(({ id }) => !rows.some((row) => row.id === id)),
+  ...draftActions(run).filter(({ id }) => !rows.some((row) => row.id === id)),
 ]
 
-const rowOf = ({ failure, action, owner, due, id }: CorrectiveAction): string => {
+const formatActionRow = ({ failure, action, owner, due, id }: CorrectiveAction): string => {
   const cells = [failure, action, owner, due, id].map((cell) =>
     escapeControls(cell.replace(/\s+/g, ' ')).replace(/[\\|<[]/g, '\\$&'),
   )
@@ -87,7 +87,7 @@ export function readReview(run: Run): Review {
   const path = join(run.folder, REVIEW)
   const text = existsSync(path) ? readText(path, MAX_BYTES) : ''
   const line = (name: string) => new RegExp(`^- ${name}:(.*)$`, 'm').exec(text)?.[1]?.trim() ?? ''
-  const written = tableRows(text)
+  const written = parseTableRows(text)
     .map((row) => row.map((cell) => cell.replace(/\\([\\<[])/g, '$1')))
     .map(([failure = '', action = '', owner = '', due = '', id = '']) => {
       return { failure, action, owner, due, id }

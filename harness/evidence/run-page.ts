@@ -1,14 +1,14 @@
 import { listRunSections, readSections } from '../report/content.ts'
-import { resultWord } from '../report/html.ts'
-import { overviewOf } from '../report/overview.ts'
+import { renderResult } from '../report/html.ts'
+import { buildOverview } from '../report/overview.ts'
 import { renderHtml } from '../report/section.ts'
 import { type Html, html, renderPage, renderTable } from '../report/template.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
-import { openCorrectiveActions } from './corrective-actions.ts'
+import { listOpenActions } from './corrective-actions.ts'
 import {
   AUDIT_HEAD,
-  answersOf,
   describeCode,
+  listAuditAnswers,
   type Reviewed,
   renderActions,
   renderAnswers,
@@ -20,14 +20,14 @@ import { ABOUT_STANDARDS, isEvidenceFor, STANDARDS } from './standards.ts'
  * Renders `evidence.html`, the page about one run that an auditor reads first.
  * @param writer the version of vault-drill that writes the page
  */
-export async function runPage(drill: Reviewed, writer: RunFile['code']): Promise<string> {
+export async function renderRunPage(drill: Reviewed, writer: RunFile['code']): Promise<string> {
   const { run, review } = drill
-  const { result, isPartial, title, sentence, counts, about, rows } = overviewOf(run)
+  const { result, isPartial, title, sentence, counts, about, rows } = buildOverview(run)
   const { id, host, code } = run.file
   const scenarios: Html[] = []
   for (const { scenario, name, result } of rows) {
     const { title, because } = scenario.verdict
-    scenarios.push(html`<h2>${resultWord(result)} ${name} <small>${title}</small></h2>
+    scenarios.push(html`<h2>${renderResult(result)} ${name} <small>${title}</small></h2>
 ${result !== 'passed' && html`<p>${because}</p>`}
 ${renderHtml(await readSections(scenario))}`)
   }
@@ -42,7 +42,7 @@ ${renderHtml(await readSections(scenario))}`)
 <p>These names are not verified here, because this page is written before anyone signs it.
 <code>./drill evidence verify</code> shows whose keys have signed.
 <a href="report.html">Report of the run</a> · <a href="review.md">Review</a></p>
-${renderAnswers(answersOf([drill], openCorrectiveActions([drill])))}
+${renderAnswers(listAuditAnswers([drill], listOpenActions([drill])))}
 ${renderHtml(listRunSections(run))}
 ${scenarios}
 <h2>Corrective actions</h2>

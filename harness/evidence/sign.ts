@@ -4,11 +4,11 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { Run } from '../report/read-run.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
-import { identityOf, isSigned, type Role, signList } from '../verdict/record/signature.ts'
-import { openCorrectiveActions } from './corrective-actions.ts'
-import { counts, readDrills } from './drills.ts'
+import { isSigned, type Role, requireEmail, signList } from '../verdict/record/signature.ts'
+import { listOpenActions } from './corrective-actions.ts'
+import { countsAsEvidence, readDrills } from './drills.ts'
 import { REVIEW, type Review, readReview, writeReview } from './review.ts'
-import { findWrongSigners, pagesOf, verifyRun } from './verify.ts'
+import { findWrongSigners, renderPages, verifyRun } from './verify.ts'
 
 /**
  * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective
@@ -21,12 +21,14 @@ export async function prepareReview(
   kinds: readonly RunKind[],
   operator?: string,
 ): Promise<void> {
-  if (operator !== undefined) identityOf(operator)
+  if (operator !== undefined) requireEmail(operator)
   const signed = existsSync(join(run.folder, REVIEW))
     ? []
     : await readDrills(dirname(resolve(run.folder)), kinds, { onlySigned: true })
-  const earlier = signed.filter((each) => counts(each) && each.run.file.started < run.file.started)
-  writeReview(run, openCorrectiveActions([...earlier, { run, review: { actions: [] } }]), operator)
+  const earlier = signed.filter(
+    (each) => countsAsEvidence(each) && each.run.file.started < run.file.started,
+  )
+  writeReview(run, listOpenActions([...earlier, { run, review: { actions: [] } }]), operator)
 }
 
 /**
@@ -65,7 +67,7 @@ function refuse(folder: string, reasons: readonly string[]): void {
 }
 
 async function writePages(run: Run): Promise<void> {
-  for (const [name, page] of Object.entries(await pagesOf(run))) {
+  for (const [name, page] of Object.entries(await renderPages(run))) {
     writeFileSync(join(run.folder, name), page)
   }
 }
@@ -102,7 +104,7 @@ export async function signRun(
   const person = review[role]
   if (person === '' && role === 'operator') {
     problems.push('the review names no operator. Add --operator "Ada Lovelace <ada@example.com>"')
-  } else if (person === '' || identityOf(name ?? person) !== identityOf(person)) {
+  } else if (person === '' || requireEmail(name ?? person) !== requireEmail(person)) {
     problems.push(
       `${REVIEW} names ${person ? `${person} as` : 'no'} ${role}. Write the right name there, remove ${folder}/SHA256SUMS*, and let the operator sign again`,
     )

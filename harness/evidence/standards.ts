@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { tableRows } from '../lib/markdown-table.ts'
+import { parseTableRows } from '../lib/markdown-table.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isBuiltIn } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
@@ -91,16 +91,16 @@ const FACTS: Readonly<Record<string, Fact>> = {
   },
 }
 
-export const STANDARDS: readonly Standard[] = tableRows(FILE).map(
+export const STANDARDS: readonly Standard[] = parseTableRows(FILE).map(
   ([name = '', requires = '', shown = '', needs = '']) => ({
     name,
     requires,
     shown,
-    needs: needs.split(/, */).map((fact) => factNamed(fact, name)),
+    needs: needs.split(/, */).map((fact) => findFact(fact, name)),
   }),
 )
 
-function factNamed(name: string, standard: string): Fact {
+function findFact(name: string, standard: string): Fact {
   const fact = FACTS[name]
   if (fact !== undefined) return fact
   const known = Object.keys(FACTS).join(', ')
@@ -108,7 +108,7 @@ function factNamed(name: string, standard: string): Fact {
 }
 
 /** Lists the scenarios that tested a server, and either passed or failed. */
-export const conclusiveIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
+export const listConclusive = ({ run }: Reviewed): readonly ScenarioRun[] =>
   run.scenarios.filter(
     ({ entry: { result }, kind }) =>
       !kind.hasNoServer && (result === 'passed' || result === 'failed'),
@@ -116,4 +116,4 @@ export const conclusiveIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
 
 /** Returns whether a single scenario shows all facts. Facts from several scenarios do not add up. */
 export const isEvidenceFor = ({ needs }: Standard, drill: Reviewed): boolean =>
-  conclusiveIn(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))
+  listConclusive(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))

@@ -2,18 +2,18 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { codeVersion, fingerprint } from '../lib/code-version.ts'
+import { fingerprint, readCodeVersion } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { htmlReport } from '../report/html.ts'
-import { junitXml } from '../report/junit.ts'
-import { markdownReport } from '../report/markdown.ts'
+import { renderHtmlReport } from '../report/html.ts'
+import { renderJunitReport } from '../report/junit.ts'
+import { renderMarkdownReport } from '../report/markdown.ts'
 import {
-  admittedProblems,
   buildRun,
-  type Problem,
+  listAdmittedProblems,
   type Run,
+  type RunProblem,
   readResultsBefore,
 } from '../report/read-run.ts'
 import type { RunKind } from '../report/run-kind.ts'
@@ -23,10 +23,10 @@ import { readRecord } from '../verdict/record/read-record.ts'
 import { hashPlan } from '../verdict/record/record.ts'
 import {
   type Attempt,
-  callOf,
-  describeRun,
+  buildRunFile,
   findGaps,
-  partsOf,
+  getCallKey,
+  listRunParts,
   type RunFile,
   readAttempts,
   readRunFile,
@@ -35,19 +35,19 @@ import { Code } from '../verdict/record/run-header.ts'
 import { unpackInline } from '../verdict/record/secrets.ts'
 import { findDisagreements } from '../verdict/record/shards.ts'
 import {
-  addressOf,
   checkSigner,
   findChanges,
   isSigned,
+  parseEmail,
   roles,
   signatureFile,
 } from '../verdict/record/signature.ts'
 import { type StoredVerdict, toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
-import { runPage } from './run-page.ts'
+import { renderRunPage } from './run-page.ts'
 
 /** A run, or a snapshot test, after `verifyRun`. */
-export type Drill = {
+export type VerifiedRun = {
   /** The run, with verdicts derived from its raw files, and with all its problems. */
   readonly run: Run
   readonly review: Review
@@ -81,7 +81,7 @@ export async function verifyRun(
   folder: string,
   kinds: readonly RunKind[],
   demands: Demands = {},
-): Promise<Drill> {
+): Promise<VerifiedRun> {
   const { signers, suites = [] } = demands
   if (signers !== undefined && !existsSync(signers)) {
     throw new WrongInput(`there is no list of signers ${signers}`)
@@ -105,7 +105,7 @@ export async function verifyRun(
   const contents = new Set(
     judged.flatMap((each) => {
       const { started, result } = each.outcome ?? {}
-      const scenario = `${callOf(each)} ${each.plan.run.number}`
+      const scenario = `${getCallKey(each)} ${each.plan.run.number}`
       return result === undefined ? scenario : [scenario, `${scenario} ${started} ${result}`]
     }),
   )
@@ -113,11 +113,11 @@ export async function verifyRun(
 }
 
 /** Returns whether a run's files or signatures are wrong, so that nothing in it can be trusted. */
-export const isInvalid = ({ run }: Drill): boolean =>
+export const isInvalid = ({ run }: VerifiedRun): boolean =>
   run.problems.some(({ kind }) => kind === 'invalid')
 
-const invalid = (text: string): Problem => ({ kind: 'invalid', text })
-const incomplete = (text: string): Problem => ({ kind: 'incomplete', text })
+const invalid = (text: string): RunProblem => ({ kind: 'invalid', text })
+const incomplete = (text: string): RunProblem => ({ kind: 'incomplete', text })
 
 function readStored(folder: string, kinds: readonly RunKind[], changes: readonly string[]) {
   try {
@@ -164,7 +164,7 @@ async function judgeAgain(
     const hint = isThisVersion ? '' : ` (commit ${commit} made this run, and may judge differently)`
     return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}${hint}` }
   } catch (error) {
-    return { kind, folder, plan, problem: `${folder} cannot be judged: ${messageOf(error)}` }
+    return { kind, folder, plan, problem: `${folder} cannot be judged: ${getErrorMessage(error)}` }
   }
 }
 
@@ -172,7 +172,7 @@ async function judgeAgain(
 function deriveRun(folder: string, stored: RunFile, judged: readonly Judged[]): Run {
   if (judged.length === 0) return buildRun(folder, stored, [])
   const { ended, leaks } = stored
-  const file = { ...describeRun(judged, ended !== undefined), ...(leaks && { leaks }) }
+  const file = { ...buildRunFile(judged, ended !== undefined), ...(leaks && { leaks }) }
   const finished = judged.flatMap(({ outcome, ...rest }) => (outcome ? { outcome, ...rest } : []))
   return buildRun(folder, file, finished)
 }
@@ -188,13 +188,13 @@ function findContradictions(
 ): readonly string[] {
   if (attempts.length === 0) return ['the folders of all scenarios are missing']
   const { leaks: _, ...stored } = file
-  const derived = describeRun(attempts, stored.ended !== undefined)
+  const derived = buildRunFile(attempts, stored.ended !== undefined)
   const { started, ended = started } = derived
   const isInFuture = [started, ended].some((time) => Date.parse(time) > Date.now() + CLOCK_SKEW_MS)
   return [
     ...findGaps(attempts),
     ...judged.flatMap(({ problem }) => problem ?? []),
-    ...differences(stored, derived),
+    ...compareRunFile(stored, derived),
     ...(isInFuture ? [`the run is dated in the future: ${started} to ${ended}`] : []),
   ]
 }
@@ -204,15 +204,15 @@ function findOmissions(
   file: RunFile,
   attempts: readonly Attempt[],
   suites: readonly string[],
-): Problem[] {
-  const parts = partsOf(attempts)
+): RunProblem[] {
+  const parts = listRunParts(attempts)
   const absent = suites.filter((suite) => !parts.some(({ header }) => header.suite === suite))
   const omissions = [
     ...absent.map((suite) => `the suite ${suite} did not run`),
     ...findDisagreements(parts),
     ...(file.leftOut ? [`no runner could run ${file.leftOut.join(', ')}`] : []),
   ]
-  return [...omissions.map(incomplete), ...admittedProblems(file)]
+  return [...omissions.map(incomplete), ...listAdmittedProblems(file)]
 }
 
 /** Lists the results and numbers on which all versions must agree. A newer version may add some. */
@@ -228,7 +228,10 @@ function listStableFacts(verdict: StoredVerdict): ReadonlySet<string> {
 }
 
 /** Quotes each field of `run.json` that differs from the derived value. */
-function differences(file: Readonly<Record<string, unknown>>, derived: RunFile): readonly string[] {
+function compareRunFile(
+  file: Readonly<Record<string, unknown>>,
+  derived: RunFile,
+): readonly string[] {
   const records: typeof file = JSON.parse(JSON.stringify(derived))
   return Object.keys({ ...file, ...records })
     .filter((name) => !isDeepStrictEqual(file[name], records[name]))
@@ -244,7 +247,7 @@ function differences(file: Readonly<Record<string, unknown>>, derived: RunFile):
 /** Checks that operator and approver are two different people, each with an email address. */
 export function findWrongSigners({ scenarios }: Run, review: Review): readonly string[] {
   const { operator, approver } = review
-  const unknown = roles.filter((role) => review[role] !== '' && !addressOf(review[role]))
+  const unknown = roles.filter((role) => review[role] !== '' && !parseEmail(review[role]))
   if (unknown.length > 0) {
     return unknown.map(
       (role) =>
@@ -255,12 +258,12 @@ export function findWrongSigners({ scenarios }: Run, review: Review): readonly s
     const isQuarterly = scenarios.some(({ plan }) => plan.run?.suite === 'quarterly')
     return isQuarterly ? [`${REVIEW} names no approver; a quarterly drill needs one`] : []
   }
-  const isOne = addressOf(operator) === addressOf(approver)
+  const isOne = parseEmail(operator) === parseEmail(approver)
   return isOne ? [`${REVIEW} names ${operator} as operator and as approver`] : []
 }
 
 /** Checks that the people named in the review, and nobody else, have signed. */
-function checkSignatures(run: Run, review: Review, signers?: string): readonly Problem[] {
+function checkSignatures(run: Run, review: Review, signers?: string): readonly RunProblem[] {
   const wrong = findWrongSigners(run, review)
   if (wrong.length > 0) return wrong.map(invalid)
   return roles.flatMap((role) => {
@@ -289,28 +292,28 @@ let thisWriter: Writer | undefined
 
 /** Identifies this code. The commit is not enough if the work tree has changes. */
 function identifyWriter(): Writer {
-  const code = thisWriter?.code ?? codeVersion()
+  const code = thisWriter?.code ?? readCodeVersion()
   thisWriter ??= { format: FORMAT, code, ...(code.isChanged && { sha256: fingerprint() }) }
   return thisWriter
 }
 
 /** Renders all pages about a run, keyed by file name. */
-export const pagesOf = async (
+export const renderPages = async (
   run: Run,
   writer = identifyWriter(),
 ): Promise<Readonly<Record<string, string>>> => ({
-  [FIRST_PAGE]: await runPage({ run, review: readReview(run) }, writer.code),
+  [FIRST_PAGE]: await renderRunPage({ run, review: readReview(run) }, writer.code),
   [WRITER]: `${JSON.stringify(writer)}\n`,
-  'report.html': await htmlReport(run),
-  'report.md': await markdownReport(run),
-  'junit.xml': await junitXml(run),
+  'report.html': await renderHtmlReport(run),
+  'report.md': await renderMarkdownReport(run),
+  'junit.xml': await renderJunitReport(run),
 })
 
 /** Renders all pages again, and compares them with the stored pages. */
 async function comparePages(run: Run) {
   const path = (name: string) => join(run.folder, name)
   const writer = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer) : undefined
-  const pages = Object.entries(await pagesOf(run, writer))
+  const pages = Object.entries(await renderPages(run, writer))
   const missing = pages.filter(([name]) => !existsSync(path(name)))
   if (missing.length > 0) {
     return { problems: missing.map(([name]) => `the run has no ${name}`), notCompared: [] }

@@ -1,17 +1,21 @@
 import { WrongInput } from './wrong-input.ts'
 
 /** Formats a size with decimal units and three significant digits: `14 kB`, `1.25 GB`. */
-export const formatBytes = (bytes: number): string => withPrefix(bytes, 'B')
+export const formatBytes = (bytes: number): string => formatWithPrefix(bytes, 'B')
 
 /** Formats the rate of a transfer of `bytes` in `ms`: `34.4 Mbit/s`. */
 export const formatBandwidth = (bytes: number, ms: number): string =>
-  withPrefix((bytes * 8000) / ms, 'bit/s')
+  formatWithPrefix((bytes * 8000) / ms, 'bit/s')
 
-function withPrefix(value: number, unit: string, prefixes = ['', 'k', 'M', 'G', 'T']): string {
+function formatWithPrefix(
+  value: number,
+  unit: string,
+  prefixes = ['', 'k', 'M', 'G', 'T'],
+): string {
   const [prefix, ...larger] = prefixes
   const rounded = Number(value.toPrecision(3))
   if (rounded < 1000 || larger.length === 0) return `${rounded} ${prefix}${unit}`
-  return withPrefix(value / 1000, unit, larger)
+  return formatWithPrefix(value / 1000, unit, larger)
 }
 
 const FACTORS: Readonly<Record<string, number>> = {

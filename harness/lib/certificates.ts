@@ -15,20 +15,20 @@ const LIFETIME_MS = 30 * 24 * 3_600_000
 const BACKDATED_MS = 600_000
 
 export async function createAuthority(): Promise<Authority> {
-  const x509 = await library()
-  const keys = await newKeys()
+  const x509 = await loadX509()
+  const keys = await generateKeys()
   const root = await x509.X509CertificateGenerator.createSelfSigned({
     name: 'CN=vault-drill',
     keys,
     signingAlgorithm: ALGORITHM,
-    ...validity(LIFETIME_MS),
+    ...buildValidity(LIFETIME_MS),
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   })
-  return { ca: `${root.toString('pem')}\n`, key: pemOf(keys.privateKey) }
+  return { ca: `${root.toString('pem')}\n`, key: exportPem(keys.privateKey) }
 }
 
 /** Issues a server and client certificate. The first name is the CN; all names and IPs are SANs. */
@@ -40,9 +40,9 @@ export async function issueCertificate(
     readonly lifetimeMs?: number
   },
 ): Promise<{ readonly cert: string; readonly key: Secret }> {
-  const x509 = await library()
+  const x509 = await loadX509()
   const signer = createPrivateKey(key.reveal())
-  const pair = await newKeys()
+  const pair = await generateKeys()
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage
   const certificate = await x509.X509CertificateGenerator.create({
     subject: `CN=${wanted.names[0]}`,
@@ -50,7 +50,7 @@ export async function issueCertificate(
     publicKey: pair.publicKey,
     signingKey: signer.toCryptoKey(ALGORITHM, true, ['sign']),
     signingAlgorithm: ALGORITHM,
-    ...validity(wanted.lifetimeMs ?? LIFETIME_MS),
+    ...buildValidity(wanted.lifetimeMs ?? LIFETIME_MS),
     extensions: [
       new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
       new x509.SubjectAlternativeNameExtension([
@@ -62,21 +62,21 @@ export async function issueCertificate(
       ),
     ],
   })
-  return { cert: `${certificate.toString('pem')}\n`, key: pemOf(pair.privateKey) }
+  return { cert: `${certificate.toString('pem')}\n`, key: exportPem(pair.privateKey) }
 }
 
 /** Loads the X.509 library on first use, because the import takes 0.15 s. */
-async function library() {
+async function loadX509() {
   await import('reflect-metadata')
   return import('@peculiar/x509')
 }
 
-const validity = (lifetimeMs: number) => ({
+const buildValidity = (lifetimeMs: number) => ({
   notBefore: new Date(Date.now() - BACKDATED_MS),
   notAfter: new Date(Date.now() + lifetimeMs),
 })
 
-const newKeys = () => webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+const generateKeys = () => webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
 
-const pemOf = (key: webcrypto.CryptoKey): Secret =>
+const exportPem = (key: webcrypto.CryptoKey): Secret =>
   new Secret(KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString())

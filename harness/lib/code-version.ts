@@ -13,7 +13,7 @@ const PARTS = [...OUR_CODE, 'runbook', 'compose', 'package-lock.json']
 type CodeVersion = { readonly commit: string; readonly isChanged: boolean }
 
 /** Returns the commit of this installation of vault-drill. */
-export function codeVersion(): CodeVersion {
+export function readCodeVersion(): CodeVersion {
   const git = (...args: readonly string[]) =>
     execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim()
   try {
@@ -42,7 +42,7 @@ export function fingerprint(userPath?: string): string {
     const isFolder = statSync(path).isDirectory()
     const files = isFolder ? readdirSync(path, { recursive: true, encoding: 'utf8' }).sort() : ['']
     for (const file of files) {
-      if (DOES_NOT_COUNT.test(file)) continue
+      if (IGNORED_FILES.test(file)) continue
       const found = statSync(join(path, file), { throwIfNoEntry: false })
       if (!found?.isFile() || found.size > 1e6) continue
       // Resolve symbolic links first, because `latest` links to a run folder.
@@ -54,18 +54,18 @@ export function fingerprint(userPath?: string): string {
   return hash.digest('hex')
 }
 
-const DOES_NOT_COUNT = /(^|\/)(\.|node_modules\/)|\.test\./
+const IGNORED_FILES = /(^|\/)(\.|node_modules\/)|\.test\./
 
 /** Inputs of a run that are not paths: the built-in files, and the images that the user chose. */
-export const OURS = 'vault-drill itself'
-export const PROCEDURES = 'the runbook of vault-drill'
-export const IMAGES = 'DRILL_IMAGE_*'
+export const HARNESS_INPUT = 'vault-drill itself'
+export const RUNBOOK_INPUT = 'the runbook of vault-drill'
+export const IMAGES_INPUT = 'DRILL_IMAGE_*'
 
 /** Returns the current fingerprint of a run's input, or `undefined` if the file is missing. */
 export function hashInput(name: string): string | undefined {
-  if (name === OURS) return fingerprint()
-  if (name === PROCEDURES) return fingerprint(join(ROOT, 'runbook'))
-  if (name === IMAGES) {
+  if (name === HARNESS_INPUT) return fingerprint()
+  if (name === RUNBOOK_INPUT) return fingerprint(join(ROOT, 'runbook'))
+  if (name === IMAGES_INPUT) {
     const settings = Object.entries(process.env).filter(([each]) => each.startsWith('DRILL_IMAGE_'))
     return settings.sort().join(' ')
   }
@@ -74,7 +74,7 @@ export function hashInput(name: string): string | undefined {
 
 /** Whether an input is read again during a run, as procedures are. Code is loaded only once. */
 export const isReadAgain = (input: string): boolean =>
-  input !== OURS && input !== IMAGES && !/\.[jt]s$/.test(input)
+  input !== HARNESS_INPUT && input !== IMAGES_INPUT && !/\.[jt]s$/.test(input)
 
 /** Returns the name of the first input that no longer matches its recorded fingerprint. */
 export const findChanged = (inputs: Readonly<Record<string, string>>): string | undefined =>

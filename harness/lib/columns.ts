@@ -6,15 +6,15 @@ import { stripVTControlCharacters } from 'node:util'
  * @param widest cells wider than this do not widen their column
  */
 export function align(rows: readonly (readonly string[])[], widest = 36): readonly string[] {
-  const widthOf = (cell = '') => stripVTControlCharacters(cell).length
-  const widthAt = (column: number) => {
+  const measureCell = (cell = '') => stripVTControlCharacters(cell).length
+  const measureColumn = (column: number) => {
     const continued = rows.filter((row) => row.slice(column + 1).some((cell) => cell !== ''))
-    const widths = continued.map((row) => widthOf(row[column]))
+    const widths = continued.map((row) => measureCell(row[column]))
     return Math.max(0, ...widths.filter((width) => width <= widest))
   }
   const pad = (cell: string, column: number) => {
-    const width = Math.max(widthAt(column), widthOf(cell))
-    return width === 0 ? '' : `${cell}${' '.repeat(width - widthOf(cell))}  `
+    const width = Math.max(measureColumn(column), measureCell(cell))
+    return width === 0 ? '' : `${cell}${' '.repeat(width - measureCell(cell))}  `
   }
   return rows.map((row) => row.map(pad).join('').trimEnd())
 }

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { NotHcl, readHcl, scalarsIn, writeValue } from './hcl.ts'
+import { HclSyntaxError, listScalars, readHcl, writeValue } from './hcl.ts'
 
 /** `FUZZ_RUNS=3000` searches longer, with a new seed. */
 const { FUZZ_RUNS } = process.env
@@ -22,10 +22,10 @@ test('any text gives settings, or a short error with its line', () => {
     const text = first + rest.join('')
     try {
       const settings = readHcl(text)
-      scalarsIn(settings)
+      listScalars(settings)
       writeValue({ settings })
     } catch (error) {
-      if (!(error instanceof NotHcl)) throw error
+      if (!(error instanceof HclSyntaxError)) throw error
       expect(error.line).toBeLessThanOrEqual(text.split('\n').length)
       expect(error.message.length).toBeLessThan(200)
     }
@@ -42,7 +42,7 @@ test('a configuration in JSON keeps its values when it is written as HCL and rea
       typeof each === 'object' ? Object.values(each) : each,
     )
     const again = readHcl(writeValue({ settings: readHcl(JSON.stringify(json)) }))
-    expect(scalarsIn(again).map(({ value }) => JSON.parse(String(value)))).toEqual(values)
+    expect(listScalars(again).map(({ value }) => JSON.parse(String(value)))).toEqual(values)
   })
   return fc.assert(property, SEARCH)
 })

@@ -31,15 +31,16 @@ const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0
 /**
  * Parses a configuration into settings. Block labels become nested blocks, as in the JSON form:
  * `listener "tcp" {}` is a block `listener` that contains a block `tcp`.
- * @throws {NotHcl} with the line of the syntax error
+ * @throws {HclSyntaxError} with the line of the syntax error
  */
 export function readHcl(text: string): readonly Setting[] {
-  if (text.length > MAX_LENGTH) throw new NotHcl(1, 'the file is larger than 1 MB')
+  if (text.length > MAX_LENGTH) throw new HclSyntaxError(1, 'the file is larger than 1 MB')
   const tokens = new Tokens(text)
   if (!tokens.is('{')) return readSettings(tokens, '', 0)
   tokens.next()
   const settings = readSettings(tokens, '}', 0)
-  if (!tokens.is('')) throw new NotHcl(tokens.line, 'unexpected text after the closing brace')
+  if (!tokens.is(''))
+    throw new HclSyntaxError(tokens.line, 'unexpected text after the closing brace')
   return settings
 }
 
@@ -66,7 +67,7 @@ class Tokens {
     this.#at += space.length
     this.line += `${last}${space}`.split('\n').length - 1
     const token = this.#match(TOKEN)
-    if (token === undefined) throw new NotHcl(this.line, 'expected a setting')
+    if (token === undefined) throw new HclSyntaxError(this.line, 'expected a setting')
     this.#at += token.length
     this.#token = token
     return last
@@ -82,7 +83,7 @@ function readSettings(tokens: Tokens, end: '}' | '', depth: number): readonly Se
   const from = tokens.line
   const settings: Setting[] = []
   while (!tokens.is(end)) {
-    if (tokens.is('')) throw new NotHcl(from, 'the block that begins here is not closed')
+    if (tokens.is('')) throw new HclSyntaxError(from, 'the block that begins here is not closed')
     const { value, ...rest } = readSetting(tokens, depth)
     // The JSON form writes repeated blocks as a list.
     const isList = Array.isArray(value) && value.length > 0 && value.every(isBlock)
@@ -99,13 +100,13 @@ function readSetting(tokens: Tokens, depth: number): Setting {
   let isQuoted = false
   while (tokens.is(/^["\w]/)) {
     isQuoted = tokens.is(/^"/)
-    names.push(textOf(tokens.next()))
+    names.push(unquoteHcl(tokens.next()))
   }
   const [name, ...labels] = names
-  if (name === undefined) throw new NotHcl(line, 'expected a setting')
+  if (name === undefined) throw new HclSyntaxError(line, 'expected a setting')
   const shortName = name.slice(0, 100)
   if (tokens.is('=') || (isQuoted && tokens.is(':'))) tokens.next()
-  else if (!tokens.is('{')) throw new NotHcl(line, `"=" is missing after ${shortName}`)
+  else if (!tokens.is('{')) throw new HclSyntaxError(line, `"=" is missing after ${shortName}`)
   const value = labels.reduceRight<Value>(
     (inner, label) => ({ settings: [{ name: label, value: inner, line }] }),
     readValue(tokens, shortName, depth + labels.length),
@@ -115,7 +116,7 @@ function readSetting(tokens: Tokens, depth: number): Setting {
 
 function readValue(tokens: Tokens, name: string, depth: number): Value {
   if (depth > MAX_DEPTH) {
-    throw new NotHcl(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
+    throw new HclSyntaxError(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
   }
   if (tokens.is('{')) {
     tokens.next()
@@ -123,7 +124,10 @@ function readValue(tokens: Tokens, name: string, depth: number): Value {
   }
   if (!tokens.is('[')) {
     if (tokens.is(SCALAR)) return tokens.next()
-    throw new NotHcl(tokens.line, `the value of ${name} must be a number or a quoted string`)
+    throw new HclSyntaxError(
+      tokens.line,
+      `the value of ${name} must be a number or a quoted string`,
+    )
   }
   tokens.next()
   const list: Value[] = []
@@ -136,15 +140,15 @@ function readValue(tokens: Tokens, name: string, depth: number): Value {
 }
 
 /** Unquotes and unescapes a string value. Other values are returned unchanged. */
-export const textOf = (value: string): string =>
+export const unquoteHcl = (value: string): string =>
   value.startsWith('"') ? value.slice(1, -1).replaceAll(/\\(.)/g, '$1') : value
 
 export const isBlock = (value: Value): value is Block =>
   typeof value === 'object' && 'settings' in value
 
 /** Lists all settings that are not blocks, including those inside nested blocks. */
-export const scalarsIn = (settings: readonly Setting[]): readonly Setting[] =>
-  settings.flatMap((each) => (isBlock(each.value) ? scalarsIn(each.value.settings) : [each]))
+export const listScalars = (settings: readonly Setting[]): readonly Setting[] =>
+  settings.flatMap((each) => (isBlock(each.value) ? listScalars(each.value.settings) : [each]))
 
 /** Serializes a value as HCL, on one line unless it is a heredoc. */
 export function writeValue(value: Value): string {
@@ -154,8 +158,8 @@ export function writeValue(value: Value): string {
   return `{ ${settings.join(', ')} }`
 }
 
-export class NotHcl extends Error {
-  override readonly name = 'NotHcl'
+export class HclSyntaxError extends Error {
+  override readonly name = 'HclSyntaxError'
   readonly line: number
   constructor(line: number, problem: string) {
     super(problem)
@@ -168,7 +172,7 @@ export function readHclOrNothing(text: string): readonly Setting[] {
   try {
     return readHcl(text)
   } catch (error) {
-    if (error instanceof NotHcl) return []
+    if (error instanceof HclSyntaxError) return []
     throw error
   }
 }

@@ -109,7 +109,7 @@ export class HttpClient {
           port,
           method,
           path,
-          headers: { ...headers, ...lengthOf(body) },
+          headers: { ...headers, ...buildLengthHeader(body) },
           agent: this.#agent,
           ...(signal && { signal }),
           ...(proxy && { timeout: withinMs }), // only this closes a tunnel that is never established
@@ -165,7 +165,7 @@ export class HttpClient {
  * Returns the header that frames the body. Node omits it for some methods, and the server would
  * then parse the body as another request.
  */
-function lengthOf(body: Request['body']): Readonly<Record<string, string | number>> {
+function buildLengthHeader(body: Request['body']): Readonly<Record<string, string | number>> {
   if (body === undefined) return {}
   const isStream = typeof body !== 'string' && !Buffer.isBuffer(body)
   return isStream

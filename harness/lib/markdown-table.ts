@@ -2,7 +2,7 @@
  * Returns the body rows of all tables in a Markdown text. The text may come from an untrusted
  * record, and a full Markdown parser would overflow the stack on deeply nested lists.
  */
-export function tableRows(markdown: string): readonly (readonly string[])[] {
+export function parseTableRows(markdown: string): readonly (readonly string[])[] {
   const rows: string[][] = []
   let isInTable = false
   for (const line of markdown.split('\n').map((each) => each.trim())) {

@@ -4,7 +4,7 @@ import levenshtein from 'fastest-levenshtein'
  * Returns suggestions for a misspelled name, best first: names within a small edit distance, and
  * names that contain the input or are contained in it.
  */
-export function nearest(written: string, names: readonly string[]): readonly string[] {
+export function findSimilarNames(written: string, names: readonly string[]): readonly string[] {
   const wanted = written.toLowerCase()
   return names
     .map((name) => ({ name, distance: levenshtein.distance(wanted, name.toLowerCase()) }))

@@ -1,12 +1,13 @@
 /** Reads and writes the Protocol Buffers wire format without a schema. */
 
 /** Returns all length-delimited values (strings, bytes, messages) of field number `wanted`. */
-export function fieldsOf(message: Buffer = Buffer.alloc(0), wanted: number): readonly Buffer[] {
+export function decodeFields(message: Buffer = Buffer.alloc(0), wanted: number): readonly Buffer[] {
   const found: Buffer[] = []
   for (let at = 0; at < message.length; ) {
-    const tag = varintAt(message, at)
+    const tag = decodeVarint(message, at)
     if (tag === undefined) break
-    const value = tag.number % 8 === 2 ? bytesAt(message, tag.end) : varintAt(message, tag.end)
+    const value =
+      tag.number % 8 === 2 ? decodeBytes(message, tag.end) : decodeVarint(message, tag.end)
     if (value === undefined) break
     if ('bytes' in value && tag.number >> 3 === wanted) found.push(value.bytes)
     at = value.end
@@ -15,22 +16,28 @@ export function fieldsOf(message: Buffer = Buffer.alloc(0), wanted: number): rea
 }
 
 /** Reads the length-delimited value at an offset. Returns `undefined` if it is truncated. */
-export function bytesAt(buffer: Buffer, at: number): { bytes: Buffer; end: number } | undefined {
-  const span = spanAt(buffer, at)
+export function decodeBytes(
+  buffer: Buffer,
+  at: number,
+): { bytes: Buffer; end: number } | undefined {
+  const span = decodeSpan(buffer, at)
   return span && { bytes: buffer.subarray(span.start, span.end), end: span.end }
 }
 
 export type Span = { readonly start: number; readonly end: number }
 
 /** Returns the offsets of a length-delimited value, or `undefined` if it is truncated. */
-export function spanAt(buffer: Buffer, at: number): Span | undefined {
-  const length = varintAt(buffer, at)
+export function decodeSpan(buffer: Buffer, at: number): Span | undefined {
+  const length = decodeVarint(buffer, at)
   if (length === undefined || !(length.end + length.number <= buffer.length)) return undefined
   return { start: length.end, end: length.end + length.number }
 }
 
 /** Reads a varint. Returns `undefined` if it is truncated or exceeds 10 bytes (64 bits). */
-export function varintAt(buffer: Buffer, at: number): { number: number; end: number } | undefined {
+export function decodeVarint(
+  buffer: Buffer,
+  at: number,
+): { number: number; end: number } | undefined {
   let number = 0
   for (let i = 0; i < 10 && at + i < buffer.length; i++) {
     const byte = buffer[at + i] as number
@@ -40,16 +47,16 @@ export function varintAt(buffer: Buffer, at: number): { number: number; end: num
   return undefined
 }
 
-export const varint = (value: number): number[] =>
-  value < 128 ? [value] : [(value % 128) + 128, ...varint(Math.floor(value / 128))]
+export const encodeVarint = (value: number): number[] =>
+  value < 128 ? [value] : [(value % 128) + 128, ...encodeVarint(Math.floor(value / 128))]
 
 /** Encodes an integer field. */
-export const integer = (number: number, value: number): Buffer =>
-  Buffer.from([number * 8, ...varint(value)])
+export const encodeInteger = (number: number, value: number): Buffer =>
+  Buffer.from([number * 8, ...encodeVarint(value)])
 
 /** Encodes a length-delimited field from strings, bytes, or the fields of a nested message. */
-export function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
+export function encodeField(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const buffers = parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part))
   const length = buffers.reduce((sum, { length }) => sum + length, 0)
-  return Buffer.concat([Buffer.from([number * 8 + 2, ...varint(length)]), ...buffers])
+  return Buffer.concat([Buffer.from([number * 8 + 2, ...encodeVarint(length)]), ...buffers])
 }

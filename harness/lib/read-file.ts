@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { isBug, messageOf } from './until.ts'
+import { getErrorMessage, isBug } from './until.ts'
 import { WrongInput } from './wrong-input.ts'
 
 /**
@@ -13,6 +13,6 @@ export function readFile<T>(path: string, read: (text: string, path: string) => 
     return read(readFileSync(path, 'utf8'), path)
   } catch (error) {
     if (isBug(error)) throw error
-    throw new WrongInput(`${path}: ${messageOf(error)}`)
+    throw new WrongInput(`${path}: ${getErrorMessage(error)}`)
   }
 }

@@ -12,7 +12,7 @@ export type Wait = {
  * Polls `probe` until it returns, and returns its result. While the condition does not hold, `probe`
  * throws what it observed: `throw new NotYet('it is sealed')`. Any other error is retried too, except
  * for programming errors, which are thrown immediately.
- * @throws {NeverHappened} on timeout, with the last observation
+ * @throws {WaitTimeoutError} on timeout, with the last observation
  */
 export async function until<T>(
   what: string,
@@ -28,7 +28,7 @@ export async function until<T>(
       if (isBug(error)) throw error
       signal?.throwIfAborted()
       const waitedMs = performance.now() - startMs
-      if (waitedMs >= withinMs) throw new NeverHappened(what, waitedMs, error)
+      if (waitedMs >= withinMs) throw new WaitTimeoutError(what, waitedMs, error)
     }
     await pause(everyMs, signal)
   }
@@ -64,8 +64,8 @@ export class TimedOut extends Error {
   override readonly name: string = 'TimedOut'
 }
 
-export class NeverHappened extends TimedOut {
-  override readonly name = 'NeverHappened'
+export class WaitTimeoutError extends TimedOut {
+  override readonly name = 'WaitTimeoutError'
   constructor(what: string, waitedMs: number, cause: unknown) {
     const seen = cause instanceof Error ? cause.message : String(cause)
     super(`waited ${formatMs(waitedMs)} for "${what}"; last seen: ${seen}`, { cause })
@@ -73,8 +73,8 @@ export class NeverHappened extends TimedOut {
 }
 
 /** Returns the last observation of a wait that timed out, or the message of any other error. */
-export const lastSeen = (error: unknown): string =>
-  messageOf(error instanceof NeverHappened ? error.cause : error)
+export const describeLastSeen = (error: unknown): string =>
+  getErrorMessage(error instanceof WaitTimeoutError ? error.cause : error)
 
 /** Whether an error is a programming error, which says nothing about the cluster. */
 export function isBug(error: unknown): boolean {
@@ -86,5 +86,5 @@ export function isBug(error: unknown): boolean {
   )
 }
 
-export const messageOf = (error: unknown): string =>
+export const getErrorMessage = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)

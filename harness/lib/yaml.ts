@@ -1,5 +1,5 @@
 import { type Document, visit } from 'yaml'
-import { messageOf } from './until.ts'
+import { getErrorMessage } from './until.ts'
 import { WrongInput } from './wrong-input.ts'
 
 /**
@@ -7,7 +7,7 @@ import { WrongInput } from './wrong-input.ts'
  * @param text the source of the document, for line numbers
  * @throws {WrongInput} with the line of an invalid alias or merge key
  */
-export function plainValueOf(document: Document, text: string): ReturnType<Document['toJS']> {
+export function convertYaml(document: Document, text: string): ReturnType<Document['toJS']> {
   const refuse = (at: number, problem: string) =>
     new WrongInput(`line ${text.slice(0, at).split('\n').length}: ${problem}`)
   visit(document, {
@@ -25,6 +25,9 @@ export function plainValueOf(document: Document, text: string): ReturnType<Docum
   try {
     return document.toJS()
   } catch (error) {
-    throw refuse(document.range?.[0] ?? 0, `in the document that begins here: ${messageOf(error)}`)
+    throw refuse(
+      document.range?.[0] ?? 0,
+      `in the document that begins here: ${getErrorMessage(error)}`,
+    )
   }
 }

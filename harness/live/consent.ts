@@ -27,7 +27,7 @@ export type Consent = z.output<typeof Consent> & {
 }
 
 /** What the pre-flight has found. */
-export type Subject = {
+export type ClusterIdentity = {
   readonly clusterId: string
   /** The fingerprints of the ssh host keys. A copy of the cluster cannot have them. */
   readonly hostKeys: readonly string[]
@@ -41,7 +41,10 @@ export type Subject = {
  * Reads a stored consent.
  * @throws unless the consent is for this cluster, and lasts longer than a drill
  */
-export function readConsent(stored: unknown, { clusterId, hostKeys, path, now }: Subject): Consent {
+export function readConsent(
+  stored: unknown,
+  { clusterId, hostKeys, path, now }: ClusterIdentity,
+): Consent {
   const { data: consent, error } = Consent.safeParse(stored)
   if (consent === undefined) {
     const problems = error.issues.map((issue) => [...issue.path, issue.message].join(': '))
@@ -111,7 +114,7 @@ const countNodes = (faults: readonly Fault[], nodes: number): number =>
     .reduce((sum, count) => sum + count, 0)
 
 /** Returns the command with which the owner gives a first consent, for a day. */
-export function proposeConsent(place: string, subject: Subject): string {
+export function proposeConsent(place: string, subject: ClusterIdentity): string {
   const { clusterId, hostKeys, path, now } = subject
   const until = `${new Date(now + parseMs('1d')).toISOString().slice(0, 16)}:00Z`
   // The owner pastes this command into a shell, and the server has chosen these values.

@@ -1,12 +1,12 @@
 import { minutes, seconds } from '../lib/time.ts'
-import { lastSeen, messageOf, pause, until } from '../lib/until.ts'
+import { describeLastSeen, getErrorMessage, pause, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { clusterEntryOf } from '../project/clusters.ts'
+import { getClusterEntry } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { computeCode, confirmPlan } from './confirmation.ts'
 import { type HealStep, listNodes, planHeal } from './heal-plan.ts'
-import { isAlive, listVisits, removeSecrets } from './secrets.ts'
-import { type HealVerb, infrastructureOf, type SshHosts } from './ssh/hosts.ts'
+import { isAlive, listSessions, removeSecrets } from './secrets.ts'
+import { createSshHosts, type HealVerb, type SshHosts } from './ssh/hosts.ts'
 import type { HostState } from './ssh/types.ts'
 import { connect } from './watch/preflight.ts'
 
@@ -43,7 +43,7 @@ const CLEAN_UP =
 export async function heal(name: string, project: Project, options: Options): Promise<void> {
   const { say, yes } = options
   const confirm = (code: string) => confirmPlan(name, code, yes)
-  const infrastructure = infrastructureOf(name, project)
+  const infrastructure = createSshHosts(name, project)
   const observe = async () => {
     const observed = await infrastructure.observe()
     const plan = planHeal(observed, options.oldData === true)
@@ -96,7 +96,7 @@ export async function heal(name: string, project: Project, options: Options): Pr
   if (manual)
     throw new Error(`${name} needs manual steps:${manual}\nThen run "./drill heal ${name}" again`)
 
-  const secrets = await findSecrets(name, project)
+  const secrets = await findLeftoverSecrets(name, project)
   const close = { verb: 'close_aside', hosts: plan.hosts.filter(({ oldData }) => oldData) } as const
   if (applied.size === 0 && secrets.sessions.length + close.hosts.length > 0) {
     const removals = secrets.sessions.map((id) => `remove the secrets of ${id}`)
@@ -151,26 +151,26 @@ async function applyStep(
   await Promise.allSettled(all)
   await Promise.all(all).catch((cause) => {
     throw new Error(
-      `${messageOf(cause)}\nNo data was deleted. Correct that, and run this command again`,
+      `${getErrorMessage(cause)}\nNo data was deleted. Correct that, and run this command again`,
       { cause },
     )
   })
 }
 
 /** Finds the secrets of drills that have ended. @throws if the token is refused, or a drill still runs */
-async function findSecrets(name: string, project: Project) {
+async function findLeftoverSecrets(name: string, project: Project) {
   const refuse = (cause: unknown): never => {
     throw new WrongInput(
-      `all nodes of ${name} serve, but the drill's secrets cannot be removed: ${lastSeen(cause)}\nCorrect that, and run "./drill heal ${name}" again`,
+      `all nodes of ${name} serve, but the drill's secrets cannot be removed: ${describeLastSeen(cause)}\nCorrect that, and run "./drill heal ${name}" again`,
       { cause },
     )
   }
   // The load balancer needs a moment to find a new leader.
   const wait = { withinMs: seconds(20), everyMs: seconds(2) }
   const connection = await until(`${name} serves`, () => connect(name, project), wait).catch(refuse)
-  const folder = await connection.locate(clusterEntryOf(name, project).path).catch(refuse)
+  const folder = await connection.locate(getClusterEntry(name, project).path).catch(refuse)
   const api = connection.api.withToken(connection.token.current)
-  const sessions = await listVisits(api, folder).catch(refuse)
+  const sessions = await listSessions(api, folder).catch(refuse)
   const alive = await Promise.all(sessions.map((id) => isAlive(api, folder, id)))
   const running = sessions.find((_, i) => alive[i])
   if (running !== undefined) refuse(`${running} has not ended; wait for it, or stop it with Ctrl-C`)

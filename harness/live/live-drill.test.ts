@@ -10,7 +10,7 @@ import { recordTasks } from '../drill/runner.ts'
 import { scenario } from '../drill/scenario.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { loadProject } from '../project/project.ts'
-import { runbookOf } from '../runbook/user-runbook.ts'
+import { resolveRunbook } from '../runbook/user-runbook.ts'
 import { findChecks } from '../verdict/judge/timeline.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { LIVE_DRILL } from './kinds.ts'
@@ -27,7 +27,7 @@ function prepare(plan: Plan = KEPT.plan) {
     end: async (log) => log.add({ type: 'note', text: 'left' }),
   })
   const onEvent = (event: Event) => void events.push(event)
-  const runbook = runbookOf(loadProject())
+  const runbook = resolveRunbook(loadProject())
   const setup = { scenario: scenario('', { objectives: [] }), plan, runbook, folder, onEvent }
   return { cluster, events, setup }
 }

@@ -1,15 +1,15 @@
-import { multiplierOf, readUserConfig } from '../cluster/vault/user-config.ts'
+import { readRaftMultiplier, readUserConfig } from '../cluster/vault/user-config.ts'
 import type { Fault } from '../drill/faults/fault.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
 import { buildSystem, type Overrides, type System } from '../drill/plan/system.ts'
 import type { Job } from '../drill/run.ts'
 import { readFile } from '../lib/read-file.ts'
-import { projectOn } from '../project/clusters.ts'
+import { applyClusterEntry } from '../project/clusters.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import { Seal } from '../verdict/record/plan.ts'
 import { checkFaults, describeConsent } from './consent.ts'
-import type { Cleared } from './preflight.ts'
+import type { PreflightResult } from './preflight.ts'
 import { planRehearsal, type Rehearsal } from './rehearsal.ts'
 import { buildEnvironment, checkNames } from './shell-input.ts'
 import { findLiveSkipReason } from './skip-rules.ts'
@@ -19,9 +19,9 @@ import { listShells, tryShell } from './try-shells.ts'
 const RAFT_MULTIPLIER = 5
 
 /** Builds the system from the live cluster as it is. The project's sandbox settings do not apply. */
-export function buildLiveSystem(cleared: Cleared, overrides: Overrides): System {
+export function buildLiveSystem(cleared: PreflightResult, overrides: Overrides): System {
   const { name, address, clusterId, consent, infrastructure } = cleared
-  const project = projectOn(name, cleared.project)
+  const project = applyClusterEntry(name, cleared.project)
   // All other kinds of auto-unseal behave like awskms.
   const seal = Seal.catch('awskms').parse(cleared.seal)
   const { config } = cleared.project.server
@@ -29,7 +29,7 @@ export function buildLiveSystem(cleared: Cleared, overrides: Overrides): System 
   const server = { ...project.server, seal, product: cleared.product }
   const system = buildSystem({ ...project, server }, infrastructure.target, {
     live: { cluster: name, address, clusterId, consent: consent.written },
-    raftMultiplier: config ? multiplierOf(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
+    raftMultiplier: config ? readRaftMultiplier(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
     caveats: [
       `this is not a sandbox: it is ${name} at ${address}, with the cluster ID ${clusterId}`,
       `the drill ran with ${describeConsent(consent, cleared.entry.consent ?? '')}`,
@@ -56,7 +56,10 @@ export type LiveJob = {
  * their shells work, and the disks have room for the repair. It changes nothing.
  * @throws {WrongInput}
  */
-export async function checkJob(cleared: Cleared, { scenario, runbook }: Job): Promise<LiveJob> {
+export async function checkJob(
+  cleared: PreflightResult,
+  { scenario, runbook }: Job,
+): Promise<LiveJob> {
   const { name, project, consent, seal, step, infrastructure } = cleared
   const nodes = Object.keys(cleared.nodes)
   const faults = [scenario.fault ?? []].flat()

@@ -2,22 +2,28 @@ import { dirname } from 'node:path'
 import { chooseBackup } from '../backup/choose-backup.ts'
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
-import { type Autopilot, autopilot, health, VaultApi, VaultError } from '../cluster/vault/api.ts'
+import {
+  type Autopilot,
+  health,
+  readAutopilot,
+  VaultApi,
+  VaultError,
+} from '../cluster/vault/api.ts'
 import { runProgram } from '../lib/command.ts'
 import { HttpClient } from '../lib/http.ts'
 import { formatMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { type ClusterEntry, clusterEntryOf } from '../project/clusters.ts'
+import { type ClusterEntry, getClusterEntry } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { NodeCount } from '../verdict/record/plan.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
-import { infrastructureOf, type SshHosts } from './ssh/hosts.ts'
+import { createSshHosts, type SshHosts } from './ssh/hosts.ts'
 import { type Claims, leadsSince } from './ssh/types.ts'
 import { verifyRights } from './token-policy.ts'
 import { type Connection, connect, type KvPath } from './watch/preflight.ts'
 
 /** A live cluster that has passed the pre-flight. */
-export type Cleared = Connection & {
+export type PreflightResult = Connection & {
   /** The cluster's key below `clusters`. */
   readonly name: string
   readonly entry: ClusterEntry
@@ -40,9 +46,9 @@ export type Cleared = Connection & {
  * a recent backup, and `stop-command`. It changes nothing.
  * @throws {WrongInput} with the file, the line and a hint
  */
-export async function preflight(name: string, project: Project): Promise<Cleared> {
-  const entry = clusterEntryOf(name, project)
-  const infrastructure = infrastructureOf(name, project)
+export async function preflight(name: string, project: Project): Promise<PreflightResult> {
+  const entry = getClusterEntry(name, project)
+  const infrastructure = createSshHosts(name, project)
   const { consent: place, path, namespace } = entry
   if (place === undefined || !NodeCount.safeParse(Object.keys(entry.nodes).length).success) {
     throw new WrongInput(
@@ -59,7 +65,7 @@ export async function preflight(name: string, project: Project): Promise<Cleared
   const hostKeys = await step('ssh', () => infrastructure.identify(claims))
   const consentPath = `${ofConsent.mount}data/${ofConsent.path}`
   const consent = await step('consent', async () => {
-    const now = await laterClock(api)
+    const now = await readLaterClock(api)
     const subject = { clusterId, hostKeys, path: `${folder.mount}${folder.path}`, now }
     const stored = await readStoredConsent(api, consentPath)
     if (stored !== undefined) return readConsent(stored, subject)
@@ -121,7 +127,7 @@ async function readClaims(connection: Connection): Promise<Claims> {
   const peers = servers.map(({ address }) => address)
   const { type: seal } = await api.call<{ type: string }>('GET', 'sys/seal-status')
   const claims = { clusterId, seal, peers, leadsSince: Object.fromEntries(claimed) }
-  return checkClaims(claims, await autopilot(api))
+  return checkClaims(claims, await readAutopilot(api))
 }
 
 /** @throws unless the listed nodes are all Raft peers, are healthy voters, and have one leader */
@@ -143,7 +149,7 @@ export function checkClaims(claims: Claims, { healthy, voters, unhealthy }: Auto
 }
 
 /** Returns the later of this host's and the server's time, so a slow clock cannot extend a consent. */
-async function laterClock({ http }: VaultApi): Promise<number> {
+async function readLaterClock({ http }: VaultApi): Promise<number> {
   const { headers } = await http.send({ method: 'GET', path: '/v1/sys/health', withinMs: 5000 })
   return Math.max(Date.now(), Date.parse(headers.date ?? '') || 0)
 }

@@ -3,12 +3,12 @@ import type { Fault } from '../drill/faults/fault.ts'
 import type { Job } from '../drill/run.ts'
 import { say } from '../lib/say.ts'
 import { Clock, minutes } from '../lib/time.ts'
-import { isBug, lastSeen, until } from '../lib/until.ts'
+import { describeLastSeen, isBug, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { Operator, type ProcedureOptions } from '../runbook/operator.ts'
 import type { Event, EventBody } from '../verdict/record/record.ts'
 import { mayCostQuorum } from './consent.ts'
-import type { Cleared } from './preflight.ts'
+import type { PreflightResult } from './preflight.ts'
 import { enter } from './session.ts'
 
 /** The restart of one standby. `procedure` starts it, because the drill itself cannot unseal. */
@@ -55,7 +55,7 @@ type Options = {
  */
 export async function rehearse(
   { procedure }: Rehearsal,
-  cleared: Cleared,
+  cleared: PreflightResult,
   { plan, runbook }: Job,
   { signal: interrupt, askWho, onEvent }: Options,
 ): Promise<string> {
@@ -83,7 +83,7 @@ export async function rehearse(
   } catch (cause) {
     if (isBug(cause)) throw cause
     throw new WrongInput(
-      `the rehearsal has not shown that ${node} can start again, so no fault was injected: ${lastSeen(cause)}\nThe other nodes were not touched. Check the server log and the seal of ${node}, and restart no other node until it serves`,
+      `the rehearsal has not shown that ${node} can start again, so no fault was injected: ${describeLastSeen(cause)}\nThe other nodes were not touched. Check the server log and the seal of ${node}, and restart no other node until it serves`,
       { cause },
     )
   } finally {

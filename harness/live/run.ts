@@ -11,12 +11,12 @@ import { findSecrets } from '../verdict/record/secrets.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { runLiveDrill } from './live-drill.ts'
 import { checkJob } from './plan.ts'
-import { type Cleared, preflight } from './preflight.ts'
+import { type PreflightResult, preflight } from './preflight.ts'
 import { rehearse } from './rehearsal.ts'
 import { enter } from './session.ts'
 
-type Drive = {
-  readonly cleared: Cleared
+type LiveRunOptions = {
+  readonly cleared: PreflightResult
   readonly folder: RunFolder
   readonly host: RunHeader['host']
   /** The scenarios of the confirmed plan. */
@@ -33,12 +33,12 @@ type Drive = {
  * meets a stop condition.
  * @throws {WrongInput} when a pre-flight or a rehearsal fails. Earlier scenarios stay in the folder.
  */
-export async function runLiveJobs(options: Drive): Promise<RunFile> {
+export async function runLiveJobs(options: LiveRunOptions): Promise<RunFile> {
   const { folder, jobs, signal } = options
   const secrets: Secret[] = []
   try {
     for (const [i, job] of jobs.entries()) {
-      const cleared = i === 0 ? options.cleared : await clearAgain(options.cleared)
+      const cleared = i === 0 ? options.cleared : await repeatPreflight(options.cleared)
       if (signal.aborted || !(await runJob(job, { ...options, cleared }, secrets))) break
     }
   } catch (error) {
@@ -49,21 +49,25 @@ export async function runLiveJobs(options: Drive): Promise<RunFile> {
 }
 
 /** Repeats the pre-flight. @throws {WrongInput} if it fails, or the consent has changed */
-export async function clearAgain({ name, project, consent }: Cleared): Promise<Cleared> {
+export async function repeatPreflight({
+  name,
+  project,
+  consent,
+}: PreflightResult): Promise<PreflightResult> {
   const cleared = await preflight(name, project)
   if (isDeepStrictEqual(cleared.consent.written, consent.written)) return cleared
   throw new WrongInput('the consent has changed since the plan was confirmed')
 }
 
 /** Returns whether a further scenario may run. */
-async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<boolean> {
+async function runJob(job: Job, options: LiveRunOptions, secrets: Secret[]): Promise<boolean> {
   const { folder, host, askWho, onVerdict } = options
   const onEvent = (event: Event) => options.onEvent(job, event)
   const { faults, rehearsal } = await checkJob(options.cleared, job)
   const rehearsedOn =
     rehearsal && (await rehearse(rehearsal, options.cleared, job, { ...options, onEvent }))
   // The consent, the token and the backup have aged during the rehearsal.
-  const cleared = rehearsal ? await clearAgain(options.cleared) : options.cleared
+  const cleared = rehearsal ? await repeatPreflight(options.cleared) : options.cleared
   const names = faults.map(({ kind }) => kind.name)
   const cluster = await enter(cleared, job.plan, names, options.signal)
   const { signal, noFurtherFault } = cluster.stop

@@ -1,6 +1,6 @@
 import { listKeys, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { pause } from '../lib/until.ts'
-import { VISIT_ID } from './ssh/types.ts'
+import { SESSION_ID } from './ssh/types.ts'
 import type { KvPath } from './watch/preflight.ts'
 import { ignoreFailure } from './watch/token.ts'
 
@@ -36,14 +36,20 @@ export async function removeSecrets(api: VaultApi, folder: KvPath, id: string): 
 
 const HEARTBEAT_MS = 1000
 
-const heartbeatOf = ({ mount, path }: KvPath, id: string) => `${mount}data/${path}/${id}/heartbeat`
+const buildHeartbeatPath = ({ mount, path }: KvPath, id: string) =>
+  `${mount}data/${path}/${id}/heartbeat`
 
 /** Writes a heartbeat each second until `signal` aborts, so that `heal` leaves the secrets alone. */
-export async function keepSecrets(api: VaultApi, folder: KvPath, id: string, signal: AbortSignal) {
+export async function sendHeartbeats(
+  api: VaultApi,
+  folder: KvPath,
+  id: string,
+  signal: AbortSignal,
+) {
   while (!signal.aborted) {
     // A partition may delay the write, so the heartbeat carries its own timestamp.
     const request = { body: { data: { at: Date.now() } }, withinMs: HEARTBEAT_MS }
-    await api.call('POST', heartbeatOf(folder, id), request).catch(ignoreFailure)
+    await api.call('POST', buildHeartbeatPath(folder, id), request).catch(ignoreFailure)
     await pause(HEARTBEAT_MS, signal).catch(() => {})
   }
 }
@@ -56,19 +62,19 @@ export async function isAlive(api: VaultApi, folder: KvPath, id: string): Promis
   type Secret = { readonly data: { readonly data: { readonly at: number } } }
   const since = Date.now() + HEARTBEAT_MS // a drill on another host has another clock
   await pause(5 * HEARTBEAT_MS)
-  const secret = await api.call<Secret>('GET', heartbeatOf(folder, id)).catch((error) => {
+  const secret = await api.call<Secret>('GET', buildHeartbeatPath(folder, id)).catch((error) => {
     if (!(error instanceof VaultError && error.status === 404)) throw error
   })
   return (secret?.data.data.at ?? 0) > since
 }
 
 /** Lists the sessions that have secrets below the folder, and ignores all other entries. */
-export async function listVisits(
+export async function listSessions(
   api: VaultApi,
   { mount, path }: KvPath,
 ): Promise<readonly string[]> {
   const keys = await listKeys(api, `${mount}metadata/${path}/`)
   return keys
     .flatMap((key) => (key.endsWith('/') ? key.slice(0, -1) : []))
-    .filter((id) => VISIT_ID.test(id))
+    .filter((id) => SESSION_ID.test(id))
 }

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { sourcesOf } from '../backup/locations/locations.ts'
+import { listLocation } from '../backup/locations/locations.ts'
 import type { BackupFile } from '../cluster/backups.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { findChangedInput } from '../drill/runner.ts'
 import { seconds } from '../lib/time.ts'
-import { lastSeen, pause, until } from '../lib/until.ts'
-import type { Cleared } from './preflight.ts'
-import { keepSecrets, removeSecrets } from './secrets.ts'
+import { describeLastSeen, pause, until } from '../lib/until.ts'
+import type { PreflightResult } from './preflight.ts'
+import { removeSecrets, sendHeartbeats } from './secrets.ts'
 import { buildEnvironment } from './shell-input.ts'
-import type { Visit } from './ssh/types.ts'
+import type { LiveSession } from './ssh/types.ts'
 import { supervise } from './stop-conditions.ts'
 import { onAbort, StopSwitch } from './stop-switch.ts'
 
@@ -21,7 +21,7 @@ const LATE_WRITES_MS = seconds(15)
  * @throws {WrongInput} if another drill runs there
  */
 export async function enter(
-  cleared: Cleared,
+  cleared: PreflightResult,
   plan: Plan,
   faults: readonly string[],
   interrupt: AbortSignal,
@@ -40,7 +40,7 @@ export async function enter(
   const { product, version, cluster: options } = plan
   const api = cleared.api.withToken(token)
   const begun = Date.now()
-  const session: Visit = {
+  const session: LiveSession = {
     data: { run: id, product, version, options, clientsToken: token, awsUrl: '' },
     endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
     faults,
@@ -70,20 +70,23 @@ export async function enter(
         withinMs: seconds(20),
         everyMs: 1000,
       }).catch((error) => {
-        const why = `${lastSeen(error)}; run "./drill heal ${name}"`
+        const why = `${describeLastSeen(error)}; run "./drill heal ${name}"`
         events.add({ type: 'left-behind', path: `${folder.mount}${folder.path}/${id}/`, why })
       })
     },
   }
   const cluster = await step('ssh', () => infrastructure.enter(session))
-  const heartbeats = keepSecrets(api, folder, id, ended.signal)
+  const heartbeats = sendHeartbeats(api, folder, id, ended.signal)
   const isOver = AbortSignal.any([stop.noFurtherFault, ended.signal])
   void supervise(cleared, cluster, (why) => stop.automatically(why), isOver)
   return cluster
 }
 
-async function listSince(since: number, { backups, project }: Cleared): Promise<BackupFile[]> {
-  const sources = await sourcesOf(backups.location, project.backups)
+async function listSince(
+  since: number,
+  { backups, project }: PreflightResult,
+): Promise<BackupFile[]> {
+  const sources = await listLocation(backups.location, project.backups)
   return sources
     .filter(({ at }) => at >= since)
     .map(({ name, at, bytes = 0, open }) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { expectRefusal } from '../../tests/support/refusal.ts'
-import { clusterEntryOf } from '../project/clusters.ts'
+import { getClusterEntry } from '../project/clusters.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import { ProjectFile } from '../project/schema.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
@@ -51,7 +51,7 @@ describe('the check for the names of production', () => {
 })
 
 test('the environment leads to this cluster, and is the same for two commands of one shell', () => {
-  const entry = { ...clusterEntryOf('staging', project), 'token-command': undefined }
+  const entry = { ...getClusterEntry('staging', project), 'token-command': undefined }
   const inherited = {
     BAO_ADDR: PRODUCTION,
     VAULT_TOKEN: 'of the drill',
@@ -108,7 +108,7 @@ describe('the trial of a shell', () => {
 test.for(['prod-1', 'lb.prod', 'node.prod', 'node', 'ssh.prod'])(
   'a step on the host %s is refused',
   (host) => {
-    const staging = clusterEntryOf('staging', project)
+    const staging = getClusterEntry('staging', project)
     const ssh = staging.ssh && { ...staging.ssh, hosts: { node: 'root@SSH.prod' } }
     const prod = {
       ...staging,
@@ -133,5 +133,7 @@ test.for<[string, boolean]>([
   ['DB_PWD', true],
   ['PWD_FILE', true],
 ])('with a token-command, whether a procedure inherits %s', ([name, isKept]) => {
-  expect(name in buildEnvironment(clusterEntryOf('staging', project), { [name]: 'a' })).toBe(isKept)
+  expect(name in buildEnvironment(getClusterEntry('staging', project), { [name]: 'a' })).toBe(
+    isKept,
+  )
 })

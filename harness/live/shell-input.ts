@@ -4,7 +4,7 @@ import { type Stats, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { type ClusterEntry, clusterEntryOf } from '../project/clusters.ts'
+import { type ClusterEntry, getClusterEntry } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 
@@ -58,7 +58,7 @@ export function checkNames(
   cluster: string,
   project: Project,
 ): void {
-  const own = listHosts(clusterEntryOf(cluster, project))
+  const own = listHosts(getClusterEntry(cluster, project))
   const settings = `clusters.${cluster}.runbook of ${project.file}`
   for (const [name, value] of Object.entries(procedure.shell?.environment ?? {})) {
     const host = URL.parse(value)?.hostname ?? ''

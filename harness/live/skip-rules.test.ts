@@ -5,7 +5,7 @@ import { runbook, type Scenario, scenario } from '../drill/scenario.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { buildLiveSystem } from './plan.ts'
-import type { Cleared } from './preflight.ts'
+import type { PreflightResult } from './preflight.ts'
 import { SSH } from './ssh/target.ts'
 
 const entry = { nodes: { a: '', b: '', c: '' }, runbook: {} }
@@ -19,7 +19,7 @@ const cleared = {
   consent: { written: {} },
   infrastructure: { target: SSH },
 }
-const system = buildLiveSystem(cleared as unknown as Cleared, {})
+const system = buildLiveSystem(cleared as unknown as PreflightResult, {})
 
 test.for<[Partial<Scenario>, string | undefined]>([
   [{ fault: hostDestroyed('all'), repair: runbook('restore-cluster') }, undefined],

@@ -1,6 +1,6 @@
 import type { Target } from '../cluster/target.ts'
 import { FAULTS } from '../drill/faults/catalogue.ts'
-import { listBuiltInProcedures, proceduresOf } from '../drill/plan/procedures.ts'
+import { collectProcedures, listBuiltInProcedures } from '../drill/plan/procedures.ts'
 import type { SkipReason, System } from '../drill/plan/system.ts'
 import { isProcedureCall, type Scenario } from '../drill/scenario.ts'
 import type { Project } from '../project/project.ts'
@@ -48,7 +48,7 @@ function whyNoPlan(scenario: Scenario, { onlyFaults = {}, title }: Target, { ser
 
 function whyNoUndo(scenario: Scenario, { server }: Project) {
   const faults = [scenario.fault ?? []].flat()
-  const procedures = Object.keys(proceduresOf(scenario))
+  const procedures = Object.keys(collectProcedures(scenario))
   const isAllLost = faults.every(({ kind, selector }) => !kind.heal && selector === 'all')
   const forming = procedures.find((name) => FORM_A_CLUSTER.includes(name))
   if (forming !== undefined && !(isAllLost && scenario.repair?.procedure === forming)) {

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Cluster } from '../cluster/cluster.ts'
 import { VaultError } from '../cluster/vault/api.ts'
 import { Clock, formatMs, seconds } from '../lib/time.ts'
-import { messageOf, pause } from '../lib/until.ts'
+import { getErrorMessage, pause } from '../lib/until.ts'
 import type { Consent } from './consent.ts'
-import { type Cleared, readStoredConsent, runStopCommand } from './preflight.ts'
+import { type PreflightResult, readStoredConsent, runStopCommand } from './preflight.ts'
 
 /** A failure counts after this time. A shorter one may be a slow response or an election. */
 const CONFIRMED_MS = seconds(2)
@@ -100,7 +100,7 @@ export class Observer {
  * has its own loop, so that none delays another.
  */
 export async function supervise(
-  { consent, consentPath, entry, project }: Cleared,
+  { consent, consentPath, entry, project }: PreflightResult,
   cluster: Cluster & { readonly isInProcedure: boolean },
   stop: (why: string) => void,
   signal: AbortSignal,
@@ -130,7 +130,7 @@ export async function supervise(
         await check()
       }
     } catch (error) {
-      if (!signal.aborted) stop(messageOf(error))
+      if (!signal.aborted) stop(getErrorMessage(error))
     }
   }
 

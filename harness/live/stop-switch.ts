@@ -1,4 +1,4 @@
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 
 /**
  * Decides what a stop of a live drill means. Before the repair, each stop ends the drill. Once the
@@ -40,7 +40,7 @@ export class StopSwitch {
 
   /** Makes `limit` an automatic stop, and returns the signal to use in its place. */
   follow(limit: AbortSignal): AbortSignal {
-    onAbort(limit, () => this.automatically(messageOf(limit.reason)))
+    onAbort(limit, () => this.automatically(getErrorMessage(limit.reason)))
     return this.signal
   }
 

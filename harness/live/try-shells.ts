@@ -1,10 +1,10 @@
 import { dirname } from 'node:path'
 import { seconds } from '../lib/time.ts'
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import type { ShellPlace } from '../runbook/procedure-host.ts'
-import { kindOf, ShellClosed, type Spawn, Terminal } from '../runbook/terminal.ts'
+import { getBlockMode, ShellClosed, type Spawn, Terminal } from '../runbook/terminal.ts'
 
 /** `runsPrograms` is set if a step is not a shell script, and so runs from a file in `/tmp`. */
 type NeededShell = ShellPlace & { readonly runsPrograms: boolean }
@@ -18,7 +18,7 @@ export function listShells(
     const folder = dirname(path)
     const ofSteps = steps.flatMap(({ blocks, host = '', user }) => {
       if (blocks.length === 0) return []
-      const runsPrograms = kindOf(blocks.join('\n')) === 'program'
+      const runsPrograms = getBlockMode(blocks.join('\n')) === 'program'
       const hosts = ['down', 'survivor'].includes(host) ? nodes : host.split(' ')
       return hosts.map((node) => ({ node, folder, user, runsPrograms }))
     })
@@ -51,7 +51,7 @@ export async function tryShell(
     const place = `${node || 'this host'}${user ? ` as ${user}` : ''}`
     const output = cause instanceof ShellClosed ? cause.output.trim().split('\n').slice(-3) : []
     const lines = [
-      `the procedures need a shell on ${place}, and it does not work: ${messageOf(cause)}`,
+      `the procedures need a shell on ${place}, and it does not work: ${getErrorMessage(cause)}`,
       ...output.filter(Boolean),
       'Steps need bash 5 as the first bash in PATH, and a writable /tmp. On macOS, run "brew install bash"',
     ]

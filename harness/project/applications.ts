@@ -16,7 +16,7 @@ const LOCAL_URL = /^http:\/\/(localhost|127\.0\.0\.1|\[::1\]):(\$PORT|\$\{PORT\}
  * Lists the applications of a project, each with its `scenarios` filter.
  * @throws {WrongInput} for an entry that is neither a Compose file nor a command with a URL
  */
-export const applicationsOf = ({ applications, file = '.', placeOf }: Listed) =>
+export const listProjectApplications = ({ applications, file = '.', placeOf }: Listed) =>
   Object.entries(applications).map(([name, entry]) => {
     const { compose, services, command, url, scenarios, ...scripts } = entry
     const refuse = (why: string, ...keys: KeyPath): never => {

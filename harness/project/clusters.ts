@@ -1,4 +1,4 @@
-import { nearest } from '../lib/nearest.ts'
+import { findSimilarNames } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NodeCount } from '../verdict/record/plan.ts'
 import type { Project } from './project.ts'
@@ -7,10 +7,10 @@ import type { Project } from './project.ts'
 export type ClusterEntry = Project['clusters'][string]
 
 /** @throws {WrongInput} if the project has no such cluster */
-export function clusterEntryOf(name: string, { clusters, file }: Project): ClusterEntry {
+export function getClusterEntry(name: string, { clusters, file }: Project): ClusterEntry {
   const entry = Object.hasOwn(clusters, name) ? clusters[name] : undefined
   if (entry !== undefined) return entry
-  const [near] = nearest(name, Object.keys(clusters))
+  const [near] = findSimilarNames(name, Object.keys(clusters))
   const hint = near
     ? `did you mean "${near}"?`
     : 'add it below "clusters", with its address and a path: see docs/watch.md'
@@ -21,8 +21,8 @@ export function clusterEntryOf(name: string, { clusters, file }: Project): Clust
  * Returns the project for one of its live clusters, without the settings and substitutions that
  * apply only to the sandbox.
  */
-export function projectOn(name: string, project: Project): Project {
-  const { nodes, objectives, backups, runbook } = clusterEntryOf(name, project)
+export function applyClusterEntry(name: string, project: Project): Project {
+  const { nodes, objectives, backups, runbook } = getClusterEntry(name, project)
   const hosts = Object.keys(nodes)
   const procedures = { ...project.runbook.procedures, ...runbook.procedures }
   return {

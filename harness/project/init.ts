@@ -5,7 +5,7 @@ import { ProjectFile } from './schema.ts'
 export type Settings = Readonly<Record<string, string | number | undefined>>
 
 /** A setting that one of the user's files implies. */
-export type Finding = {
+export type ImpliedSetting = {
   /** The project key, such as `server.version`. */
   readonly key: string
   readonly value: string | number
@@ -45,7 +45,7 @@ export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
  * Returns the text of a new `vault-drill.yaml`. Keys without a setting are commented out.
  * @param schemaPath the path of the JSON Schema, for editors
  */
-export function projectFileText(settings: Settings, schemaPath: string): string {
+export function formatProjectFile(settings: Settings, schemaPath: string): string {
   const isSet = (key: string) => settings[key] !== undefined || REQUIRED_KEYS.includes(key)
   const lines = KEYS.flatMap(([key, example, comment], i) => {
     const [previous = ''] = KEYS[i - 1] ?? []

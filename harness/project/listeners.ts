@@ -12,16 +12,16 @@ export function rankListeners<Block>(
   apiAddress: string | undefined,
   read: ReadSetting<Block>,
 ): readonly Block[] {
-  const apiPort = portOf(apiAddress) ?? DEFAULT_NAMES.port
-  const rankOf = (block: Block) => {
+  const apiPort = parseAddressPort(apiAddress) ?? DEFAULT_NAMES.port
+  const rankListener = (block: Block) => {
     const address = read(block, 'address') ?? DEFAULT_ADDRESS
     return (
       (/metrics/.test(read(block, 'role') ?? read(block, 'purpose') ?? '') ? 4 : 0) +
       (LOOPBACK.test(address) ? 2 : 0) +
-      ((portOf(address) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 1)
+      ((parseAddressPort(address) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 1)
     )
   }
-  return blocks.toSorted((a, b) => rankOf(a) - rankOf(b))
+  return blocks.toSorted((a, b) => rankListener(a) - rankListener(b))
 }
 
 /** Where a listener without `address` listens. */
@@ -31,5 +31,5 @@ export const DEFAULT_ADDRESS = '127.0.0.1:8200'
 export const LOOPBACK = /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/
 
 /** Returns the port of an address or a URL, or `undefined` if it has no numeric port. */
-export const portOf = (address = ''): number | undefined =>
+export const parseAddressPort = (address = ''): number | undefined =>
   Number(/:(\d+)\/?$/.exec(address)?.[1]) || undefined

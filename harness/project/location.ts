@@ -11,7 +11,7 @@ const LOCATIONS =
   'a folder, s3://BUCKET/PREFIX, gs://BUCKET/FOLDER, or https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER'
 
 /** Returns the kind of store of a backup location, or `undefined` for an unsupported URL. */
-export function storeOf(location: string): 'folder' | 's3' | 'gcs' | 'azure' | undefined {
+export function detectStore(location: string): 'folder' | 's3' | 'gcs' | 'azure' | undefined {
   if (location.startsWith('s3://')) return 's3'
   if (GCS_URL.test(location)) return 'gcs'
   if (AZURE_URL.test(location)) return 'azure'
@@ -20,7 +20,7 @@ export function storeOf(location: string): 'folder' | 's3' | 'gcs' | 'azure' | u
 
 /** Returns the canonical form of a location, for comparisons. */
 export function normalizeLocation(location: string): string {
-  const isOnDisk = storeOf(location) === 'folder' && existsSync(location)
+  const isOnDisk = detectStore(location) === 'folder' && existsSync(location)
   return isOnDisk ? realpathSync(location) : location.replace(/\/+$/, '')
 }
 
@@ -29,31 +29,31 @@ type Backups = { readonly location: string } & Readonly<
 >
 
 /** Returns `backups.endpoint` if `place` is in the project's bucket, or its copy in that store. */
-export function endpointOf(
+export function findStoreEndpoint(
   place: string,
   { location, copy, endpoint }: Backups,
 ): string | undefined {
-  const bucketOf = (url = '') => /^\w+:\/\/[^/]+/.exec(url)?.[0] ?? url
-  const isOwn = [location, copy].map(bucketOf).includes(bucketOf(place))
-  return isOwn && storeOf(place) === storeOf(location) ? endpoint : undefined
+  const parseBucket = (url = '') => /^\w+:\/\/[^/]+/.exec(url)?.[0] ?? url
+  const isOwn = [location, copy].map(parseBucket).includes(parseBucket(place))
+  return isOwn && detectStore(place) === detectStore(location) ? endpoint : undefined
 }
 
 /** Returns why a location is unsupported. Never quotes the location, which may contain a secret. */
-export function problemOfLocation(location: string): string | undefined {
+export function findLocationProblem(location: string): string | undefined {
   if (hasCredentials(location)) return NO_CREDENTIALS
-  if (storeOf(location) !== undefined) return undefined
+  if (detectStore(location) !== undefined) return undefined
   return `expected ${LOCATIONS}. From any other store, pipe the file: COMMAND | ./drill snapshot test -`
 }
 
 /** Returns why `backups.location` is invalid. Any store is allowed: scenarios never read it. */
-export function problemOfProjectLocation(location: string): string | undefined {
+export function findProjectLocationProblem(location: string): string | undefined {
   if (hasCredentials(location)) return NO_CREDENTIALS
   if (!/^s3:/i.test(location) || S3_URL.test(location)) return undefined
   return 'expected s3://BUCKET/PREFIX; a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and ends with a letter or digit'
 }
 
 /** Returns why an endpoint is invalid. Never quotes the endpoint, which may contain a secret. */
-export function problemOfEndpoint(endpoint: string): string | undefined {
+export function findEndpointProblem(endpoint: string): string | undefined {
   if (hasCredentials(endpoint)) return NO_CREDENTIALS
   const isUrl = /^https?:\/\//.test(endpoint) && URL.canParse(endpoint)
   return isUrl ? undefined : 'expected a URL such as https://minio.example.com:9000'

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
-import { addressOf, aliasesOf, fitHosts, nodeAddressOf } from './network.ts'
-import { loadProject, siteNamesOf } from './project.ts'
+import { fitHosts, formatNodeAddress, formatPublicAddress, listHostAliases } from './network.ts'
+import { loadProject, resolveSiteNames } from './project.ts'
 
 /** `site` is in line 2 of the project file. The settings of `listener` begin in line 2 of vault.hcl. */
 function load(site: string, { listener = '', server = '' } = {}) {
@@ -30,8 +30,10 @@ test.each([
   ['', 'cluster_address = "[::]:9000"', 'https://vault.example.com:8200 https://a:8200 9000'],
   ['port: 81', 'address = "{{ address }}"', 'https://vault.example.com:81 https://a:81 82'],
 ])('the site { %s } with the listener { %s } has the addresses %s', (site, listener, expected) => {
-  const names = siteNamesOf(load(site, { listener }))
-  expect(`${addressOf(names)} ${nodeAddressOf('a', names)} ${names.clusterPort}`).toBe(expected)
+  const names = resolveSiteNames(load(site, { listener }))
+  expect(
+    `${formatPublicAddress(names)} ${formatNodeAddress('a', names)} ${names.clusterPort}`,
+  ).toBe(expected)
 })
 
 test.each([
@@ -63,7 +65,7 @@ test.each([
 
 test('the hosts decide the size of the cluster, and must agree with server.nodes', () => {
   expect(load('hosts: [a, b, c, d, e]').server.nodes).toBe(5)
-  expect(siteNamesOf(load('', { server: 'nodes: 5' })).hosts).toHaveLength(5)
+  expect(resolveSiteNames(load('', { server: 'nodes: 5' })).hosts).toHaveLength(5)
   expect(() => load('hosts: [a, b, c]', { server: 'nodes: 5' })).toThrow('server.nodes is 5')
 })
 
@@ -73,10 +75,14 @@ test('a scenario with five nodes adds names that the site does not have', () => 
 
 test('a first label is an alias unless another host has it too', () => {
   const names = { ...DEFAULT_NAMES, hosts: ['kv.a.acme.io', 'kv.b.acme.io', 'spare.c.acme.io'] }
-  expect(names.hosts.map((host) => aliasesOf(host, names).slice(1))).toEqual([[], [], ['spare']])
+  expect(names.hosts.map((host) => listHostAliases(host, names).slice(1))).toEqual([
+    [],
+    [],
+    ['spare'],
+  ])
 })
 
 test('a listener without an address is on loopback, and not that of the clients', () => {
   const listener = '}\nlistener "tcp" { address = "0.0.0.0:8300"'
-  expect(siteNamesOf(load('', { listener })).port).toBe(8300)
+  expect(resolveSiteNames(load('', { listener })).port).toBe(8300)
 })

@@ -1,7 +1,7 @@
-import { isBlock, readHclOrNothing, type Setting, textOf, type Value } from '../lib/hcl.ts'
+import { isBlock, readHclOrNothing, type Setting, unquoteHcl, type Value } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type NetworkNames, type NodeCount } from '../verdict/record/plan.ts'
-import { portOf, rankListeners } from './listeners.ts'
+import { parseAddressPort, rankListeners } from './listeners.ts'
 import type { ProjectFile } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'
 
@@ -12,7 +12,7 @@ type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'pla
  * listener of `server.config`, then the defaults.
  * @throws {WrongInput} with file and line, if two settings contradict each other
  */
-export function networkOf(project: Parts): NetworkNames {
+export function resolveNetwork(project: Parts): NetworkNames {
   const { site, server, placeOf } = project
   const listener = server.config === undefined ? undefined : readListener(server.config)
   const choose = <Key extends keyof Listener>(key: Key) => {
@@ -99,38 +99,38 @@ const reserved = (host: string): string =>
 
 /**
  * Lists a host's full name and, unless it is ambiguous, its short name.
- * @example aliasesOf('kv-a.acme.internal', names) // ['kv-a.acme.internal', 'kv-a']
+ * @example listHostAliases('kv-a.acme.internal', names) // ['kv-a.acme.internal', 'kv-a']
  */
-export function aliasesOf(
+export function listHostAliases(
   host: string,
   { hosts, balancerHost }: NetworkNames,
 ): readonly [string, ...string[]] {
-  const short = shortNameOf(host)
+  const short = stripDomain(host)
   const isTaken =
     RESERVED_NAME.test(short) ||
-    [...hosts, balancerHost].some((other) => other !== host && shortNameOf(other) === short)
+    [...hosts, balancerHost].some((other) => other !== host && stripDomain(other) === short)
   return short === host || isTaken ? [host] : [host, short]
 }
 
 /** Returns the node with this name or alias. */
 export const findNode = (name: string, names: NetworkNames): string | undefined =>
-  names.hosts.find((host) => aliasesOf(host, names).includes(name))
+  names.hosts.find((host) => listHostAliases(host, names).includes(name))
 
 /** Returns the Raft `node_id` of a node. */
-export const nodeIdOf = (host: string, { hosts, nodeIds }: NetworkNames): string =>
+export const getNodeId = (host: string, { hosts, nodeIds }: NetworkNames): string =>
   nodeIds[hosts.indexOf(host)] ?? host
 
 /** Returns the node with this Raft `node_id`, or the ID itself if no node has it. */
-export const nodeWithId = (id: string, { hosts, nodeIds }: NetworkNames): string =>
+export const findNodeById = (id: string, { hosts, nodeIds }: NetworkNames): string =>
   hosts[nodeIds.indexOf(id)] ?? id
 
 /** Returns the URL of the load balancer. A default port is omitted. */
-export const addressOf = ({ publicTls, hostname, publicPort }: NetworkNames): string =>
-  new URL(`${schemeOf(publicTls)}://${hostname}:${publicPort}`).origin
+export const formatPublicAddress = ({ publicTls, hostname, publicPort }: NetworkNames): string =>
+  new URL(`${chooseScheme(publicTls)}://${hostname}:${publicPort}`).origin
 
 /** Returns the URL of a node's API, such as `https://vault-1:8200`. */
-export const nodeAddressOf = (host: string, { tls, port }: NetworkNames): string =>
-  `${schemeOf(tls)}://${host}:${port}`
+export const formatNodeAddress = (host: string, { tls, port }: NetworkNames): string =>
+  `${chooseScheme(tls)}://${host}:${port}`
 
 /** Returns which part of the path from clients to nodes lacks TLS, if any. */
 export function whyNoTls({ tls, publicTls }: NetworkNames): string | undefined {
@@ -138,9 +138,9 @@ export function whyNoTls({ tls, publicTls }: NetworkNames): string | undefined {
   return publicTls ? undefined : 'site.address has none'
 }
 
-export const schemeOf = (hasTls: boolean): 'https' | 'http' => (hasTls ? 'https' : 'http')
+export const chooseScheme = (hasTls: boolean): 'https' | 'http' => (hasTls ? 'https' : 'http')
 
-const shortNameOf = (host: string): string => host.replace(/\..*/, '')
+const stripDomain = (host: string): string => host.replace(/\..*/, '')
 
 type Found<T> = { readonly value: T; readonly line: number } | undefined
 
@@ -153,17 +153,17 @@ type Listener = {
 
 /** Reads the client listener of a configuration. Omitted settings get the server's defaults. */
 function readListener(file: string): Listener | undefined {
-  const listener = clientListenerOf(readHclOrNothing(readText(file)))
+  const listener = findClientListener(readHclOrNothing(readText(file)))
   if (listener === undefined) return undefined
   const read = <T>(name: string, usual: T | undefined, parse: (text: string) => T | undefined) => {
-    const setting = settingOf(listener.value, name)
-    const value = setting === undefined ? usual : parse(textOf(String(setting.value)))
+    const setting = findBlockSetting(listener.value, name)
+    const value = setting === undefined ? usual : parse(unquoteHcl(String(setting.value)))
     return value === undefined ? undefined : { value, line: (setting ?? listener).line }
   }
-  const port = read('address', DEFAULT_NAMES.port, portOf)
+  const port = read('address', DEFAULT_NAMES.port, parseAddressPort)
   return {
     port,
-    'cluster-port': read('cluster_address', port && port.value + 1, portOf),
+    'cluster-port': read('cluster_address', port && port.value + 1, parseAddressPort),
     tls: read('tls_disable', true, (text) => TLS_BY_DISABLE[text.toLowerCase()]),
   }
 }
@@ -178,18 +178,18 @@ const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
 }
 
 /** Returns the `tcp` block of the listener that clients use. */
-function clientListenerOf(config: readonly Setting[]): Setting | undefined {
-  const textAt = (block: Value, name: string) => {
-    const setting = settingOf(block, name)
-    return setting && textOf(String(setting.value))
+function findClientListener(config: readonly Setting[]): Setting | undefined {
+  const readSettingText = (block: Value, name: string) => {
+    const setting = findBlockSetting(block, name)
+    return setting && unquoteHcl(String(setting.value))
   }
   const blocks = config
     .filter(({ name }) => name === 'listener')
     .flatMap(({ value }) => (isBlock(value) ? value.settings : []))
     .filter(({ name }) => name === 'tcp')
-  const apiAddress = textAt({ settings: config }, 'api_addr')
-  return rankListeners(blocks, apiAddress, ({ value }, name) => textAt(value, name))[0]
+  const apiAddress = readSettingText({ settings: config }, 'api_addr')
+  return rankListeners(blocks, apiAddress, ({ value }, name) => readSettingText(value, name))[0]
 }
 
-const settingOf = (block: Value, wanted: string): Setting | undefined =>
+const findBlockSetting = (block: Value, wanted: string): Setting | undefined =>
   isBlock(block) ? block.settings.find(({ name }) => name === wanted) : undefined

@@ -41,37 +41,42 @@ export const TIMED = {
  * then replace objectives or add new ones.
  * @param scenario the scenario's name, such as `region:failover`
  */
-export function objectivesOf(
+export function applyProjectLimits(
   scenario: string,
   listed: readonly ScenarioObjective[],
   project: Project,
 ): readonly Objective[] {
   const { objectives, backups } = project
-  const entries = entriesFor(scenario, project).map((entry) =>
+  const entries = findScenarioEntries(scenario, project).map((entry) =>
     entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry,
   )
-  const nameOf = ({ name, restartsLeader }: ProjectObjective): Name =>
+  const chooseLimitName = ({ name, restartsLeader }: ProjectObjective): Name =>
     restartsLeader && project.server.nodes === 1 ? 'rto' : name
   const planned = listed.flatMap((each) =>
-    each.kind === 'project' && each.isPlanned ? [each.name, nameOf(each)] : [],
+    each.kind === 'project' && each.isPlanned ? [each.name, chooseLimitName(each)] : [],
   )
   const rto =
     entries.findLast((entry) => entry.rto && !isInformational(entry.rto))?.rto ?? objectives.rto
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
-    if (name === 'latency') return sloOf(entry.latency, source)
+    if (name === 'latency') return buildSloObjectives(entry.latency, source)
     const { limit, ...about }: Limit = entry[name] ?? (name === 'application' ? USUAL_DELAY : rto)
     if (planned.includes(name)) {
-      return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...aboutOf(about, source) }]
+      return [
+        { id: name, kind: 'no-outage', ignoreBelowMs: limit, ...buildAttribution(about, source) },
+      ]
     }
     const backupEveryMs = name === 'rpo' ? (entry['backup-every'] ?? backups.every) : undefined
-    const timed = { id: name, ...TIMED[name], withinMs: limit, ...aboutOf(about, source) }
+    const timed = { id: name, ...TIMED[name], withinMs: limit, ...buildAttribution(about, source) }
     return [{ ...timed, ...(backupEveryMs && { backupEveryMs }) }]
   }
   const general = listed.flatMap((each) => {
     if (each.kind !== 'project') return each
     const about = each.isInformational && { isInformational: true }
-    return resolve(nameOf(each), objectives).map((objective) => ({ ...objective, ...about }))
+    return resolve(chooseLimitName(each), objectives).map((objective) => ({
+      ...objective,
+      ...about,
+    }))
   })
   const specific = entries.flatMap((entry) =>
     NAMES.filter((name) => entry[name] !== undefined).flatMap((name) => {
@@ -80,7 +85,7 @@ export function objectivesOf(
   )
   const forAlert = (objective: Objective, alert: Limit | undefined): readonly Objective[] => {
     if (objective.kind !== 'alert' || alert === undefined) return []
-    return [{ ...objective, withinMs: alert.limit, ...aboutOf(alert, project.file ?? '') }]
+    return [{ ...objective, withinMs: alert.limit, ...buildAttribution(alert, project.file ?? '') }]
   }
   const alerts = entries.flatMap(({ alert }) => general.flatMap((each) => forAlert(each, alert)))
   const limited = general.map((each) => forAlert(each, objectives.alert)[0] ?? each)
@@ -96,9 +101,11 @@ const NAMES = [...Object.keys(TIMED), 'latency'] as readonly Name[]
 
 /** Whether a project sets the limit for the alerts of a scenario. */
 export const hasAlertLimit = (scenario: string, project: Project): boolean =>
-  [project.objectives, ...entriesFor(scenario, project)].some(({ alert }) => alert !== undefined)
+  [project.objectives, ...findScenarioEntries(scenario, project)].some(
+    ({ alert }) => alert !== undefined,
+  )
 
-const entriesFor = (scenario: string, project: Project): readonly Entry[] =>
+const findScenarioEntries = (scenario: string, project: Project): readonly Entry[] =>
   project.objectives['per-scenario'].filter(
     ({ scenarios, target = project.target }) =>
       target === project.target && scenarios.some((name) => isNamed(scenario, name)),
@@ -115,7 +122,7 @@ function addObjective(all: readonly Objective[], added: Objective): readonly Obj
   return all.map((each) => (each.id === added.id ? added : each))
 }
 
-const aboutOf = ({ source, informational }: About, file: string) => ({
+const buildAttribution = ({ source, informational }: About, file: string) => ({
   source: source ?? file,
   ...(informational && { isInformational: true }),
 })
@@ -123,8 +130,9 @@ const aboutOf = ({ source, informational }: About, file: string) => ({
 /** Informational defaults for the SLO limits that a project does not set. */
 const USUAL_SLO = { p99: 50, errors: 0.001, about: { source: 'default', isInformational: true } }
 
-function sloOf(slo: Entry['latency'] = {}, file: string): readonly Objective[] {
-  const about = (stated?: number) => (stated === undefined ? USUAL_SLO.about : aboutOf(slo, file))
+function buildSloObjectives(slo: Entry['latency'] = {}, file: string): readonly Objective[] {
+  const about = (stated?: number) =>
+    stated === undefined ? USUAL_SLO.about : buildAttribution(slo, file)
   const { p99: withinMs = USUAL_SLO.p99, errors: atMost = USUAL_SLO.errors } = slo
   const byOperation = (['read', 'write', 'list'] as const).flatMap((operation): Objective[] => {
     const withinMs = slo[operation]
@@ -144,6 +152,6 @@ const isStated = (id: string, { latency = {} }: Entry): boolean =>
 
 /** Returns the requests per second that a project sets for a scenario, if it sets any. */
 export const findRate = (scenario: string, project: Project): number | undefined =>
-  [project.objectives, ...entriesFor(scenario, project)]
+  [project.objectives, ...findScenarioEntries(scenario, project)]
     .map(({ latency }) => latency?.rate)
     .findLast((rate) => rate !== undefined)

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { findRate, objectivesOf } from './objectives.ts'
-import { DEFAULT_PROJECT, findContradictions, loadProject, siteNamesOf } from './project.ts'
+import { applyProjectLimits, findRate } from './objectives.ts'
+import { DEFAULT_PROJECT, findContradictions, loadProject, resolveSiteNames } from './project.ts'
 
 beforeEach(() => {
   const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'project-'))]
@@ -147,13 +147,13 @@ describe('objectivesOf', () => {
     ],
   ] as const)('gives a scenario %s', (_, name, more, expected) => {
     const listed = [{ kind: 'project', name }] as const
-    expect(objectivesOf('region:failover', listed, load(more))).toMatchObject(expected)
+    expect(applyProjectLimits('region:failover', listed, load(more))).toMatchObject(expected)
   })
 
   test('an informational limit for alerts leaves the enforced one in force', () => {
     const listed = [{ kind: 'alert', id: 'alert-A', alert: 'A', withinMs: 1 }] as const
     const more = entry('scenarios: [a], alert: { limit: 1s, informational: true }')
-    const all = objectivesOf('a', listed, load(`  alert: 1min\n${more}`))
+    const all = applyProjectLimits('a', listed, load(`  alert: 1min\n${more}`))
     expect(all.map((each) => each.isInformational ?? false)).toEqual([false, true])
     expect(all).toMatchObject([{ withinMs: 60_000 }, { withinMs: 1000 }])
   })
@@ -163,7 +163,7 @@ describe('objectivesOf', () => {
       '  latency: { rate: 50, read: 20ms, list: 100ms }\n  per-scenario: [{ scenarios: [heavy], latency: { rate: 500, read: 30ms } }]',
     )
     expect([findRate('light', project), findRate('heavy', project)]).toEqual([50, 500])
-    const slo = objectivesOf('heavy', [{ kind: 'project', name: 'latency' }], project)
+    const slo = applyProjectLimits('heavy', [{ kind: 'project', name: 'latency' }], project)
     expect(slo.filter((each) => !each.isInformational)).toMatchObject([
       { operation: 'read', withinMs: 30 },
       { operation: 'list', withinMs: 100 },
@@ -172,16 +172,16 @@ describe('objectivesOf', () => {
 
   test('enforces only the numbers of the SLO that the project states', () => {
     const listed = [{ kind: 'project', name: 'latency' }] as const
-    const slo = objectivesOf('load-slo', listed, load('  latency: { p99: 20ms }'))
+    const slo = applyProjectLimits('load-slo', listed, load('  latency: { p99: 20ms }'))
     expect(slo.filter((each) => !each.isInformational)).toMatchObject([{ id: 'p99', withinMs: 20 }])
   })
 })
 
-describe('siteNamesOf', () => {
+describe('resolveSiteNames', () => {
   test('takes the names from the project', () => {
     const site = 'site: { address: "https://secrets.eu.acme.io", kms-alias: alias/acme }'
     expect(
-      siteNamesOf(load(`${site}\nbackups: { location: "s3://acme.dr-1/raft/" }`)),
+      resolveSiteNames(load(`${site}\nbackups: { location: "s3://acme.dr-1/raft/" }`)),
     ).toMatchObject({
       hostname: 'secrets.eu.acme.io',
       kmsAlias: 'alias/acme',

@@ -9,11 +9,11 @@ import {
   type ServicePolicy,
   type SiteNames,
 } from '../verdict/record/plan.ts'
-import { applicationsOf } from './applications.ts'
-import { storeOf } from './location.ts'
-import { networkOf } from './network.ts'
+import { listProjectApplications } from './applications.ts'
+import { detectStore } from './location.ts'
+import { resolveNetwork } from './network.ts'
 import { ProjectFile } from './schema.ts'
-import { sitePathsOf } from './site-paths.ts'
+import { resolveSitePaths } from './site-paths.ts'
 import { type KeyPath, readYamlFile } from './yaml-file.ts'
 
 export const PROJECT_FILE = 'vault-drill.yaml'
@@ -27,7 +27,7 @@ export type Project = ProjectFile & {
   readonly file?: string
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
   readonly placeOf: (keys: KeyPath) => string
-  /** The target whose objectives were applied by {@link withObjectivesOf}. */
+  /** The target whose objectives were applied by {@link applyTargetObjectives}. */
   readonly target?: string
   /** The entry of `clusters` whose settings were applied. */
   readonly cluster?: string
@@ -61,7 +61,7 @@ export const isExample = ({ file }: Project): boolean =>
  */
 export function loadProject(named?: string): Project {
   if (named === undefined) {
-    const found = candidatesFrom(resolve('.')).find(existsSync)
+    const found = listProjectCandidates(resolve('.')).find(existsSync)
     return found === undefined ? DEFAULT_PROJECT : checkSite(readProject(fromHere(found)))
   }
   const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
@@ -71,21 +71,21 @@ export function loadProject(named?: string): Project {
 }
 
 /** Returns the project with a target's own objectives applied. */
-export function withObjectivesOf(target: string, project: Project): Project {
+export function applyTargetObjectives(target: string, project: Project): Project {
   const { objectives } = project.targets[target as keyof Project['targets']]
   return { ...project, target, objectives: Object.assign({}, project.objectives, objectives) }
 }
 
 /** Refuses contradictory settings at load time, so that every command reports them. */
 function checkSite(project: Project): Project {
-  siteNamesOf(project)
-  applicationsOf(project)
+  resolveSiteNames(project)
+  listProjectApplications(project)
   return project
 }
 
-const candidatesFrom = (folder: string): readonly string[] => [
+const listProjectCandidates = (folder: string): readonly string[] => [
   join(folder, PROJECT_FILE),
-  ...(dirname(folder) === folder ? [] : candidatesFrom(dirname(folder))),
+  ...(dirname(folder) === folder ? [] : listProjectCandidates(dirname(folder))),
 ]
 
 const fromHere = (path: string): string => relative('.', path) || '.'
@@ -155,13 +155,13 @@ function readProject(file: string): Project {
     applications: Object.fromEntries(applications),
     clusters: Object.fromEntries(clusters),
     requirements: requirements && existing(requirements, ['requirements'], 'file'),
-    scenarios: scenarios.flatMap((path, i) => scenarioFilesIn(existing(path, ['scenarios', i]))),
+    scenarios: scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i]))),
   }
 }
 
 const isUrl = (text: string): boolean => /^[a-z0-9]+:\/\//.test(text)
 
-const scenarioFilesIn = (path: string): readonly string[] =>
+const listScenarioFiles = (path: string): readonly string[] =>
   statSync(path).isDirectory()
     ? globSync('*.scenario.{ts,js}', { cwd: path })
         .sort()
@@ -169,7 +169,7 @@ const scenarioFilesIn = (path: string): readonly string[] =>
     : [path]
 
 /** Splits `backups.location` into its parts. Scenarios get a default bucket if it is not in S3. */
-function backupNamesOf({ backups: { location, every } }: Project) {
+function resolveBackupNames({ backups: { location, every } }: Project) {
   const [, bucket = DEFAULT_NAMES.bucket, prefix] = /^s3:\/\/([^/]+)\/?(.*)/.exec(location) ?? []
   return {
     bucket,
@@ -181,28 +181,28 @@ function backupNamesOf({ backups: { location, every } }: Project) {
 
 /** Returns a warning if the sandbox cannot emulate the project's backup store. */
 export function describeMissingStore({ backups, placeOf }: Project): string | undefined {
-  const store = storeOf(backups.location)
+  const store = detectStore(backups.location)
   if (store === 's3' || store === 'folder') return undefined
   return `${placeOf(['backups', 'location'])}: the sandbox has no emulator of this store. Scenarios keep backups in s3://${DEFAULT_NAMES.bucket}/ in LocalStack, so they do not test uploads to it or downloads from it`
 }
 
 /** Returns the site's hosts, ports, users and paths, for `ClusterOptions.names`. */
-export const siteNamesOf = (project: Project): SiteNames => ({
-  ...networkOf(project),
+export const resolveSiteNames = (project: Project): SiteNames => ({
+  ...resolveNetwork(project),
   unit: project.site.unit,
-  service: servicePolicyOf(project),
+  service: resolveServicePolicy(project),
   otherUnits: project.site['other-units'],
   ...(project.site.container && { container: project.site.container }),
   terraformAddress: project.site['terraform-address'],
   kmsAlias: project.site['kms-alias'],
-  ...backupNamesOf(project),
+  ...resolveBackupNames(project),
   user: project.site.user,
   login: project.site.login,
-  paths: sitePathsOf(project),
+  paths: resolveSitePaths(project),
   ...(project.site.environment && { environment: project.site.environment }),
 })
 
-function servicePolicyOf({ site: { service, container } }: Project): ServicePolicy {
+function resolveServicePolicy({ site: { service, container } }: Project): ServicePolicy {
   const burst = container === undefined ? OFFICIAL_SERVICE.startLimitBurst : 0
   return {
     restart: service.restart,

@@ -14,7 +14,7 @@ import {
   Product,
   Seal,
 } from '../verdict/record/plan.ts'
-import { problemOfEndpoint, problemOfProjectLocation } from './location.ts'
+import { findEndpointProblem, findProjectLocationProblem } from './location.ts'
 
 /**
  * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated
@@ -88,7 +88,7 @@ const checkedBy = (problemOf: (text: string) => string | undefined) =>
   Text.refine((text) => problemOf(text) === undefined, {
     error: ({ input }) => problemOf(String(input)),
   })
-const Location = checkedBy(problemOfProjectLocation)
+const Location = checkedBy(findProjectLocationProblem)
 
 /** Lower-case DNS labels. The last label starts with a letter, which excludes IP addresses. */
 const HOST = /(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z](?:[a-z0-9-]*[a-z0-9])?/.source
@@ -271,7 +271,9 @@ const PerScenario = z
   .strictObject({
     ...OBJECTIVES,
     'automated-rto': limit('The recovery time without manual steps and provisioning.'),
-    'rto-after-alert': limit('The automated recovery time, counted from the delivery of the alert.'),
+    'rto-after-alert': limit(
+      'The automated recovery time, counted from the delivery of the alert.',
+    ),
     'repair-time': limit('From the failure until the procedure has ended. Default: the RTO.'),
     dns: limit('From the change of a DNS record until all clients follow it. Default: the RTO.'),
     'backup-every': Duration.describe('Another backup schedule for the `rpo` of this entry.'),
@@ -582,7 +584,7 @@ export const ProjectFile = z.strictObject({
       location: Location.default(`s3://${DEFAULT_NAMES.bucket}/`).describe(
         'Where your Raft snapshots are: a folder, `s3://BUCKET/PREFIX`, `gs://BUCKET/FOLDER`, or `https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER`. `snapshot test` reads it. Scenarios never do: they use a bucket of the same name in LocalStack, or a folder of the same path in their containers. In place of any other store, they use the default bucket.',
       ),
-      endpoint: checkedBy(problemOfEndpoint)
+      endpoint: checkedBy(findEndpointProblem)
         .optional()
         .describe(
           'The URL of the server, if `location` is in an S3-compatible store such as MinIO or Ceph. Scenarios ignore it.',

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
-import { loadProject, siteNamesOf } from './project.ts'
+import { loadProject, resolveSiteNames } from './project.ts'
 
 function pathsOf(paths: string, data = '/srv/raft/') {
   const folder = mkdtempSync(join(tmpdir(), 'paths-'))
@@ -13,7 +13,7 @@ function pathsOf(paths: string, data = '/srv/raft/') {
   const file = join(folder, 'vault-drill.yaml')
   const rest = 'objectives: { rto: 30min, rpo: 1h }\nserver: { config: vault.hcl }'
   writeFileSync(file, `${rest}\nsite: { paths: { ${paths} } }`)
-  return siteNamesOf(loadProject(file)).paths
+  return resolveSiteNames(loadProject(file)).paths
 }
 
 test('paths come from the project, else from the server configuration, else from the defaults', () => {

@@ -1,4 +1,4 @@
-import { isBlock, readHclOrNothing, scalarsIn, textOf } from '../lib/hcl.ts'
+import { isBlock, listScalars, readHclOrNothing, unquoteHcl } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PATHS, type SitePaths } from '../verdict/record/plan.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
@@ -18,19 +18,19 @@ const IN_CONFIG = [
  * Resolves the paths on a node. `site.paths` takes precedence, then `server.config`, then defaults.
  * @throws {WrongInput} with both lines, if the two files contradict each other
  */
-export function sitePathsOf({ site, server, placeOf }: Parts): SitePaths {
+export function resolveSitePaths({ site, server, placeOf }: Parts): SitePaths {
   const { data, config, ca, cert, key, audit, program } = site.paths
   const settings = server.config === undefined ? [] : readHclOrNothing(readText(server.config))
   const found: Partial<Record<keyof SitePaths, string>> = {}
   for (const [name, block, setting] of IN_CONFIG) {
     const written = settings
       .flatMap((each) =>
-        each.name === block && isBlock(each.value) ? scalarsIn(each.value.settings) : [],
+        each.name === block && isBlock(each.value) ? listScalars(each.value.settings) : [],
       )
       .filter((each) => each.name === setting)
       .flatMap(({ value, line }) => {
         // A relative path or a template says nothing about the node.
-        const path = ProjectPaths.shape[name].safeParse(textOf(String(value))).data
+        const path = ProjectPaths.shape[name].safeParse(unquoteHcl(String(value))).data
         return path === undefined ? [] : [{ path, line }]
       })
     const [first] = written

@@ -10,8 +10,8 @@ import {
   visit,
 } from 'yaml'
 import { z } from 'zod'
-import { nearest } from '../lib/nearest.ts'
-import { messageOf } from '../lib/until.ts'
+import { findSimilarNames } from '../lib/nearest.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 /** The path to a value, such as `['objectives', 'rto']`. */
@@ -31,30 +31,33 @@ export type YamlFile<Value> = {
 export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): YamlFile<Value> {
   const lineCounter = new LineCounter()
   const document = parseDocument(readText(path), { lineCounter, prettyErrors: false, merge: true })
-  const lineAt = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
+  const formatFileLine = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
   const [error] = document.errors
   if (error !== undefined) {
     const why = error.code === 'MULTIPLE_DOCS' ? 'expected one YAML document' : error.message
-    throw new WrongInput(`${lineAt(error.pos[0])}: ${why}`)
+    throw new WrongInput(`${formatFileLine(error.pos[0])}: ${why}`)
   }
   const unquoted = findUnquoted(document)
   if (unquoted !== undefined) {
     // The value may be a secret, so the message does not quote it.
-    throw new WrongInput(`${lineAt(unquoted)}: put a value that begins with * or ! in quotes`)
+    throw new WrongInput(
+      `${formatFileLine(unquoted)}: put a value that begins with * or ! in quotes`,
+    )
   }
   keepNumbersAsWritten(document)
   const placeOf = (keys: KeyPath) => {
-    const line = lineAt(offsetOf(document.contents, keys))
+    const line = formatFileLine(findKeyOffset(document.contents, keys))
     return keys.length === 0 ? line : `${line}: ${z.core.toDotPath([...keys])}`
   }
   let content: unknown
   try {
     content = withoutNull(document.toJS()) ?? {}
   } catch (cause) {
-    throw new WrongInput(`${path}: ${messageOf(cause)}`, { cause }) // too many aliases
+    throw new WrongInput(`${path}: ${getErrorMessage(cause)}`, { cause }) // too many aliases
   }
   const parsed = schema.safeParse(content, { reportInput: true })
-  const lineOf = (keys: KeyPath) => lineCounter.linePos(offsetOf(document.contents, keys) ?? 0).line
+  const lineOf = (keys: KeyPath) =>
+    lineCounter.linePos(findKeyOffset(document.contents, keys) ?? 0).line
   if (parsed.success) return { value: parsed.data, placeOf, lineOf }
   const shape = z.toJSONSchema(schema, { io: 'input' })
   const mistakes = parsed.error.issues.flatMap((issue) => explain(issue, [], shape))
@@ -66,7 +69,7 @@ export function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (cause) {
-    throw new WrongInput(`${path} cannot be read: ${messageOf(cause)}`, { cause })
+    throw new WrongInput(`${path} cannot be read: ${getErrorMessage(cause)}`, { cause })
   }
 }
 
@@ -102,14 +105,14 @@ function withoutNull(value: unknown): unknown {
 }
 
 /** Returns the offset of the deepest key of a path that exists in the file. */
-function offsetOf(node: unknown, [key, ...rest]: KeyPath): number | undefined {
+function findKeyOffset(node: unknown, [key, ...rest]: KeyPath): number | undefined {
   if (isSeq(node) && typeof key === 'number') {
     const item = node.items[key]
-    return offsetOf(item, rest) ?? (isNode(item) ? item.range?.[0] : undefined)
+    return findKeyOffset(item, rest) ?? (isNode(item) ? item.range?.[0] : undefined)
   }
   if (!isMap(node) || key === undefined) return undefined
   const pair = node.items.find((each) => isScalar(each.key) && String(each.key.value) === key)
-  return offsetOf(pair?.value, rest) ?? (isScalar(pair?.key) ? pair.key.range?.[0] : undefined)
+  return findKeyOffset(pair?.value, rest) ?? (isScalar(pair?.key) ? pair.key.range?.[0] : undefined)
 }
 
 type Mistake = { readonly keys: KeyPath; readonly why: string }
@@ -118,9 +121,9 @@ type Shape = z.core.JSONSchema._JSONSchema | z.core.JSONSchema._JSONSchema[] | u
 function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonly Mistake[] {
   const keys = [...above, ...issue.path]
   if (issue.code === 'unrecognized_keys') {
-    const valid = keysAt(shape, keys)
+    const valid = listAllowedKeys(shape, keys)
     return issue.keys.map((key) => {
-      const [near] = nearest(key, valid)
+      const [near] = findSimilarNames(key, valid)
       const advice = near ? `did you mean "${near}"?` : `valid keys: ${valid.join(', ')}`
       return { keys: [...keys, key], why: `unknown key; ${advice}` }
     })
@@ -137,10 +140,13 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
 }
 
 /** Lists the keys that a schema allows at a path. */
-function keysAt(shape: Shape, path: KeyPath): readonly string[] {
+function listAllowedKeys(shape: Shape, path: KeyPath): readonly string[] {
   if (typeof shape !== 'object' || Array.isArray(shape)) return []
-  if (shape.anyOf !== undefined) return shape.anyOf.flatMap((each) => keysAt(each, path))
+  if (shape.anyOf !== undefined) return shape.anyOf.flatMap((each) => listAllowedKeys(each, path))
   const [key, ...rest] = path
   if (key === undefined) return Object.keys(shape.properties ?? {})
-  return keysAt(shape.properties?.[String(key)] ?? shape.items ?? shape.additionalProperties, rest)
+  return listAllowedKeys(
+    shape.properties?.[String(key)] ?? shape.items ?? shape.additionalProperties,
+    rest,
+  )
 }

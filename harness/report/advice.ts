@@ -113,7 +113,7 @@ export const ADVICE: readonly Advice[] = [
 ]
 
 /** Returns what to do about an inconclusive run, and `undefined` for any other result. */
-export function adviceFor({ result, reasons: [reason], cluster }: Verdict): string | undefined {
+export function findAdvice({ result, reasons: [reason], cluster }: Verdict): string | undefined {
   if (result !== 'inconclusive') return undefined
   // The table is about the sandbox, where a run can be repeated.
   if (cluster !== undefined)

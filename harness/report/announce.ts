@@ -1,9 +1,9 @@
 import http from 'node:http'
 import { escapeControls } from '../lib/escape.ts'
 import { say } from '../lib/say.ts'
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { overviewOf } from './overview.ts'
+import { buildOverview } from './overview.ts'
 import type { Run } from './read-run.ts'
 
 /**
@@ -11,7 +11,7 @@ import type { Run } from './read-run.ts'
  * from the environment: command-line options are recorded.
  * @throws {WrongInput} when `DRILL_NOTIFY` is not a URL
  */
-export function notifyAddress(): string {
+export function readNotifyAddress(): string {
   const { DRILL_NOTIFY = '' } = process.env
   if (URL.canParse(DRILL_NOTIFY)) return DRILL_NOTIFY
   throw new WrongInput('--notify needs the address of a webhook in the variable DRILL_NOTIFY')
@@ -22,7 +22,7 @@ export function notifyAddress(): string {
  * problem and for each scenario that did not pass.
  */
 export async function announce(run: Run, address: string | undefined): Promise<void> {
-  const { title, sentence, counts, about, rows } = overviewOf(run)
+  const { title, sentence, counts, about, rows } = buildOverview(run)
   const { env } = process
   if (env.GITHUB_ACTIONS === 'true') {
     const annotations = [
@@ -42,7 +42,7 @@ export async function announce(run: Run, address: string | undefined): Promise<v
   const text = [`${title}: ${about}`, `${sentence} ${counts}`, job].join('\n').trim()
   // Slack would interpret `<!channel>` and `<address|text>`.
   await send(address, escapeControls(text).replaceAll('<', '&lt;')).catch((error) => {
-    say(`the message was not sent: ${messageOf(error.cause ?? error)}`)
+    say(`the message was not sent: ${getErrorMessage(error.cause ?? error)}`)
   })
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { histogram, type PastResult, trendsOf } from './history.ts'
+import { buildHistogram, buildTrends, type PastResult } from './history.ts'
 
 const past = (recoveriesMs: readonly number[], results = ''): readonly PastResult[] =>
   recoveriesMs.map((recoveryMs, i) => ({
@@ -27,7 +27,7 @@ describe('a recovery', () => {
       undefined,
     ],
   ])('%s', (_, recoveries, slower) => {
-    expect(trendsOf(past(recoveries))).toMatchObject([{ slower }])
+    expect(buildTrends(past(recoveries))).toMatchObject([{ slower }])
   })
 })
 
@@ -36,12 +36,14 @@ describe('a scenario', () => {
     ['is flaky when it fails now and then', '..x...x..', 4],
     ['is not flaky when it broke and was fixed', '...xxx...', undefined],
   ])('%s', (_, results, changes) => {
-    expect(trendsOf(past(Array(results.length).fill(2000), results))).toMatchObject([{ changes }])
+    expect(buildTrends(past(Array(results.length).fill(2000), results))).toMatchObject([
+      { changes },
+    ])
   })
 })
 
 test('a histogram counts each value once, in bins of a round width', () => {
-  expect(histogram([1650, 1990, 2000, 2640, 3130])).toEqual([
+  expect(buildHistogram([1650, 1990, 2000, 2640, 3130])).toEqual([
     { from: 1600, to: 1800, count: 1 },
     { from: 1800, to: 2000, count: 1 },
     { from: 2000, to: 2200, count: 1 },

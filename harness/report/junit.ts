@@ -1,7 +1,7 @@
 import { escapeMarkup } from '../lib/escape.ts'
 import { listRunSections, readSections } from './content.ts'
-import { overviewOf } from './overview.ts'
-import { missingIn, type Run } from './read-run.ts'
+import { buildOverview } from './overview.ts'
+import { listMissingScenarios, type Run } from './read-run.ts'
 import { renderPlainText } from './section.ts'
 
 type TestCase = {
@@ -17,7 +17,7 @@ type TestCase = {
 }
 
 /** Renders a test case for each scenario. An inconclusive one is an `error`, so CI is not green. */
-export async function junitXml(run: Run): Promise<string> {
+export async function renderJunitReport(run: Run): Promise<string> {
   const cases = await readTestCases(run)
   const count = (wanted: string) => cases.filter(({ element }) => element === wanted).length
   const totals = formatAttributes({
@@ -42,7 +42,7 @@ async function readTestCases(run: Run): Promise<readonly TestCase[]> {
   const cases = run.problems.map(({ kind, text }): TestCase => {
     return { name: text, classname: 'run', element: 'error', message: text, type: kind }
   })
-  for (const { name, result, because, command, scenario } of overviewOf(run).rows) {
+  for (const { name, result, because, command, scenario } of buildOverview(run).rows) {
     const { product, version, timeline } = scenario.verdict
     cases.push({
       name,
@@ -54,7 +54,7 @@ async function readTestCases(run: Run): Promise<readonly TestCase[]> {
       output: `${renderPlainText(await readSections(scenario))}\nReproduce: ${command}`,
     })
   }
-  for (const name of missingIn(run)) {
+  for (const name of listMissingScenarios(run)) {
     const message = 'There is no result: the scenario did not run, or did not finish.'
     cases.push({ name, element: 'error', message, type: 'unfinished' })
   }

@@ -1,8 +1,8 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
 import { listCaveatSections, listRunSections, readSections } from './content.ts'
-import { momentsOf, relative, zeroOf } from './moments.ts'
-import { sparkline } from './news.ts'
-import { type Figure, type OverviewRow, overviewOf } from './overview.ts'
+import { findTimeOrigin, formatOffset, listMoments } from './moments.ts'
+import { drawSparkline } from './news.ts'
+import { buildOverview, type Figure, type OverviewRow } from './overview.ts'
 import { type Run, readEvents } from './read-run.ts'
 import { renderMarkdown, renderMarkdownTable, type Section } from './section.ts'
 
@@ -10,13 +10,13 @@ import { renderMarkdown, renderMarkdownTable, type Section } from './section.ts'
 const MAX_DETAILED = 50
 
 /** Renders the summary of a CI job. Only scenarios that did not pass have a list of events. */
-export async function markdownReport(run: Run): Promise<string> {
-  const { result, title, sentence, counts, about, rows } = overviewOf(run)
+export async function renderMarkdownReport(run: Run): Promise<string> {
+  const { result, title, sentence, counts, about, rows } = buildOverview(run)
   const columns = ['Scenario', 'Recovery time (RTO)', 'Data loss (RPO)', 'Reproduce']
   const blocks = [
     `## ${MARKS[result]} ${escaped(title)}`,
     ...renderMarkdown([{ paragraphs: [sentence, counts, about] }]),
-    renderMarkdownTable(columns, rows.map(tableRow)),
+    renderMarkdownTable(columns, rows.map(formatOverviewRow)),
     ...renderMarkdown(listRunSections(run)),
   ]
   for (const [i, row] of rows.entries()) {
@@ -31,8 +31,8 @@ export async function markdownReport(run: Run): Promise<string> {
 async function readDetails({ scenario, result }: OverviewRow): Promise<readonly Section[]> {
   const { timeline } = scenario.verdict
   const moments =
-    result === 'passed' ? [] : momentsOf(timeline, await readEvents(scenario), scenario.kind)
-  const rows = moments.map(({ at, text }) => [relative(at - zeroOf(timeline)), text])
+    result === 'passed' ? [] : listMoments(timeline, await readEvents(scenario), scenario.kind)
+  const rows = moments.map(({ at, text }) => [formatOffset(at - findTimeOrigin(timeline)), text])
   const events = { title: 'Events', isFolded: true, columns: ['Time', 'Event'], rows }
   return [...(await readSections(scenario)), events]
 }
@@ -40,15 +40,15 @@ async function readDetails({ scenario, result }: OverviewRow): Promise<readonly 
 /** Markdown has no colours, so these marks show the result. */
 const MARKS = { passed: '✅', failed: '❌', error: '❌', inconclusive: '⚠️', unfinished: '⚠️' }
 
-function tableRow({ result, name, because, news, ...row }: OverviewRow): string[] {
+function formatOverviewRow({ result, name, because, news, ...row }: OverviewRow): string[] {
   const { recovery, lostWrites, command, server = '' } = row
   const what = news.text === undefined ? '' : `**${escaped(news.text)}:** `
   const title = `${MARKS[result]} **${escaped(name)}** ${escaped(server)}<br>${what}${escaped(because)}`
-  const recoveries = `${figure(recovery)} ${sparkline(news.recoveriesMs)}`
-  return [title, recoveries, figure(lostWrites), code(command)]
+  const recoveries = `${formatFigure(recovery)} ${drawSparkline(news.recoveriesMs)}`
+  return [title, recoveries, formatFigure(lostWrites), formatCode(command)]
 }
 
-const figure = (value: Figure | undefined): string =>
+const formatFigure = (value: Figure | undefined): string =>
   value === undefined
     ? 'not measured'
     : [value.measured, value.target, value.data]
@@ -56,5 +56,5 @@ const figure = (value: Figure | undefined): string =>
         .join('<br>')
 
 /** Formats code. A backtick would end a code span, and a pipe the table cell, so these need HTML. */
-const code = (text: string): string =>
+const formatCode = (text: string): string =>
   /^[\w ./:=,@'-]*$/.test(text) ? `\`${text}\`` : `<code>${escaped(text)}</code>`

@@ -1,5 +1,5 @@
 import { escapeControls } from '../lib/escape.ts'
-import { groupByKind, missingIn, type Run } from './read-run.ts'
+import { groupByKind, listMissingScenarios, type Run } from './read-run.ts'
 import type { Metric, ScenarioRun } from './run-kind.ts'
 
 const METRICS: readonly Metric[] = [
@@ -45,19 +45,24 @@ export const toSeconds = (ms: number | undefined) => (ms === undefined ? undefin
  * Renders metrics for the `textfile` collector of node_exporter. If the run has a problem, no
  * scenario is reported as `passed`, so that an alert on the other results fires.
  */
-export function prometheusText(run: Run): string {
+export function renderMetrics(run: Run): string {
   const { file, scenarios, problems } = run
   // A scenario that ran several times is reported once, with its worst result.
   const byResult = scenarios.toSorted(
     (a, b) => RESULTS.indexOf(a.entry.result) - RESULTS.indexOf(b.entry.result),
   )
-  const worst = [...new Map(byResult.map((each) => [seriesOf('', labelsOf(each)), each])).values()]
+  const worst = [
+    ...new Map(byResult.map((each) => [formatSeries('', getScenarioLabels(each)), each])).values(),
+  ]
   const results = [
     ...worst.map((each) => {
       const isUnverified = each.entry.result === 'passed' && problems.length > 0
-      return { labels: labelsOf(each), actual: isUnverified ? 'unverified' : each.entry.result }
+      return {
+        labels: getScenarioLabels(each),
+        actual: isUnverified ? 'unverified' : each.entry.result,
+      }
     }),
-    ...[...new Set([...missingIn(run), ...(file.leftOut ?? [])])].map((scenario) => ({
+    ...[...new Set([...listMissingScenarios(run), ...(file.leftOut ?? [])])].map((scenario) => ({
       labels: { scenario, product: '' },
       actual: 'missing',
     })),
@@ -66,23 +71,28 @@ export function prometheusText(run: Run): string {
   const ofRun = scenarios[0]?.kind.labelMetrics?.(scenarios[0].plan) ?? {}
   const metrics = [...METRICS, ...groupByKind(scenarios).flatMap(([kind]) => kind.metrics ?? [])]
   const lines = [
-    ...header('result', 'How the scenario ended: 1 for its result, 0 for the others.'),
+    ...formatMetricHeader('result', 'How the scenario ended: 1 for its result, 0 for the others.'),
     ...results.flatMap(({ labels, actual }) =>
       RESULTS.map((result) => {
-        return `${seriesOf('result', { ...labels, result })} ${Number(result === actual)}`
+        return `${formatSeries('result', { ...labels, result })} ${Number(result === actual)}`
       }),
     ),
     ...metrics.flatMap(({ name, help, read }) => [
-      ...header(name, help),
+      ...formatMetricHeader(name, help),
       ...worst.flatMap((each) => {
         const value = read(each)
-        return value === undefined ? [] : [`${seriesOf(name, labelsOf(each))} ${value}`]
+        return value === undefined
+          ? []
+          : [`${formatSeries(name, getScenarioLabels(each))} ${value}`]
       }),
     ]),
-    ...header('run_problems', 'Reasons why the run does not count, such as a missing shard.'),
-    `${seriesOf('run_problems', ofRun)} ${problems.length}`,
-    ...header('run_started_timestamp_seconds', 'When the run started.'),
-    `${seriesOf('run_started_timestamp_seconds', ofRun)} ${Date.parse(file.started) / 1000}`,
+    ...formatMetricHeader(
+      'run_problems',
+      'Reasons why the run does not count, such as a missing shard.',
+    ),
+    `${formatSeries('run_problems', ofRun)} ${problems.length}`,
+    ...formatMetricHeader('run_started_timestamp_seconds', 'When the run started.'),
+    `${formatSeries('run_started_timestamp_seconds', ofRun)} ${Date.parse(file.started) / 1000}`,
   ]
   return `${lines.join('\n')}\n`
 }
@@ -91,19 +101,19 @@ export function prometheusText(run: Run): string {
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
 /** Returns a scenario's labels. The version is left out, so that series survive an upgrade. */
-const labelsOf = ({ entry, kind, plan, verdict }: ScenarioRun) => ({
+const getScenarioLabels = ({ entry, kind, plan, verdict }: ScenarioRun) => ({
   scenario: entry.name,
   // Only --data becomes a label. The project's data may grow, which must not start a new series.
   ...(plan.run?.settings.data !== undefined && { data: verdict.data?.setting ?? '' }),
   ...(kind.labelMetrics?.(plan) ?? { product: plan.product }),
 })
 
-const header = (name: string, help: string): readonly string[] => [
+const formatMetricHeader = (name: string, help: string): readonly string[] => [
   `# HELP vault_drill_${name} ${help}`,
   `# TYPE vault_drill_${name} gauge`,
 ]
 
-function seriesOf(name: string, labels: Readonly<Record<string, string>>): string {
+function formatSeries(name: string, labels: Readonly<Record<string, string>>): string {
   // JSON escapes backslash, quote and line break as Prometheus does, which allows no other escape.
   const pairs = Object.entries(labels).map(
     ([label, text]) => `${label}=${JSON.stringify(escapeControls(text).replaceAll('\t', ' '))}`,

@@ -4,19 +4,19 @@ import { say } from '../lib/say.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
+  buildTrends,
   COMPARED,
-  inOrder,
+  listRunFolders,
   type PastResult,
   readPastResults,
-  runFoldersIn,
-  trendsOf,
+  sortPastResults,
 } from './history.ts'
 import { BEFORE, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 
 /** Stores and returns earlier results of the same scenarios, from the sibling run folders. */
 export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {
-  const all = inOrder(runFoldersIn(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
+  const all = sortPastResults(listRunFolders(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
     // A scenario whose process died at once has no start time.
     ({ started, scenario }) =>
       started !== '' && started < file.started && file.asked.includes(scenario),
@@ -48,7 +48,7 @@ export type News = {
   readonly recoveriesMs: readonly number[]
 }
 
-export function newsOf(
+export function compareWithEarlier(
   { entry, verdict, recovery }: ScenarioRun,
   all: readonly PastResult[],
 ): News {
@@ -60,16 +60,16 @@ export function newsOf(
   )
   const recoveryMs = recovery?.value
   const now = { run: '', scenario, product, version, started, result, recoveryMs, setting }
-  const [{ slower, changes } = {}] = trendsOf([...before, now])
+  const [{ slower, changes } = {}] = buildTrends([...before, now])
   const last = before.at(-1)
   const isPassed = result === 'passed'
   const week = before.filter((past) => ageMs(past.started, started) < hours(7 * 24))
   const bad = week.filter((past) => past.result !== 'passed').length
   const isNew = !isPassed && last !== undefined && bad === 0
-  const newSince = isNew ? dayOf(last.started, started) : undefined
+  const newSince = isNew ? formatRelativeDay(last.started, started) : undefined
   const texts = [
     newSince && `new since ${newSince}`,
-    !isPassed && bad > 0 && `${ordinal(bad + 1)} time in 7 days`,
+    !isPassed && bad > 0 && `${formatOrdinal(bad + 1)} time in 7 days`,
     attempts.length > 1 && 'ran again',
     isPassed && last !== undefined && last.result !== 'passed' && 'passes again',
     changes !== undefined && 'flaky',
@@ -85,7 +85,7 @@ export function newsOf(
 const ageMs = (then: string, now: string): number => Date.parse(now) - Date.parse(then)
 
 /** Returns `yesterday`, a date such as `16 January`, or a time if the day is the same. */
-function dayOf(then: string, now: string): string {
+function formatRelativeDay(then: string, now: string): string {
   const days = Math.round(ageMs(then.slice(0, 10), now.slice(0, 10)) / hours(24))
   if (days === 0) return `${then.slice(11, 16)} UTC`
   return days === 1 ? 'yesterday' : date.format(new Date(then))
@@ -93,12 +93,12 @@ function dayOf(then: string, now: string): string {
 
 const date = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'long', timeZone: 'UTC' })
 
-const ordinal = (count: number): string =>
+const formatOrdinal = (count: number): string =>
   `${count}${{ one: 'st', two: 'nd', few: 'rd' }[ordinals.select(count) as 'one'] ?? 'th'}`
 const ordinals = new Intl.PluralRules('en', { type: 'ordinal' })
 
 /** Draws a sparkline such as `▂▃▂█`, or nothing for fewer than three values. */
-export const sparkline = (values: readonly number[]): string =>
+export const drawSparkline = (values: readonly number[]): string =>
   values.length < 3
     ? ''
     : values.map((value) => '▁▂▃▄▅▆▇█'[Math.round((7 * value) / Math.max(...values))]).join('')

@@ -9,10 +9,10 @@ import {
   listHeadlinePhrases,
 } from '../verdict/caveats.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
-import { describePerson, nameOfPerson } from '../verdict/record/signature.ts'
+import { describePerson, parsePersonName } from '../verdict/record/signature.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
-import { adviceFor } from './advice.ts'
-import { type News, newsOf } from './news.ts'
+import { findAdvice } from './advice.ts'
+import { compareWithEarlier, type News } from './news.ts'
 import { collectCaveats, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 
@@ -69,18 +69,18 @@ export const resultNames: Readonly<Record<Result, string>> = {
   passed: 'Passed',
 }
 
-export function overviewOf(run: Run): Overview {
+export function buildOverview(run: Run): Overview {
   const order = Object.keys(resultNames)
   const rows = run.scenarios
-    .map((scenario) => rowOf(scenario, run))
+    .map((scenario) => buildOverviewRow(scenario, run))
     .sort((a, b) => {
       const newFirst = Number(a.news.newSince === undefined) - Number(b.news.newSince === undefined)
       return order.indexOf(a.result) - order.indexOf(b.result) || newFirst
     })
-  return { ...headlineOf(run, rows), about: aboutOf(run), rows }
+  return { ...buildHeadline(run, rows), about: describeRunContext(run), rows }
 }
 
-function headlineOf(
+function buildHeadline(
   { file, problems, scenarios }: Run,
   rows: readonly OverviewRow[],
 ): Pick<Overview, 'result' | 'isPartial' | 'title' | 'sentence' | 'counts'> {
@@ -89,7 +89,7 @@ function headlineOf(
   const [worst] = rows
   const game = rows.find(({ scenario }) => isGameDay(scenario))
   // In a game day, only the automated comparison run skips manual steps, so they are not counted.
-  const steps = game ? [] : manualStepsOf(scenarios)
+  const steps = game ? [] : collectManualSteps(scenarios)
   const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [], notApplicable = [] } = file
   const others = notApplicable.flatMap(({ scenarios }) => scenarios).length
@@ -122,7 +122,7 @@ function headlineOf(
     result,
     isPartial,
     title: `${resultNames[result]}${isPartial ? ` (${omissions})` : ''}`,
-    sentence: [sentenceOf(rows, all), ...(game ? describeGameDay(game, rows) : [])].join(' '),
+    sentence: [summarizeRows(rows, all), ...(game ? describeGameDay(game, rows) : [])].join(' '),
     counts: counts.filter((text) => text !== false).join(' '),
   }
   if (problems.length === 0) return headline
@@ -140,11 +140,11 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
   const { gameDay, timeline } = verdict
   const [fault] = timeline.faults
   if (fault === undefined) return []
-  const player = nameOfPerson(plan.run?.operator ?? '')
+  const player = parsePersonName(plan.run?.operator ?? '')
   const alert = timeline.alerts.find(({ status, at }) => status === 'firing' && at >= fault.issued)
-  const manualMs = repairMsOf(game)
-  const automatedMs = repairMsOf(
-    rows.find((row) => !isGameDay(row.scenario) && faultsOf(row) === faultsOf(game)),
+  const manualMs = findRepairMs(game)
+  const automatedMs = findRepairMs(
+    rows.find((row) => !isGameDay(row.scenario) && getFaultsKey(row) === getFaultsKey(game)),
   )
   const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
   return [
@@ -157,19 +157,19 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
   ].filter((text) => typeof text === 'string')
 }
 
-const faultsOf = ({ scenario }: OverviewRow): string =>
+const getFaultsKey = ({ scenario }: OverviewRow): string =>
   scenario.verdict.timeline.faults
     .map(({ kind }) => kind)
     .toSorted()
     .join()
 
 /** Returns the time from the fault to its repair, or `undefined` if a fault was not repaired. */
-function repairMsOf(row: OverviewRow | undefined): number | undefined {
+function findRepairMs(row: OverviewRow | undefined): number | undefined {
   const repairs = row?.scenario.verdict.objectives.filter(({ kind }) => kind === 'fault-repaired')
   return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
 }
 
-function sentenceOf(rows: readonly OverviewRow[], all: number): string {
+function summarizeRows(rows: readonly OverviewRow[], all: number): string {
   const [worst] = rows
   if (worst === undefined || (worst.result === 'passed' && rows.length < all)) {
     return `There is no result for ${all - rows.length} of ${all} scenarios.`
@@ -188,28 +188,29 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
 }
 
 /** Lists the manual steps, such as approving a restore. `by` is unset if a step was skipped. */
-export const manualStepsOf = (scenarios: readonly ScenarioRun[]) =>
+export const collectManualSteps = (scenarios: readonly ScenarioRun[]) =>
   scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .filter(({ outcome }) => outcome === 'manual')
 
-function aboutOf({ file }: Run): string {
+function describeRunContext({ file }: Run): string {
   const { suite, asked, started, ended } = file
   const [only] = asked
   return [
     suite ?? (asked.length === 1 ? only : `${asked.length} scenarios`),
-    ...serversOf(file),
-    dateOf(file),
+    ...nameReleases(file),
+    formatRunDate(file),
     ...(ended === undefined ? [] : [formatMs(Date.parse(ended) - Date.parse(started))]),
   ].join(' · ')
 }
 
 /** Names each release that ran: `HashiCorp Vault 2.0.1`. */
-export const serversOf = (file: RunFile): readonly string[] =>
+export const nameReleases = (file: RunFile): readonly string[] =>
   file.products.map(({ product, version }) => `${products[product].title} ${version}`)
 
 /** Formats the start of a run: `18 January 2026 at 02:00 UTC`. */
-export const dateOf = ({ started }: RunFile): string => `${dateTime.format(new Date(started))} UTC`
+export const formatRunDate = ({ started }: RunFile): string =>
+  `${dateTime.format(new Date(started))} UTC`
 
 const dateTime = new Intl.DateTimeFormat('en-GB', {
   dateStyle: 'long',
@@ -217,7 +218,7 @@ const dateTime = new Intl.DateTimeFormat('en-GB', {
   timeZone: 'UTC',
 })
 
-function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
+function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
   const { entry, kind, verdict, recovery, noOutage, lostWrites } = scenario
   const { name, result } = entry
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
@@ -225,7 +226,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   const because = result === 'passed' && hasFigures ? verdict.title : verdict.because
   const caveats = verdict.caveats.filter((caveat) => !isRoutine(caveat)).length
   const more = [
-    adviceFor(verdict),
+    findAdvice(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
     caveats > 0 ? `With ${count(caveats, 'caveat')}.` : undefined,
   ].filter((text) => text !== undefined)
@@ -234,17 +235,17 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     result,
     name,
     server: verdict.version ? `${verdict.product} ${verdict.version}` : undefined,
-    news: newsOf(scenario, before),
+    news: compareWithEarlier(scenario, before),
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
-    recovery: figureOf(recovery ?? noOutage, result, verdict.data?.text),
-    lostWrites: figureOf(lostWrites ?? verdict.objectives.find(isBackupGap), result),
+    recovery: buildFigure(recovery ?? noOutage, result, verdict.data?.text),
+    lostWrites: buildFigure(lostWrites ?? verdict.objectives.find(isBackupGap), result),
     command: ['./drill', ...kind.listArguments(scenario, inputs).map(quoteIfNeeded)].join(' '),
   }
 }
 
 const isBackupGap = ({ kind, id }: ObjectiveResult): boolean => kind === 'location' && id === 'gap'
 
-function figureOf(
+function buildFigure(
   objective: ObjectiveResult | undefined,
   of: Result,
   data?: string,

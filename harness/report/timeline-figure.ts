@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { formatMs } from '../lib/time.ts'
-import { faultName } from '../verdict/judge/judgement.ts'
+import { formatFaultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
 import { LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
 import type { FaultOnTimeline, InstanceOnTimeline, Timeline } from '../verdict/record/verdict.ts'
-import { INSTANCE_NAMES, joined, zeroOf } from './moments.ts'
+import { findTimeOrigin, INSTANCE_NAMES, mergeClientOutages } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
@@ -13,12 +13,12 @@ import { type Html, html } from './template.ts'
  * Renders faults, steps, leaders, outages, latency and throughput on one time axis, for `page.js`.
  * @returns `undefined` when no client sent a request
  */
-export async function timelineFigure(scenario: ScenarioRun): Promise<Html | undefined> {
+export async function renderTimeline(scenario: ScenarioRun): Promise<Html | undefined> {
   const { timeline } = scenario.verdict
   const { watched, faults, steps, service } = timeline
-  const zero = zeroOf(timeline)
+  const zero = findTimeOrigin(timeline)
   const { samples, sender } = await readSamples(scenario.folder)
-  const seconds = perSecond(samples, zero)
+  const seconds = aggregateBySecond(samples, zero)
   if (service.length + seconds.length === 0) return undefined
   const inSeconds = (at: number) => Math.round(at - zero) / 1000
   const end = Math.max(watched.to, ...steps.map(({ to }) => to), samples.at(-1)?.at ?? 0)
@@ -39,8 +39,8 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
       ? ''
       : html`<span class="limit" style="--at:${limitMs / 1000}">target ${formatMs(limitMs)}</span>`
   }</div>
-  <div class="rows">${Object.entries(barsOf(timeline, end)).map(([name, bars]) =>
-    stacked(bars).map(
+  <div class="rows">${Object.entries(buildBars(timeline, end)).map(([name, bars]) =>
+    stackBars(bars).map(
       (line, i) =>
         html`<div class="row"><span title="${name}">${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
     ),
@@ -76,7 +76,7 @@ async function readSamples(folder: string) {
  * Computes counts and latency percentiles (ms) for each second since `zero`. A second without a
  * successful request has `null` percentiles, which the chart shows as a gap.
  */
-function perSecond(samples: readonly Sample[], zero: number) {
+function aggregateBySecond(samples: readonly Sample[], zero: number) {
   const bySecond = Map.groupBy(samples, ({ at }) => Math.floor((at - zero) / 1000))
   const all = [...bySecond.keys()]
   const [first = 0, last = -1] = [all[0], all.at(-1)]
@@ -99,18 +99,18 @@ const bar = (from: number, to: number, text: string, tone: string) => ({ from, t
 type Bar = ReturnType<typeof bar>
 
 /** Returns the bars of the timeline, keyed by the name of their row. */
-function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
+function buildBars(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
   const { faults, steps, leaders, outages, regions, instances = [], remarks = [] } = timeline
   /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
   const endOf = ({ kind, effective, healed = end }: FaultOnTimeline) =>
     (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
   const outagesOf = (lane: string): readonly Bar[] =>
-    joined(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
+    mergeClientOutages(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
       bar(from, to, formatMs(to - from), 'bad'),
     )
   const nodes = [...new Set(leaders.map(({ node }) => node))]
   return {
-    Faults: faults.map((fault) => bar(fault.issued, endOf(fault), faultName(fault), 'fault')),
+    Faults: faults.map((fault) => bar(fault.issued, endOf(fault), formatFaultName(fault), 'fault')),
     Runbook: steps.map(({ number, title, from, to, outcome }) =>
       bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
     ),
@@ -127,14 +127,14 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     ...Object.fromEntries(
       instances.map((each) => [
         `${each.application}, ${INSTANCE_NAMES[each.instance]}`,
-        barsOfInstance(each),
+        buildInstanceBars(each),
       ]),
     ),
   }
 }
 
 /** Divides the lifetime of an application instance into healthy and unhealthy periods. */
-function barsOfInstance({ from, to, downtimes }: InstanceOnTimeline): readonly Bar[] {
+function buildInstanceBars({ from, to, downtimes }: InstanceOnTimeline): readonly Bar[] {
   const down = downtimes.map((each) =>
     bar(each.from, each.to, each.isOpen ? 'still down' : formatMs(each.to - each.from), 'bad'),
   )
@@ -145,7 +145,7 @@ function barsOfInstance({ from, to, downtimes }: InstanceOnTimeline): readonly B
 }
 
 /** Distributes bars over lines, so that none overlap. */
-function stacked(bars: readonly Bar[]): readonly (readonly Bar[])[] {
+function stackBars(bars: readonly Bar[]): readonly (readonly Bar[])[] {
   const lines: Bar[][] = []
   for (const bar of bars.toSorted((a, b) => a.from - b.from)) {
     const free = lines.find((line) => (line.at(-1)?.to ?? 0) <= bar.from)

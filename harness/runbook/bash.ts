@@ -62,18 +62,18 @@ function parseBash(text: string): Script {
   const temporary = new Set<SyntaxNode>()
   const visit = (node: SyntaxNode, outer: ShellCommand['input'], inFunction?: string): void => {
     const input = 'redirects' in node && node.redirects.some(isInput) ? 'own' : outer
-    for (const each of assignmentsIn(node)) {
+    for (const each of listAssignments(node)) {
       const isTemporary = temporary.has(node)
       assigned.push({ ...each, line: lineAt(node.pos), isTemporary, inFunction })
     }
     switch (node.type) {
       case 'Command': {
         const { name, pos, end } = node
-        const words = wordsOf(node)
+        const words = listCommandWords(node)
         if (name === undefined) break
         for (const each of node.prefix) temporary.add(each)
         const parsed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
-        commands.push({ ...parsed, input, stdin: stdinOf(node), inFunction })
+        commands.push({ ...parsed, input, stdin: findStdin(node), inFunction })
         break
       }
       case 'Function':
@@ -113,7 +113,7 @@ function parseBash(text: string): Script {
 }
 
 /** Lists the variables that a syntax node assigns, ignoring its children. */
-function assignmentsIn(node: SyntaxNode): readonly Pick<Variable, 'name' | 'values'>[] {
+function listAssignments(node: SyntaxNode): readonly Pick<Variable, 'name' | 'values'>[] {
   const assign = (name: string, words: readonly Word[] = []) => ({
     name,
     values: words.flatMap(({ value }) => (/[`(]/.test(value) ? [] : value.split(/\s+/))),
@@ -121,7 +121,7 @@ function assignmentsIn(node: SyntaxNode): readonly Pick<Variable, 'name' | 'valu
   switch (node.type) {
     case 'Command': {
       const declares = /^(read|local|declare|mapfile|readarray)$/.test(node.name?.value ?? '')
-      return declares ? wordsOf(node).map((word) => assign(word)) : []
+      return declares ? listCommandWords(node).map((word) => assign(word)) : []
     }
     case 'Assignment':
       return [assign(node.name, 'elements' in node.value ? node.value.elements : [node.value])]
@@ -134,10 +134,10 @@ function assignmentsIn(node: SyntaxNode): readonly Pick<Variable, 'name' | 'valu
   }
 }
 
-const wordsOf = ({ args }: Command): readonly string[] =>
+const listCommandWords = ({ args }: Command): readonly string[] =>
   args.map((arg) => ('value' in arg && typeof arg.value === 'string' ? arg.value : arg.text))
 
-function stdinOf({ redirects }: Command): ShellCommand['stdin'] {
+function findStdin({ redirects }: Command): ShellCommand['stdin'] {
   const last = redirects.findLast(isInput)
   if (last === undefined) return undefined
   if (last.type === 'HereDoc') return { text: last.body.text }
@@ -157,7 +157,7 @@ const RUNNERS: Readonly<Record<string, string>> = {
 }
 
 /** Returns the arguments after the options. `letters` lists the options that take a value. */
-function operands(words: readonly string[], letters: string): readonly string[] {
+function skipOptions(words: readonly string[], letters: string): readonly string[] {
   const hasValue = new RegExp(`^-[^-${letters}]*[${letters}]$`) // `-u ada`, `-iu ada`
   const at = words.findIndex((word, i) => {
     return !word.startsWith('-') && !hasValue.test(words[i - 1] ?? '')
@@ -168,64 +168,67 @@ function operands(words: readonly string[], letters: string): readonly string[] 
 /** Returns the host and the remote command of an `ssh` call. Options may follow the host. */
 export function readSsh(words: readonly string[]): readonly [host: string, command: string] {
   const letters = 'bcDEeFIiJLlmOopQRSWw'
-  const [host = '', ...rest] = operands(words, letters)
-  return [host.replace(/^.*@/, ''), operands(rest, letters).join(' ')]
+  const [host = '', ...rest] = skipOptions(words, letters)
+  return [host.replace(/^.*@/, ''), skipOptions(rest, letters).join(' ')]
 }
 
 /**
  * Strips wrappers from a command: `ssh vault-1 sudo systemctl status vault` becomes
  * `systemctl status vault`. Returns nothing for a command that opens a shell, such as `sudo -i`.
  */
-export function innermost(command: ShellCommand): readonly ShellCommand[] {
+export function unwrapCommand(command: ShellCommand): readonly ShellCommand[] {
   const { name, words } = command
   switch (name) {
     case 'bash':
     case 'sh':
     case 'su': {
       const script = words.includes('-c') && words[words.indexOf('-c') + 1]
-      if (script) return inside(command, script)
+      if (script) return unwrapScript(command, script)
       return name === 'su' ? [] : [command]
     }
     case 'docker':
     case 'podman': {
       if (!words.includes('exec')) return [command]
-      const [, ...inContainer] = operands(words.slice(words.indexOf('exec') + 1), 'euw')
-      return withoutRunner(command, inContainer)
+      const [, ...inContainer] = skipOptions(words.slice(words.indexOf('exec') + 1), 'euw')
+      return unwrapWords(command, inContainer)
     }
     case 'kubectl': {
       const start = words.indexOf('--')
-      return start === -1 ? [command] : withoutRunner(command, words.slice(start + 1))
+      return start === -1 ? [command] : unwrapWords(command, words.slice(start + 1))
     }
     case 'watch':
-      return inside(command, operands(words, 'n').join(' '))
+      return unwrapScript(command, skipOptions(words, 'n').join(' '))
     case 'ssh': {
       const [host, script] = readSsh(words)
-      return inside(command, script).map((each) => ({ ...each, host: each.host ?? host }))
+      return unwrapScript(command, script).map((each) => ({ ...each, host: each.host ?? host }))
     }
   }
   const letters = RUNNERS[name]
   if (letters === undefined) return [command]
-  const rest = operands(words, letters)
+  const rest = skipOptions(words, letters)
   const start = rest.findIndex((word) => !/^\w+=/.test(word)) // skip `env NAME=value`
   const own = start === -1 ? [] : rest.slice(name === 'timeout' ? start + 1 : start)
-  return withoutRunner(command, own)
+  return unwrapWords(command, own)
 }
 
-const withoutRunner = (
+const unwrapWords = (
   command: ShellCommand,
   [name, ...words]: readonly string[],
-): readonly ShellCommand[] => (name === undefined ? [] : innermost({ ...command, name, words }))
+): readonly ShellCommand[] => (name === undefined ? [] : unwrapCommand({ ...command, name, words }))
 
-const inside = ({ line, text, host }: ShellCommand, script: string): readonly ShellCommand[] =>
+const unwrapScript = (
+  { line, text, host }: ShellCommand,
+  script: string,
+): readonly ShellCommand[] =>
   readBash(script)
-    .commands.flatMap(innermost)
+    .commands.flatMap(unwrapCommand)
     .map((each) => ({ ...each, host: each.host ?? host, line, text }))
 
 /**
  * Returns the interactive shell that a command opens, if any: `ssh vault-1`, `sudo -i`,
  * `su - vault`. `isOfAccount` is true if the command starts the user's shell from `/etc/passwd`.
  */
-export function shellOf(
+export function findOpenedShell(
   command: ShellCommand,
 ): { host?: string; user?: string; isOfAccount?: boolean } | undefined {
   const { name, words, input } = command

@@ -12,13 +12,13 @@ export function describeStep(step: Step, { secrets }: Procedure): readonly strin
     ...(expected === undefined ? [] : [`Expected: ${expected}`]),
   ]
   return [
-    `${chalk.cyan(`${number}. ${title}`)}${noteOn(step)}  ${chalk.dim(`line ${line}`)}`,
+    `${chalk.cyan(`${number}. ${title}`)}${formatStepNote(step)}  ${chalk.dim(`line ${line}`)}`,
     ...lines.filter((each) => each.trim() !== '').map((each) => `   ${each}`),
   ]
 }
 
 /** Returns the suffix of a step's title: ` (manual step, 2 min)`, ` (on vault-1, as root)`. */
-export function noteOn({ blocks, host, user, minutes: count }: Step): string {
+export function formatStepNote({ blocks, host, user, minutes: count }: Step): string {
   const duration = count === undefined ? 'no duration' : formatMs(minutes(count))
   if (blocks.length === 0) return ` (manual step, ${duration})`
   const nodes = host === 'down' ? 'each node that is down' : host

@@ -1,5 +1,5 @@
 import { parse } from 'unbash'
-import { innermost, readBash, type ShellCommand } from './bash.ts'
+import { readBash, type ShellCommand, unwrapCommand } from './bash.ts'
 
 const FOLLOWS = /(^| )(-[a-z\d]*[fF]|--follow)/
 
@@ -24,7 +24,7 @@ export const findEndless = (block: string): ShellCommand | undefined =>
     .commands.filter(({ background, command }) => !background && command.type === 'Command')
     .flatMap(({ pos, end }) => readBash(block.slice(pos, end)).commands.slice(0, 1))
     .filter(({ text }) => !/\b(timeout|nohup)\b|[|&]/.test(text))
-    .find((command) => [command, ...innermost(command)].some(isEndless))
+    .find((command) => [command, ...unwrapCommand(command)].some(isEndless))
 
 const isEndless = ({ name, words }: ShellCommand): boolean =>
   ENDLESS[name === 'bao' ? 'vault' : name]?.test(words.join(' ')) === true

@@ -1,9 +1,9 @@
 /** A block's output, and the exit status of its first failed command (0 if none failed). */
-export type Ran = { readonly exitCode: number; readonly output: string }
+export type BlockOutput = { readonly exitCode: number; readonly output: string }
 
-type Condition = {
+type OutputCondition = {
   readonly says: string
-  readonly holds: (ran: Ran) => boolean
+  readonly holds: (ran: BlockOutput) => boolean
 }
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five']
@@ -18,9 +18,9 @@ const CONDITION = new RegExp(
  * `X`, no `X`, two `X`, `X` or `Y`, `X` in each line, and "nothing". In X, `…` matches any text,
  * and a space matches any spaces or tabs.
  */
-function readConditions(sentence: string): readonly Condition[] {
+function readConditions(sentence: string): readonly OutputCondition[] {
   const conditions = [...sentence.matchAll(CONDITION)].map(
-    ([says, number, codes = '', inEachLine]): Condition => {
+    ([says, number, codes = '', inEachLine]): OutputCondition => {
       const patterns = [...codes.matchAll(/`([^`]+)`/g)].map(([, code = '']) => toPattern(code))
       const count = (text: string) => text.match(new RegExp(patterns.join('|'), 'g'))?.length ?? 0
       if (inEachLine !== undefined) {
@@ -56,7 +56,7 @@ export function isCheckable(sentence: string): boolean {
  */
 export function findDifference(
   sentence: string | undefined,
-  ran: Ran,
+  ran: BlockOutput,
   isSingleNode = false,
 ): string | undefined {
   const written = sentence ?? ''

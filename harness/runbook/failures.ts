@@ -1,19 +1,19 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { forEachChild, parse, type SyntaxNode } from 'unbash'
-import { innermost, readBash, type ShellCommand } from './bash.ts'
-import { libraryFiles, RUNBOOK } from './built-in.ts'
+import { readBash, type ShellCommand, unwrapCommand } from './bash.ts'
+import { listLibraryFiles, RUNBOOK } from './built-in.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>
 
 /** A frame of the shell's call stack. `source` is the whole script that contains the command. */
-type Call = { readonly source: string; readonly line: number; readonly command: string }
+type StackFrame = { readonly source: string; readonly line: number; readonly command: string }
 
 /** The state of the shell that `strict.sh` reports after a command. */
-export type Sighting = {
+export type StatusReport = {
   /** The call stack, from the outermost function or shell call to the command itself. */
-  readonly calls: readonly Call[]
+  readonly calls: readonly StackFrame[]
   /** `$?` */
   readonly status: number
   /** `PIPESTATUS` */
@@ -41,12 +41,12 @@ const SIGPIPE = 128 + 13
  * only at `wait`. Unmodified functions of the built-in library handle their own failures.
  * @param sources all scripts that the shell has read
  */
-export function unhandledFailures(
-  sighting: Sighting,
+export function findUnhandledFailures(
+  sighting: StatusReport,
   sources: readonly string[],
 ): readonly Failure[] {
   const { calls, status, isError, isRepeated, output } = sighting
-  const places = calls.map((call) => findPlace(call, isError))
+  const places = calls.map((call) => findCommandSite(call, isError))
   if (places.some((place) => place?.context === 'handled')) return []
   // Commands from `eval`, a trap or an alias cannot be located, so rely on the ERR trap for them.
   if (!isError && places.includes(undefined)) return []
@@ -77,9 +77,9 @@ export function unhandledFailures(
  * Whether a call is on a line of the built-in library. Only the line is compared: after a function
  * fails, bash reports the caller's line together with the function's last command.
  */
-function isOnBuiltInLine(call: Call | undefined): boolean {
+function isOnBuiltInLine(call: StackFrame | undefined): boolean {
   if (call === undefined) return false
-  const found = placesIn(call.source).filter(({ lines: [first, last] }) => {
+  const found = listCommandSites(call.source).filter(({ lines: [first, last] }) => {
     return first <= call.line && call.line <= last
   })
   return found.length > 0 && found.every(({ isBuiltIn }) => isBuiltIn)
@@ -102,7 +102,7 @@ function runsOthers(command: string, sources: readonly string[]): boolean {
 /** Whether a command runs a nested script whose failures `strict.sh` reports individually. */
 function isStrictShell(command: ShellCommand): boolean {
   if (/^(eval|source|\.)$/.test(command.name)) return true
-  const inner = innermost(command)
+  const inner = unwrapCommand(command)
   const readsScript = ({ name, words }: ShellCommand) =>
     /^(ba)?sh$/.test(name) && !words.some((word) => /^-[a-z]*c$/.test(word))
   const isShell = [command.name, ...command.words].some((word) => /^(bash|ssh)$/.test(word))
@@ -111,32 +111,34 @@ function isStrictShell(command: ShellCommand): boolean {
 
 /** Returns the key of `mayFail` that declares this failure harmless, if any. */
 export function findDeclared({ command, status }: Failure, mayFail: MayFail): string | undefined {
-  const forms = formsOf(command).map((form) => `${form} `)
+  const forms = listCommandForms(command).map((form) => `${form} `)
   return Object.keys(mayFail).find((declared) => {
-    const [start] = formsOf(declared)
+    const [start] = listCommandForms(declared)
     return mayFail[declared]?.includes(status) && forms.some((form) => form.startsWith(`${start} `))
   })
 }
 
 /** Formats the `runbook.may-fail` entry that would declare this failure harmless. */
-export const declarationOf = ({ command, status }: Failure): string =>
-  `${JSON.stringify(formsOf(command).at(-1))}: [${status}]`
+export const formatMayFailEntry = ({ command, status }: Failure): string =>
+  `${JSON.stringify(listCommandForms(command).at(-1))}: [${status}]`
 
 /** Returns the unquoted command twice: whole, and without wrappers such as `ssh` and `sudo`. */
-function formsOf(command: string): readonly string[] {
+function listCommandForms(command: string): readonly string[] {
   const [statement] = parse(command).commands
   const isCommand = statement?.command.type === 'Command' && statement.command.name !== undefined
   const [outer] = isCommand ? readBash(command).commands : []
   if (outer === undefined) return [command.replaceAll(/\s+/g, ' ')]
-  return [outer, ...innermost(outer).slice(-1)].map(({ name, words }) => [name, ...words].join(' '))
+  return [outer, ...unwrapCommand(outer).slice(-1)].map(({ name, words }) =>
+    [name, ...words].join(' '),
+  )
 }
 
 /** The position and context of a simple command in its script. */
-type Place = {
+type CommandSite = {
   readonly key: string
   /** The range of line numbers that bash may report for the command. */
   readonly lines: readonly [first: number, last: number]
-  readonly context: Context
+  readonly context: FailureContext
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** True if another simple command follows in the same pipeline. */
   readonly isPipelineOpen: boolean
@@ -148,23 +150,26 @@ type Place = {
  * Whether a script handles a failure. `before-and` is the left side of `&&`, where a failure is
  * unhandled but does not trigger the ERR trap.
  */
-type Context = 'plain' | 'before-and' | 'handled'
+type FailureContext = 'plain' | 'before-and' | 'handled'
 
-function findPlace({ source, line, command }: Call, isError: boolean): Place | undefined {
+function findCommandSite(
+  { source, line, command }: StackFrame,
+  isError: boolean,
+): CommandSite | undefined {
   const [statement] = parse(command).commands
-  const key = statement && keyOf(statement.command, command)
-  const found = placesIn(source).filter(({ key: other, lines: [first, last] }) => {
+  const key = statement && normalizeCommand(statement.command, command)
+  const found = listCommandSites(source).filter(({ key: other, lines: [first, last] }) => {
     return other === key && first <= line && line <= last
   })
   // A line may contain the same command twice. If the ERR trap ran, the `plain` one has failed.
-  const order: readonly Context[] = isError
+  const order: readonly FailureContext[] = isError
     ? ['plain', 'before-and', 'handled']
     : ['before-and', 'handled', 'plain']
   return order.flatMap((context) => found.filter((place) => place.context === context))[0]
 }
 
 /** Normalizes a command for comparison, because bash reformats spaces, quotes and redirections. */
-function keyOf(node: SyntaxNode, source: string): string {
+function normalizeCommand(node: SyntaxNode, source: string): string {
   const parts =
     node.type === 'Command' ? [...node.prefix, ...(node.name ? [node.name] : []), ...node.args] : []
   const words = parts.filter(({ type }) => type === 'Word' || type === 'Assignment')
@@ -177,18 +182,23 @@ function keyOf(node: SyntaxNode, source: string): string {
 }
 
 const SIMPLE = /^(Command|TestCommand|ArithmeticCommand)$/
-const placesBySource = new Map<string, readonly Place[]>()
+const placesBySource = new Map<string, readonly CommandSite[]>()
 
-function placesIn(source: string): readonly Place[] {
+function listCommandSites(source: string): readonly CommandSite[] {
   const known = placesBySource.get(source)
   if (known !== undefined) return known
-  const places: Place[] = []
+  const places: CommandSite[] = []
   const lineAt = (at: number) => source.slice(0, at).split('\n').length
-  const library = libraryFiles()
+  const library = listLibraryFiles()
     .map((name) => readFileSync(join(RUNBOOK, name), 'utf8'))
     .join('\n')
   const builtIn: SyntaxNode[] = []
-  const visit = (node: SyntaxNode, context: Context, parent?: SyntaxNode, outer?: Place): void => {
+  const visit = (
+    node: SyntaxNode,
+    context: FailureContext,
+    parent?: SyntaxNode,
+    outer?: CommandSite,
+  ): void => {
     if (node.type === 'Function' && library.includes(`\n${source.slice(node.pos, node.end)}`)) {
       builtIn.push(node)
     }
@@ -197,7 +207,7 @@ function placesIn(source: string): readonly Place[] {
       const members = parent?.type === 'Pipeline' ? parent.commands : undefined
       const [first, last] = outer?.lines ?? [lineAt(node.pos), lineAt(node.end)]
       place = {
-        key: keyOf(node, source),
+        key: normalizeCommand(node, source),
         // Inside $(…), bash numbers lines starting at the last line of the outer command.
         lines: [first, outer ? 2 * last - first : last],
         context,
@@ -210,7 +220,9 @@ function placesIn(source: string): readonly Place[] {
       }
       places.push(place)
     }
-    forEachChild(node, (child) => visit(child, contextOf(child, node, context), node, place))
+    forEachChild(node, (child) =>
+      visit(child, getFailureContext(child, node, context), node, place),
+    )
   }
   visit(parse(source), 'plain')
   placesBySource.set(source, places)
@@ -218,7 +230,11 @@ function placesIn(source: string): readonly Place[] {
 }
 
 /** Returns how a failure of `child` is treated. `outer` is the context of `parent`. */
-export function contextOf(child: SyntaxNode, parent: SyntaxNode, outer: Context): Context {
+export function getFailureContext(
+  child: SyntaxNode,
+  parent: SyntaxNode,
+  outer: FailureContext,
+): FailureContext {
   if (parent.type === 'Function') return 'plain' // the call site decides
   if (outer === 'handled') return outer
   if ('clause' in parent && child === parent.clause) return 'handled'

@@ -2,7 +2,7 @@ import { globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { OperatorHost } from '../cluster/target.ts'
 import { type File, HOME } from '../lib/files.ts'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
@@ -12,7 +12,7 @@ import {
   type SiteNames,
   type UserProcedure,
 } from '../verdict/record/plan.ts'
-import { builtInPath, procedureNames } from './built-in.ts'
+import { findBuiltInPath, listProcedureNames } from './built-in.ts'
 import { findEndless } from './endless.ts'
 import {
   checkBuiltInFormat,
@@ -20,22 +20,22 @@ import {
   refuseToRun,
   requireSection,
 } from './import/import.ts'
-import { withKeyHolders } from './key-holders.ts'
-import { lintProcedure, missingProgram } from './lint.ts'
+import { ensureKeyHolderStep } from './key-holders.ts'
+import { findOtherPlatformProgram, lintProcedure } from './lint.ts'
 import {
   isBuiltInFormat,
   type Procedure,
-  pathFromHere,
   readMarkdown,
   readProcedure,
   type Step,
+  shortenPath,
 } from './procedure.ts'
 import { DEFAULT_HOST } from './programs.ts'
 import { checkSettings } from './settings.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, type Values } from './substitutions.ts'
 import { findUnchecked } from './unchecked.ts'
-import { runbookOf, splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
+import { resolveRunbook, splitHeading, suggestName, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
   /** The user's runbook: procedures that replace the built-in ones, and their substitutions. */
@@ -66,25 +66,27 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
     checkSettings(procedure)
-    if (!operator.isReal) checkStubCalls(withLogins(procedure), names, operator.stubs, name)
-    return forSeal(procedure, options.seal, operator, source)
+    if (!operator.isReal) checkStubCalls(addLoginSteps(procedure), names, operator.stubs, name)
+    return addSealSteps(procedure, options.seal, operator, source)
   }
   if (source !== undefined)
-    return withSecrets(() => checked(readUserProcedure(name, source, options)), runbook)
-  if (!procedureNames().includes(name)) {
-    throw new WrongInput(`there is no procedure "${name}"; ${suggest(name, procedureNames())}`)
+    return readMasked(() => checked(readUserProcedure(name, source, options)), runbook)
+  if (!listProcedureNames().includes(name)) {
+    throw new WrongInput(
+      `there is no procedure "${name}"; ${suggestName(name, listProcedureNames())}`,
+    )
   }
-  const path = builtInPath(name, operator.platform)
+  const path = findBuiltInPath(name, operator.platform)
   if (path === undefined) {
     throw new WrongInput(
       `there is no procedure "${name}" for ${operator.platform}; choose another target with --on`,
     )
   }
-  return checked(setValues(linted(readProcedure(path), operator), values))
+  return checked(setValues(requireLintFree(readProcedure(path), operator), values))
 }
 
 /** Adds the manual steps that this seal needs, such as assembling the key holders. */
-function forSeal(
+function addSealSteps(
   procedure: Procedure,
   seal: Seal | undefined,
   host: OperatorHost,
@@ -94,7 +96,7 @@ function forSeal(
   const applies = preparation && (seal === 'shamir' || !preparation.isOnlyForShamir)
   const steps = applies ? [preparation.step, ...procedure.steps] : procedure.steps
   const prepared = { ...procedure, steps }
-  return seal === 'shamir' ? withKeyHolders(prepared, host.platform, source) : prepared
+  return seal === 'shamir' ? ensureKeyHolderStep(prepared, host.platform, source) : prepared
 }
 
 /**
@@ -102,7 +104,7 @@ function forSeal(
  * `ssh (for the procedure upgrade)`. Returns `undefined` if the procedure can run or is not built
  * in.
  */
-export function whyBuiltInCannotRun(name: string, operator: OperatorHost): string | undefined {
+export function findMissingPrerequisite(name: string, operator: OperatorHost): string | undefined {
   const key = `${operator.platform} ${name}`
   if (!lacking.has(key)) lacking.set(key, findLacking(name, operator))
   return lacking.get(key)
@@ -112,15 +114,15 @@ export function whyBuiltInCannotRun(name: string, operator: OperatorHost): strin
 const lacking = new Map<string, string | undefined>()
 
 function findLacking(name: string, operator: OperatorHost): string | undefined {
-  if (!procedureNames().includes(name)) return undefined
-  const path = builtInPath(name, operator.platform)
+  if (!listProcedureNames().includes(name)) return undefined
+  const path = findBuiltInPath(name, operator.platform)
   if (path === undefined) return `the procedure ${name}`
-  const program = missingProgram(readProcedure(path), operator)
+  const program = findOtherPlatformProgram(readProcedure(path), operator)
   return program && `${program} (for the procedure ${name})`
 }
 
 /** Returns whether a name or path refers to a built-in procedure or to the user's. */
-export const originOf = (name: string, runbook?: UserRunbook): Procedure['origin'] =>
+export const getProcedureOrigin = (name: string, runbook?: UserRunbook): Procedure['origin'] =>
   findUserProcedure(name, runbook) === undefined ? 'built-in' : 'user'
 
 /** Returns the user's procedure for a name or path, or `undefined` if the built-in one applies. */
@@ -132,7 +134,7 @@ function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure |
 
 function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {
   const {
-    runbook = runbookOf(DEFAULT_PROJECT),
+    runbook = resolveRunbook(DEFAULT_PROJECT),
     values = {},
     operator = DEFAULT_HOST,
     names = runbook.names,
@@ -152,12 +154,12 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
     requireSection(context)
     const { procedure, findings } = importProcedure(context)
     refuseToRun(findings, context)
-    return withSubstitutions(procedure, runbook, values)
+    return substituteProcedure(procedure, runbook, values)
   }
   const procedure = readProcedure(path, markdown)
   checkBuiltInFormat(procedure, context)
-  const user = { ...procedure, name: pathFromHere(path), origin: 'user' } as const
-  return setValues(linted(withSubstitutions(user, runbook), operator), values)
+  const user = { ...procedure, name: shortenPath(path), origin: 'user' } as const
+  return setValues(requireLintFree(substituteProcedure(user, runbook), operator), values)
 }
 
 /**
@@ -166,14 +168,14 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
  * @param values shell variables, which also replace the placeholders `<name>`
  * @throws {WrongInput} for a command that never ends
  */
-function withSubstitutions(
+function substituteProcedure(
   procedure: Procedure,
   runbook: UserRunbook,
   values: Values = {},
 ): Procedure {
   const placeholders = Object.entries(values).map(([name, value]) => [`<${name}>`, value])
   const declared = { ...runbook.substitutions, ...Object.fromEntries(placeholders) }
-  const uncheckedIn = (executed: string) =>
+  const listUnchecked = (executed: string) =>
     findUnchecked(executed, dirname(procedure.path)).map((written) => {
       return { kind: 'unchecked' as const, written, executed: written }
     })
@@ -184,18 +186,18 @@ function withSubstitutions(
     const endless = findEndless(executed)?.text
     if (endless !== undefined) {
       throw new WrongInput(
-        `${pathFromHere(procedure.path)}:${step.line}: "${endless}" runs until a person stops it. ` +
+        `${shortenPath(procedure.path)}:${step.line}: "${endless}" runs until a person stops it. ` +
           `Add a substitution to the project file, such as "true", or the command with "&":\n` +
           `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: "true"`,
       )
     }
-    const substitutions = [...(step.substitutions ?? []), ...applied, ...uncheckedIn(executed)]
+    const substitutions = [...(step.substitutions ?? []), ...applied, ...listUnchecked(executed)]
     return { written, ...step, blocks: [executed], substitutions }
   }
   const opening = procedure.before.map((block) => applySubstitutions(block, declared))
   const openingSubstitutions = opening.flatMap(({ applied, executed }) => [
     ...applied,
-    ...uncheckedIn(executed),
+    ...listUnchecked(executed),
   ])
   const before = opening.map(({ executed }) => executed)
   const { environment, isLoggedIn, mayFail } = runbook.shell
@@ -219,7 +221,7 @@ function withSubstitutions(
 }
 
 /** Inserts each `ssh` login as a step of its own, so that the stubs validate the login too. */
-function withLogins(procedure: Procedure): Procedure {
+function addLoginSteps(procedure: Procedure): Procedure {
   const steps = procedure.steps.flatMap(({ login, ...step }) => [
     ...(login
       ? [
@@ -237,29 +239,29 @@ function withLogins(procedure: Procedure): Procedure {
   return { ...procedure, steps }
 }
 
-function linted(procedure: Procedure, operator: OperatorHost): Procedure {
+function requireLintFree(procedure: Procedure, operator: OperatorHost): Procedure {
   const problems = lintProcedure(procedure, operator)
   if (problems.length > 0) throw new WrongInput(problems.join('\n'))
   return procedure
 }
 
-const assignmentOf = (variable: string): RegExp =>
+const buildAssignmentPattern = (variable: string): RegExp =>
   new RegExp(`^${RegExp.escape(variable)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
 
 /** Changes the lines `name=…` in the blocks of "Before you start", as an operator would. */
 function setValues(procedure: Procedure, values: Values): Procedure {
   const before = Object.entries(values).reduce((blocks, [name, value]) => {
-    const assignment = assignmentOf(name)
+    const assignment = buildAssignmentPattern(name)
     if (!blocks.some((block) => assignment.test(block))) {
       throw new WrongInput(`${procedure.path}: no line of "Before you start" begins with ${name}=`)
     }
-    return blocks.map((block) => block.replace(assignment, () => `${name}=${quoted(value)}`))
+    return blocks.map((block) => block.replace(assignment, () => `${name}=${shellQuote(value)}`))
   }, procedure.before)
   return { ...procedure, before }
 }
 
 /** Calls `read`, and masks secrets in step titles and errors, since both may quote a command. */
-function withSecrets(read: () => Procedure, runbook: UserRunbook | undefined): Procedure {
+function readMasked(read: () => Procedure, runbook: UserRunbook | undefined): Procedure {
   const secrets = runbook?.secrets ?? []
   try {
     const procedure = read()
@@ -279,7 +281,7 @@ const LARGEST_FILE_BYTES = 10 * 2 ** 20
 const NOT_COPIED = /^(\..+|node_modules|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
 
 /** Reads a procedure's folder recursively, as files to copy to `~/runbook` on a host. */
-export function filesBeside(folder: string): readonly File[] {
+export function readRunbookFiles(folder: string): readonly File[] {
   const isLeftOut = (name: string) => NOT_COPIED.test(basename(name))
   return globSync('**', { cwd: folder, exclude: isLeftOut })
     .filter((name) => !isLeftOut(name))

@@ -2,9 +2,9 @@ import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../verdict/record/plan.ts'
 import { usesKeyShares } from './library.ts'
-import { type Procedure, pathFromHere, type Step } from './procedure.ts'
+import { type Procedure, type Step, shortenPath } from './procedure.ts'
 
-/** The title of the manual step that {@link withKeyHolders} adds to a free-form procedure. */
+/** The title of the manual step that {@link ensureKeyHolderStep} adds to a free-form procedure. */
 export const KEY_HOLDERS = 'Assemble the key holders'
 
 /** Matches a use of the original cluster's key shares. Newly printed shares need no key holders. */
@@ -16,7 +16,7 @@ const FROM_SAFE = /drill-secret\s+["']?(next-)?key-share/
  * be met until the project file gives the step a duration.
  * @throws {WrongInput} when a procedure in the format of the built-in ones lacks that step
  */
-export function withKeyHolders(
+export function ensureKeyHolderStep(
   procedure: Procedure,
   platform: string,
   source: UserProcedure | undefined,
@@ -32,7 +32,7 @@ export function withKeyHolders(
   const line = use?.line ?? 1
   if (!isFreeForm) {
     throw new WrongInput(
-      `${pathFromHere(path)}:${line}: this step uses key shares, and no manual step assembles the key holders before it. Add to "Before you start": "With a Shamir seal: assemble the key holders. Manual step, about 20 min."`,
+      `${shortenPath(path)}:${line}: this step uses key shares, and no manual step assembles the key holders before it. Add to "Before you start": "With a Shamir seal: assemble the key holders. Manual step, about 20 min."`,
     )
   }
   const duration = takesMs === undefined ? undefined : takesMs / minutes(1)

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { TARGETS } from '../sandbox/targets.ts'
-import { procedureNames, RUNBOOK } from './built-in.ts'
-import { findProcedure, whyBuiltInCannotRun } from './find-procedure.ts'
-import { KEY_HOLDERS, withKeyHolders } from './key-holders.ts'
-import { runbookOf } from './user-runbook.ts'
+import { listProcedureNames, RUNBOOK } from './built-in.ts'
+import { findMissingPrerequisite, findProcedure } from './find-procedure.ts'
+import { ensureKeyHolderStep, KEY_HOLDERS } from './key-holders.ts'
+import { resolveRunbook } from './user-runbook.ts'
 
 test.each([
   ['start-nodes', 'shamir', [0, 20]],
@@ -25,8 +25,8 @@ test.each(TARGETS)(
   'in $title, each procedure with key shares has their holders',
   ({ operator }) => {
     const ofOtherSeals = ['renew-seal-token', 'rotate-kms-key']
-    const names = procedureNames().filter((name) => !ofOtherSeals.includes(name))
-    for (const name of names.filter((each) => !whyBuiltInCannotRun(each, operator))) {
+    const names = listProcedureNames().filter((name) => !ofOtherSeals.includes(name))
+    for (const name of names.filter((each) => !findMissingPrerequisite(each, operator))) {
       expect.soft(() => findProcedure(name, { operator, seal: 'shamir' })).not.toThrow()
     }
   },
@@ -46,7 +46,9 @@ test('key holders who come after the unsealing do not count', () => {
   const procedure = findProcedure('start-nodes')
   const late = { number: 9, title: 'Thank the key holders', line: 1, text: '', blocks: [] }
   const steps = [...procedure.steps, { ...late, minutes: 20 }]
-  expect(() => withKeyHolders({ ...procedure, steps }, 'systemd', undefined)).toThrow(/before it/)
+  expect(() => ensureKeyHolderStep({ ...procedure, steps }, 'systemd', undefined)).toThrow(
+    /before it/,
+  )
 })
 
 test.each([
@@ -65,7 +67,7 @@ test.each([
     const text = readFileSync(path, 'utf8')
     const spoiled = text.replace(/ *Assemble.*\n/, '').replace('20min', '0')
     if (!isTimed) writeFileSync(path, spoiled)
-    const runbook = runbookOf(loadProject(path))
+    const runbook = resolveRunbook(loadProject(path))
     const [step] = findProcedure(procedure, { runbook, seal: 'shamir' }).steps
     expect([step?.title, step?.minutes]).toEqual(first)
     expect(findProcedure(procedure, { runbook }).steps[0]?.number).toBe(1)

@@ -25,7 +25,7 @@ export const usesKeyShares = (procedure: Procedure, platform: string): boolean =
 /** Returns the names of all commands that a procedure calls, directly or through functions. */
 function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> {
   const blocks = procedure.steps.flatMap((step) => step.blocks)
-  const texts = [...openingOf(procedure, platform), ...blocks]
+  const texts = [...readOpeningScripts(procedure, platform), ...blocks]
   const commands = texts.flatMap((text) => readBash(text).commands)
   const bodies = Map.groupBy(commands, ({ inFunction }) => inFunction)
   const reached = new Set<ShellCommand>(bodies.get(undefined))
@@ -42,7 +42,10 @@ function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> 
  * Returns the blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`.
  * The texts are not joined, so that `readBash` can cache each file.
  */
-export function openingOf({ before, path }: Procedure, platform: string): readonly string[] {
+export function readOpeningScripts(
+  { before, path }: Procedure,
+  platform: string,
+): readonly string[] {
   // Search the parent folder too, because platform-specific procedures are in a subfolder.
   const folders = [dirname(path), dirname(dirname(path)), RUNBOOK]
   const texts = new Set([before.join('\n')])

@@ -2,9 +2,9 @@ import { basename } from 'node:path'
 import type { OperatorHost } from '../cluster/target.ts'
 import { readBash, type Script, type ShellCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
-import { findMissingPrograms, openingOf } from './library.ts'
-import type { GoOn, Procedure, Step } from './procedure.ts'
-import { DEFAULT_HOST, otherPlatformOf, PROGRAMS } from './programs.ts'
+import { findMissingPrograms, readOpeningScripts } from './library.ts'
+import type { Jump, Procedure, Step } from './procedure.ts'
+import { DEFAULT_HOST, findOtherPlatform, PROGRAMS } from './programs.ts'
 
 /**
  * Returns a message, with file and line, for each problem that an operator would hit when pasting
@@ -14,12 +14,12 @@ export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readon
   const file = basename(procedure.path)
   if (procedure.steps.length === 0)
     return [`${file}: there is no numbered step below "## Procedure"`]
-  const shared = openingOf(procedure, host.platform).map(readBash)
+  const shared = readOpeningScripts(procedure, host.platform).map(readBash)
   const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
-  const missing = missingProgram(procedure, host)
+  const missing = findOtherPlatformProgram(procedure, host)
   if (missing !== undefined) {
     return [
-      `${file} needs "${missing}", which only a target with ${otherPlatformOf(missing, host)} has; choose one with --on`,
+      `${file} needs "${missing}", which only a target with ${findOtherPlatform(missing, host)} has; choose one with --on`,
     ]
   }
   const problems = procedure.before.flatMap((block) =>
@@ -35,8 +35,11 @@ export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readon
 }
 
 /** Returns the first program that a procedure calls and that only another platform has. */
-export function missingProgram(procedure: Procedure, host: OperatorHost): string | undefined {
-  const lacking = [...PROGRAMS].filter((program) => otherPlatformOf(program, host))
+export function findOtherPlatformProgram(
+  procedure: Procedure,
+  host: OperatorHost,
+): string | undefined {
+  const lacking = [...PROGRAMS].filter((program) => findOtherPlatform(program, host))
   return findMissingPrograms(procedure, host.platform, lacking)[0]
 }
 
@@ -91,7 +94,7 @@ function lintVariables(
   shared: readonly Script[],
   scripts: readonly Script[],
 ): readonly string[] {
-  const jumps: (readonly [from: number, goOn: GoOn])[] = [[0, { step: 1, printed: '' }]]
+  const jumps: (readonly [from: number, goOn: Jump])[] = [[0, { step: 1, printed: '' }]]
   if (procedure.goOn !== undefined) jumps.push([0, procedure.goOn])
   procedure.steps.forEach(({ goOn }, i) => {
     if (goOn !== undefined) jumps.push([i, goOn])

@@ -2,23 +2,23 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { AWS_PORT, CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
-import { addressOf, nodeAddressOf } from '../project/network.ts'
-import { nodesOf } from '../sandbox/kubernetes/nodes.ts'
+import { formatNodeAddress, formatPublicAddress } from '../project/network.ts'
+import { listPodNames } from '../sandbox/kubernetes/nodes.ts'
 import { BACKUP_KEY, DEFAULT_NAMES } from '../verdict/record/plan.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 
 test.each([
   DEFAULT_NAMES.hosts.join(' '),
-  addressOf(DEFAULT_NAMES),
-  nodeAddressOf('127.0.0.1', DEFAULT_NAMES),
+  formatPublicAddress(DEFAULT_NAMES),
+  formatNodeAddress('127.0.0.1', DEFAULT_NAMES),
   `http://aws:${AWS_PORT}`,
   DEFAULT_NAMES.bucket,
   DEFAULT_NAMES.kmsAlias,
   BACKUP_KEY,
   REGION,
   CREDENTIALS.accessKeyId,
-  nodesOf('vault').join(' '),
+  listPodNames('vault').join(' '),
   DEFAULT_NAMES.user,
   DEFAULT_NAMES.login,
   ...Object.values(DEFAULT_NAMES.paths),

@@ -1,11 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { KEY_SHARES_SECRET, REGION, REPLICA_REGION, secretsClient } from '../cluster/aws/aws.ts'
+import {
+  createSecretsClient,
+  KEY_SHARES_SECRET,
+  REGION,
+  REPLICA_REGION,
+} from '../cluster/aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { PATH, type Shell } from '../cluster/shell.ts'
 import { type File, HOME } from '../lib/files.ts'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import { RUNBOOK } from './built-in.ts'
@@ -27,12 +32,12 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
   })
   // The copy in the second region stands in for the replication of the secret.
   const regions = cluster.data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
-  const shares = regions.map((region) => keepShares(cluster, region))
+  const shares = regions.map((region) => storeKeyShares(cluster, region))
   const seeding = seedSecrets(cluster, runbook?.seeded)
   const [all] = await Promise.all([Promise.all(files), seeding, ...shares])
   await until('the backup job has a role', () => createBackupRole(cluster), { withinMs: 30_000 })
   const { backupFolder } = cluster.names
-  if (backupFolder) await shell.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)
+  if (backupFolder) await shell.script(`mkdir -p ${shellQuote(backupFolder)}`, 60_000)
   await shell.put([
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
@@ -70,11 +75,11 @@ async function createBackupRole(cluster: Cluster): Promise<void> {
 }
 
 /** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
-async function keepShares(cluster: Cluster, region: string): Promise<void> {
+async function storeKeyShares(cluster: Cluster, region: string): Promise<void> {
   const { CreateSecretCommand, PutSecretValueCommand } = await import(
     '@aws-sdk/client-secrets-manager'
   )
-  using aws = await secretsClient(cluster.data.awsUrl, region)
+  using aws = await createSecretsClient(cluster.data.awsUrl, region)
   const shares = cluster.need('admin').keys.map((key) => key.reveal())
   try {
     await aws.send(new CreateSecretCommand({ Name: KEY_SHARES_SECRET }))

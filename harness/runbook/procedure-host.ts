@@ -2,7 +2,7 @@ import { HostUnreachable, loginAsRoot, type Shell, STEP_LIMIT_MS } from '../clus
 import type { OperatorHost } from '../cluster/target.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Seal, SiteNames } from '../verdict/record/plan.ts'
-import { filesBeside } from './find-procedure.ts'
+import { readRunbookFiles } from './find-procedure.ts'
 import type { Procedure } from './procedure.ts'
 import type { Stubs } from './stubs/stubs.ts'
 import { openProcess, Terminal } from './terminal.ts'
@@ -56,7 +56,7 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
     async openTerminal({ node, folder, user }) {
       const login = node === '' ? loginAsRoot(await open()) : await stubs?.logIn(node, user)
       if (login === undefined) throw new HostUnreachable(`there is no node ${node} here`)
-      await login.put(filesBeside(folder))
+      await login.put(readRunbookFiles(folder))
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
     },
     async findDown(terminal) {

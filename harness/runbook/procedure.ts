@@ -22,7 +22,7 @@ export type Procedure = {
   readonly before: readonly string[]
   /** The substitutions that were applied to the blocks in `before`. */
   readonly openingSubstitutions?: readonly Substitution[]
-  readonly goOn?: GoOn | undefined
+  readonly goOn?: Jump | undefined
   /** A manual step that `findProcedure` puts first, if it applies to the cluster's seal. */
   readonly preparation?: Preparation | undefined
   readonly steps: readonly Step[]
@@ -56,7 +56,7 @@ export type Step = {
   readonly host?: string | undefined
   /** The first sentence after "Expected:", which `findDifference` checks. */
   readonly expected?: string | undefined
-  readonly goOn?: GoOn | undefined
+  readonly goOn?: Jump | undefined
   /** The assumed duration of a manual step. */
   readonly minutes?: number | undefined
   /** The user who runs the step, after a line such as `sudo -i`. Defaults to the login user. */
@@ -71,7 +71,7 @@ export type Step = {
  * A conditional jump: "Go on with step 14 when the first block printed `restored`". The condition
  * always refers to the output of "Before you start", and is tested before the step that states it.
  */
-export type GoOn = { readonly step: number; readonly printed: string }
+export type Jump = { readonly step: number; readonly printed: string }
 
 /**
  * A manual step in "Before you start", with the number 0: "Assemble the key holders. Manual step,
@@ -89,7 +89,7 @@ export function readMarkdown(path: string): string {
 }
 
 /** Returns a relative path for a file below the working directory, or else `path` unchanged. */
-export function pathFromHere(path: string): string {
+export function shortenPath(path: string): string {
   const short = relative('.', path)
   return short.startsWith('..') ? path : short
 }
@@ -102,10 +102,10 @@ export const isBuiltInFormat = (markdown: string): boolean =>
 export function readProcedure(path: string, markdown = readMarkdown(path)): Procedure {
   const tokens = marked.lexer(markdown)
   const title = tokens.find(isHeading)?.text ?? ''
-  const before = section(tokens, 'Before you start')
+  const before = findSectionTokens(tokens, 'Before you start')
   const steps: Step[] = []
   let at = markdown.search(/^## Procedure$/m)
-  for (const list of section(tokens, 'Procedure')) {
+  for (const list of findSectionTokens(tokens, 'Procedure')) {
     if (list.type !== 'list' || !list.ordered) continue
     for (const item of list.items as Tokens.ListItem[]) {
       at = markdown.indexOf(item.raw.trimEnd(), at)
@@ -118,8 +118,8 @@ export function readProcedure(path: string, markdown = readMarkdown(path)): Proc
     name: basename(path, extname(path)),
     origin: 'built-in',
     title,
-    before: shellBlocks(before),
-    goOn: findGoOn(prose(before)),
+    before: listShellBlocks(before),
+    goOn: findJump(extractProse(before)),
     preparation: findPreparation(before, markdown),
     steps,
   }
@@ -127,17 +127,17 @@ export function readProcedure(path: string, markdown = readMarkdown(path)): Proc
 
 function readStep(item: Tokens.ListItem, number: number, line: number): Step {
   const title = item.tokens[0]?.raw.trim() ?? ''
-  const text = prose(item.tokens)
-  const blocks = shellBlocks(item.tokens)
+  const text = extractProse(item.tokens)
+  const blocks = listShellBlocks(item.tokens)
   const minutes = /\b(\d+) min\b/.exec(text)?.[1]
   return {
     number,
     title,
     line,
-    text: prose(item.tokens.slice(1)),
+    text: extractProse(item.tokens.slice(1)),
     blocks,
-    expected: firstSentence(/\bExpected: (.*)/.exec(text)?.[1]),
-    goOn: findGoOn(text),
+    expected: extractFirstSentence(/\bExpected: (.*)/.exec(text)?.[1]),
+    goOn: findJump(text),
     minutes: blocks.length > 0 || minutes === undefined ? undefined : Number(minutes),
   }
 }
@@ -145,9 +145,10 @@ function readStep(item: Tokens.ListItem, number: number, line: number): Step {
 const PREPARATION = /^(With a Shamir seal: )?([^.]+)\. (Manual step, about (\d+) min\b.*)/
 
 function findPreparation(before: readonly Token[], markdown: string): Preparation | undefined {
-  const paragraph = before.find((token) => PREPARATION.test(prose([token])))
+  const paragraph = before.find((token) => PREPARATION.test(extractProse([token])))
   if (paragraph === undefined) return undefined
-  const [, condition, words = '', text = '', minutes] = PREPARATION.exec(prose([paragraph])) ?? []
+  const [, condition, words = '', text = '', minutes] =
+    PREPARATION.exec(extractProse([paragraph])) ?? []
   const title = words.replace(/^./, (letter) => letter.toUpperCase())
   const line = markdown.slice(0, markdown.indexOf(paragraph.raw)).split('\n').length
   return {
@@ -159,7 +160,7 @@ function findPreparation(before: readonly Token[], markdown: string): Preparatio
 const isHeading = (token: Token): token is Tokens.Heading => token.type === 'heading'
 
 /** Returns the tokens between a heading and the next heading of the same or a higher level. */
-function section(tokens: readonly Token[], text: string): readonly Token[] {
+function findSectionTokens(tokens: readonly Token[], text: string): readonly Token[] {
   const heading = tokens.filter(isHeading).find((each) => each.text.includes(text))
   if (heading === undefined) return []
   const rest = tokens.slice(tokens.indexOf(heading) + 1)
@@ -167,26 +168,26 @@ function section(tokens: readonly Token[], text: string): readonly Token[] {
   return end === -1 ? rest : rest.slice(0, end)
 }
 
-const shellBlocks = (tokens: readonly Token[]): readonly string[] =>
+const listShellBlocks = (tokens: readonly Token[]): readonly string[] =>
   tokens.flatMap((token) => {
-    if (token.type === 'list') return shellBlocks(token.items)
-    if (token.type !== 'code') return shellBlocks('tokens' in token ? (token.tokens ?? []) : [])
+    if (token.type === 'list') return listShellBlocks(token.items)
+    if (token.type !== 'code') return listShellBlocks('tokens' in token ? (token.tokens ?? []) : [])
     return /^(sh|bash|shell)\b/.test(token.lang ?? '') ? [token.text] : []
   })
 
-const prose = (tokens: readonly Token[]): string =>
+const extractProse = (tokens: readonly Token[]): string =>
   tokens
     .filter(({ type }) => type === 'paragraph' || type === 'text')
     .map(({ raw }) => raw)
     .join('\n')
     .replaceAll(/\s+/g, ' ')
 
-function findGoOn(text: string): GoOn | undefined {
+function findJump(text: string): Jump | undefined {
   const [, step, printed] = /Go on with step (\d+) when [\w ]+ printed `([^`]+)`/.exec(text) ?? []
   return printed === undefined ? undefined : { step: Number(step), printed }
 }
 
-function firstSentence(text: string | undefined): string | undefined {
+function extractFirstSentence(text: string | undefined): string | undefined {
   const end = text?.replaceAll(/`[^`]*`/g, (code) => '_'.repeat(code.length)).search(/\.( |$)/)
   return end === -1 ? text : text?.slice(0, end)
 }

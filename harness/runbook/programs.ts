@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { type OperatorHost, PLATFORMS, type Platform } from '../cluster/target.ts'
 
 /** Programs that the operator's host has only on one platform. */
-const OF_PLATFORM: Readonly<Record<Platform, readonly string[]>> = {
+const PLATFORM_PROGRAMS: Readonly<Record<Platform, readonly string[]>> = {
   systemd: [
     ...['ssh', 'scp', 'rsync', 'terraform', 'systemctl', 'journalctl', 'service'],
     ...['docker', 'docker-compose', 'podman'],
@@ -15,13 +15,14 @@ const OF_PLATFORM: Readonly<Record<Platform, readonly string[]>> = {
 export const DEFAULT_HOST: OperatorHost = { platform: 'systemd', stubs: [] }
 
 /** Returns the other platform that provides a program which this host lacks, if any. */
-export const otherPlatformOf = (program: string, host: OperatorHost): Platform | undefined =>
+export const findOtherPlatform = (program: string, host: OperatorHost): Platform | undefined =>
   PLATFORMS.find(
-    (each) => !host.isReal && each !== host.platform && OF_PLATFORM[each].includes(program),
+    (each) => !host.isReal && each !== host.platform && PLATFORM_PROGRAMS[each].includes(program),
   )
 
 /** Whether the nodes are hosts that the operator reaches with `ssh`, as opposed to pods. */
-export const hasLogins = (host: OperatorHost): boolean => OF_PLATFORM[host.platform].includes('ssh')
+export const hasLogins = (host: OperatorHost): boolean =>
+  PLATFORM_PROGRAMS[host.platform].includes('ssh')
 
 /** All programs on the operator's host, including bash's builtins and keywords. */
 export const PROGRAMS: ReadonlySet<string> = new Set([
@@ -33,6 +34,6 @@ export const PROGRAMS: ReadonlySet<string> = new Set([
     'sudo',
     'drill-app',
     'drill-secret',
-    ...Object.values(OF_PLATFORM).flat(),
+    ...Object.values(PLATFORM_PROGRAMS).flat(),
   ],
 ])

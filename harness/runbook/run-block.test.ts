@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { adviceFor } from './run-block.ts'
+import { findFailureAdvice } from './run-block.ts'
 
 const DENIED = 'Code: 403. Errors:\n\n* permission denied'
 
@@ -13,9 +13,9 @@ test.each([
   ['vault token lookup', DENIED, 'logged-in: true'],
   ['cd /srv/compose', 'No such file or directory', 'runbook.substitutions'],
 ])('the advice fits a failed `%s`', (command, output, advice) => {
-  expect(adviceFor(command, output)).toContain(advice)
+  expect(findFailureAdvice(command, output)).toContain(advice)
 })
 
 test('any other failure may be harmless', () => {
-  expect(adviceFor('vault status', 'Sealed true')).toBeUndefined()
+  expect(findFailureAdvice('vault status', 'Sealed true')).toBeUndefined()
 })

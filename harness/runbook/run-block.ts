@@ -1,14 +1,14 @@
 import { STEP_LIMIT_MS } from '../cluster/shell.ts'
 import { maskSecrets } from '../lib/secret.ts'
-import { findDifference, type Ran } from './expected.ts'
-import { declarationOf, type Failure, findDeclared } from './failures.ts'
+import { type BlockOutput, findDifference } from './expected.ts'
+import { type Failure, findDeclared, formatMayFailEntry } from './failures.ts'
 import { type Procedure, readMarkdown, type Step } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
 import { type LocatedFailure, ShellClosed, type Terminal } from './terminal.ts'
 
 /** The result of a block. Its texts may contain secrets, which the caller must mask. */
 export type BlockResult = {
-  readonly ran: Ran
+  readonly ran: BlockOutput
   /** Why the step has failed. Further lines are advice. */
   readonly why: string | undefined
   /** A version of `why` for restricted records, which quotes nothing from the procedure. */
@@ -40,14 +40,14 @@ export async function runBlock(
     tolerated.set(`${written} ${executed}`, { kind: 'failure', written, executed })
     return true
   }
-  const result = (ran: Ran, why: string | undefined, summary: string) => {
+  const result = (ran: BlockOutput, why: string | undefined, summary: string) => {
     return { ran, why, summary, tolerated: [...tolerated.values()] }
   }
   try {
     const rules = procedure.origin === 'built-in' ? 'built-in' : { tolerate }
     const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, withinMs)
     if (failure !== undefined) {
-      const line = lineInFile(failure, procedure, step)
+      const line = findLineInFile(failure, procedure, step)
       const ending = `${line === undefined ? '' : `in line ${line} `}ended with exit status ${failure.status}`
       return result(ran, describeFailure(failure, ran, procedure, ending), `a command ${ending}`)
     }
@@ -62,7 +62,7 @@ export async function runBlock(
 
 function describeFailure(
   failure: LocatedFailure,
-  { output }: Ran,
+  { output }: BlockOutput,
   procedure: Procedure,
   ending: string,
 ): string {
@@ -70,13 +70,13 @@ function describeFailure(
   const masked = maskSecrets(failure.command, procedure.secrets)
   const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
   const advice =
-    adviceFor(failure.command, output) ??
-    `If this failure is harmless, add to runbook.may-fail in the project file: ${declarationOf({ ...failure, command: masked })}`
+    findFailureAdvice(failure.command, output) ??
+    `If this failure is harmless, add to runbook.may-fail in the project file: ${formatMayFailEntry({ ...failure, command: masked })}`
   return `\`${command}\` ${ending}\n${advice}`
 }
 
 /** Returns advice for a well-known failure, or `undefined` if the failure may be harmless. */
-export const adviceFor = (failed: string, printed: string): string | undefined =>
+export const findFailureAdvice = (failed: string, printed: string): string | undefined =>
   ADVICE.find(({ command = /^/, output = /^/ }) => {
     return command.test(failed) && output.test(printed.slice(-1000))
   })?.says
@@ -115,7 +115,11 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
 ]
 
 /** Finds the failed line of the block in the Markdown file. */
-function lineInFile({ line }: LocatedFailure, { path }: Procedure, step: Step): number | undefined {
+function findLineInFile(
+  { line }: LocatedFailure,
+  { path }: Procedure,
+  step: Step,
+): number | undefined {
   const written = (step.written ?? '').split('\n')
   // A substitution may have added or removed lines.
   const hasSameLines = written.length === step.blocks.join('\n').split('\n').length

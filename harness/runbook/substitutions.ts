@@ -33,7 +33,10 @@ export function applySubstitutions(
 }
 
 /** Masks the known secrets in a substitution, and anything that looks like a token or key. */
-export const masked = (substitution: Substitution, secrets?: readonly Secret[]): Substitution => ({
+export const maskSubstitution = (
+  substitution: Substitution,
+  secrets?: readonly Secret[],
+): Substitution => ({
   ...substitution,
   written: maskSecrets(substitution.written, secrets),
   executed: maskSecrets(

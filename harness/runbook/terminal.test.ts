@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets, Secret } from '../lib/secret.ts'
-import { libraryFiles, RUNBOOK } from './built-in.ts'
+import { listLibraryFiles, RUNBOOK } from './built-in.ts'
 import { findDeclared, type MayFail } from './failures.ts'
 import { findProcedure } from './find-procedure.ts'
 import { runBlock } from './run-block.ts'
-import { type Rules, Terminal } from './terminal.ts'
+import { type FailureRules, Terminal } from './terminal.ts'
 
 /** The strict shell, with the bash of this host. */
 
@@ -23,7 +23,7 @@ async function open(): Promise<Terminal> {
   return terminal
 }
 
-const strict = (mayFail: MayFail = {}): Rules => ({
+const strict = (mayFail: MayFail = {}): FailureRules => ({
   tolerate: (failure) => findDeclared(failure, mayFail) !== undefined,
 })
 
@@ -205,9 +205,9 @@ test.each([
   const [local, remote] = [await open(), await open()]
   const calls = '$DRILL_CALLS'
   const session = remote
-    .strictCommand('false; true', local, calls)
-    .replace(quoted(calls), `"${calls}"`)
-  const ssh = block.replace('ssh', `env -u BASH_ENV setsid -w sh -c ${quoted(session)}`)
+    .buildStrictCommand('false; true', local, calls)
+    .replace(shellQuote(calls), `"${calls}"`)
+  const ssh = block.replace('ssh', `env -u BASH_ENV setsid -w sh -c ${shellQuote(session)}`)
   expect((await local.run(ssh, strict(), 20_000)).failure?.command).toBe(command)
 })
 
@@ -215,7 +215,7 @@ test.each([
 async function runWithLibrary(block: string, from = '', to = '') {
   const home = mkdtempSync(join(tmpdir(), 'drill-library-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
-  const files = libraryFiles().map(
+  const files = listLibraryFiles().map(
     (name) => [name, readFileSync(join(RUNBOOK, name), 'utf8')] as const,
   )
   expect(files.join()).toContain(from)

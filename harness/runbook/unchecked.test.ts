@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import { countSubstitutions, describeSubstitution } from '../verdict/caveats.ts'
 import { findProcedure } from './find-procedure.ts'
 import { findUnchecked } from './unchecked.ts'
-import { plannedSubstitutions } from './user-shell.ts'
+import { listPlannedSubstitutions } from './user-shell.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'drill-unchecked-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -56,7 +56,7 @@ test.each([
   'set -eo pipefail; false | cat; true',
 ])('the script %j is unchecked if, and only if, bash hides its failure', (script) => {
   const isHidden = spawnSync('bash', ['-c', script]).status === 0
-  const command = `sudo bash -c ${quoted(script)}`
+  const command = `sudo bash -c ${shellQuote(script)}`
   expect(findUnchecked(command, folder)).toEqual(isHidden ? [command] : [])
 })
 
@@ -131,7 +131,7 @@ test.each([
 test('a procedure names its unchecked scripts apart from its substitutions', () => {
   const path = join(folder, 'fix.md')
   writeFileSync(path, "# Fix\n\n```sh\nsh -c 'ls /none; date'\n```\n")
-  const planned = plannedSubstitutions(findProcedure(path))
+  const planned = listPlannedSubstitutions(findProcedure(path))
   expect(countSubstitutions(planned)).toBe('1 unchecked script')
   expect(planned.map(describeSubstitution)).toEqual([
     "not checked: a failure inside sh -c 'ls /none; date'",

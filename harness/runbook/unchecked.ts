@@ -1,8 +1,8 @@
 import { readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { forEachChild, parse, type SyntaxNode } from 'unbash'
-import { readBash, readSsh, type ShellCommand, shellOf } from './bash.ts'
-import { contextOf } from './failures.ts'
+import { findOpenedShell, readBash, readSsh, type ShellCommand } from './bash.ts'
+import { getFailureContext } from './failures.ts'
 
 /**
  * Returns the commands of a block that run a nested script which can hide a failure. A failure is
@@ -13,7 +13,9 @@ import { contextOf } from './failures.ts'
 export function findUnchecked(block: string, folder: string): readonly string[] {
   const scope: Scope = { sight: 'all', folder, files: [] }
   const { commands } = readBash(block)
-  return [...new Set(commands.filter((each) => hides(each, scope)).map(({ text }) => text))]
+  return [
+    ...new Set(commands.filter((each) => canHideFailure(each, scope)).map(({ text }) => text)),
+  ]
 }
 
 type Scope = {
@@ -32,7 +34,7 @@ const TRANSPARENT = /^(timeout|nohup|nice|time|command|exec|env|\d[\d.]*[smh]?|\
 const RUNNER = /^(timeout|nohup|nice|time|exec|env|sudo|doas|sshpass|xargs|--)$/
 
 /** Whether a command runs a script that can hide a failure. */
-function hides(command: ShellCommand, outer: Scope): boolean {
+function canHideFailure(command: ShellCommand, outer: Scope): boolean {
   const words = [command.name, ...command.words]
   const file = words.find((word, i) => word.includes('/') && isRun(words, i))
   if (file !== undefined && hidesInProgram(file, outer)) return true
@@ -43,13 +45,16 @@ function hides(command: ShellCommand, outer: Scope): boolean {
     return isProgram && /^(ssh|su|runuser)$/.test(basename(word))
   })
   const isFollowed = words.slice(0, Math.max(start, 0)).every((word) => TRANSPARENT.test(word))
-  const scope = isFollowed ? outer : blind(outer)
+  const scope = isFollowed ? outer : toUnobservedScope(outer)
   const [program = '', ...args] = words.slice(Math.max(start, 0))
-  if (command.input === 'own' && shellOf({ ...command, input: undefined })?.user !== undefined) {
-    return hidesInInput(command, blind(outer))
+  if (
+    command.input === 'own' &&
+    findOpenedShell({ ...command, input: undefined })?.user !== undefined
+  ) {
+    return hidesInInput(command, toUnobservedScope(outer))
   }
   if (SHELL.test(program)) {
-    return hidesInShell(args, command, program.endsWith('bash') ? scope : blind(scope))
+    return hidesInShell(args, command, program.endsWith('bash') ? scope : toUnobservedScope(scope))
   }
   switch (basename(program)) {
     case 'ssh': {
@@ -60,8 +65,8 @@ function hides(command: ShellCommand, outer: Scope): boolean {
     case 'su':
     case 'runuser': {
       const at = args.findIndex((word) => INLINE.test(word))
-      if (at === -1) return hidesInInput(command, blind(scope))
-      return hidesInScript(args[at + 1] ?? '', blind(scope), [], command)
+      if (at === -1) return hidesInInput(command, toUnobservedScope(scope))
+      return hidesInScript(args[at + 1] ?? '', toUnobservedScope(scope), [], command)
     }
     case '.':
     case 'source': {
@@ -69,12 +74,12 @@ function hides(command: ShellCommand, outer: Scope): boolean {
       return file === undefined ? scope.sight === 'nothing' : hidesInScript(file.text, file.scope)
     }
     case 'eval':
-      return hidesInScript(args.join(' '), withoutText(scope))
+      return hidesInScript(args.join(' '), toErrorsOnlyScope(scope))
     case 'trap':
-      return hidesInScript(args[0] ?? '', withoutText(scope))
+      return hidesInScript(args[0] ?? '', toErrorsOnlyScope(scope))
     case 'alias':
       return args.some((word) =>
-        hidesInScript(word.replace(/^.*?=(['"]?)(.*)\1$/s, '$2'), withoutText(scope)),
+        hidesInScript(word.replace(/^.*?=(['"]?)(.*)\1$/s, '$2'), toErrorsOnlyScope(scope)),
       )
     case 'echo':
     case 'printf':
@@ -91,13 +96,13 @@ const isRun = (words: readonly string[], at: number): boolean =>
     return isOption || RUNNER.test(word) || TRANSPARENT.test(word)
   }) || words[at - 1] === '--'
 
-const blind = (scope: Scope): Scope => ({ ...scope, sight: 'nothing' })
+const toUnobservedScope = (scope: Scope): Scope => ({ ...scope, sight: 'nothing' })
 
 /**
  * Limits a scope to the failures that the ERR trap reports. This applies to `eval`, traps and
  * standard input, whose text the harness does not receive.
  */
-const withoutText = (scope: Scope): Scope =>
+const toErrorsOnlyScope = (scope: Scope): Scope =>
   scope.sight === 'all' ? { ...scope, sight: 'errors' } : scope
 
 function hidesInShell(args: readonly string[], command: ShellCommand, scope: Scope): boolean {
@@ -106,7 +111,7 @@ function hidesInShell(args: readonly string[], command: ShellCommand, scope: Sco
   const operand = args[at]
   if (operand === undefined || hasOption(options, 's')) return hidesInInput(command, scope, options)
   if (hasOption(options, 'c')) return hidesInScript(operand, scope, options, command)
-  return hidesInFile(operand, blind(scope), options)
+  return hidesInFile(operand, toUnobservedScope(scope), options)
 }
 
 const hasOption = (options: readonly string[], letter: string): boolean =>
@@ -118,8 +123,8 @@ function hidesInInput(
   options: readonly string[] = [],
 ): boolean {
   if (stdin === undefined) return input !== undefined
-  if ('file' in stdin) return hidesInFile(stdin.file, withoutText(scope), options)
-  return hidesInScript(stdin.text, withoutText(scope), options)
+  if ('file' in stdin) return hidesInFile(stdin.file, toErrorsOnlyScope(scope), options)
+  return hidesInScript(stdin.text, toErrorsOnlyScope(scope), options)
 }
 
 function hidesInFile(written: string, scope: Scope, options: readonly string[]): boolean {
@@ -129,21 +134,21 @@ function hidesInFile(written: string, scope: Scope, options: readonly string[]):
 
 /** Whether an executable can hide a failure. An unknown file is suspect if it ends in `.sh`. */
 function hidesInProgram(written: string, scope: Scope): boolean {
-  const file = readScript(written, blind(scope))
+  const file = readScript(written, toUnobservedScope(scope))
   if (file === undefined) return written.endsWith('.sh')
   if (file.text.includes('\0') || /^#!(?!.*\b(ba|da|a|z|k)?sh\b)/.test(file.text)) return false
   return hidesInScript(file.text, file.scope, /^#!.*/.exec(file.text)?.[0].split(' '))
 }
 
 function readScript(written: string, scope: Scope): { text: string; scope: Scope } | undefined {
-  const path = pathBeside(scope.folder, written)
+  const path = resolveScriptPath(scope.folder, written)
   if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return undefined
   const text = scope.files.includes(path) ? '' : readFileSync(path, 'utf8')
   return { text, scope: { ...scope, files: [...scope.files, path] } }
 }
 
 /** Resolves `./a.sh`, `~/runbook/a.sh` or `$(dirname "$0")/a.sh` in the procedure's folder. */
-export const pathBeside = (folder: string, written: string): string =>
+export const resolveScriptPath = (folder: string, written: string): string =>
   join(folder, written.replace(/^(\S*\/runbook|\$\(dirname .*\))\//, ''))
 
 /**
@@ -161,7 +166,7 @@ function hidesInScript(
     command.input === undefined
       ? { ...command, input: caller?.input, stdin: caller?.stdin }
       : command
-  if (commands.some((command) => hides(fed(command), scope))) return true
+  if (commands.some((command) => canHideFailure(fed(command), scope))) return true
   if (scope.sight === 'all') return false
   // A variable may expand to a whole script: sh -c "$script"
   if (commands.some(({ name, words }) => /^(\$[^@]|`)/.test(name) && words.length === 0))
@@ -180,7 +185,7 @@ function hidesInScript(
 }
 
 /** The ways in which a command's failure propagates to its script. */
-type Reach = {
+type Propagation = {
   /** True if the command's exit status becomes the script's exit status. */
   readonly isLast: boolean
   /** True if a failure ends the script, as with `set -e`. */
@@ -195,7 +200,11 @@ const INFALLIBLE = /^(echo|printf|set|export|local|true|:|sleep|exit|return|trap
  * Whether a command below `node` can fail without being handled or noticed.
  * @param functions the bodies of the functions defined so far; new definitions are added
  */
-function losesStatus(node: SyntaxNode, reach: Reach, functions: Map<string, SyntaxNode>): boolean {
+function losesStatus(
+  node: SyntaxNode,
+  reach: Propagation,
+  functions: Map<string, SyntaxNode>,
+): boolean {
   if (node.type === 'Function') functions.set(node.name.value, node.body)
   // The call site decides whether `set -e` applies inside a function.
   const body = node.type === 'Command' && functions.get(node.name?.value ?? '')
@@ -206,23 +215,23 @@ function losesStatus(node: SyntaxNode, reach: Reach, functions: Map<string, Synt
       ? !INFALLIBLE.test(node.name?.value ?? ':') || node.redirects.some(isToFile)
       : node.type === 'TestCommand' || node.type === 'ArithmeticCommand'
   if (canFail && !reach.isLast && !reach.stops) return true
-  return childrenOf(node).some((child) => {
-    if (contextOf(child, node, 'plain') === 'handled') return false
-    return losesStatus(child, reachOf(child, node, reach), functions)
+  return listChildren(node).some((child) => {
+    if (getFailureContext(child, node, 'plain') === 'handled') return false
+    return losesStatus(child, derivePropagation(child, node, reach), functions)
   })
 }
 
 const isToFile = ({ operator }: { readonly operator: string }): boolean =>
   /^&?>[>|]?$/.test(operator)
 
-function childrenOf(node: SyntaxNode): readonly SyntaxNode[] {
+function listChildren(node: SyntaxNode): readonly SyntaxNode[] {
   const children: SyntaxNode[] = []
   forEachChild(node, (child) => void children.push(child))
   return children
 }
 
-function reachOf(child: SyntaxNode, parent: SyntaxNode, outer: Reach): Reach {
-  const isLastChild = child === childrenOf(parent).at(-1)
+function derivePropagation(child: SyntaxNode, parent: SyntaxNode, outer: Propagation): Propagation {
+  const isLastChild = child === listChildren(parent).at(-1)
   const lost = { ...outer, isLast: false, stops: false }
   // A subshell may not inherit `set -e`, but its own exit status counts.
   const byStatus = { ...lost, isLast: outer.isLast || outer.stops }

@@ -4,8 +4,8 @@ import { basename, dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from './describe-procedure.ts'
-import { filesBeside, findProcedure } from './find-procedure.ts'
-import { listProcedures, planRunbook, runbookOf } from './user-runbook.ts'
+import { findProcedure, readRunbookFiles } from './find-procedure.ts'
+import { listProcedures, planRunbook, resolveRunbook } from './user-runbook.ts'
 
 const DR = `# Disaster recovery
 ## Restart a node
@@ -30,7 +30,7 @@ function runbookWith(yaml: string, files: Readonly<Record<string, string>> = {},
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     writeFileSync(join(folder, name), text)
   }
-  return runbookOf(loadProject(folder))
+  return resolveRunbook(loadProject(folder))
 }
 
 test.each([
@@ -105,7 +105,7 @@ test('a message about a procedure does not repeat the value of a secret', () => 
 
 test('the project file and earlier runs are not copied to the hosts', () => {
   const { folder = '' } = runbookWith('folder: .', { 'reports/20260101T000000Z-a/plan.json': '{}' })
-  expect(filesBeside(folder).map(({ path }) => basename(path))).toEqual(['DR.md'])
+  expect(readRunbookFiles(folder).map(({ path }) => basename(path))).toEqual(['DR.md'])
 })
 
 test('the entries of a procedure apply to a run, and are not in its plan', () => {

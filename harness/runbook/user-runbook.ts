@@ -1,13 +1,13 @@
 import { existsSync, globSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { nearest } from '../lib/nearest.ts'
+import { findSimilarNames } from '../lib/nearest.ts'
 import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
+import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../verdict/record/plan.ts'
-import { builtInPaths, procedureNames } from './built-in.ts'
+import { listBuiltInPaths, listProcedureNames } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
-import { isBuiltInFormat, pathFromHere, readMarkdown, type ShellSettings } from './procedure.ts'
+import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
 type Sources = Pick<RunbookPlan, 'project' | 'cluster' | 'folder' | 'procedures'>
@@ -33,23 +33,23 @@ export const SNAPSHOT_CHECKS = 'check-backup'
  * `runbook.folder` that have the name of a built-in procedure.
  * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file or heading
  */
-export function runbookOf(project: Project): UserRunbook {
+export function resolveRunbook(project: Project): UserRunbook {
   const { folder, procedures } = project.runbook
   const runbook = {
     project: project.file ?? PROJECT_FILE,
     ...(project.cluster && { cluster: project.cluster }),
     procedures: {},
-    ...declarationsOf(project),
+    ...readDeclarations(project),
   }
   if (folder === undefined) return runbook
-  const known = [...procedureNames(), SNAPSHOT_CHECKS]
+  const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
   const inFolder = known.filter((name) => existsSync(join(folder, `${name}.md`)))
   const found = [...new Set([...inFolder, ...Object.keys(procedures)])].map((name) => {
     const refuse: Refuse = (why) => {
       const place = project.placeOf(['runbook', 'procedures', name])
       throw new WrongInput(`${place}: ${why}`)
     }
-    if (!known.includes(name)) refuse(`unknown procedure; ${suggest(name, known)}`)
+    if (!known.includes(name)) refuse(`unknown procedure; ${suggestName(name, known)}`)
     const { file = `${name}.md`, ...settings } = procedures[name] ?? {}
     const procedure = { ...findFile(folder, file, refuse), ...settings }
     if ((procedure.hosts ?? procedure.steps) && isBuiltInFormat(readMarkdown(procedure.path))) {
@@ -62,7 +62,7 @@ export function runbookOf(project: Project): UserRunbook {
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
 }
 
-function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
+function readDeclarations(project: Project): Omit<UserRunbook, keyof Sources> {
   const {
     substitutions,
     environment,
@@ -87,7 +87,7 @@ function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
     substitutions: texts(substitutions),
     shell,
     secrets,
-    names: siteNamesOf(project),
+    names: resolveSiteNames(project),
     seeded: project.server.secrets ?? {},
     placeOf: project.placeOf,
   }
@@ -108,12 +108,12 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
   const path = isAbsolute(file) ? file : join(folder, file)
   if (!statSync(path, { throwIfNoEntry: false })?.isFile()) {
     const files = globSync('**/*.{md,markdown}', { cwd: folder, exclude: ['**/node_modules'] })
-    const advice = files.length > 0 ? suggest(file, files) : `${folder} has no Markdown file`
+    const advice = files.length > 0 ? suggestName(file, files) : `${folder} has no Markdown file`
     refuse(`there is no file ${path}; ${advice}`)
   }
   if (heading === undefined) return { path }
   try {
-    titleOf({ path, heading })
+    readProcedureTitle({ path, heading })
   } catch (error) {
     if (error instanceof WrongInput) refuse(error.message)
     throw error
@@ -121,7 +121,7 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
   return { path, heading }
 }
 
-const titleOf = ({ path, heading }: UserProcedure): string =>
+const readProcedureTitle = ({ path, heading }: UserProcedure): string =>
   findSection(path, readParts(readMarkdown(path)), heading).title
 
 /** Splits `DR.md#Everything is gone` at the first `#`. */
@@ -131,8 +131,8 @@ export function splitHeading(reference: string): { file: string; heading?: strin
 }
 
 /** Returns `did you mean "start-nodes"?`, or lists all valid names if none is similar. */
-export function suggest(written: string, names: readonly string[]): string {
-  const [near] = nearest(written, names)
+export function suggestName(written: string, names: readonly string[]): string {
+  const [near] = findSimilarNames(written, names)
   return near === undefined ? `there are: ${names.join(', ') || 'none'}` : `did you mean "${near}"?`
 }
 
@@ -140,11 +140,11 @@ export function suggest(written: string, names: readonly string[]): string {
 export function listProcedures(
   runbook?: UserRunbook,
 ): readonly { name: string; title: string; file?: string }[] {
-  const names = new Set([...procedureNames(), ...Object.keys(runbook?.procedures ?? {})])
+  const names = new Set([...listProcedureNames(), ...Object.keys(runbook?.procedures ?? {})])
   return [...names].sort().map((name) => {
     const source = runbook?.procedures[name]
-    const title = titleOf(source ?? { path: builtInPaths(name)[0] ?? name })
-    return { name, title, ...(source && { file: pathFromHere(source.path) }) }
+    const title = readProcedureTitle(source ?? { path: listBuiltInPaths(name)[0] ?? name })
+    return { name, title, ...(source && { file: shortenPath(source.path) }) }
   })
 }
 
@@ -159,7 +159,7 @@ export function planRunbook(
 ): RunbookPlan | undefined {
   if (folder === undefined) return undefined
   const builtIn = needed.filter(
-    (name) => procedureNames().includes(name) && !Object.hasOwn(procedures, name),
+    (name) => listProcedureNames().includes(name) && !Object.hasOwn(procedures, name),
   )
   // The key of a substitution may be a token that is written in the runbook.
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))

@@ -1,8 +1,8 @@
 import type { Shell } from '../cluster/shell.ts'
 import { HOME } from '../lib/files.ts'
-import { quoted } from '../lib/quoted.ts'
+import { shellQuote } from '../lib/quoted.ts'
 import type { Procedure, Step } from './procedure.ts'
-import { masked, type Substitution } from './substitutions.ts'
+import { maskSubstitution, type Substitution } from './substitutions.ts'
 
 /** Sets up the shell of a user's procedure. Tokens are not refreshed after `init` or a restore. */
 
@@ -35,7 +35,7 @@ export function beginUserShell(
   })
   const asWord = (value: string) =>
     secrets.some((secret) => secret.reveal() === value) || !/[$`]/.test(value)
-      ? quoted(value)
+      ? shellQuote(value)
       : `"${value}"`
   const commands = [
     ...(isFreeForm && !isReal ? [DEFAULTS] : []),
@@ -52,7 +52,7 @@ export function beginUserShell(
 }
 
 /** Lists all substitutions and tolerated failures that could apply in a run of the procedure. */
-export function plannedSubstitutions(procedure: Procedure): readonly Substitution[] {
+export function listPlannedSubstitutions(procedure: Procedure): readonly Substitution[] {
   const { steps, shell, openingSubstitutions = [], secrets } = procedure
   return [
     ...(beginUserShell(procedure, { isOperator: true, hasSafe: true })?.substitutions ?? []),
@@ -61,7 +61,7 @@ export function plannedSubstitutions(procedure: Procedure): readonly Substitutio
     ...Object.entries(shell?.mayFail ?? {}).map(([written, statuses]) => {
       return { kind: 'failure' as const, written, executed: statuses.join(' or ') }
     }),
-  ].map((each) => masked(each, secrets))
+  ].map((each) => maskSubstitution(each, secrets))
 }
 
 /** Hides the built-in runbook's token on the operator's host, until the result is disposed. */

@@ -4,7 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { SandboxTarget } from '../cluster/target.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
-import { messageOf } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
 import { DOCKER } from './docker/target.ts'
@@ -20,7 +20,7 @@ import { KUBERNETES } from './kubernetes/target.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
-export { findingsInValues } from './kubernetes/values-findings.ts'
+export { inferSettingsFromValues } from './kubernetes/values-findings.ts'
 
 /** A target, with the functions that create its clusters. */
 type Row = {
@@ -48,19 +48,19 @@ export const TARGETS: readonly [SandboxTarget, ...SandboxTarget[]] = [
   ...ROWS.slice(1).map(({ target }) => target),
 ]
 
-function rowOf(name: string = TARGETS[0].name): Row {
+function getTargetRow(name: string = TARGETS[0].name): Row {
   const row = ROWS.find(({ target }) => target.name === name)
   if (row === undefined) throw new RangeError(`there is no target "${name}"`)
   return row
 }
 
 /** Returns the target with this name, or the default target if no name is given. */
-export const targetNamed = (name?: string): SandboxTarget => rowOf(name).target
+export const getTarget = (name?: string): SandboxTarget => getTargetRow(name).target
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
 export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {
   try {
-    return await rowOf(options.cluster.target).start(engine, options)
+    return await getTargetRow(options.cluster.target).start(engine, options)
   } catch (error) {
     await removeRun(engine.docker, options.run)
     throw error
@@ -69,7 +69,7 @@ export async function startAnyCluster(engine: Engine, options: StartOptions): Pr
 
 /** Whether the cluster's target supports {@link replaceCluster}. */
 export const isReplaceable = ({ target }: Cluster): boolean =>
-  rowOf(target.name).replace !== undefined
+  getTargetRow(target.name).replace !== undefined
 
 /**
  * Replaces a used cluster with a fresh installation under the same run ID.
@@ -79,11 +79,11 @@ export async function replaceCluster(
   used: Cluster,
   options: Omit<StartOptions, 'run'>,
 ): Promise<Cluster | undefined> {
-  const { replace } = rowOf(used.target.name)
+  const { replace } = getTargetRow(used.target.name)
   // If the options are at fault, such as the user's Helm values, the new start reports that.
   return replace?.(used as never, { ...options, run: used.data.run }).catch((error) => {
     if (!options.signal?.aborted)
-      say(`a new ${used.target.title} is started, because: ${messageOf(error)}`)
+      say(`a new ${used.target.title} is started, because: ${getErrorMessage(error)}`)
     return undefined
   })
 }
@@ -100,5 +100,5 @@ export function loadCluster(docker: Engine['docker'], json: string): Cluster {
   const data = JSON.parse(json, (_, value) =>
     typeof value?.secret === 'string' ? new Secret(value.secret) : value,
   )
-  return rowOf(data.options.target).load(docker, data as never)
+  return getTargetRow(data.options.target).load(docker, data as never)
 }

@@ -10,11 +10,11 @@ const COMMANDS_MS = minutes(3)
  * is still in time. A rule with a higher threshold does not fire, and fails the check.
  */
 export async function repairDeadBackupJob(drill: Drill): Promise<void> {
-  const rpoMs = limitOf(drill, 'rpo')
+  const rpoMs = findTightestLimit(drill, 'rpo')
   // Quick monitoring delivers an alert in a tenth of the real time.
   const pace = drill.cluster.data.options.monitoring === 'quick' ? 10 : 1
-  const manualMs = manualTimeOf(drill, 'restart-backups')
-  const neededMs = pace * limitOf(drill, 'alert') + manualMs + COMMANDS_MS
+  const manualMs = sumManualTime(drill, 'restart-backups')
+  const neededMs = pace * findTightestLimit(drill, 'alert') + manualMs + COMMANDS_MS
   const ageMs = Math.max(minutes(1), rpoMs - neededMs)
   await drill.operator()
 
@@ -38,14 +38,14 @@ export async function repairDeadBackupJob(drill: Drill): Promise<void> {
 }
 
 /** Returns the tightest limit of a kind in ms. Informational limits are only a fallback. */
-function limitOf({ objectives }: Drill, kind: 'rpo' | 'alert'): number {
+function findTightestLimit({ objectives }: Drill, kind: 'rpo' | 'alert'): number {
   const all = objectives.flatMap((each) => (each.kind === kind ? each : []))
   const enforced = all.filter(({ isInformational }) => !isInformational)
   return Math.min(...(enforced.length > 0 ? enforced : all).map(({ withinMs }) => withinMs))
 }
 
 /** Returns the time that is assumed for the manual steps of a procedure, in milliseconds. */
-function manualTimeOf(drill: Drill, procedure: string): number {
+function sumManualTime(drill: Drill, procedure: string): number {
   const { steps } = drill.findProcedure(procedure)
   const untimed = steps.find((step) => step.blocks.length === 0 && step.minutes === undefined)
   if (untimed) drill.inconclusive(`the manual step "${untimed.title}" has no duration`)

@@ -1,3 +1,3 @@
 /** Resolves to the number of the step at which a running procedure fails, or to `none`. */
-export const failedStepOf = (running: Promise<void>) =>
+export const awaitFailedStep = (running: Promise<void>) =>
   running.then(() => 'none').catch(({ number }) => number)

@@ -68,7 +68,7 @@ export async function findBrokenLogins(drill: Drill): Promise<readonly string[]>
 
 async function logIn({ cluster }: Drill, { name, mount }: Way) {
   type Login = { readonly auth: { readonly client_token: string; readonly entity_id: string } }
-  const jwt = await cluster.need('workloads').tokenOf({ namespace: NAMESPACE, name })
+  const jwt = await cluster.need('workloads').getToken({ namespace: NAMESPACE, name })
   const anonymous = cluster.vault('balancer').withToken(undefined)
   const body = { role: name, jwt: jwt.reveal() }
   const { auth } = await anonymous.call<Login>('POST', `auth/${mount}/login`, { body })

@@ -6,11 +6,11 @@ import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
 import { judgeContents } from '../../harness/backup/judge/contents.ts'
 import { readContents } from '../../harness/backup/read-contents.ts'
 import { restore } from '../../harness/backup/restore.ts'
-import { accessToSeal } from '../../harness/backup/seal/seal.ts'
+import { resolveSealAccess } from '../../harness/backup/seal/seal.ts'
 import { CREDENTIALS, REGION } from '../../harness/cluster/aws/aws.ts'
 import { readSnapshot } from '../../harness/cluster/snapshot/snapshot.ts'
 import { inNewFolder, save } from '../../harness/cluster/snapshot/unpack.ts'
-import { transitSettingsOf } from '../../harness/cluster/vault/transit.ts'
+import { buildTransitSettings } from '../../harness/cluster/vault/transit.ts'
 import { listBackups, unpackBackup } from '../../harness/drill/checks/postconditions/backups.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
@@ -54,7 +54,10 @@ async function restoreAndRead(
   const run = `${cluster.data.run}-restore`
   try {
     const parts = { server: images[product], toolbox: images.toolbox }
-    const access = await accessToSeal(seal, JSON.stringify({ seal: await sealOf(cluster, folder) }))
+    const access = await resolveSealAccess(
+      seal,
+      JSON.stringify({ seal: await buildHostSeal(cluster, folder) }),
+    )
     const server = await startIsolatedServer(engine, run, parts, access, signal)
     await restore(server, path, { ...snapshot, seal }, keys)
     const api = server.api.withToken(rootToken)
@@ -69,16 +72,16 @@ async function restoreAndRead(
 }
 
 /** Builds a `seal` block that works from this host. A CA file is written to `folder`. */
-async function sealOf(cluster: Drill['cluster'], folder: string): Promise<object> {
+async function buildHostSeal(cluster: Drill['cluster'], folder: string): Promise<object> {
   const { transit, awsUrl: endpoint } = cluster.data
   if (transit === undefined) {
     const { accessKeyId: access_key, secretAccessKey: secret_key } = CREDENTIALS
     return { awskms: { region: REGION, endpoint, access_key, secret_key } }
   }
   const { host, port, ca } = transit.endpoint
-  const token = await cluster.need('transit').tokenOf(await cluster.waitForLeader())
+  const token = await cluster.need('transit').getToken(await cluster.waitForLeader())
   const caFile = join(folder, 'transit-ca.pem')
   await writeFile(caFile, ca)
-  const settings = transitSettingsOf({ address: `https://${host}:${port}`, token })
+  const settings = buildTransitSettings({ address: `https://${host}:${port}`, token })
   return { transit: { ...settings, tls_ca_cert: caFile } }
 }

@@ -11,7 +11,7 @@ import { Command } from 'commander'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { print } from '../../harness/cli/print.ts'
 import type { Plan } from '../../harness/drill/record/plan.ts'
-import { curvesOf, describeCrossing, estimateOf } from '../../harness/drill/report/growth.ts'
+import { buildCurves, describeCrossing, fitEstimate } from '../../harness/drill/report/growth.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
 import { formatMs } from '../../harness/lib/time.ts'
 import { type Run, readEvents, readRun } from '../../harness/report/read-run.ts'
@@ -79,10 +79,10 @@ async function prediction(): Promise<readonly string[]> {
     '10MB,100MB,175MB,250MB',
     ...MEASURED,
   )
-  const curve = curvesOf(run.scenarios as ScenarioRun<Plan>[]).find(({ title }) =>
+  const curve = buildCurves(run.scenarios as ScenarioRun<Plan>[]).find(({ title }) =>
     title.endsWith('Automated RTO'),
   )
-  const estimate = curve && estimateOf(curve)?.(1e9)
+  const estimate = curve && fitEstimate(curve)?.(1e9)
   if (curve === undefined || estimate === undefined)
     return [curve ? describeCrossing(curve) : 'no time']
   const large = await drill('run', 'full-restore', '--data', 'bytes=1GB', ...MEASURED)

@@ -17,7 +17,7 @@ import { writeJson } from '../../harness/lib/replace-file.ts'
 import { formatMs } from '../../harness/lib/time.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
 import { readRun } from '../../harness/report/read-run.ts'
-import { describeRun, readAttempts } from '../../harness/verdict/record/run-file.ts'
+import { buildRunFile, readAttempts } from '../../harness/verdict/record/run-file.ts'
 import type { StepName, StepResult } from './long-record-step.ts'
 import { stretchRecord } from './stretch-record.ts'
 
@@ -46,7 +46,7 @@ export async function benchmarkLongRecord(
   await stretchRecord(join(run, scenario), requests)
 
   const judged = await measure('judge', run, scenario, 'passed')
-  writeJson(join(run, 'run.json'), describeRun(readAttempts(run, KINDS), true))
+  writeJson(join(run, 'run.json'), buildRunFile(readAttempts(run, KINDS), true))
   const counted = (await readRun(run, KINDS)).scenarios.find(
     ({ entry }) => entry.folder === scenario,
   )

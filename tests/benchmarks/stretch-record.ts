@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { DRILL } from '../../harness/drill/kind.ts'
 import type { ClientsPlan } from '../../harness/drill/record/rates.ts'
-import { maxOf } from '../../harness/lib/extremes.ts'
+import { findMax } from '../../harness/lib/extremes.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
 import { readRecord } from '../../harness/verdict/record/read-record.ts'
 import type { Event, Operation } from '../../harness/verdict/record/record.ts'
@@ -21,7 +21,7 @@ export async function stretchRecord(folder: string, requests: number): Promise<v
   if (!plan.clients?.write || sent.length > requests) {
     throw new WrongInput(`${folder} must have clients that write, and at most ${requests} requests`)
   }
-  const from = maxOf(sent.map(({ call }) => call))
+  const from = findMax(sent.map(({ call }) => call))
   const cluster = new HealthyCluster(history)
   let addedMs = 0
   function* operations(rates: ClientsPlan): Generator<Operation> {
@@ -90,7 +90,7 @@ class HealthyCluster {
     }
     this.#lastReadBack = lastOf('read-back')
     this.#newest = lastOf('write')
-    this.#lastId = maxOf(history.map(({ id }) => id))
+    this.#lastId = findMax(history.map(({ id }) => id))
   }
 
   /** The lines of one request. A write has two, as in a real history. */

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
-import { findRequiredProduct, firstTargetOf } from '../../harness/drill/plan/needs.ts'
+import { findFirstTarget, findRequiredProduct } from '../../harness/drill/plan/needs.ts'
 import { judgesApplications } from '../../harness/drill/plan/plan-applications.ts'
-import { scenariosRunning } from '../../harness/drill/plan/procedures.ts'
+import { findScenariosRunning } from '../../harness/drill/plan/procedures.ts'
 import type { Scenario } from '../../harness/drill/scenario.ts'
 import { loadProject } from '../../harness/project/project.ts'
-import { builtInPath, procedureNames } from '../../harness/runbook/built-in.ts'
+import { findBuiltInPath, listProcedureNames } from '../../harness/runbook/built-in.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { type Case, type CaseRun, readCases, runsOf, scenarioOf } from './cases.ts'
 
@@ -44,12 +44,14 @@ const scenarioCase: Case = {
 const idleCase: Case = {
   about: 'A procedure that does nothing misses its postcondition.',
   files: 'checkout',
-  runs: procedureNames().map((name) => {
+  runs: listProcedureNames().map((name) => {
     // A game day draws its faults, so it may not need the procedure.
-    const scenario = scenariosRunning(name, unattended).find((each) => !each.startsWith('gameday'))
+    const scenario = findScenariosRunning(name, unattended).find(
+      (each) => !each.startsWith('gameday'),
+    )
     if (scenario === undefined) throw new Error(`no scenario runs the procedure ${name}`)
-    const { platform } = firstTargetOf(unattended.get(scenario) as Scenario).operator
-    const path = builtInPath(name, platform) as string
+    const { platform } = findFirstTarget(unattended.get(scenario) as Scenario).operator
+    const path = findBuiltInPath(name, platform) as string
     const text = readFileSync(path, 'utf8')
     return {
       name,
@@ -74,7 +76,7 @@ function commandFor(name: string): string {
   const needsApplication = judgesApplications(scenario) && !scenario.applications
   const project = ofCheckout.has(name) && !needsApplication ? '' : ` --project ${TEST_PROJECT}`
   const product = findRequiredProduct(scenario) ?? 'vault'
-  return `run ${name} --product ${product} --on ${firstTargetOf(scenario).name}${project}`
+  return `run ${name} --product ${product} --on ${findFirstTarget(scenario).name}${project}`
 }
 
 /** Returns a procedure whose only step is `true`. It keeps the variables that scenarios set. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { tableRows } from '../../harness/lib/markdown-table.ts'
+import { parseTableRows } from '../../harness/lib/markdown-table.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { ALL_CASES, ALL_SCENARIOS } from './all-cases.ts'
 import { type Case, type CaseRun, needsContainers, runsOf, scenarioOf } from './cases.ts'
@@ -29,7 +29,7 @@ test('the cases run each scenario that needs no person, and name no unknown one'
 })
 
 test('the case known-bugs checks each row of docs/bugs.md', () => {
-  const rows = tableRows(readFileSync(join(CHECKOUT, 'docs/bugs.md'), 'utf8'))
+  const rows = parseTableRows(readFileSync(join(CHECKOUT, 'docs/bugs.md'), 'utf8'))
   const bugs = rows.filter(([, scenario]) => scenario?.startsWith('known-bug:'))
   const documented = bugs.flatMap(([, scenario, bad, good = '']) => [
     `${scenario} ${bad} failed`,

@@ -8,8 +8,8 @@ import { isNamed } from '../../harness/project/objectives.ts'
 import { loadProject } from '../../harness/project/project.ts'
 import { readRequirements } from '../../harness/project/requirements.ts'
 import { findProcedure } from '../../harness/runbook/find-procedure.ts'
-import { runbookOf } from '../../harness/runbook/user-runbook.ts'
-import { targetNamed } from '../../harness/sandbox/targets.ts'
+import { resolveRunbook } from '../../harness/runbook/user-runbook.ts'
+import { getTarget } from '../../harness/sandbox/targets.ts'
 import { readCases, scenarioOf } from './cases.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -92,9 +92,9 @@ test('each control belongs to a requirement', () => {
 test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['**/README.md'] }))(
   '%s can run',
   (file) => {
-    const { operator } = targetNamed(file.endsWith('kubernetes.md') ? 'kubernetes' : 'docker')
+    const { operator } = getTarget(file.endsWith('kubernetes.md') ? 'kubernetes' : 'docker')
     expect(() =>
-      findProcedure(join(ROOT, file), { runbook: runbookOf(project), operator }),
+      findProcedure(join(ROOT, file), { runbook: resolveRunbook(project), operator }),
     ).not.toThrow()
   },
 )

@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { quoted } from '../../harness/lib/quoted.ts'
+import { shellQuote } from '../../harness/lib/quoted.ts'
 import { STATE } from '../../harness/lib/state-folder.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
@@ -87,7 +87,7 @@ export function applyEdits(run: CaseRun): ReadonlyMap<string, string> {
 /** The command runs in a shell, because some commands take keys from file descriptors. */
 function startCommand(run: CaseRun, copy: string): Promise<Ended> {
   const cli = join(run.files === 'checkout' ? copy : CHECKOUT, 'harness/cli.ts')
-  return runShell(`exec ${quoted(process.execPath)} ${quoted(cli)} ${run.command}`, copy)
+  return runShell(`exec ${shellQuote(process.execPath)} ${shellQuote(cli)} ${run.command}`, copy)
 }
 
 async function callCommand({ command }: CaseRun, copy: string): Promise<Ended> {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { CREDENTIALS, REGION } from '../../harness/cluster/aws/aws.ts'
-import { imagesOf, resolveClusterImages } from '../../harness/drill/clusters.ts'
+import { pickImages, resolveClusterImages } from '../../harness/drill/clusters.ts'
 import { Drill } from '../../harness/drill/drill.ts'
 import { resolvePlan } from '../../harness/drill/plan/resolve-plan.ts'
 import { scenario } from '../../harness/drill/scenario.ts'
@@ -11,7 +11,7 @@ import { Clock } from '../../harness/lib/time.ts'
 import { startCluster } from '../../harness/sandbox/docker/start.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
-import { releaseOf } from '../../harness/sandbox/images/images.ts'
+import { resolveRelease } from '../../harness/sandbox/images/images.ts'
 import { EventLog } from '../../harness/verdict/record/event-log.ts'
 import { callDrill } from '../support/call-drill.ts'
 
@@ -25,9 +25,9 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
     await removeRun(engine.docker, run)
     rmSync(folder, { recursive: true })
   })
-  const about = { name: '', product: 'vault', version: releaseOf('vault'), seed: '' } as const
+  const about = { name: '', product: 'vault', version: resolveRelease('vault'), seed: '' } as const
   const plan = resolvePlan(scenario('', { source: '', objectives: [] }), about)
-  const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
+  const images = pickImages(plan, await resolveClusterImages(engine, [plan], {}))
   const cluster = await startCluster(engine, { ...plan, run, images })
   onTestFinished(() => cluster.close())
   for (const name of ['a', 'b', 'c']) {

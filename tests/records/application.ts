@@ -1,4 +1,4 @@
-import { timelineOf } from '../../harness/drill/judge/timeline.ts'
+import { buildDrillTimeline } from '../../harness/drill/judge/timeline.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import type {
   HealthCheck,
@@ -32,7 +32,7 @@ export const application =
   ): Spoil =>
   (run) => {
     const fault = faultOf(run)
-    const vault = Math.max(fault, ...timelineOf(run).outages.map(({ to }) => to))
+    const vault = Math.max(fault, ...buildDrillTimeline(run).outages.map(({ to }) => to))
     const saved = ofType(run.events, 'snapshot')[0]?.at ?? fault - 2000
     const starts = { first: saved - 3000, 'after-backup': saved + 1, 'in-outage': fault + 500 }
     const [events, healthChecks]: [Event[], HealthCheck[]] = [[...run.events], []]

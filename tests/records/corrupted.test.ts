@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { checkReplicas } from '../../harness/cluster/replicas.decide.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
-import { adviceFor } from '../../harness/report/advice.ts'
+import { findAdvice } from '../../harness/report/advice.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import type { Blame, EventOf, Operation } from '../../harness/verdict/record/record.ts'
 import {
@@ -878,7 +878,7 @@ const DEFECTS: readonly Defect[] = [
 test.for(DEFECTS)('%s is the reason when %s', ([reason, , ...spoils]) => {
   const verdict = judgeSpoiled(...spoils)
   expect(verdict.reasons).toEqual(reason === 'nothing' ? [] : [reason])
-  if (verdict.result === 'inconclusive') expect(adviceFor(verdict)).toBeDefined()
+  if (verdict.result === 'inconclusive') expect(findAdvice(verdict)).toBeDefined()
 })
 
 /** From 15.5 s after the fault, clients are not served for longer than the limit. */

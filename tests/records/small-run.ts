@@ -1,7 +1,7 @@
 /** Records with round times in milliseconds, for the boundaries that no real run hits exactly. */
 
 import type { SnapshotPlan } from '../../harness/backup/record/plan.ts'
-import { type Facts, factsOf } from '../../harness/drill/judge/facts.ts'
+import { deriveFacts, type Facts } from '../../harness/drill/judge/facts.ts'
 import type { DrillRecord, Plan } from '../../harness/drill/record/plan.ts'
 import { LIVE_CLUSTER } from '../../harness/live/judge/live-drill.ts'
 import type { WatchPlan } from '../../harness/live/record/plan.ts'
@@ -49,7 +49,7 @@ export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {
 
 /** Returns what the judges read of a small run. */
 export const smallFacts = (parts?: Parts): Facts =>
-  factsOf(smallRun(parts), parts?.plan?.kind === LIVE_PLAN.kind ? LIVE_CLUSTER : undefined)
+  deriveFacts(smallRun(parts), parts?.plan?.kind === LIVE_PLAN.kind ? LIVE_CLUSTER : undefined)
 
 export const LIVE_PLAN = {
   kind: 'live-drill',

@@ -1,4 +1,4 @@
-import { nearest } from '../../harness/lib/nearest.ts'
+import { findSimilarNames } from '../../harness/lib/nearest.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
 
 /**
@@ -40,7 +40,7 @@ function findItems(items: readonly Item[], filter: string): readonly Item[] {
   const exact = items.filter(({ project, name }) => filter === project || filter === name)
   const found = exact.length > 0 ? exact : items.filter(({ name }) => name.includes(filter))
   if (found.length > 0) return found
-  const [near] = nearest(filter, [
+  const [near] = findSimilarNames(filter, [
     ...new Set(items.flatMap(({ project, name }) => [project, name])),
   ])
   throw new WrongInput(`No test matches "${filter}".${near ? ` Did you mean "${near}"?` : ''}`)

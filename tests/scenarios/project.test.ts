@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
-import { objectivesWithApplications } from '../../harness/drill/plan/plan-applications.ts'
-import { loadProject, type Project, withObjectivesOf } from '../../harness/project/project.ts'
+import { resolveScenarioObjectives } from '../../harness/drill/plan/plan-applications.ts'
+import { applyTargetObjectives, loadProject, type Project } from '../../harness/project/project.ts'
 import { TARGETS } from '../../harness/sandbox/targets.ts'
 import { TEST_PROJECT } from './project.ts'
 
@@ -19,9 +19,9 @@ test('the scenarios of this folder can be read, and are in no suite', async () =
 
 test.each(TARGETS)('on $name, this project has the limits of the example project', (target) => {
   const objectivesIn = (project: Project) => {
-    const there = withObjectivesOf(target.name, { ...project, file: '', applications: {} })
+    const there = applyTargetObjectives(target.name, { ...project, file: '', applications: {} })
     return [...ofExample.scenarios].map(([name, scenario]) => {
-      return { name, objectives: objectivesWithApplications(name, scenario, there) }
+      return { name, objectives: resolveScenarioObjectives(name, scenario, there) }
     })
   }
   expect(objectivesIn(TEST_PROJECT)).toEqual(objectivesIn(example))

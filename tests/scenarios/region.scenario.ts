@@ -9,7 +9,7 @@ export default {
     async body(drill) {
       await drill.runProcedure('backup')
       await drill.wait('clients write what only the second backup has', seconds(5))
-      await drill.startNewCopies()
+      await drill.startNewInstances()
       const copied = Date.now()
       await drill.runProcedure('backup')
       await drill.inject(regionLost({ lagMs: Date.now() - copied }))

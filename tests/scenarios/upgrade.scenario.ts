@@ -1,7 +1,7 @@
 /** Branches of the built-in upgrade procedures that the scenarios of the package do not reach. */
 
 import { hostDestroyed, minutes, noLostWrites, plannedRestart, rto, scenario } from 'vault-drill'
-import { failedStepOf } from '../../scenarios/support/failed-step.ts'
+import { awaitFailedStep } from '../../scenarios/support/failed-step.ts'
 import builtIn, {
   backup,
   runUpgrade,
@@ -32,7 +32,7 @@ export default {
     fault: hostDestroyed('leader'),
     async repair(drill) {
       await drill.check('the step at which the procedure upgrade stops', 1, () =>
-        failedStepOf(runUpgrade(drill)),
+        awaitFailedStep(runUpgrade(drill)),
       )
       await drill.runProcedure('replace-node')
       await runUpgrade(drill)

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
 import type { Secret } from '../../harness/lib/secret.ts'
 import { extendSnapshot, openSnapshot } from '../../harness/sandbox/synthetic/barrier.ts'
-import { secretEntries } from '../../harness/sandbox/synthetic/kinds.ts'
+import { generateSecretEntries } from '../../harness/sandbox/synthetic/kinds.ts'
 import { withShares } from '../../harness/sandbox/synthetic/seals.ts'
 import type { Product } from '../../harness/verdict/record/plan.ts'
 import { startOneServer } from './one-server.ts'
@@ -37,7 +37,7 @@ export async function saveWithBallast(
   await inNewFolder(async (folder) => {
     const { content } = await extendSnapshot(
       opened,
-      secretEntries(opened, data.uuid, wanted),
+      generateSecretEntries(opened, data.uuid, wanted),
       folder,
     )
     await pipeline(content, createWriteStream(path))

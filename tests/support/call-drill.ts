@@ -38,7 +38,7 @@ function setEnvironment(env: NodeJS.ProcessEnv): void {
   }
 }
 
-/** `stopSignal` changes listeners for the rest of the process. */
+/** `createStopSignal` changes listeners for the rest of the process. */
 function keepListeners(emitter: NodeJS.EventEmitter, event: string, undo: DisposableStack): void {
   const listeners = emitter.rawListeners(event) as (() => void)[]
   undo.defer(() => {

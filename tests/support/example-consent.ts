@@ -1,6 +1,6 @@
-import { readConsent, type Subject } from '../../harness/live/consent.ts'
+import { type ClusterIdentity, readConsent } from '../../harness/live/consent.ts'
 
-export const SUBJECT: Subject = {
+export const SUBJECT: ClusterIdentity = {
   clusterId: '5e1f',
   hostKeys: ['SHA256:a', 'SHA256:b', 'SHA256:c'],
   path: 'apps/drill',

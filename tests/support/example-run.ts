@@ -4,9 +4,13 @@ import { DRILL } from '../../harness/drill/kind.ts'
 import type { DrillRecord } from '../../harness/drill/record/plan.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { formatMs } from '../../harness/lib/time.ts'
-import { recoveryIn } from '../../harness/report/history.ts'
+import { findRecoveryResult } from '../../harness/report/history.ts'
 import { readRun } from '../../harness/report/read-run.ts'
-import { type RunFile, runId, type ScenarioEntry } from '../../harness/verdict/record/run-file.ts'
+import {
+  buildRunId,
+  type RunFile,
+  type ScenarioEntry,
+} from '../../harness/verdict/record/run-file.ts'
 import { toStoredVerdict, type Verdict } from '../../harness/verdict/record/verdict.ts'
 import { judgeRun } from './judge-run.ts'
 import { readKeptRun } from './kept-run.ts'
@@ -43,7 +47,7 @@ export function writeExampleRun(
   change: Partial<RunFile> = {},
 ): string {
   const { started = '2026-01-18T02:00:00.000Z', suite = 'nightly' } = change
-  const id = runId(suite, new Date(started))
+  const id = buildRunId(suite, new Date(started))
   const folder = join(reports, id)
   const entries = scenarios.map((scenario): ScenarioEntry => {
     const { name, result } = writeScenario(join(folder, scenario.name), scenario, started)
@@ -77,7 +81,7 @@ function writeScenario(
 ): Verdict {
   const record = readKeptRun(STORIES[story])
   const judged = judgeRun(record)
-  const objective = recoveryIn(judged.objectives)
+  const objective = findRecoveryResult(judged.objectives)
   const isSlow = recoveryMs > (objective?.limit ?? Number.POSITIVE_INFINITY)
   const { result = isSlow ? 'failed' : 'passed' } = asked
   const measured = { measured: formatMs(recoveryMs), value: recoveryMs } as const

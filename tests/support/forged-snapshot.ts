@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
-import { field, varint } from '../../harness/lib/protobuf.ts'
+import { encodeField, encodeVarint } from '../../harness/lib/protobuf.ts'
 
 /** A member of a tar archive. `size` and `mtime` replace the 12 bytes of these header fields. */
 export type Member = {
@@ -30,8 +30,8 @@ export function forgeTar(members: readonly Member[]): Buffer {
 
 /** Encodes one storage entry of `state.bin`. */
 export function forgeEntry(key: string, value: string | Buffer = 'x'): Buffer {
-  const entry = Buffer.concat([field(1, key), field(2, value)])
-  return Buffer.concat([Buffer.from(varint(entry.length)), entry])
+  const entry = Buffer.concat([encodeField(1, key), encodeField(2, value)])
+  return Buffer.concat([Buffer.from(encodeVarint(entry.length)), entry])
 }
 
 /** Returns the four files of a snapshot, with matching checksums. Forging them needs no key. */

@@ -7,8 +7,8 @@ import { minutes } from '../../harness/lib/time.ts'
 import { NotYet, until } from '../../harness/lib/until.ts'
 import { type Container, createContainer } from '../../harness/sandbox/engine/containers.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
-import { joinNetwork, ownContainer } from '../../harness/sandbox/engine/own-container.ts'
-import { labelsOf } from '../../harness/sandbox/engine/sweep.ts'
+import { inspectOwnContainer, joinNetwork } from '../../harness/sandbox/engine/own-container.ts'
+import { buildRunLabels } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
 import { DEFAULT_KEY_SHARES, type Product } from '../../harness/verdict/record/plan.ts'
 
@@ -55,9 +55,9 @@ export async function startOneServer(options: Options = {}): Promise<OneServer> 
       image: images[product],
       command: ['server', '-config=/server.json'],
       env,
-      labels: labelsOf(run),
+      labels: buildRunLabels(run),
       network: { name: 'bridge' },
-      publish: (await ownContainer(engine.docker)) ? [] : [8200],
+      publish: (await inspectOwnContainer(engine.docker)) ? [] : [8200],
       files: [{ path: '/server.json', content: configuration(seal) }],
       folders: [{ path: '/raft' }],
     }),

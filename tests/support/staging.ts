@@ -4,12 +4,12 @@ import { dirname, join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { createAuthority, issueCertificate } from '../../harness/lib/certificates.ts'
 import type { File } from '../../harness/lib/files.ts'
-import { quoted } from '../../harness/lib/quoted.ts'
+import { shellQuote } from '../../harness/lib/quoted.ts'
 import { hours, minutes } from '../../harness/lib/time.ts'
 import { Container } from '../../harness/sandbox/engine/containers.ts'
 import { connectEngine, type Engine } from '../../harness/sandbox/engine/engine.ts'
-import { labelsOf, removeRun } from '../../harness/sandbox/engine/sweep.ts'
-import { untilDone } from '../../harness/sandbox/images/assemble.ts'
+import { buildRunLabels, removeRun } from '../../harness/sandbox/engine/sweep.ts'
+import { waitForProgressEnd } from '../../harness/sandbox/images/assemble.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
 import type { Product } from '../../harness/verdict/record/plan.ts'
 
@@ -83,7 +83,7 @@ export class Staging {
       until: new Date(Date.now() + hours(4)).toISOString(),
       ...{ longest_outage: '5min', longest_drill: '15min', backup_within: '2h', ...changes },
     }
-    await this.ada(`cluster api secrets apps/data/drill-consent -f -H "X-Vault-Token: $(< ~/.vault-token)" -d ${quoted(JSON.stringify({ data: consent }))}
+    await this.ada(`cluster api secrets apps/data/drill-consent -f -H "X-Vault-Token: $(< ~/.vault-token)" -d ${shellQuote(JSON.stringify({ data: consent }))}
       cluster api secrets sys/storage/raft/snapshot -f -H "X-Vault-Token: $(< ~/.vault-token)" -o ~/backups/vault-$(date +%s).snap`)
   }
 
@@ -96,7 +96,11 @@ export class Staging {
 
   async #createHosts(image: string): Promise<void> {
     const network = `drill-${this.#run}`
-    await this.#docker.createNetwork({ Name: network, Internal: true, Labels: labelsOf(this.#run) })
+    await this.#docker.createNetwork({
+      Name: network,
+      Internal: true,
+      Labels: buildRunLabels(this.#run),
+    })
     const authority = await createAuthority()
     const { cert, key } = await issueCertificate(authority, {
       names: ['secrets', ...NODES],
@@ -106,7 +110,7 @@ export class Staging {
     const start = async (name: string, command: string[], files: File[], more = {}) => {
       await this.#docker.createContainer({
         ...{ name: this.host(name).name, Hostname: name, Image: image, Entrypoint: command },
-        Labels: labelsOf(this.#run),
+        Labels: buildRunLabels(this.#run),
         HostConfig: { NetworkMode: network, ...more },
         NetworkingConfig: { EndpointsConfig: { [network]: { Aliases: [name] } } },
       })
@@ -168,6 +172,6 @@ async function buildImage(engine: Engine, product: Product): Promise<string> {
     forcerm: true,
     abortSignal: AbortSignal.timeout(minutes(15)),
   })
-  await untilDone(progress)
+  await waitForProgressEnd(progress)
   return tag
 }

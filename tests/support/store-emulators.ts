@@ -8,20 +8,20 @@ import { join } from 'node:path'
 import { CreateBucketCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import {
   AWS_PORT,
+  buildLocalStackEnvironment,
   CREDENTIALS,
-  localStackSettings,
+  createS3Client,
   REGION,
-  s3Client,
 } from '../../harness/cluster/aws/aws.ts'
 import { runProgram } from '../../harness/lib/command.ts'
-import { hostProgram, TOOLS } from '../../harness/lib/packages/host-programs.ts'
-import { pinned } from '../../harness/lib/packages/recipe.ts'
+import { ensureHostProgram, TOOLS } from '../../harness/lib/packages/host-programs.ts'
+import { getPinned } from '../../harness/lib/packages/recipe.ts'
 import { minutes } from '../../harness/lib/time.ts'
 import { until } from '../../harness/lib/until.ts'
 import { createContainer } from '../../harness/sandbox/engine/containers.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
-import { joinNetwork, ownContainer } from '../../harness/sandbox/engine/own-container.ts'
-import { labelsOf } from '../../harness/sandbox/engine/sweep.ts'
+import { inspectOwnContainer, joinNetwork } from '../../harness/sandbox/engine/own-container.ts'
+import { buildRunLabels } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
 
 /** An emulator with the empty bucket or container `backups`. */
@@ -45,17 +45,17 @@ export async function startS3(stack: AsyncDisposableStack): Promise<Store> {
     await createContainer(engine.docker, {
       name: `drill-${run}`,
       image: localstack,
-      env: localStackSettings({}),
-      labels: labelsOf(run),
+      env: buildLocalStackEnvironment({}),
+      labels: buildRunLabels(run),
       network: { name: 'bridge' },
-      publish: (await ownContainer(engine.docker)) ? [] : [AWS_PORT],
+      publish: (await inspectOwnContainer(engine.docker)) ? [] : [AWS_PORT],
     }),
   )
   await container.start()
   await joinNetwork(engine.docker, 'bridge')
   const { host, port } = await container.endpoint(AWS_PORT)
   const endpoint = `http://${host}:${port}`
-  const s3 = stack.use(await s3Client(endpoint))
+  const s3 = stack.use(await createS3Client(endpoint))
   const Bucket = 'backups'
   await until('LocalStack starts', () => s3.send(new CreateBucketCommand({ Bucket })), WAIT)
   return {
@@ -73,7 +73,7 @@ export async function startS3(stack: AsyncDisposableStack): Promise<Store> {
 
 /** Starts fake-gcs-server, which the host's Go compiles once. `stack` stops it. */
 export async function startGcs(stack: AsyncDisposableStack): Promise<Store> {
-  const version = pinned('FAKE_GCS_VERSION')
+  const version = getPinned('FAKE_GCS_VERSION')
   const GOBIN = join(TOOLS, `fake-gcs-server-${version}`)
   const program = join(GOBIN, 'fake-gcs-server')
   if (!existsSync(program)) {
@@ -97,7 +97,7 @@ export async function startGcs(stack: AsyncDisposableStack): Promise<Store> {
 export async function startAzure(
   stack: AsyncDisposableStack,
 ): Promise<Store & { readonly sasToken: string }> {
-  const version = pinned('AZURITE_VERSION')
+  const version = getPinned('AZURITE_VERSION')
   const folder = join(TOOLS, `azurite-${version}`)
   const program = join(folder, 'node_modules/.bin/azurite-blob')
   if (!existsSync(program)) {
@@ -157,7 +157,7 @@ async function serve(
 
 /** Returns the function that uploads to the new bucket. */
 async function createBucket(root: string, env: Store['env']): Promise<Store['upload']> {
-  const program = await hostProgram('rclone')
+  const program = await ensureHostProgram('rclone')
   const rclone = (...args: readonly string[]) => runProgram(program, args, { env, ...WAIT })
   await rclone('mkdir', root)
   return (file, name) => rclone('copyto', file, `${root}/${name}`)

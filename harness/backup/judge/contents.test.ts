@@ -10,7 +10,7 @@ import { KINDS } from '../../cli/kinds.ts'
 import { describeVerdict } from '../../cli/print-verdict.ts'
 import { readReview } from '../../evidence/review.ts'
 import { isEvidenceFor, STANDARDS } from '../../evidence/standards.ts'
-import { overviewOf } from '../../report/overview.ts'
+import { buildOverview } from '../../report/overview.ts'
 import { readRun } from '../../report/read-run.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
 import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
@@ -116,7 +116,7 @@ test.each<[string, Partial<Contents>, string, boolean]>([
     expect(listHeadlinePhrases(verdict.caveats).join()).toBe(gap)
     expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
     const run = await readRun(writeRun(home, [record]), KINDS)
-    expect(overviewOf(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
+    expect(buildOverview(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
     const supported = STANDARDS.filter((each) =>
       isEvidenceFor(each, { run, review: readReview(run) }),
     )

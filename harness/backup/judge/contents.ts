@@ -8,7 +8,11 @@ import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 const MANY_DESTROYED = 10
 
 /** One result. Without a `problem`, it is met if fully checked (`isShown`), and else informational. */
-type Row = { readonly measured: string; readonly problem: string; readonly isShown: boolean }
+type ContentResult = {
+  readonly measured: string
+  readonly problem: string
+  readonly isShown: boolean
+}
 
 /**
  * Judges the secrets, the other mounts and the policies of a restored server. A row that was not
@@ -59,9 +63,9 @@ export function listContentCaveats([restored, upgraded]: readonly Contents[]): r
 }
 
 function listUnread({ access, mounts, isSample, policies }: Contents): readonly Caveat[] {
-  const total = sum(mounts)
-  const sample = isSample ? examined(total) : undefined
-  const secrets = { unread: notRead(total), stored: total.stored, sample }
+  const total = sumSecrets(mounts)
+  const sample = isSample ? countExamined(total) : undefined
+  const secrets = { unread: countUnread(total), stored: total.stored, sample }
   if (access === 'none') return [{ code: 'no-token', ...secrets }]
   const unchecked = mounts.filter(
     (mount) => isUnseen(mount) || mount.probe?.outcome === 'unchecked',
@@ -75,28 +79,31 @@ function listUnread({ access, mounts, isSample, policies }: Contents): readonly 
   return caveats
 }
 
-function judgeSecrets({ access, mounts, isSample }: Contents): Row {
+function judgeSecrets({ access, mounts, isSample }: Contents): ContentResult {
   const stores = mounts.filter(({ secrets }) => secrets !== undefined)
-  const total = sum(stores)
-  const problems = stores.flatMap((mount) => problemOf(mount, isSample) ?? [])
+  const total = sumSecrets(stores)
+  const problems = stores.flatMap((mount) => findMountProblem(mount, isSample) ?? [])
   if (problems.length === 0 && isMostlyGone(total, isSample)) problems.push(describeLoss(total))
   const parts = [
-    `${number(total.returned)} of ${number(total.stored)} values returned`,
+    `${formatCount(total.returned)} of ${formatCount(total.stored)} values returned`,
     ...[
       [total.deleted, 'soft-deleted'] as const,
       [total.destroyed, 'destroyed'] as const,
-      [notRead(total), `not read (${isSample ? 'random sample' : WHY_NOT[access]})`] as const,
-    ].flatMap(([amount, what]) => (amount > 0 ? `${number(amount)} ${what}` : [])),
+      [countUnread(total), `not read (${isSample ? 'random sample' : WHY_NOT[access]})`] as const,
+    ].flatMap(([amount, what]) => (amount > 0 ? `${formatCount(amount)} ${what}` : [])),
   ]
   const seen = stores.filter((mount) => !isUnseen(mount))
-  const each = seen.map((mount) => `${nameOf(mount)} (${number(sum([mount]).returned)})`)
+  const each = seen.map(
+    (mount) => `${formatMountPath(mount)} (${formatCount(sumSecrets([mount]).returned)})`,
+  )
   // A sample stands for all secrets only if each of them could have been drawn.
   const isFairSample = isSample && total.denied === 0 && seen.every(isListed)
   return {
-    measured: `${parts.join(', ')}${seen.length > 0 ? `; in ${some(each)}` : ''}`,
-    problem: some(problems, '; '),
+    measured: `${parts.join(', ')}${seen.length > 0 ? `; in ${joinFirstTen(each)}` : ''}`,
+    problem: joinFirstTen(problems, '; '),
     // An unseen mount may be a KV version 1, whose secrets the file does not show.
-    isShown: total.returned > 0 && !mounts.some(isUnseen) && (notRead(total) === 0 || isFairSample),
+    isShown:
+      total.returned > 0 && !mounts.some(isUnseen) && (countUnread(total) === 0 || isFairSample),
   }
 }
 
@@ -108,11 +115,11 @@ const WHY_NOT = {
 
 const isListed = ({ secrets }: Mount): boolean => secrets?.listed !== undefined
 
-function problemOf(mount: Mount, isSample: boolean): string | undefined {
-  const counts = sum([mount])
+function findMountProblem(mount: Mount, isSample: boolean): string | undefined {
+  const counts = sumSecrets([mount])
   const { stored, unreadable, destroyed } = counts
   const { listed = stored } = mount.secrets ?? {}
-  const name = nameOf(mount)
+  const name = formatMountPath(mount)
   const error = mount.probe === undefined ? '' : `: ${mount.probe.text}`
   if (unreadable > 0) return `${count(unreadable, 'secret')} in ${name} cannot be read${error}`
   if (error) return `${name} cannot be listed${error}`
@@ -123,35 +130,35 @@ function problemOf(mount: Mount, isSample: boolean): string | undefined {
 
 /** Whether most values are destroyed, or none is left. Some soft deletion is normal. */
 function isMostlyGone(counts: SecretCounts, isSample: boolean): boolean {
-  const mayBeLeft = counts.returned + (isSample ? counts.denied : notRead(counts))
+  const mayBeLeft = counts.returned + (isSample ? counts.denied : countUnread(counts))
   return counts.destroyed > mayBeLeft || (counts.deleted > 0 && mayBeLeft === 0)
 }
 
 const describeLoss = (counts: SecretCounts): string =>
-  `${number(counts.destroyed + counts.deleted)} of ${number(examined(counts))} secrets have no value (${number(counts.destroyed)} destroyed, ${number(counts.deleted)} soft-deleted)`
+  `${formatCount(counts.destroyed + counts.deleted)} of ${formatCount(countExamined(counts))} secrets have no value (${formatCount(counts.destroyed)} destroyed, ${formatCount(counts.deleted)} soft-deleted)`
 
-function judgeMounts({ mounts }: Contents): Row | undefined {
+function judgeMounts({ mounts }: Contents): ContentResult | undefined {
   const others = mounts.filter(({ secrets, probe }) => secrets === undefined && probe !== undefined)
   if (others.length === 0) return undefined
   const [used = [], failed = [], unchecked = []] = ['used', 'failed', 'unchecked'].map((outcome) =>
     others.filter(({ probe }) => probe?.outcome === outcome),
   )
-  const describe = (mount: Mount) => `${nameOf(mount)} (${mount.probe?.text})`
-  const open = unchecked.length > 0 ? `not checked: ${some(unchecked.map(describe))}` : ''
+  const describe = (mount: Mount) => `${formatMountPath(mount)} (${mount.probe?.text})`
+  const open = unchecked.length > 0 ? `not checked: ${joinFirstTen(unchecked.map(describe))}` : ''
   return {
-    measured: [some(used.map(describe)), open].filter(Boolean).join('; '),
-    problem: some(
-      failed.map((mount) => `${nameOf(mount)} cannot be used: ${mount.probe?.text}`),
+    measured: [joinFirstTen(used.map(describe)), open].filter(Boolean).join('; '),
+    problem: joinFirstTen(
+      failed.map((mount) => `${formatMountPath(mount)} cannot be used: ${mount.probe?.text}`),
       '; ',
     ),
     isShown: unchecked.length === 0 && !mounts.some(isUnseen),
   }
 }
 
-function judgePolicies({ policies: { stored, parsed, refused } }: Contents): Row {
+function judgePolicies({ policies: { stored, parsed, refused } }: Contents): ContentResult {
   return {
     measured: `${parsed} of ${stored} parsed`,
-    problem: some(
+    problem: joinFirstTen(
       refused.map(({ name, why }) => `the policy ${name} is refused: ${why}`),
       '; ',
     ),
@@ -161,9 +168,9 @@ function judgePolicies({ policies: { stored, parsed, refused } }: Contents): Row
 
 const isUnseen = ({ path }: Mount): boolean => path === undefined
 
-const nameOf = ({ namespace = '', path, id }: Mount): string => `${namespace}${path ?? id}`
+const formatMountPath = ({ namespace = '', path, id }: Mount): string => `${namespace}${path ?? id}`
 
-function sum(mounts: readonly Mount[]): SecretCounts {
+function sumSecrets(mounts: readonly Mount[]): SecretCounts {
   const of = (key: keyof SecretCounts) =>
     mounts.reduce((total, { secrets }) => total + (secrets?.[key] ?? 0), 0)
   return {
@@ -176,15 +183,16 @@ function sum(mounts: readonly Mount[]): SecretCounts {
   }
 }
 
-const examined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
+const countExamined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
   returned + deleted + destroyed + unreadable
 
-const notRead = (counts: SecretCounts): number => Math.max(0, counts.stored - examined(counts))
+const countUnread = (counts: SecretCounts): number =>
+  Math.max(0, counts.stored - countExamined(counts))
 
-const number = (value: number): string => value.toLocaleString('en')
+const formatCount = (value: number): string => value.toLocaleString('en')
 
 /** Joins the first ten texts, and counts the rest. */
-const some = (texts: readonly string[], separator = ', '): string =>
+const joinFirstTen = (texts: readonly string[], separator = ', '): string =>
   [...texts.slice(0, 10), ...(texts.length > 10 ? [`${texts.length - 10} more`] : [])].join(
     separator,
   )

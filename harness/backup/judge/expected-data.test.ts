@@ -4,7 +4,7 @@ import { expectJudgement, type Outcome } from '../../../tests/support/verdict-te
 import type { RunHeader } from '../../verdict/record/run-header.ts'
 import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 import type { Baseline, Expectations } from '../record/expectations.ts'
-import { inventoryOf, judgeExpectedData } from './expected-data.ts'
+import { buildSnapshotInventory, judgeExpectedData } from './expected-data.ts'
 
 const NONE = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
 const kv = (
@@ -33,7 +33,7 @@ function restore(
 }
 
 const baseline = (mounts: Mounts, rest?: Partial<Baseline>) =>
-  ({ ...inventoryOf(restore(mounts)), run: 'monday', ...rest }) as Baseline
+  ({ ...buildSnapshotInventory(restore(mounts)), run: 'monday', ...rest }) as Baseline
 
 const OBJECTIVE = { id: 'data', kind: 'expected-data' } as const
 

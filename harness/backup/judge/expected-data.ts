@@ -21,13 +21,17 @@ const SMALLEST_SAMPLE = 500
 export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recorded): Judgement {
   const { backup, run } = record.plan
   const { expected = { baselines: [] }, mountsWithData, choice } = backup
-  const found = inventoryOf(record)
+  const found = buildSnapshotInventory(record)
   const changes = found ? expected.baselines.flatMap((each) => compare(found, each, expected)) : []
   const stated = found ? compareWithProject(found, expected) : []
   const isEmpty = mountsWithData?.length === 0 && expected.secrets !== 0
   const objections = [...(isEmpty ? [EMPTY] : []), ...stated, ...changes]
   const about = {
-    measured: found ? describeSecrets(totalOf(found)) : isEmpty ? 'empty' : 'not compared',
+    measured: found
+      ? describeSecrets(countInventorySecrets(found))
+      : isEmpty
+        ? 'empty'
+        : 'not compared',
     ...(found && { detail: describeComparison(expected) }),
   }
   const misses = objections.filter(({ reason }) => reason !== 'not-tested')
@@ -52,7 +56,7 @@ const NOT_READ: Objection = {
 }
 
 /** Returns what the tested snapshot holds, or `undefined` if it was not restored. */
-export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
+export function buildSnapshotInventory({ plan, events }: Recorded): Inventory | undefined {
   const contents = ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
   if (contents === undefined) return undefined
   const mounts = contents.mounts.map(({ id, namespace = '', path, entries, secrets }) => ({
@@ -60,7 +64,7 @@ export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
     path: path && `${namespace}${path}`,
     entries: plan.backup.mountsWithData?.includes(id) ? entries : 0,
     secrets: secrets?.stored,
-    values: secrets && valuesOf(secrets),
+    values: secrets && estimateValues(secrets),
   }))
   return {
     clusterId: contents.clusterId,
@@ -70,7 +74,7 @@ export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
 }
 
 /** Counts the secrets that have a value. If only a sample was read, this is an estimate. */
-function valuesOf(counts: NonNullable<Mount['secrets']>): number | undefined {
+function estimateValues(counts: NonNullable<Mount['secrets']>): number | undefined {
   const { stored, returned, deleted, destroyed, unreadable } = counts
   const examined = returned + deleted + destroyed + unreadable
   if (examined >= stored) return returned
@@ -78,7 +82,7 @@ function valuesOf(counts: NonNullable<Mount['secrets']>): number | undefined {
 }
 
 /** Counts the KV secrets, without those that are known to be deleted. */
-export const totalOf = ({ mounts }: Inventory): number =>
+export const countInventorySecrets = ({ mounts }: Inventory): number =>
   sum(mounts.map(({ values, secrets }) => values ?? secrets ?? 0))
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
@@ -97,18 +101,18 @@ function compareWithProject(found: Inventory, expected: Expectations): readonly 
   const missing = mounts.filter((path) => !found.mounts.some((mount) => mount.path === path))
   if (missing.length > 0) {
     const because = `backups.expect.mounts has ${missing.join(', ')}, which the test did not find`
-    objections.push(missingData(because, found.hasAllMounts && unseen.length === 0))
+    objections.push(reportMissingData(because, found.hasAllMounts && unseen.length === 0))
   }
-  if (totalOf(found) < secrets) {
+  if (countInventorySecrets(found) < secrets) {
     // An entry of an unseen mount may be a secret of KV version 1.
     const possible = sum(unseen.map((mount) => (mount.secrets === undefined ? mount.entries : 0)))
-    const because = `the test found ${describeSecrets(totalOf(found))}, and backups.expect.secrets is ${secrets}`
-    objections.push(missingData(because, totalOf(found) + possible < secrets))
+    const because = `the test found ${describeSecrets(countInventorySecrets(found))}, and backups.expect.secrets is ${secrets}`
+    objections.push(reportMissingData(because, countInventorySecrets(found) + possible < secrets))
   }
   return objections
 }
 
-const missingData = (because: string, isCertain: boolean): Objection =>
+const reportMissingData = (because: string, isCertain: boolean): Objection =>
   isCertain
     ? { reason: 'missing-data', because }
     : {
@@ -143,7 +147,7 @@ function findLosses(found: Inventory, baseline: Baseline): readonly string[] {
     const isGone = now === undefined && (before.entries > 0 || found.hasAllMounts)
     const isEmptied = now?.entries === 0 && before.entries > 0 && before.secrets === undefined
     const name = now?.path ?? before.path ?? `with the UUID ${before.id}`
-    return { name, isGone, isEmptied, ...countsOf(before, now) }
+    return { name, isGone, isEmptied, ...countInBothTests(before, now) }
   })
   const all = { was: sum(pairs.map(({ was }) => was)), is: sum(pairs.map(({ is }) => is)) }
   return [
@@ -158,7 +162,7 @@ function findLosses(found: Inventory, baseline: Baseline): readonly string[] {
 }
 
 /** Counts a mount's secrets in two tests by the same method, even if only one test had a token. */
-function countsOf(before: InventoryMount, now: InventoryMount | undefined) {
+function countInBothTests(before: InventoryMount, now: InventoryMount | undefined) {
   if (now === undefined) return { was: before.values ?? before.secrets ?? 0, is: 0 }
   if (before.values !== undefined && now.values !== undefined) {
     return { was: before.values, is: now.values }

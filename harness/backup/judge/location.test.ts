@@ -7,7 +7,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import type { ListedFile } from '../record/listing.ts'
 import { judgeLocation, listLocationCaveats } from './location.ts'
-import { pointsOf } from './recovery-points.ts'
+import { findRecoveryPoints } from './recovery-points.ts'
 
 const NOW = '2027-01-04T12:00:00.000Z'
 const ago = (ageMinutes: number) => Date.parse(NOW) - minutes(ageMinutes)
@@ -93,7 +93,7 @@ test.each<[string, Files, string]>([
   ['another cluster', [valid(60, THEIRS), valid(30)], 'mixed-clusters counted'],
   ['unknown mounts', [valid(60), valid(30, { mounts: undefined })], 'counted counted'],
 ])('the recovery points of %s', (_, files, expected) => {
-  const all = pointsOf(list(files), 'primary')?.all ?? []
+  const all = findRecoveryPoints(list(files), 'primary')?.all ?? []
   expect(all.map(({ status, defect }) => defect?.reason ?? status).join(' ')).toBe(expected)
 })
 

@@ -9,16 +9,16 @@ import type { Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import { isMisdated } from '../record/listing.ts'
 import {
-  endsOfGaps,
-  gapsOf,
-  isOfOtherCluster,
+  describeTimeSource,
+  findRecoveryPoints,
+  formatUtcMinute,
+  isFromOtherCluster,
   isUnsure,
-  originOf,
+  listBackupGaps,
+  listGapBoundaries,
+  listPossiblePoints,
   type Point,
   type Points,
-  pointsOf,
-  possibleIn,
-  utcOf,
 } from './recovery-points.ts'
 
 type Objective = ObjectiveOf<'location'>
@@ -28,7 +28,7 @@ type Objective = ObjectiveOf<'location'>
  * it would fail even with all unverified files counted as snapshots.
  */
 export function judgeLocation(objective: Objective, { events }: RunRecord): Judgement {
-  const points = pointsOf(events, 'primary')
+  const points = findRecoveryPoints(events, 'primary')
   if (points === undefined) return notTested('the location was not listed')
   switch (objective.measure) {
     case 'files':
@@ -38,7 +38,7 @@ export function judgeLocation(objective: Objective, { events }: RunRecord): Judg
     case 'gap':
       return judgeGap(objective, points)
     case 'copy-lag':
-      return judgeCopy(objective, points, pointsOf(events, 'copy'))
+      return judgeCopy(objective, points, findRecoveryPoints(events, 'copy'))
     case 'retention':
       return judgeRetention(objective, points)
   }
@@ -46,7 +46,7 @@ export function judgeLocation(objective: Objective, { events }: RunRecord): Judg
 
 /** Lists the part of the period that was not measured, what was read, and the source of the times. */
 export function listLocationCaveats({ plan, events }: RunRecord): readonly Caveat[] {
-  const points = pointsOf(events, 'primary')
+  const points = findRecoveryPoints(events, 'primary')
   const caveats = plan.objectives.flatMap((each) =>
     points && each.kind === 'location' && each.measure === 'gap' ? findUncovered(each, points) : [],
   )
@@ -70,19 +70,19 @@ function describeUnsure({ all }: Points): string {
   return `${count(all.filter(isUnsure).length, 'file')} could not be verified within the limit of downloads`
 }
 
-const lengthOf = ({ from, to }: Span): number => to - from
+const measureSpan = ({ from, to }: Span): number => to - from
 
-const longest = (gaps: readonly Span[]): Span | undefined =>
-  gaps.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0]
+const findLongestGap = (gaps: readonly Span[]): Span | undefined =>
+  gaps.toSorted((a, b) => measureSpan(b) - measureSpan(a))[0]
 
 /** Judges bad files. A bad file is a miss if no good one follows, or if it leaves too long a gap. */
 function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement {
   const { all, now, newest } = points
   const since = now - periodMs
-  const gaps = gapsOf(endsOfGaps(points, since), since, now).filter(
-    (gap) => lengthOf(gap) > limitMs,
+  const gaps = listBackupGaps(listGapBoundaries(points, since), since, now).filter(
+    (gap) => measureSpan(gap) > limitMs,
   )
-  const lastGood = possibleIn(points).at(-1)?.time ?? Number.NEGATIVE_INFINITY
+  const lastGood = listPossiblePoints(points).at(-1)?.time ?? Number.NEGATIVE_INFINITY
   const isFailure = ({ time, defect }: Point) =>
     time >= lastGood ||
     defect?.reason === 'mixed-clusters' ||
@@ -105,19 +105,20 @@ function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement
 
 function judgeAge({ limitMs }: Objective, points: Points): Judgement {
   const { now, newest, listing } = points
-  const last = possibleIn(points).at(-1)
+  const last = listPossiblePoints(points).at(-1)
   if (last === undefined) {
     const because = `there is no valid snapshot in ${listing.location}`
     return { measured: 'no snapshot', ...missed('no-snapshot', because) }
   }
-  const ageOf = ({ time }: Point) => Math.max(0, now - time)
+  const measureAge = ({ time }: Point) => Math.max(0, now - time)
   const about = (point: Point) => ({
-    ...duration(ageOf(point)),
-    detail: `${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+    ...duration(measureAge(point)),
+    detail: `${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
   })
-  if (newest !== undefined && ageOf(newest) <= limitMs) return { result: 'met', ...about(newest) }
-  if (ageOf(last) <= limitMs) return notTested(describeUnsure(points))
-  const because = `the newest snapshot is ${formatMs(ageOf(last))} old, and the RPO is ${formatMs(limitMs)}: check the backup job`
+  if (newest !== undefined && measureAge(newest) <= limitMs)
+    return { result: 'met', ...about(newest) }
+  if (measureAge(last) <= limitMs) return notTested(describeUnsure(points))
+  const because = `the newest snapshot is ${formatMs(measureAge(last))} old, and the RPO is ${formatMs(limitMs)}: check the backup job`
   return { ...about(last), ...missed('job-stopped', because) }
 }
 
@@ -127,25 +128,27 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   const since = now - periodMs
   const about = (gap: Span, among: readonly Point[]) => {
     const ends = among.filter(({ time }) => time === gap.from || time === gap.to)
-    const origins = [...new Set(ends.map(originOf))].join(' and ')
-    const span = `${utcOf(gap.from)} to ${gap.to === now ? 'now' : utcOf(gap.to)}`
-    return { ...duration(lengthOf(gap)), detail: `${span}, from ${origins}` }
+    const origins = [...new Set(ends.map(describeTimeSource))].join(' and ')
+    const span = `${formatUtcMinute(gap.from)} to ${gap.to === now ? 'now' : formatUtcMinute(gap.to)}`
+    return { ...duration(measureSpan(gap)), detail: `${span}, from ${origins}` }
   }
   const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
-  const possible = endsOfGaps(points, since)
-  const certain = longest(gapsOf(possible, since, now).filter(({ from }) => from >= lastUndated))
+  const possible = listGapBoundaries(points, since)
+  const certain = findLongestGap(
+    listBackupGaps(possible, since, now).filter(({ from }) => from >= lastUndated),
+  )
   if (certain === undefined) return notTested('there is no valid snapshot')
-  if (lengthOf(certain) > limitMs) {
-    const because = `there is no snapshot for ${formatMs(lengthOf(certain))} after ${utcOf(certain.from)}, and the RPO is ${formatMs(limitMs)}`
+  if (measureSpan(certain) > limitMs) {
+    const because = `there is no snapshot for ${formatMs(measureSpan(certain))} after ${formatUtcMinute(certain.from)}, and the RPO is ${formatMs(limitMs)}`
     return { ...about(certain, possible), ...missed('backup-gap', because) }
   }
-  const proven = longest(gapsOf(counted, since, now))
-  const startOf = ([first]: readonly Point[]) => Math.max(since, first?.time ?? now)
-  const start = startOf(counted)
+  const proven = findLongestGap(listBackupGaps(counted, since, now))
+  const findCoverageStart = ([first]: readonly Point[]) => Math.max(since, first?.time ?? now)
+  const start = findCoverageStart(counted)
   if (
     proven === undefined ||
-    lengthOf(proven) > limitMs ||
-    start - startOf(possibleIn(points)) > limitMs
+    measureSpan(proven) > limitMs ||
+    start - findCoverageStart(listPossiblePoints(points)) > limitMs
   ) {
     return notTested(describeUnsure(points))
   }
@@ -169,20 +172,20 @@ function judgeCopy(
 ): Judgement {
   if (copy === undefined) return notTested('the copy was not listed')
   const { location } = copy.listing
-  const last = possibleIn(copy).at(-1)
+  const last = listPossiblePoints(copy).at(-1)
   if (last === undefined) {
     const because = `there is no valid snapshot in the copy ${location}`
     return { measured: 'no snapshot', ...missed('stalled-copy', because) }
   }
-  if (copy.newest && primary.newest && isOfOtherCluster(copy.newest.file, primary.newest.file)) {
+  if (copy.newest && primary.newest && isFromOtherCluster(copy.newest.file, primary.newest.file)) {
     const because = `the newest snapshot in the copy ${location} is of another cluster`
     return { measured: 'another cluster', ...missed('mixed-clusters', because) }
   }
-  const lagOf = ({ time, file }: Point) => {
+  const measureLag = ({ time, file }: Point) => {
     // The original may be dated only by its upload, and so look newer than its copy.
     const isOriginal = (point: Point) =>
       point.file.name === file.name && point.file.savedAt === undefined
-    const possible = possibleIn(primary)
+    const possible = listPossiblePoints(primary)
     const next = possible.find((point) => point.time > time && !isOriginal(point))
     if (next === undefined) return 0
     // The primary may have expired older snapshots. The next snapshot was due within the RPO.
@@ -190,12 +193,13 @@ function judgeCopy(
     return Math.max(0, primary.now - due)
   }
   const about = (point: Point) => ({
-    ...duration(lagOf(point)),
-    detail: `the newest copied snapshot is ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+    ...duration(measureLag(point)),
+    detail: `the newest copied snapshot is ${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
   })
-  if (copy.newest && lagOf(copy.newest) <= limitMs) return { result: 'met', ...about(copy.newest) }
-  if (lagOf(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
-  const because = `the copy ${location} is ${formatMs(lagOf(last))} behind: check the replication`
+  if (copy.newest && measureLag(copy.newest) <= limitMs)
+    return { result: 'met', ...about(copy.newest) }
+  if (measureLag(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
+  const because = `the copy ${location} is ${formatMs(measureLag(last))} behind: check the replication`
   return { ...about(last), ...missed('stalled-copy', because) }
 }
 
@@ -205,15 +209,18 @@ const LONGEST_HOLE_SHARE = 1 / 4
 function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judgement {
   const { now, counted, all } = points
   const longestHole = Math.max(rpoMs, LONGEST_HOLE_SHARE * limitMs)
-  const oldestOf = (some: readonly Point[]) =>
+  const findOldestRetained = (some: readonly Point[]) =>
     some.findLast(({ time }, i) => time - (some[i - 1]?.time ?? 0) > longestHole)
   // Expiry removes a snapshot at the end of the retention, so the oldest one is a little younger.
   const isKept = ({ time }: Point) => now - time >= limitMs - Math.min(rpoMs, limitMs / 2)
   const about = (point: Point) => ({
     ...duration(Math.max(0, now - point.time)),
-    detail: `back to ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+    detail: `back to ${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
   })
-  const [proven, possible] = [oldestOf(counted), oldestOf(possibleIn(points))]
+  const [proven, possible] = [
+    findOldestRetained(counted),
+    findOldestRetained(listPossiblePoints(points)),
+  ]
   if (proven !== undefined && isKept(proven)) return { result: 'met', ...about(proven) }
   if (possible === undefined) return notTested('there is no valid snapshot')
   if (isKept(possible) || all.some(({ status }) => status === 'undated')) {

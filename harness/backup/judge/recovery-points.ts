@@ -2,12 +2,12 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import {
+  getFileTime,
+  getNamePattern,
   isMisdated,
   type ListedFile,
   type Listing,
-  patternOf,
   TOLERANCE_MS,
-  timeOfFile,
 } from '../record/listing.ts'
 
 // All times in this file are milliseconds since 1970.
@@ -39,36 +39,39 @@ export type Points = {
 }
 
 /** Classifies the files of a location. Returns `undefined` if the location was not listed. */
-export function pointsOf(events: readonly Event[], role: Listing['role']): Points | undefined {
+export function findRecoveryPoints(
+  events: readonly Event[],
+  role: Listing['role'],
+): Points | undefined {
   const listing = ofType(events, 'listing').find((each) => each.role === role)
   const [clock] = ofType(events, 'clock')
   if (listing === undefined || clock === undefined) return undefined
   const now = Math.round(Date.parse(clock.utc) + listing.at - clock.at)
   const { files } = listing
   const [newestFile] = files
-    .filter((file) => file.content === 'valid' && timeOfFile(file) <= now + TOLERANCE_MS)
-    .sort((a, b) => timeOfFile(b) - timeOfFile(a))
-  const originals = originalsOf(files)
-  const before = lastOpened(files)
-  const after = lastOpened(files.toReversed()).toReversed()
-  const pointOf = (file: ListedFile, i: number): Point => {
-    const time = timeOfFile(file)
-    const defect = defectOf(file, now, newestFile)
+    .filter((file) => file.content === 'valid' && getFileTime(file) <= now + TOLERANCE_MS)
+    .sort((a, b) => getFileTime(b) - getFileTime(a))
+  const originals = mapDuplicates(files)
+  const before = listLastOpened(files)
+  const after = listLastOpened(files.toReversed()).toReversed()
+  const toRecoveryPoint = (file: ListedFile, i: number): Point => {
+    const time = getFileTime(file)
+    const defect = findFileDefect(file, now, newestFile)
     if (defect !== undefined) return { file, time, status: 'bad', defect }
     const original = originals.get(file)
     if (original === undefined) {
-      return { file, time, status: statusOf(file, [before[i], after[i]], newestFile) }
+      return { file, time, status: classifyListedFile(file, [before[i], after[i]], newestFile) }
     }
-    const isOfSameJob = patternOf(file) === patternOf(original)
+    const isOfSameJob = getNamePattern(file) === getNamePattern(original)
     if (!isOfSameJob || file.listedAt - original.listedAt <= TOLERANCE_MS) {
       return { file, time, status: 'duplicate' }
     }
     const is = `the same snapshot as ${original.name}, uploaded again`
     return { file, time: file.listedAt, status: 'bad', defect: { reason: 'repeated-upload', is } }
   }
-  const all = files.map(pointOf).sort((a, b) => a.time - b.time)
+  const all = files.map(toRecoveryPoint).sort((a, b) => a.time - b.time)
   const counted = all.filter(({ status }) => status === 'counted')
-  const newest = newestFile && { file: newestFile, time: timeOfFile(newestFile) }
+  const newest = newestFile && { file: newestFile, time: getFileTime(newestFile) }
   return { listing, now, all, counted, newest: newest && { ...newest, status: 'counted' } }
 }
 
@@ -79,29 +82,33 @@ const REASONS: Partial<Record<ListedFile['content'] & string, Reason>> = {
   other: 'not-a-snapshot',
 }
 
-function defectOf(file: ListedFile, now: number, newest: ListedFile | undefined): Point['defect'] {
+function findFileDefect(
+  file: ListedFile,
+  now: number,
+  newest: ListedFile | undefined,
+): Point['defect'] {
   const reason = file.content && REASONS[file.content]
   if (reason !== undefined) return { reason, is: file.is ?? 'no snapshot' }
-  if (timeOfFile(file) > now + TOLERANCE_MS) {
-    const is = `dated ${utcOf(timeOfFile(file))}, in the future: check the clocks`
+  if (getFileTime(file) > now + TOLERANCE_MS) {
+    const is = `dated ${formatUtcMinute(getFileTime(file))}, in the future: check the clocks`
     return { reason: 'future-file', is }
   }
-  if (timeOfFile(file) > file.listedAt + TOLERANCE_MS) {
-    const is = `dated ${utcOf(timeOfFile(file))}, but was stored at ${utcOf(file.listedAt)}: check the clocks`
+  if (getFileTime(file) > file.listedAt + TOLERANCE_MS) {
+    const is = `dated ${formatUtcMinute(getFileTime(file))}, but was stored at ${formatUtcMinute(file.listedAt)}: check the clocks`
     return { reason: 'future-file', is }
   }
-  if (newest === undefined || !isOfOtherCluster(file, newest)) return undefined
+  if (newest === undefined || !isFromOtherCluster(file, newest)) return undefined
   return { reason: 'mixed-clusters', is: `a snapshot of another cluster than ${newest.name}` }
 }
 
 /** Whether both snapshots were read in full, and have no mount in common. */
-export const isOfOtherCluster = ({ mounts = [] }: ListedFile, other: ListedFile): boolean =>
+export const isFromOtherCluster = ({ mounts = [] }: ListedFile, other: ListedFile): boolean =>
   mounts.length > 0 &&
   other.mounts !== undefined &&
   new Set(mounts).isDisjointFrom(new Set(other.mounts))
 
 /** Maps each duplicate to its original, which has the same digest or the same archive time. */
-function originalsOf(files: readonly ListedFile[]): ReadonlyMap<ListedFile, ListedFile> {
+function mapDuplicates(files: readonly ListedFile[]): ReadonlyMap<ListedFile, ListedFile> {
   const first = new Map<string | number, ListedFile>()
   const originals = new Map<ListedFile, ListedFile>()
   // A second upload may replace one that was cut off.
@@ -115,7 +122,7 @@ function originalsOf(files: readonly ListedFile[]): ReadonlyMap<ListedFile, List
 }
 
 /** For each position, returns the latest file so far that has an archive time or is locked. */
-function lastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefined)[] {
+function listLastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefined)[] {
   let last: ListedFile | undefined
   return files.map((file) => {
     if (file.savedAt !== undefined || file.content === 'locked') last = file
@@ -124,7 +131,7 @@ function lastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefi
 }
 
 /** Classifies a file. Its listed time is trusted only if its neighbors' archives match the listing. */
-function statusOf(
+function classifyListedFile(
   file: ListedFile,
   neighbors: readonly (ListedFile | undefined)[],
   newest: ListedFile | undefined,
@@ -132,7 +139,7 @@ function statusOf(
   const opened = neighbors.filter((each) => each !== undefined)
   if (file.savedAt === undefined && opened.some(isMisdated)) return 'undated'
   const isLocked = opened.some(({ content }) => content === 'locked')
-  const isNewer = newest === undefined || timeOfFile(file) > timeOfFile(newest)
+  const isNewer = newest === undefined || getFileTime(file) > getFileTime(newest)
   return isLocked || isNewer || file.isSuspect ? 'unproven' : 'counted'
 }
 
@@ -140,29 +147,33 @@ export const isUnsure = ({ status }: Point): boolean =>
   status === 'unproven' || status === 'undated'
 
 /** Lists the files that are, or may be, snapshots. */
-export const possibleIn = ({ all }: Points): readonly Point[] =>
+export const listPossiblePoints = ({ all }: Points): readonly Point[] =>
   all.filter((point) => point.status === 'counted' || isUnsure(point))
 
 /**
  * Lists the possible snapshots, preceded by the period's first bad file if that is older. A job
  * that keeps N files may rotate out its last good snapshot, and that gap must still be visible.
  */
-export function endsOfGaps(points: Points, since: number): readonly Point[] {
-  const possible = possibleIn(points)
+export function listGapBoundaries(points: Points, since: number): readonly Point[] {
+  const possible = listPossiblePoints(points)
   const bad = points.all.find(({ status, time }) => status === 'bad' && time >= since)
   return bad && possible[0] && bad.time < possible[0].time ? [bad, ...possible] : possible
 }
 
 /** Lists the intervals between points that end after `since`. The last interval ends `now`. */
-export const gapsOf = (points: readonly Point[], since: number, now: number): readonly Span[] =>
+export const listBackupGaps = (
+  points: readonly Point[],
+  since: number,
+  now: number,
+): readonly Span[] =>
   points
     .map(({ time }, i) => ({ from: time, to: points[i + 1]?.time ?? Math.max(now, time) }))
     .filter(({ to }) => to > since)
 
 /** Returns a text such as `2026-10-05 02:00 UTC`. */
-export const utcOf = (time: number): string =>
+export const formatUtcMinute = (time: number): string =>
   `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 
 /** Names the source of a point's time. */
-export const originOf = ({ file, time }: Point): string =>
+export const describeTimeSource = ({ file, time }: Point): string =>
   time === file.savedAt ? 'the archive' : 'the listing'

@@ -9,7 +9,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Source, withSavedAt } from '../../cluster/snapshot/unpack.ts'
+import { type BackupSource, withSavedAt } from '../../cluster/snapshot/unpack.ts'
 import { say } from '../../lib/say.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
@@ -22,19 +22,19 @@ const QUIET_MS = 1000
  * @throws {WrongInput} when there is no such file or folder
  * @throws when its only file is still being written
  */
-export async function filesOnDisk(place: string): Promise<readonly Source[]> {
+export async function listLocalFiles(place: string): Promise<readonly BackupSource[]> {
   const pipe = { name: place, at: 0, bytes: undefined }
   if (place === '-') return [{ ...pipe, open: async () => process.stdin }]
-  const stat = statOf(place)
+  const stat = statIfExists(place)
   if (stat === undefined) throw new WrongInput(`there is no file or folder ${place}`)
-  if (stat.isFile()) return completeOf(fileAt(place))
+  if (stat.isFile()) return dropGrowingFiles(toFileSource(place))
   if (!stat.isDirectory()) return [{ ...pipe, open: async () => createReadStream(place) }]
-  const files = await completeOf(pathsBelow(place).flatMap(fileAt))
+  const files = await dropGrowingFiles(listPathsBelow(place).flatMap(toFileSource))
   return (await Array.fromAsync(files, withSavedAt)).filter(mayBeRead)
 }
 
 /** Refuses links, except to plain snapshots. A planted link could expose any file of this host. */
-function mayBeRead({ name, savedAt }: Source): boolean {
+function mayBeRead({ name, savedAt }: BackupSource): boolean {
   const isLink = lstatSync(name, { throwIfNoEntry: false })?.isSymbolicLink()
   if (!isLink || savedAt !== undefined) return true
   say(
@@ -43,10 +43,10 @@ function mayBeRead({ name, savedAt }: Source): boolean {
   return false
 }
 
-const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
+const statIfExists = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
 
 /** Lists files, and links that leave the folder. Internal links (`latest.snap`) are duplicates. */
-function pathsBelow(folder: string): readonly string[] {
+function listPathsBelow(folder: string): readonly string[] {
   const inside = join(realpathSync(folder), '/')
   const leadsOut = (link: string) => existsSync(link) && !realpathSync(link).startsWith(inside)
   return globSync('**', { cwd: folder, withFileTypes: true }).flatMap((entry) => {
@@ -55,22 +55,22 @@ function pathsBelow(folder: string): readonly string[] {
   })
 }
 
-async function completeOf(files: readonly Source[]): Promise<readonly Source[]> {
+async function dropGrowingFiles(files: readonly BackupSource[]): Promise<readonly BackupSource[]> {
   const fresh = new Set(files.filter(({ at }) => Math.abs(Date.now() - at) < QUIET_MS))
   if (fresh.size === 0) return files
   await sleep(QUIET_MS)
   const complete = files.filter(
-    (file) => !fresh.has(file) || statOf(file.name)?.size === file.bytes,
+    (file) => !fresh.has(file) || statIfExists(file.name)?.size === file.bytes,
   )
   if (complete.length > 0) return complete
   throw new Error(`${files[0]?.name} is still being written: run this again when the job has ended`)
 }
 
 /** Returns an empty list if the path is not a file, or has just been deleted. */
-function fileAt(path: string): readonly Source[] {
-  const stat = statOf(path)
+function toFileSource(path: string): readonly BackupSource[] {
+  const stat = statIfExists(path)
   if (!stat?.isFile()) return []
-  const open: Source['open'] = async ({ firstBytes = Infinity } = {}) =>
+  const open: BackupSource['open'] = async ({ firstBytes = Infinity } = {}) =>
     createReadStream(path, { end: firstBytes - 1 })
   return [{ name: path, path, at: stat.mtimeMs, bytes: stat.size, open }]
 }

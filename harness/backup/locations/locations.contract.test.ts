@@ -15,7 +15,7 @@ import {
   startS3,
 } from '../../../tests/support/store-emulators.ts'
 import { chooseBackup } from '../choose-backup.ts'
-import { sourcesOf } from './locations.ts'
+import { listLocation } from './locations.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'locations-'))
 const at = (name: string) => join(folder, name)
@@ -95,7 +95,7 @@ describe.each([
     async (path) => {
       setEnvironment(store.env)
       const content = readFileSync(at('vault.snap'))
-      const sources = await sourcesOf(`${store.url}/${path}`, store)
+      const sources = await listLocation(`${store.url}/${path}`, store)
       const name = `${store.url}/plain/12/vault.snap`
       expect(sources).toMatchObject([{ name, bytes: content.length, digest: hash('md5', content) }])
       // Only GCS reports the time that the uploader has stored: see docs/locations.md.
@@ -105,7 +105,7 @@ describe.each([
 
   test('the first bytes are read alone', async () => {
     setEnvironment(store.env)
-    const sources = await sourcesOf(`${store.url}/plain/`, store)
+    const sources = await listLocation(`${store.url}/plain/`, store)
     const heads = sources.map(async ({ open }) => buffer(await open({ firstBytes: 100 })))
     expect(await Promise.all(heads)).toEqual([readFileSync(at('vault.snap')).subarray(0, 100)])
   })

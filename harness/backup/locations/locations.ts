@@ -1,9 +1,9 @@
 import type { FileKeys } from '../../cluster/snapshot/file-kinds.ts'
-import type { Source } from '../../cluster/snapshot/unpack.ts'
+import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { problemOfEndpoint, problemOfLocation, storeOf } from '../../project/location.ts'
-import { filesOnDisk } from './folder.ts'
-import { filesInAzure, filesInGcs } from './rclone.ts'
+import { detectStore, findEndpointProblem, findLocationProblem } from '../../project/location.ts'
+import { listLocalFiles } from './folder.ts'
+import { listAzureFiles, listGcsFiles } from './rclone.ts'
 
 export type LocationOptions = {
   /** The URL of a store that is not the provider's own: MinIO, Ceph, an emulator. */
@@ -16,10 +16,10 @@ export type LocationOptions = {
  * Lists the files of a location, newest first, without downloading them.
  * @throws {WrongInput} if the location does not exist, or a URL contains credentials
  */
-export async function sourcesOf(
+export async function listLocation(
   place: string,
   { endpoint, keys }: LocationOptions = {},
-): Promise<readonly Source[]> {
+): Promise<readonly BackupSource[]> {
   const sources = await list(place, endpoint)
   return sources
     .filter(({ name }) => !leavesLocation(name, place))
@@ -28,20 +28,20 @@ export async function sourcesOf(
     .toSorted((a, b) => b.at - a.at || byName.compare(b.name, a.name))
 }
 
-async function list(place: string, endpoint: string | undefined): Promise<readonly Source[]> {
-  const ofEndpoint = endpoint && problemOfEndpoint(endpoint)
+async function list(place: string, endpoint: string | undefined): Promise<readonly BackupSource[]> {
+  const ofEndpoint = endpoint && findEndpointProblem(endpoint)
   if (ofEndpoint) throw new WrongInput(`invalid endpoint: ${ofEndpoint}`)
-  const problem = problemOfLocation(place)
+  const problem = findLocationProblem(place)
   if (problem !== undefined) throw new WrongInput(`invalid location: ${problem}`)
-  switch (storeOf(place)) {
+  switch (detectStore(place)) {
     case 's3':
-      return (await import('./s3.ts')).filesInBucket(place, endpoint) // the SDK loads slowly
+      return (await import('./s3.ts')).listS3Files(place, endpoint) // the SDK loads slowly
     case 'gcs':
-      return filesInGcs(place, endpoint)
+      return listGcsFiles(place, endpoint)
     case 'azure':
-      return filesInAzure(place, endpoint)
+      return listAzureFiles(place, endpoint)
     default:
-      return filesOnDisk(place)
+      return listLocalFiles(place)
   }
 }
 

@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import type { Source } from '../../cluster/snapshot/unpack.ts'
+import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { hostProgram } from '../../lib/packages/host-programs.ts'
+import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
 import { StoreFailed } from './store-failed.ts'
 
@@ -21,7 +21,7 @@ type Remote = {
 }
 
 /** Lists the folder or single file at `gs://BUCKET/PATH`. @throws {StoreFailed} */
-export function filesInGcs(place: string, endpoint?: string): Promise<readonly Source[]> {
+export function listGcsFiles(place: string, endpoint?: string): Promise<readonly BackupSource[]> {
   const [, bucket = '', path = ''] = /^gs:\/\/([^/]*)\/?(.*)/.exec(place) ?? []
   const remote = {
     url: `gs://${bucket}`,
@@ -42,7 +42,7 @@ export function filesInGcs(place: string, endpoint?: string): Promise<readonly S
  * Credentials come from the same variables as for the Azure CLI.
  * @throws {StoreFailed}
  */
-export function filesInAzure(place: string, endpoint?: string): Promise<readonly Source[]> {
+export function listAzureFiles(place: string, endpoint?: string): Promise<readonly BackupSource[]> {
   const [, origin = '', account, container = '', path = ''] =
     /^(https:\/\/(\w+)[^/]*)\/?([^/]*)\/?(.*)/.exec(place) ?? []
   const service = endpoint?.replace(/\/$/, '') ?? origin
@@ -78,17 +78,23 @@ type Listed = {
 /** Asks for the upload time instead of the uploader's `mtime`. For GCS, rclone ignores that flag. */
 const LIST = ['lsjson', '--use-server-modtime', '--no-mimetype', '--hash-type=md5']
 
-async function list(remote: Remote, path: string): Promise<readonly Source[]> {
+async function list(remote: Remote, path: string): Promise<readonly BackupSource[]> {
   const read = async (...args: readonly string[]) =>
     JSON.parse(await text(rclone(remote, path, [...LIST, ...args])))
   const isFolder = path === '' || path.endsWith('/')
   const one: Listed | undefined = isFolder ? undefined : await read('--stat')
-  if (one && !one.IsDir) return [sourceOf(remote, path, one)]
+  if (one && !one.IsDir) return [toRemoteSource(remote, path, one)]
   const files: readonly Listed[] = await read('--recursive', '--files-only', '--fast-list')
-  return files.map((file) => sourceOf(remote, `${path}${isFolder ? '' : '/'}${file.Path}`, file))
+  return files.map((file) =>
+    toRemoteSource(remote, `${path}${isFolder ? '' : '/'}${file.Path}`, file),
+  )
 }
 
-const sourceOf = (remote: Remote, path: string, { Size, ModTime, Hashes }: Listed): Source => ({
+const toRemoteSource = (
+  remote: Remote,
+  path: string,
+  { Size, ModTime, Hashes }: Listed,
+): BackupSource => ({
   name: `${remote.url}/${path}`,
   at: Date.parse(ModTime),
   bytes: Size,
@@ -123,7 +129,7 @@ async function* rclone(
   args: readonly string[],
 ): AsyncGenerator<Buffer> {
   const options = ['--config=', ...LIMITS]
-  const child = spawn(await hostProgram('rclone'), [...args, ...options, `${root}/${path}`], {
+  const child = spawn(await ensureHostProgram('rclone'), [...args, ...options, `${root}/${path}`], {
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
@@ -134,7 +140,7 @@ async function* rclone(
     yield* child.stdout
     const [exitCode] = await ended
     if (exitCode === 0) return
-    const why = markForeign(maskSecrets(reasonIn(await printed), secrets))
+    const why = markForeign(maskSecrets(parseLastError(await printed), secrets))
     throw new StoreFailed(`${url}/${path} cannot be read: ${why}. ${advice}`)
   } finally {
     child.kill()
@@ -142,7 +148,7 @@ async function* rclone(
 }
 
 /** Returns the last error in rclone's log. The query of a URL is dropped: it may be a SAS token. */
-function reasonIn(log: string): string {
+function parseLastError(log: string): string {
   const last = log.split(/^\d{4}\/\d\d\/\d\d [\d:]+ (?:[A-Z]+ ?: )?/m).at(-1) ?? ''
   const [, code] = /^ERROR CODE: (\w+)/m.exec(last) ?? [] // Azure's errors have many lines
   const [first = ''] = last.trim().split('\n')

@@ -5,11 +5,11 @@ import {
   paginateListObjectsV2,
   S3Client,
 } from '@aws-sdk/client-s3'
-import type { Source } from '../../cluster/snapshot/unpack.ts'
+import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
-import { messageOf } from '../../lib/until.ts'
-import { advice, settings } from '../user-aws.ts'
+import { getErrorMessage } from '../../lib/until.ts'
+import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
 import { StoreFailed } from './store-failed.ts'
 
 type Listed = {
@@ -23,10 +23,13 @@ type Listed = {
  * @param endpoint the URL of an S3-compatible store
  * @throws {StoreFailed}
  */
-export async function filesInBucket(url: string, endpoint?: string): Promise<readonly Source[]> {
+export async function listS3Files(
+  url: string,
+  endpoint?: string,
+): Promise<readonly BackupSource[]> {
   const [, Bucket, path = '', VersionId] =
     /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/.exec(url) ?? []
-  const common = settings()
+  const common = readAwsSettings()
   const region = await new S3Client(common).config.region().catch(() => 'us-east-1')
   const client = new S3Client({
     ...common,
@@ -43,10 +46,13 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
       verb === 'cp' && '.',
       endpoint && `--endpoint-url ${endpoint}`,
     ]
-    const hint = advice(words.filter(Boolean).join(' '))
-    return new StoreFailed(`${name} cannot be read: ${markForeign(messageOf(cause))}. ${hint}`, {
-      cause,
-    })
+    const hint = buildCredentialsHint(words.filter(Boolean).join(' '))
+    return new StoreFailed(
+      `${name} cannot be read: ${markForeign(getErrorMessage(cause))}. ${hint}`,
+      {
+        cause,
+      },
+    )
   }
   const download = async function* (Key: string, Range: string | undefined) {
     try {
@@ -56,7 +62,7 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
       throw failure('cp', `s3://${Bucket}/${Key}`, cause)
     }
   }
-  const source = (Key: string, { LastModified, Size = 0, ETag }: Listed): Source => ({
+  const source = (Key: string, { LastModified, Size = 0, ETag }: Listed): BackupSource => ({
     name: `s3://${Bucket}/${Key}`,
     at: Number(LastModified),
     bytes: Size,
@@ -75,7 +81,7 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
       })
       if (found) return [source(path, { ...found, Size: found.ContentLength })]
     }
-    const files: Source[] = []
+    const files: BackupSource[] = []
     for await (const page of paginateListObjectsV2({ client }, { Bucket, Prefix: path })) {
       for (const { Key = '', ...listed } of page.Contents ?? []) {
         if (!Key.endsWith('/')) files.push(source(Key, listed))

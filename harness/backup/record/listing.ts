@@ -48,11 +48,11 @@ export type Listing = z.infer<typeof Listing>
 export const TOLERANCE_MS = 5 * 60_000
 
 /** Returns the time inside the archive if it was read, and otherwise the listed time. */
-export const timeOfFile = ({ savedAt, listedAt }: ListedFile): number => savedAt ?? listedAt
+export const getFileTime = ({ savedAt, listedAt }: ListedFile): number => savedAt ?? listedAt
 
 /** Returns the file name with its numbers masked. Files of one job usually share this pattern. */
-export const patternOf = ({ name }: ListedFile): string => name.replace(/\d+/g, '#')
+export const getNamePattern = ({ name }: ListedFile): string => name.replace(/\d+/g, '#')
 
 /** Whether the archive contradicts the time of the listing. */
 export const isMisdated = (file: ListedFile): boolean =>
-  Math.abs(file.listedAt - timeOfFile(file)) > TOLERANCE_MS
+  Math.abs(file.listedAt - getFileTime(file)) > TOLERANCE_MS

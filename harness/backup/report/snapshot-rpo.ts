@@ -8,12 +8,12 @@ import { type Html, html } from '../../report/template.ts'
 import { describeMeasurement } from '../../verdict/judge/judgement.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import {
-  endsOfGaps,
-  gapsOf,
-  originOf,
+  describeTimeSource,
+  findRecoveryPoints,
+  formatUtcMinute,
+  listBackupGaps,
+  listGapBoundaries,
   type Points,
-  pointsOf,
-  utcOf,
 } from '../judge/recovery-points.ts'
 import type { LocationPlan } from '../record/plan.ts'
 
@@ -36,19 +36,22 @@ const MAX_ROWS = 20
 /** Lists the timeline of the period, with its gaps and bad files, if the location was listed. */
 export function listPeriodSections({ plan }: ScenarioRun, events: readonly Event[]): Section[] {
   const rpo = plan.objectives.find((each) => each.kind === 'location' && each.measure === 'gap')
-  const points = pointsOf(events, 'primary')
+  const points = findRecoveryPoints(events, 'primary')
   if (rpo?.kind !== 'location' || points === undefined) return []
   const period = { from: points.now - rpo.periodMs, to: points.now, rpoMs: rpo.limitMs, points }
   const { from, to, rpoMs } = period
-  const gaps = gapsOf(points.counted, from, to)
+  const gaps = listBackupGaps(points.counted, from, to)
     .filter((gap) => gap.to - gap.from > rpoMs)
     .map(({ from: time, to }) => {
-      return { time, text: `No verified snapshot for ${formatMs(to - time)}, until ${utcOf(to)}` }
+      return {
+        time,
+        text: `No verified snapshot for ${formatMs(to - time)}, until ${formatUtcMinute(to)}`,
+      }
     })
   const bad = points.all
     .filter(({ time, defect }) => defect !== undefined && time >= from)
     .map((point) => {
-      const text = `${point.file.name} is ${point.defect?.is} (time from ${originOf(point)})`
+      const text = `${point.file.name} is ${point.defect?.is} (time from ${describeTimeSource(point)})`
       return { time: point.time, text }
     })
   const rows = [...gaps, ...bad].sort((a, b) => b.time - a.time)
@@ -58,14 +61,17 @@ export function listPeriodSections({ plan }: ScenarioRun, events: readonly Event
       title: `Snapshots of the last ${formatMs(to - from)}`,
       figure: { html: drawAsHtml(period), lines: drawAsText(period) },
       columns: ['Time', 'Gap or bad file'],
-      rows: [...rows.slice(0, MAX_ROWS).map(({ time, text }) => [utcOf(time), text]), ...more],
+      rows: [
+        ...rows.slice(0, MAX_ROWS).map(({ time, text }) => [formatUtcMinute(time), text]),
+        ...more,
+      ],
     },
   ]
 }
 
 function drawAsHtml(period: Period): Html {
   const slots = dividePeriod(period, HTML_SLOTS)
-  const timeAt = (share: number) => utcOf(period.from + share * (period.to - period.from))
+  const timeAt = (share: number) => formatUtcMinute(period.from + share * (period.to - period.from))
   return html`<figure class="period">
   <div class="slots" role="img" aria-label="Timeline; the table below lists its gaps and bad files">${slots.map((state, i) => html`<i class="slot-${state}" title="${timeAt(i / HTML_SLOTS)}: ${STATES[state].label}"></i>`)}</div>
   <div class="ticks">${[0, 0.5, 1].map((share) => html`<small>${timeAt(share)}</small>`)}</div>
@@ -75,7 +81,7 @@ function drawAsHtml(period: Period): Html {
 
 function drawAsText(period: Period): readonly string[] {
   const slots = dividePeriod(period, TERMINAL_SLOTS).map((state) => STATES[state])
-  const [from, to] = [utcOf(period.from), utcOf(period.to)]
+  const [from, to] = [formatUtcMinute(period.from), formatUtcMinute(period.to)]
   return [
     slots.map(({ mark }) => mark).join(''),
     `${from}${to.padStart(TERMINAL_SLOTS - from.length)}`,
@@ -89,9 +95,9 @@ function dividePeriod(
   length: number,
 ): readonly (keyof typeof STATES)[] {
   const { all, counted } = points
-  const possible = endsOfGaps(points, from)
+  const possible = listGapBoundaries(points, from)
   const tooLong = (some: Points['all']) =>
-    gapsOf(some, from, to).filter((gap) => gap.to - gap.from > rpoMs)
+    listBackupGaps(some, from, to).filter((gap) => gap.to - gap.from > rpoMs)
   const [certain, unproven] = [tooLong(possible), tooLong(counted)]
   const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
   const bad = all.filter(({ status }) => status === 'bad').map(({ time }) => Math.min(time, to))

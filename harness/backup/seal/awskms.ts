@@ -1,14 +1,14 @@
 import { DescribeKeyCommand, type KeyMetadata, KMSClient } from '@aws-sdk/client-kms'
 import type { Seal } from '../../cluster/snapshot/snapshot.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { RestoreFailed } from '../restore.ts'
-import { advice, settings } from '../user-aws.ts'
-import { routeTo } from './relay.ts'
+import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
+import { parseRoute } from './relay.ts'
 import type { Connection, Stanza } from './stanza.ts'
 
 /** Settings that would make the server read credential files or call STS. */
-const OF_HOST = /^(role_|web_identity_|shared_creds_)/
+const HOST_SETTINGS = /^(role_|web_identity_|shared_creds_)/
 
 /** The snapshot's key ID is untrusted, and ends up in a host name, a setting and shell hints. */
 const KEY_ID = /^(arn:aws[a-z-]*:kms:[a-z]+(-[a-z]+)+-\d+:\d{12}:)?\w[\w/-]*$/
@@ -26,7 +26,7 @@ export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Conn
   // A replica of a multi-Region key decrypts as well.
   const keyId = named.replace(/(?<=:kms:)[^:]+(?=:\d+:key\/mrk-)/, stanza.get('region'))
   stanza.fill('kms_key_id', keyId, 'the snapshot')
-  const client = clientOf(stanza)
+  const client = createSealClient(stanza)
   let endpoint = ''
   // The SDK reveals the resolved endpoint only during a request.
   client.middlewareStack.add(
@@ -50,12 +50,16 @@ export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Conn
   stanza.fill('region', await client.config.region(), source)
   stanza.fill('endpoint', endpoint, source)
   for (const name of stanza.settings.keys()) {
-    if (OF_HOST.test(name)) stanza.remove(name, 'the server can reach only the KMS')
+    if (HOST_SETTINGS.test(name)) stanza.remove(name, 'the server can reach only the KMS')
   }
-  return { routes: [routeTo(endpoint)], check, isKeyOfSnapshot: stanza.get('kms_key_id') === keyId }
+  return {
+    routes: [parseRoute(endpoint)],
+    check,
+    isKeyOfSnapshot: stanza.get('kms_key_id') === keyId,
+  }
 }
 
-function clientOf(stanza: Stanza): KMSClient {
+function createSealClient(stanza: Stanza): KMSClient {
   const region = stanza.get('region')
   const endpoint = stanza.get('endpoint')
   const credentials = {
@@ -64,9 +68,9 @@ function clientOf(stanza: Stanza): KMSClient {
     sessionToken: stanza.get('session_token'),
   }
   return new KMSClient({
-    ...settings(),
+    ...readAwsSettings(),
     ...(region && { region }),
-    ...(endpoint && { endpoint: routeTo(endpoint).url.origin }),
+    ...(endpoint && { endpoint: parseRoute(endpoint).url.origin }),
     ...(credentials.accessKeyId && { credentials }),
   })
 }
@@ -82,19 +86,19 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
     }
     const command = `kms describe-key --key-id ${keyId}`
     throw new Error(
-      `the snapshot needs the KMS key ${keyId}, which cannot be used: ${markForeign(messageOf(cause))}. ${advice(command)}`,
+      `the snapshot needs the KMS key ${keyId}, which cannot be used: ${markForeign(getErrorMessage(cause))}. ${buildCredentialsHint(command)}`,
       { cause },
     )
   })
   if (key?.KeyState === 'Enabled' || key?.KeyState === 'Updating') return
   const finding =
-    key && findingOf(key, `--key-id ${keyId} --region ${await client.config.region()}`)
+    key && describeKeyProblem(key, `--key-id ${keyId} --region ${await client.config.region()}`)
   if (finding) throw new RestoreFailed(`its KMS key ${keyId} ${finding}`)
   throw new Error(`the snapshot needs the KMS key ${keyId}, which is ${key?.KeyState}`)
 }
 
 /** Describes an unusable key. Returns `undefined` for a transient state, such as `Creating`. */
-function findingOf(key: KeyMetadata, options: string): string | undefined {
+function describeKeyProblem(key: KeyMetadata, options: string): string | undefined {
   const enable = `aws kms enable-key ${options}`
   // A key is disabled after its deletion was cancelled.
   const cancel = `"aws kms cancel-key-deletion ${options} && ${enable}" cancels the deletion`

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { connect, isIPv4, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { messageOf } from '../../lib/until.ts'
-import { type Container, unframe } from '../../sandbox/engine/containers.ts'
+import { getErrorMessage } from '../../lib/until.ts'
+import { type Container, demultiplex } from '../../sandbox/engine/containers.ts'
 
 /** An endpoint of a seal. */
 export type Route = {
@@ -14,7 +14,7 @@ export type Route = {
 }
 
 /** Parses a URL, or a bare host as HTTPS. @throws unless the host is a name or an IPv4 address */
-export function routeTo(address: string): Route {
+export function parseRoute(address: string): Route {
   const url = URL.parse(address.includes('://') ? address : `https://${address}`)
   if (url === null || !/^https?:$/.test(url.protocol) || !/^[\w.-]+$/.test(url.hostname)) {
     throw new Error('the address of the seal must be an HTTP URL with a name or an IPv4 address')
@@ -30,7 +30,7 @@ export async function checkRoute({ url, port }: Route): Promise<void> {
   try {
     await once(socket, 'connect')
   } catch (cause) {
-    const why = (cause as NodeJS.ErrnoException).code ?? messageOf(cause)
+    const why = (cause as NodeJS.ErrnoException).code ?? getErrorMessage(cause)
     throw new Error(
       `the seal at ${url.origin} is unreachable: ${why}. Run the test on a host that can reach it`,
       { cause },
@@ -61,7 +61,7 @@ export async function startRelay(netns: Container, routes: readonly Route[]): Pr
     AttachStdout: true,
   })
   const stream = await exec.start({ hijack: true, stdin: true })
-  const lines = createInterface({ input: Readable.from(unframe(stream)) })
+  const lines = createInterface({ input: Readable.from(demultiplex(stream)) })
   const sockets = new Map<string, Socket>()
   const open = (id: string, { url, port }: Route) => {
     const socket = connect(port, url.hostname)

@@ -14,13 +14,13 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { callDrill } from '../../../tests/support/call-drill.ts'
 import { type OneServer, startOneServer } from '../../../tests/support/one-server.ts'
 import {
+  buildLocalStackEnvironment,
   CREDENTIALS,
-  kmsClient,
-  localStackSettings,
+  createKmsClient,
   prepareAccount,
   REGION,
 } from '../../cluster/aws/aws.ts'
-import { namesOf } from '../../cluster/cluster.ts'
+import { resolveSiteNames } from '../../cluster/cluster.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
 import { listKeys } from '../../cluster/vault/api.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
@@ -28,11 +28,11 @@ import { HttpClient } from '../../lib/http.ts'
 import { until } from '../../lib/until.ts'
 import { Container, createContainer } from '../../sandbox/engine/containers.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
-import { labelsOf, removeRun } from '../../sandbox/engine/sweep.ts'
-import { releaseOf, resolveImages } from '../../sandbox/images/images.ts'
+import { buildRunLabels, removeRun } from '../../sandbox/engine/sweep.ts'
+import { resolveImages, resolveRelease } from '../../sandbox/images/images.ts'
 import { startIsolatedServer } from '../isolated-server.ts'
 import { RestoreFailed, restore } from '../restore.ts'
-import { accessToSeal } from './seal.ts'
+import { resolveSealAccess } from './seal.ts'
 
 const engine = await connectEngine()
 const folder = mkdtempSync(join(tmpdir(), 'seal-'))
@@ -106,7 +106,7 @@ describe('under the static seal of OpenBao', () => {
   })
 
   test('another release starts on the same data with the same key', async () => {
-    const more = ['--upgrade-to', releaseOf('openbao')]
+    const more = ['--upgrade-to', resolveRelease('openbao')]
     const { said, status } = await testSnapshot(saved, sealWith(key.toString('base64')), {}, more)
     expect(said).toContain('becomes leader with this data: a leader')
     expect(status, said).toBe(0)
@@ -176,7 +176,10 @@ describe('under a transit seal', () => {
     const token = await newToken()
     const { seal, ...snapshot } = await readSnapshot(Readable.from([readFileSync(saved.path)]))
     if (seal === undefined) throw new Error('the snapshot names no seal')
-    const access = await accessToSeal(seal, configWith(sealWith({ address: other.address, token })))
+    const access = await resolveSealAccess(
+      seal,
+      configWith(sealWith({ address: other.address, token })),
+    )
     const { vault, toolbox } = await resolveImages(engine, ['vault', 'toolbox'])
     const run = `seal-${randomBytes(3).toString('hex')}`
     onTestFinished(() => removeRun(engine.docker, run))
@@ -256,8 +259,8 @@ describe('under AWS KMS', () => {
     const aws = await createContainer(engine.docker, {
       name: `drill-${run}-aws`,
       image: localstack,
-      env: localStackSettings({}),
-      labels: labelsOf(run),
+      env: buildLocalStackEnvironment({}),
+      labels: buildRunLabels(run),
       network: { name: 'bridge' },
       publish: [4566],
     })
@@ -267,7 +270,7 @@ describe('under AWS KMS', () => {
     const http = new HttpClient({ host, port })
     const health = { method: 'GET', path: '/_localstack/health', withinMs: 5000 }
     await until('LocalStack starts', () => http.send(health), { withinMs: 120_000 })
-    KeyId = await prepareAccount(url, namesOf({}))
+    KeyId = await prepareAccount(url, resolveSiteNames({}))
     const [network] = Object.values((await aws.raw.inspect()).NetworkSettings.Networks)
     const endpoint = `http://${network?.IPAddress}:4566`
     const awskms = { kms_key_id: KeyId, region: REGION, endpoint }
@@ -280,7 +283,7 @@ describe('under AWS KMS', () => {
   })
 
   test('a snapshot passes with a stanza that names an alias', async () => {
-    const kms_key_id = namesOf({}).kmsAlias
+    const kms_key_id = resolveSiteNames({}).kmsAlias
     const awskms = {
       kms_key_id,
       endpoint: url,
@@ -302,7 +305,7 @@ describe('under AWS KMS', () => {
   })
 
   test('a key that is disabled fails', async () => {
-    using kms = await kmsClient(url)
+    using kms = await createKmsClient(url)
     await kms.send(new DisableKeyCommand({ KeyId }))
     const { said, status } = await withoutStanza()
     expect(said).toMatch(/is disabled.*"aws kms enable-key --key-id arn:/)
@@ -310,7 +313,7 @@ describe('under AWS KMS', () => {
   })
 
   test('a key that is pending deletion fails, with the day and how to cancel', async () => {
-    using kms = await kmsClient(url)
+    using kms = await createKmsClient(url)
     const { DeletionDate } = await kms.send(
       new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }),
     )

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { accessToSeal, withoutSealSecrets } from './seal.ts'
+import { resolveSealAccess, withoutSealSecrets } from './seal.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'seal-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -18,7 +18,7 @@ function fileWith(name: string, content: string): string {
 }
 
 async function accessTo(type: string, config: string) {
-  const access = await accessToSeal({ type, shares: 5, threshold: 3, keyIds: ['v1'] }, config)
+  const access = await resolveSealAccess({ type, shares: 5, threshold: 3, keyIds: ['v1'] }, config)
   if (access === undefined) throw new Error('it is no auto-unseal')
   const hosts = access.routes.map(({ url, port }) => `${url.hostname}:${port}`)
   return { ...access, hosts, secrets: access.secrets.map((secret) => secret.reveal()) }
@@ -122,7 +122,7 @@ test.each([
 ])('the KMS key %s of a snapshot is refused', async (keyId) => {
   const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: [keyId] }
   const config = 'seal "awskms" { endpoint = "http://127.0.0.1:1" access_key = "a" }'
-  await expect(accessToSeal(seal, config)).rejects.toThrow('names no valid KMS key')
+  await expect(resolveSealAccess(seal, config)).rejects.toThrow('names no valid KMS key')
 })
 
 test('a seal that is named like a property of every object is unknown', async () => {

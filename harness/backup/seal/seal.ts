@@ -1,10 +1,10 @@
 import { homedir } from 'node:os'
 import { describeKeys, type Seal } from '../../cluster/snapshot/snapshot.ts'
-import { scalarsIn, textOf } from '../../lib/hcl.ts'
+import { listScalars, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { SealAccess } from '../isolated-server.ts'
-import { checkRoute, routeTo } from './relay.ts'
-import { type Connection, Stanza, sealsIn } from './stanza.ts'
+import { checkRoute, parseRoute } from './relay.ts'
+import { type Connection, listSealStanzas, Stanza } from './stanza.ts'
 import { connectTransit } from './transit.ts'
 
 type SealType = {
@@ -82,7 +82,9 @@ const SEALS: Readonly<Record<string, SealType>> = {
     required: ['project', 'key_ring', 'crypto_key', 'credentials'],
     files: ['credentials'],
     secrets: ['credentials'],
-    connect: () => ({ routes: ['cloudkms.googleapis.com', 'oauth2.googleapis.com'].map(routeTo) }),
+    connect: () => ({
+      routes: ['cloudkms.googleapis.com', 'oauth2.googleapis.com'].map(parseRoute),
+    }),
   },
   ocikms: {
     variables: {
@@ -103,7 +105,10 @@ const SEALS: Readonly<Record<string, SealType>> = {
  * @returns `undefined` under Shamir
  * @throws with a hint, if a setting or file is missing
  */
-export async function accessToSeal(seal: Seal, config: string): Promise<SealAccess | undefined> {
+export async function resolveSealAccess(
+  seal: Seal,
+  config: string,
+): Promise<SealAccess | undefined> {
   if (seal.type === 'shamir') return undefined
   const type = Object.hasOwn(SEALS, seal.type) ? SEALS[seal.type] : undefined
   if (type === undefined) {
@@ -115,7 +120,9 @@ export async function accessToSeal(seal: Seal, config: string): Promise<SealAcce
   const stanza = new Stanza(seal.type, config)
   complete(stanza, type, seal)
   const { routes, check, isKeyOfSnapshot = false, env = {} } = await type.connect(stanza, seal)
-  const secrets = type.secrets.map((name) => String(stanza.fileOf(name) ?? stanza.get(name)).trim())
+  const secrets = type.secrets.map((name) =>
+    String(stanza.getFile(name) ?? stanza.get(name)).trim(),
+  )
   return {
     type: seal.type,
     settings: Object.fromEntries(stanza.settings),
@@ -169,7 +176,7 @@ function connectAzure(stanza: Stanza): Connection {
     throw new Error(`environment of the seal "${stanza.type}" must be one of ${known}`)
   }
   const vault = `${stanza.get('vault_name')}.${stanza.get('resource') || domain}`
-  return { routes: [vault, login].map(routeTo) }
+  return { routes: [vault, login].map(parseRoute) }
 }
 
 /** The credentials are in the configuration file of the `oci` command, which names a key file. */
@@ -182,7 +189,7 @@ function connectOci(stanza: Stanza): Connection {
   })
   stanza.set('auth_type_api_key', 'true', 'is true: the server cannot reach the metadata service')
   return {
-    routes: ['crypto_endpoint', 'management_endpoint'].map((name) => routeTo(stanza.get(name))),
+    routes: ['crypto_endpoint', 'management_endpoint'].map((name) => parseRoute(stanza.get(name))),
     env: { OCI_CONFIG_FILE: stanza.addFile('config', Buffer.from(config)) },
   }
 }
@@ -192,12 +199,12 @@ function connectOci(stanza: Stanza): Connection {
  * so that the text may be written to disk.
  */
 export function withoutSealSecrets(config: string): string {
-  const secrets = sealsIn(config).flatMap((seal) =>
-    scalarsIn([seal])
+  const secrets = listSealStanzas(config).flatMap((seal) =>
+    listScalars([seal])
       .filter(({ name }) => SEALS[seal.name]?.secrets.includes(name))
       .map(({ value }) => String(value))
-      .filter((value) => !/^(env|file):\/\/|^\/.*\.\w+$/.test(textOf(value))),
+      .filter((value) => !/^(env|file):\/\/|^\/.*\.\w+$/.test(unquoteHcl(value))),
   )
-  const filler = (value: string) => `"${textOf(value).replaceAll(/[^=]/g, 'a')}"`
+  const filler = (value: string) => `"${unquoteHcl(value).replaceAll(/[^=]/g, 'a')}"`
   return secrets.reduce((text, value) => text.replaceAll(value, filler(value)), config)
 }

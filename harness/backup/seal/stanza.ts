@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { isTrue } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { isBlock, readHcl, type Setting, textOf, type Value } from '../../lib/hcl.ts'
-import { messageOf } from '../../lib/until.ts'
+import { isBlock, readHcl, type Setting, unquoteHcl, type Value } from '../../lib/hcl.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import type { Route } from './relay.ts'
 
 /** The folder for the seal's files, on the isolated server's tmpfs. */
@@ -23,12 +23,14 @@ export class Stanza {
    */
   constructor(type: string, config: string) {
     this.type = type
-    const all = sealsIn(config).filter(({ name }) => name === type)
+    const all = listSealStanzas(config).filter(({ name }) => name === type)
     // During a seal migration, the old seal is still there as a disabled one.
     const isEnabled = ({ value }: Setting) =>
-      !settingsOf(value).some((each) => each.name === 'disabled' && isTrue(plain(each.value)))
+      !listBlockSettings(value).some(
+        (each) => each.name === 'disabled' && isTrue(plain(each.value)),
+      )
     const chosen = all.find(isEnabled) ?? all[0]
-    for (const { name, value } of chosen ? settingsOf(chosen.value) : []) {
+    for (const { name, value } of chosen ? listBlockSettings(chosen.value) : []) {
       this.settings.set(name, plain(value))
     }
     if (isTrue(this.settings.get('disabled')))
@@ -38,11 +40,11 @@ export class Stanza {
   /** Returns a setting's value, or the content of its `file://`. Returns `''` if it is unset. */
   get(name: string): string {
     const value = this.settings.get(name) ?? ''
-    return value.startsWith('file://') ? String(this.fileOf(name)).trim() : value
+    return value.startsWith('file://') ? String(this.getFile(name)).trim() : value
   }
 
   /** Returns the content of the file that a setting names, after `copyFile`. */
-  fileOf(name: string): Buffer | undefined {
+  getFile(name: string): Buffer | undefined {
     return this.files.get(this.settings.get(name)?.replace(/^file:\/\//, '') ?? '')
   }
 
@@ -83,7 +85,9 @@ export class Stanza {
       return readFileSync(path)
     } catch (cause) {
       // A value that is not a path may be the secret itself.
-      const why = /^[\w./~ -]+$/.test(path) ? markForeign(messageOf(cause)) : 'it is not a path'
+      const why = /^[\w./~ -]+$/.test(path)
+        ? markForeign(getErrorMessage(cause))
+        : 'it is not a path'
       throw new Error(
         `${name} of the seal "${this.type}" cannot be read: ${why}. Copy the file from a server, or run the test there`,
       )
@@ -92,17 +96,18 @@ export class Stanza {
 }
 
 /** Returns the `seal` stanzas of a configuration. The name of each is its type. */
-export const sealsIn = (config: string): readonly Setting[] =>
+export const listSealStanzas = (config: string): readonly Setting[] =>
   readHcl(config)
     .filter(({ name }) => name === 'seal')
-    .flatMap(({ value }) => settingsOf(value))
+    .flatMap(({ value }) => listBlockSettings(value))
 
-const settingsOf = (value: Value): readonly Setting[] => (isBlock(value) ? value.settings : [])
+const listBlockSettings = (value: Value): readonly Setting[] =>
+  isBlock(value) ? value.settings : []
 
 /** Servers read each setting of a seal as a string. */
 function plain(value: Value): string {
   if (typeof value !== 'string') return isBlock(value) ? '' : value.map(plain).join(',')
-  return /^<<.*\n([\s\S]*\n).*$/.exec(value)?.[1] ?? textOf(value)
+  return /^<<.*\n([\s\S]*\n).*$/.exec(value)?.[1] ?? unquoteHcl(value)
 }
 
 /** What the isolated server needs for a seal, besides the stanza. */

@@ -7,17 +7,17 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import type { Seal } from '../../cluster/snapshot/snapshot.ts'
 import { isTrue } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { OWN_PORTS } from '../isolated-server.ts'
 import { RestoreFailed } from '../restore.ts'
-import { routeTo } from './relay.ts'
+import { parseRoute } from './relay.ts'
 import type { Connection, Stanza } from './stanza.ts'
 
 const LOOPBACK = /^(localhost|127\.[\d.]+)$/
 
 /** Connects to a transit seal, whose key is in another Vault. */
 export function connectTransit(stanza: Stanza, { keyIds }: Seal): Connection {
-  const route = routeTo(stanza.get('address'))
+  const route = parseRoute(stanza.get('address'))
   const url = new URL(route.url)
   stanza.set('disable_renewal', 'true', 'is true: the test must not extend your token')
   const [version = '1'] = /\d+$/.exec(keyIds[0] ?? '') ?? []
@@ -39,7 +39,7 @@ async function checkKey(stanza: Stanza, address: URL, version: string): Promise<
   const key = `the transit key ${path} at ${address.origin}`
   const ciphertext = `vault:v${version}:${Buffer.alloc(48).toString('base64')}`
   const { status, says } = await decrypt(stanza, address, ciphertext).catch((cause) => {
-    throw new Error(`${key} cannot be used: ${messageOf(cause)}`, { cause })
+    throw new Error(`${key} cannot be used: ${getErrorMessage(cause)}`, { cause })
   })
   if (/message authentication failed|failed to RSA decrypt/.test(says)) return
   if (says.includes('encryption key not found')) {
@@ -71,9 +71,9 @@ async function decrypt(stanza: Stanza, address: URL, ciphertext: string) {
       'X-Vault-Token': stanza.get('token'),
       'X-Vault-Namespace': stanza.get('namespace'),
     },
-    ca: stanza.fileOf('tls_ca_cert'),
-    cert: stanza.fileOf('tls_client_cert'),
-    key: stanza.fileOf('tls_client_key'),
+    ca: stanza.getFile('tls_ca_cert'),
+    cert: stanza.getFile('tls_client_cert'),
+    key: stanza.getFile('tls_client_key'),
     ...(name && { servername: name }),
     checkServerIdentity: (host: string, certificate: PeerCertificate) =>
       checkServerIdentity(name || host, certificate),

@@ -18,7 +18,7 @@ export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test
 export const KEY_SHARES_SECRET = 'vault-recovery-keys'
 
 /** Returns the name of the replication bucket in the second region. S3 allows 63 characters. */
-export const replicaOf = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
+export const nameReplicaBucket = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
 
 const settings = (endpoint: string, region: string) => ({
   endpoint,
@@ -29,21 +29,24 @@ const settings = (endpoint: string, region: string) => ({
 })
 
 /** Makes an SDK client disposable, so that `using` closes its connections. */
-const closing = <Client extends { destroy(): void }>(client: Client): Client & Disposable =>
+const makeDisposable = <Client extends { destroy(): void }>(client: Client): Client & Disposable =>
   Object.assign(client, { [Symbol.dispose]: () => client.destroy() })
 
 /** Creates a KMS client for the URL `endpoint`. The SDK is imported lazily: that takes 0.2 s. */
-export async function kmsClient(
+export async function createKmsClient(
   endpoint: string,
   region = REGION,
 ): Promise<KMSClient & Disposable> {
   const { KMSClient } = await import('@aws-sdk/client-kms')
-  return closing(new KMSClient(settings(endpoint, region)))
+  return makeDisposable(new KMSClient(settings(endpoint, region)))
 }
 
-export async function s3Client(endpoint: string, region = REGION): Promise<S3Client & Disposable> {
+export async function createS3Client(
+  endpoint: string,
+  region = REGION,
+): Promise<S3Client & Disposable> {
   const { S3Client } = await import('@aws-sdk/client-s3')
-  return closing(
+  return makeDisposable(
     new S3Client({
       ...settings(endpoint, region),
       forcePathStyle: true,
@@ -55,12 +58,12 @@ export async function s3Client(endpoint: string, region = REGION): Promise<S3Cli
   )
 }
 
-export async function secretsClient(
+export async function createSecretsClient(
   endpoint: string,
   region = REGION,
 ): Promise<SecretsManagerClient & Disposable> {
   const { SecretsManagerClient } = await import('@aws-sdk/client-secrets-manager')
-  return closing(new SecretsManagerClient(settings(endpoint, region)))
+  return makeDisposable(new SecretsManagerClient(settings(endpoint, region)))
 }
 
 /**
@@ -73,13 +76,13 @@ export async function prepareAccount(
   hasSecondRegion = false,
 ): Promise<string> {
   const { CreateKeyCommand, ReplicateKeyCommand } = await import('@aws-sdk/client-kms')
-  using kms = await kmsClient(endpoint)
+  using kms = await createKmsClient(endpoint)
   const { KeyMetadata } = await kms.send(new CreateKeyCommand({ MultiRegion: hasSecondRegion }))
   const KeyId = KeyMetadata?.KeyId ?? ''
   const regions = [prepareRegion(endpoint, REGION, names, KeyId)]
   if (hasSecondRegion) {
     await kms.send(new ReplicateKeyCommand({ KeyId, ReplicaRegion: REPLICA_REGION }))
-    const replica = { ...names, bucket: replicaOf(names.bucket) }
+    const replica = { ...names, bucket: nameReplicaBucket(names.bucket) }
     regions.push(prepareRegion(endpoint, REPLICA_REGION, replica, KeyId))
   }
   await Promise.all(regions)
@@ -94,8 +97,8 @@ async function prepareRegion(
 ) {
   const { CreateAliasCommand, CreateKeyCommand } = await import('@aws-sdk/client-kms')
   const { CreateBucketCommand, PutBucketVersioningCommand } = await import('@aws-sdk/client-s3')
-  using kms = await kmsClient(endpoint, region)
-  using s3 = await s3Client(endpoint, region)
+  using kms = await createKmsClient(endpoint, region)
+  using s3 = await createS3Client(endpoint, region)
   const { KeyMetadata } = await kms.send(new CreateKeyCommand({}))
   for (const [AliasName, TargetKeyId] of [
     [kmsAlias, sealKey],
@@ -115,7 +118,7 @@ async function prepareRegion(
 /** Deletes all versions of all objects. */
 export async function emptyBucket(endpoint: string, bucket: string): Promise<void> {
   const { DeleteObjectCommand, ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
-  using s3 = await s3Client(endpoint)
+  using s3 = await createS3Client(endpoint)
   const at = { Bucket: bucket }
   const { Versions = [], DeleteMarkers = [] } = await s3.send(new ListObjectVersionsCommand(at))
   for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
@@ -130,15 +133,15 @@ export async function emptyBucket(endpoint: string, bucket: string): Promise<voi
 export async function copyBackups(endpoint: string, bucket: string, until: Date): Promise<void> {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
   const { CopyObjectCommand, ListObjectsV2Command } = await import('@aws-sdk/client-s3')
-  using kms = await kmsClient(endpoint, REPLICA_REGION)
-  using s3 = await s3Client(endpoint, REPLICA_REGION)
+  using kms = await createKmsClient(endpoint, REPLICA_REGION)
+  using s3 = await createS3Client(endpoint, REPLICA_REGION)
   const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId: BACKUP_KEY }))
   const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: bucket }))
   for (const { Key, LastModified } of Contents) {
     if (LastModified === undefined || LastModified > until) continue
     await s3.send(
       new CopyObjectCommand({
-        Bucket: replicaOf(bucket),
+        Bucket: nameReplicaBucket(bucket),
         Key,
         CopySource: `${bucket}/${Key}`,
         ServerSideEncryption: 'aws:kms',
@@ -173,14 +176,14 @@ export async function createZone(
   )
   await callRoute53(
     endpoint,
-    `hostedzone/${idOf(zone)}/rrset/`,
+    `hostedzone/${parseZoneId(zone)}/rrset/`,
     `<ChangeResourceRecordSetsRequest xmlns="${XMLNS}"><ChangeBatch><Changes>${changes.join('')}</Changes></ChangeBatch></ChangeResourceRecordSetsRequest>`,
   )
 }
 
 /** Returns the A records of the zone. LocalStack stores them but serves no DNS queries. */
 export async function readZone(endpoint: string): Promise<readonly DnsRecord[]> {
-  const id = idOf(await callRoute53(endpoint, 'hostedzone'))
+  const id = parseZoneId(await callRoute53(endpoint, 'hostedzone'))
   const sets = (await callRoute53(endpoint, `hostedzone/${id}/rrset`)).split('<ResourceRecordSet>')
   return sets.flatMap((set) => {
     const value = (tag: string) => new RegExp(`<${tag}>([^<]*)<`).exec(set)?.[1] ?? ''
@@ -189,7 +192,7 @@ export async function readZone(endpoint: string): Promise<readonly DnsRecord[]> 
   })
 }
 
-const idOf = (xml: string): string => /<Id>\/hostedzone\/(\w+)</.exec(xml)?.[1] ?? ''
+const parseZoneId = (xml: string): string => /<Id>\/hostedzone\/(\w+)</.exec(xml)?.[1] ?? ''
 
 const XMLNS = 'https://route53.amazonaws.com/doc/2013-04-01/'
 
@@ -210,7 +213,7 @@ async function callRoute53(endpoint: string, path: string, body?: string): Promi
 export const AWS_PORT = 4566
 
 /** Returns the environment variables of the LocalStack container. */
-export const localStackSettings = ({
+export const buildLocalStackEnvironment = ({
   secondRegion,
 }: {
   readonly secondRegion?: boolean | undefined

@@ -5,7 +5,7 @@ import { AWS_PORT, CREDENTIALS, REGION } from './aws.ts'
  * CLI, and a file from which `runbook/bin/aws` restores the CLI's variables.
  * @param host the host name of LocalStack
  */
-export function instanceRoleOf(host: string) {
+export function buildInstanceRole(host: string) {
   const url = `http://${host}:${AWS_PORT}`
   const server = {
     AWS_KMS_ENDPOINT: url,

@@ -25,16 +25,16 @@ export const damageObject = (
     const path = join(folder, 'copy')
     const old = await s3.send(new GetObjectCommand(at))
     await writeFile(path, old.Body as Readable)
-    const oldSum = await sha256Of(path)
+    const oldSum = await computeFileSha256(path)
     await using file = await open(path, 'r+')
     await damage(file, (await file.stat()).size)
-    const sum = checksum === 'updated' ? await sha256Of(path) : oldSum
+    const sum = checksum === 'updated' ? await computeFileSha256(path) : oldSum
     const Metadata = JSON.parse(JSON.stringify(old.Metadata ?? {}).replaceAll(oldSum, sum))
     const content = { Body: createReadStream(path), ContentLength: (await file.stat()).size }
     return (await s3.send(new PutObjectCommand({ ...at, ...content, Metadata }))).VersionId
   })
 
-async function sha256Of(path: string): Promise<string> {
+async function computeFileSha256(path: string): Promise<string> {
   const hash = createHash('sha256')
   for await (const chunk of createReadStream(path)) hash.update(chunk)
   return hash.digest('hex')

@@ -8,7 +8,7 @@ export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS
 export const SNAPSHOT_NAME = /\.snap(shot)?(\.(gz|zst|xz|bz2|gpg|age|enc|tmp|part|partial|new))*$/i
 
 /** Describes a file that is not a plain snapshot. */
-export type Kind = {
+export type FileKind = {
   /** Completes the sentence "it is …", and may end with a hint. */
   readonly is: string
   /** A command that unpacks or decrypts the file, from stdin to stdout. */
@@ -54,13 +54,13 @@ const AGE = {
 } as const
 
 /** Whether a path is characteristic of a server's data folder, with file or Raft storage. */
-export const isOfDataFolder = (path: string): boolean =>
+export const isDataFolderFile = (path: string): boolean =>
   /(^|\/)(core\/_keyring|raft\/raft\.db)$/.test(path)
 
 export const DATA_FOLDER =
   "a copy of a server's data folder, and only Raft snapshots can be tested. Test the copy by starting a server on it, or back up with: vault operator raft snapshot save"
 
-type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<Kind, 'is'>>]
+type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<FileKind, 'is'>>]
 
 /** Other files that backup jobs produce, recognized by their first bytes in hex. */
 const BINARIES: readonly Row[] = [
@@ -160,7 +160,7 @@ const TEXTS: readonly Row[] = [
  * like snapshots.
  * @param head the first bytes of the file
  */
-export function kindOf(head: Buffer, name = ''): Kind {
+export function detectFileKind(head: Buffer, name = ''): FileKind {
   const hex = head.toString('hex')
   const text = head.toString().trim()
   const kind =

@@ -8,9 +8,9 @@ import {
   forgeSnapshot,
   forgeTar,
 } from '../../../tests/support/forged-snapshot.ts'
-import { field, varint } from '../../lib/protobuf.ts'
-import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
-import { inNewFolder, savedAtOf, unpack } from './unpack.ts'
+import { encodeField, encodeVarint } from '../../lib/protobuf.ts'
+import { describeKeys, describeNonSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
+import { inNewFolder, readSavedAt, unpack } from './unpack.ts'
 
 /** `FUZZ_RUNS=3000` searches longer, with a new seed. */
 const { FUZZ_RUNS } = process.env
@@ -20,7 +20,7 @@ const SEARCH = FUZZ_RUNS ? { numRuns: Number(FUZZ_RUNS) } : { numRuns: 60, seed:
 const inspect = (file: Buffer): Promise<readonly Snapshot[]> =>
   inNewFolder((folder) =>
     Array.fromAsync(unpack('a.snap', Readable.from([file]), folder), (item) =>
-      item.content ? readSnapshot(item.content) : noSnapshot(item.is),
+      item.content ? readSnapshot(item.content) : describeNonSnapshot(item.is),
     ),
   )
 
@@ -28,7 +28,7 @@ const inspect = (file: Buffer): Promise<readonly Snapshot[]> =>
 const OF_RUNTIME = /Cannot (read|destructure)|is not (a function|iterable)|call stack|\n\s+at /
 
 async function expectClearResult(file: Buffer): Promise<void> {
-  expect(savedAtOf(file)).not.toBeNaN()
+  expect(readSavedAt(file)).not.toBeNaN()
   for (const { problem = '', version = '1.0.0', seal, peers } of await inspect(file)) {
     expect(problem).not.toMatch(OF_RUNTIME)
     expect(problem.length).toBeLessThan(2000)
@@ -60,11 +60,11 @@ const entry = fc.oneof(
   fc
     .oneof(
       bytes(),
-      word.map((id) => field(5, field(3, id))),
+      word.map((id) => encodeField(5, encodeField(3, id))),
     )
     .map((value) => forgeEntry('core/hsm/barrier-unseal-keys', value)),
 )
-const hugeLength = fc.maxSafeNat().map((length) => Buffer.from(varint(length)))
+const hugeLength = fc.maxSafeNat().map((length) => Buffer.from(encodeVarint(length)))
 const state = fc
   .array(fc.oneof({ arbitrary: entry, weight: 20 }, bytes(), hugeLength), { maxLength: 5 })
   .map((entries) => Buffer.concat(entries))
@@ -151,7 +151,7 @@ test.each<[string, () => Buffer, RegExp]>([
     withEntry('core/seal-config', '{"type":"shamir","secret_threshold":1e9}'),
     /seal-config has invalid/,
   ],
-  ['an entry of 1 TB', () => forgeSnapshot(Buffer.from(varint(2 ** 40))), /invalid entry/],
+  ['an entry of 1 TB', () => forgeSnapshot(Buffer.from(encodeVarint(2 ** 40))), /invalid entry/],
   ['a length without an end', () => stored(Buffer.alloc(MB, 255)), /invalid entry/],
   ['a huge meta.json', () => stored(small, { a: 'a'.repeat(2 * MB) }), /meta.json is too large/],
   [

@@ -10,7 +10,7 @@ import tar from 'tar-stream'
 import { describe, expect, test } from 'vitest'
 import { removeMarks } from '../../lib/foreign-text.ts'
 import { compareVersions } from '../vault/products.ts'
-import { noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
+import { describeNonSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
 import { inNewFolder, unpack } from './unpack.ts'
 
 const fixture = (name: string) =>
@@ -26,7 +26,7 @@ async function read(content: Buffer): Promise<Snapshot> {
       if (item.content !== undefined) return readSnapshot(item.content)
       others.push(item.is)
     }
-    return noSnapshot(others[0] as string)
+    return describeNonSnapshot(others[0] as string)
   })
 }
 

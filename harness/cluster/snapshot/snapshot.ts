@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { fieldsOf, type Span, spanAt, varintAt } from '../../lib/protobuf.ts'
-import { messageOf } from '../../lib/until.ts'
+import { decodeFields, decodeSpan, decodeVarint, type Span } from '../../lib/protobuf.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import type { Amounts } from '../../verdict/record/amounts.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import { compareVersions } from '../vault/products.ts'
 import { Budget } from './budget.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
-import { type Content, isOfSystem, peek, readTar, run } from './unpack.ts'
+import { type Content, isIoError, peek, pipeThroughProgram, readTar } from './unpack.ts'
 
 /**
  * The unencrypted facts in a Raft snapshot, which can be read without a server. Their format is
@@ -66,7 +66,7 @@ type StoredMount = {
 }
 
 /** Returns the result for a file that is not a snapshot. `problem` says what the file is. */
-export const noSnapshot = (problem: string): Snapshot => {
+export const describeNonSnapshot = (problem: string): Snapshot => {
   return {
     problem,
     peers: [],
@@ -101,19 +101,20 @@ class Malformed extends Error {
 export async function readSnapshot(content: Content): Promise<Snapshot> {
   const [head, all] = await peek(content)
   const files: Files = new Map()
-  const state = new State()
+  const state = new StateParser()
   let warning: string | undefined
   let problem: string | undefined
   let isTruncated = false
   try {
     problem = await readArchive(all, files, state)
   } catch (error) {
-    if (isOfSystem(error)) throw error
-    if (error instanceof OfConsul) return { ...noSnapshot(error.message), isOfConsul: true }
-    const hasMore = messageOf(error).includes('trailing garbage')
+    if (isIoError(error)) throw error
+    if (error instanceof OfConsul)
+      return { ...describeNonSnapshot(error.message), isOfConsul: true }
+    const hasMore = getErrorMessage(error).includes('trailing garbage')
     if (hasMore) warning = 'log output of the job at its end: remove "2>&1" from the job'
     else problem = describeDamage(error as Error, head)
-    isTruncated = ENDS_EARLY.test(messageOf(error))
+    isTruncated = ENDS_EARLY.test(getErrorMessage(error))
   }
   problem ??= findDamage(files)
   const ofFile = {
@@ -134,7 +135,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     }
   } catch (error) {
     if (!(error instanceof Malformed)) throw error
-    return { ...noSnapshot(problem ?? describeForgery(error.message)), ...ofFile }
+    return { ...describeNonSnapshot(problem ?? describeForgery(error.message)), ...ofFile }
   }
 }
 
@@ -152,13 +153,13 @@ class OfConsul extends Error {
 async function readArchive(
   content: Content,
   files: Files,
-  state: State,
+  state: StateParser,
 ): Promise<string | undefined> {
   let failure: unknown
   const budget = new Budget(MAX_PART_BYTES)
   const unpacked = async function* () {
     try {
-      yield* run('gzip -dc', budget.countPacked(content))
+      yield* pipeThroughProgram('gzip -dc', budget.countPacked(content))
     } catch (error) {
       failure = error // thrown later, so that the members before the damage are still read
     }
@@ -253,7 +254,7 @@ const INVALID_ENTRY = 'state.bin has an invalid entry'
 const VERSION = /^v?\d{1,4}\.\d{1,4}\.\d{1,4}([+~-][\w.+~-]{1,60})?$/
 
 /** Parses `state.bin`, a stream of key-value pairs in protobuf. The keys are not encrypted. */
-class State {
+class StateParser {
   #unread: Buffer[] = []
   /** The bytes still missing from the current entry. Its chunks are joined once they are there. */
   #missingBytes = 0
@@ -273,12 +274,12 @@ class State {
     if (this.#missingBytes > 0) return
     const buffer = Buffer.concat(this.#unread)
     let at = 0
-    for (let entry = spanAt(buffer, at); entry; entry = spanAt(buffer, at)) {
+    for (let entry = decodeSpan(buffer, at); entry; entry = decodeSpan(buffer, at)) {
       this.#add(buffer, entry)
       at = entry.end
     }
     const rest = buffer.subarray(at)
-    const length = varintAt(rest, 0)?.number ?? (rest.length < 10 ? 0 : Infinity)
+    const length = decodeVarint(rest, 0)?.number ?? (rest.length < 10 ? 0 : Infinity)
     this.#unread = rest.length > 0 ? [rest] : []
     this.#missingBytes = length - rest.length
     if (length > LONGEST_ENTRY) this.#defect = INVALID_ENTRY
@@ -298,13 +299,13 @@ class State {
    */
   #add(buffer: Buffer, entry: Span): void {
     this.#size.entries++
-    const name = spanAt(buffer, entry.start + 1)
+    const name = decodeSpan(buffer, entry.start + 1)
     if (name === undefined || name.end > Math.min(entry.end, name.start + LONGEST_KEY)) {
       this.#defect = INVALID_ENTRY
       return
     }
     const key = buffer.toString('utf8', name.start, name.end)
-    const valueStart = Math.min(spanAt(buffer, name.end + 1)?.start ?? entry.end, entry.end)
+    const valueStart = Math.min(decodeSpan(buffer, name.end + 1)?.start ?? entry.end, entry.end)
     const [prefix, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)\/?/.exec(key) ?? []
     if (prefix !== undefined && id !== undefined) {
       if (!this.#mounts.has(id)) this.#countName(key)
@@ -346,7 +347,7 @@ class State {
     const readConfig = (key: string) => parse(key, system.get(key), SealConfig)
     const seal = readConfig('core/seal-config')
     const keys = system.has('core/recovery-config') ? readConfig('core/recovery-config') : seal
-    const keyIds = keyIdsOf(system.get('core/hsm/barrier-unseal-keys'))
+    const keyIds = readSealKeyIds(system.get('core/hsm/barrier-unseal-keys'))
     if (keyIds.join().length > 8192) throw new Malformed('the ID of its seal key is too long')
     const versions = below('core/versions/')
     if (versions.length > 1000 || !versions.every((version) => VERSION.test(version))) {
@@ -417,16 +418,16 @@ export function describeKeys({ type, threshold, shares, keyIds }: Seal): string 
 }
 
 /** Returns the ciphertexts of a sealed value. With multi-seal, Vault stores one for each seal. */
-export function sealedValuesOf(sealed: Buffer): readonly Buffer[] {
+export function splitSealedValues(sealed: Buffer): readonly Buffer[] {
   const prefix = 'multiwrapvalue:1'
   return sealed.toString('latin1').startsWith(prefix)
-    ? fieldsOf(sealed.subarray(prefix.length + 4), 2)
+    ? decodeFields(sealed.subarray(prefix.length + 4), 2)
     : [sealed]
 }
 
 /** Returns the IDs of the KMS keys that encrypted a value. */
-const keyIdsOf = (sealed: Buffer = Buffer.alloc(0)): readonly string[] =>
-  sealedValuesOf(sealed)
-    .flatMap((value) => fieldsOf(value, 5))
-    .flatMap((keyInfo) => fieldsOf(keyInfo, 3))
+const readSealKeyIds = (sealed: Buffer = Buffer.alloc(0)): readonly string[] =>
+  splitSealedValues(sealed)
+    .flatMap((value) => decodeFields(value, 5))
+    .flatMap((keyInfo) => decodeFields(keyInfo, 3))
     .map(String)

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { callDrill } from '../../../tests/support/call-drill.ts'
-import { hostProgram } from '../../lib/packages/host-programs.ts'
+import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { FileKeys } from './file-kinds.ts'
 import { unpack } from './unpack.ts'
@@ -60,7 +60,7 @@ describe.each([[[]], [['--armor']]])('a file of age %j', (form) => {
   )
   const recipient = 'age1s6tu8fvhafshg92l7y2qj6szaxh88dpwgdumzcwd4kt9lh4w3p6qfra0um'
   const encrypt = async () =>
-    execFileSync(await hostProgram('age'), [...form, '--recipient', recipient, SNAPSHOT])
+    execFileSync(await ensureHostProgram('age'), [...form, '--recipient', recipient, SNAPSHOT])
 
   test('is decrypted with its identity', async () => {
     expect(await open(await encrypt(), { identity })).toEqual([readFileSync(SNAPSHOT)])

@@ -11,17 +11,23 @@ import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zl
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { hostProgram } from '../../lib/packages/host-programs.ts'
+import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { Budget, LimitExceeded } from './budget.ts'
-import { DATA_FOLDER, type FileKeys, isOfDataFolder, type Kind, kindOf } from './file-kinds.ts'
+import {
+  DATA_FOLDER,
+  detectFileKind,
+  type FileKeys,
+  type FileKind,
+  isDataFolderFile,
+} from './file-kinds.ts'
 
 export type Content = AsyncIterable<Buffer>
 
 /** A file that may be a backup. */
-export type Source = {
+export type BackupSource = {
   readonly name: string
   /** When the file was written, as Unix time in milliseconds. */
   readonly at: number
@@ -39,12 +45,12 @@ export type Source = {
 }
 
 /** A file or archive member. A snapshot has `content`; anything else is described by `is`. */
-export type Item = {
+export type UnpackedItem = {
   /** A member of an archive is named like `backup.zip: vault.db`. */
   readonly name: string
 } & (
   | { readonly content: Content; readonly isPacked: boolean; readonly is?: never }
-  | (Pick<Kind, 'is' | 'isLocked'> & { readonly content?: never })
+  | (Pick<FileKind, 'is' | 'isLocked'> & { readonly content?: never })
 )
 
 /**
@@ -58,7 +64,7 @@ export async function* unpack(
   content: Content,
   folder: string,
   keys: FileKeys = {},
-): AsyncGenerator<Item> {
+): AsyncGenerator<UnpackedItem> {
   const budget = new Budget(FREE_BYTES)
   try {
     yield* unpackLayer(name, budget.countPacked(content), { folder, keys, budget, depth: 0 })
@@ -86,12 +92,16 @@ type Layer = {
   readonly depth: number
 }
 
-async function* unpackLayer(name: string, content: Content, layer: Layer): AsyncGenerator<Item> {
+async function* unpackLayer(
+  name: string,
+  content: Content,
+  layer: Layer,
+): AsyncGenerator<UnpackedItem> {
   const { folder, keys, budget, depth } = layer
   if (depth > MAX_LAYERS) throw new LimitExceeded(`the file has more than ${MAX_LAYERS} layers`)
   if (name.length > MAX_NAME_LENGTH) throw new LimitExceeded('the name of a member is too long')
   const [head, all] = await peek(content)
-  const unpacked = startOfGzip(head)
+  const unpacked = gunzipHead(head)
   const inner = { ...layer, depth: depth + 1 }
   const inside = (next: Content, member = '') =>
     unpackLayer(`${name}${member && `: ${member}`}`, budget.countUnpacked(next), inner)
@@ -100,18 +110,18 @@ async function* unpackLayer(name: string, content: Content, layer: Layer): Async
     yield { name, content: all, isPacked: depth > 0 }
   } else if (isSnapshot(head)) {
     budget.spend(PROGRAM_BYTES)
-    yield { name, content: through(createGzip(), all), isPacked: true }
+    yield { name, content: pipeInto(createGzip(), all), isPacked: true }
   } else if (isTar(head) || isZip(head)) {
     try {
       const members = isTar(head)
         ? unpackTar(all, inside)
         : unpackZip(name, await save(all, folder), inside)
-      yield* withoutDataFiles(name, members)
+      yield* collapseDataFolder(name, members)
     } catch (error) {
-      if (isOfSystem(error) || error instanceof LimitExceeded) throw error
+      if (isIoError(error) || error instanceof LimitExceeded) throw error
       yield {
         name,
-        is: `an archive that is truncated or damaged: ${messageOf(error)}`,
+        is: `an archive that is truncated or damaged: ${getErrorMessage(error)}`,
         isLocked: false,
       }
     }
@@ -119,18 +129,20 @@ async function* unpackLayer(name: string, content: Content, layer: Layer): Async
     // A name like `a.snap` permits quoting the content. An inner layer must not get that
     // permission, because it may be a decrypted key share.
     const outerName = depth === 0 ? name : ''
-    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head, outerName)
+    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked
+      ? GZIP
+      : detectFileKind(head, outerName)
     const key = withKey && keys[withKey.key]
     const command = key ? withKey.command : kind.command
     const keyMissing = !key && withoutKey && `${is}; ${withoutKey}`
     if (command === undefined) return yield { name, is: keyMissing || is, isLocked }
     budget.spend(PROGRAM_BYTES)
-    const output = run(command, all, key)
+    const output = pipeThroughProgram(command, all, key)
     try {
       yield* inside(output)
     } catch (error) {
-      if (isOfSystem(error) || error instanceof LimitExceeded) throw error
-      const why = keyMissing || `${is}, and cannot be read: ${messageOf(error)}`
+      if (isIoError(error) || error instanceof LimitExceeded) throw error
+      const why = keyMissing || `${is}, and cannot be read: ${getErrorMessage(error)}`
       yield { name, is: why, isLocked: isLocked || error instanceof ProgramMissing }
     } finally {
       await output.return(undefined) // ends the program if its output was not read to the end
@@ -138,11 +150,14 @@ async function* unpackLayer(name: string, content: Content, layer: Layer): Async
   }
 }
 
-const GZIP: Kind = { is: 'compressed', command: 'gzip -dc', isLocked: false }
+const GZIP: FileKind = { is: 'compressed', command: 'gzip -dc', isLocked: false }
 
 /** Reports an archived data folder as one item, instead of thousands of non-snapshot files. */
-async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): AsyncGenerator<Item> {
-  const others: Item[] = []
+async function* collapseDataFolder(
+  name: string,
+  members: AsyncIterable<UnpackedItem>,
+): AsyncGenerator<UnpackedItem> {
+  const others: UnpackedItem[] = []
   for await (const member of members) {
     if (member.content) yield member
     else others.push(member)
@@ -150,20 +165,24 @@ async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): As
       throw new LimitExceeded(`the archive has more than ${MAX_MEMBERS} members`)
     }
   }
-  const isData = others.some((other) => isOfDataFolder(other.name.slice(`${name}: `.length)))
+  const isData = others.some((other) => isDataFolderFile(other.name.slice(`${name}: `.length)))
   yield* isData ? [{ name, is: DATA_FOLDER, isLocked: true }] : others
 }
 
-type Inside = (content: Content, member: string) => AsyncGenerator<Item>
+type Inside = (content: Content, member: string) => AsyncGenerator<UnpackedItem>
 
-async function* unpackTar(content: Content, inside: Inside): AsyncGenerator<Item> {
+async function* unpackTar(content: Content, inside: Inside): AsyncGenerator<UnpackedItem> {
   for await (const entry of readTar(content)) {
     if (entry.header.type === 'file') yield* inside(entry as Content, entry.header.name)
     entry.resume()
   }
 }
 
-async function* unpackZip(name: string, path: string, inside: Inside): AsyncGenerator<Item> {
+async function* unpackZip(
+  name: string,
+  path: string,
+  inside: Inside,
+): AsyncGenerator<UnpackedItem> {
   const zip = await openZip(path)
   for await (const entry of zip.eachEntry()) {
     const { fileName } = entry
@@ -226,34 +245,34 @@ const isZip = (head: Buffer): boolean => head.toString('latin1', 0, 4) === 'PK\x
 export type Packing = { readonly format: string; readonly start: string }
 
 /** Identifies the packing of a file. The digest skips the gzip header, which has a timestamp. */
-export function packingOf(head: Buffer): Packing {
-  const inner = startOfGzip(head)
+export function identifyPacking(head: Buffer): Packing {
+  const inner = gunzipHead(head)
   const start = hash('sha256', Buffer.isBuffer(inner) ? inner.subarray(0, 2048) : head)
   if (inner !== undefined) return { format: inner === 'damaged' ? inner : 'gzip', start }
   if (isTar(head)) return { format: 'tar', start }
-  return { format: isZip(head) ? 'zip' : kindOf(head).is, start }
+  return { format: isZip(head) ? 'zip' : detectFileKind(head).is, start }
 }
 
 /** Whether an error comes from the network or the local disk, so says nothing about the backup. */
-export const isOfSystem = (error: unknown): boolean =>
+export const isIoError = (error: unknown): boolean =>
   /^E(?!RR_)/.test(String((error as NodeJS.ErrnoException).code))
 
 /** Whether these bytes begin a tar archive with the members of a snapshot. */
 const isSnapshot = (head: Buffer): boolean =>
   isTar(head) && /\b(meta\.json|state\.bin)\0/.test(head.toString('latin1', 0, 4096))
 
-/** How many bytes of a file {@link savedAtOf} needs. */
+/** How many bytes of a file {@link readSavedAt} needs. */
 export const HEADER_BYTES = 4096
 
 /** Adds `savedAt` from the first bytes of a file. Read errors surface later, when it is used. */
-export async function withSavedAt(source: Source): Promise<Source> {
+export async function withSavedAt(source: BackupSource): Promise<BackupSource> {
   const read = source.open({ firstBytes: HEADER_BYTES }).then(buffer)
-  return { ...source, savedAt: savedAtOf(await read.catch(() => Buffer.alloc(0))) }
+  return { ...source, savedAt: readSavedAt(await read.catch(() => Buffer.alloc(0))) }
 }
 
 /** Returns when a snapshot was saved, as Unix time in ms, or `undefined` for any other file. */
-export function savedAtOf(head: Buffer): number | undefined {
-  const start = startOfGzip(head)
+export function readSavedAt(head: Buffer): number | undefined {
+  const start = gunzipHead(head)
   if (start === undefined || start === 'damaged' || !isSnapshot(start)) return undefined
   const [, id = 'bolt-snapshot'] = /"ID":"(.*?)"/.exec(start.toString('latin1', 0, 4096)) ?? []
   if (id !== 'bolt-snapshot') return undefined // a snapshot of Consul or Nomad
@@ -262,7 +281,7 @@ export function savedAtOf(head: Buffer): number | undefined {
 }
 
 /** Decompresses the start of a gzip file. Returns `undefined` for other formats. */
-function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
+function gunzipHead(head: Buffer): Buffer | 'damaged' | undefined {
   if (head[0] !== 0x1f || head[1] !== 0x8b) return undefined
   try {
     // Only 8 KiB are decompressed, which limits the output to about 8 MB.
@@ -278,11 +297,11 @@ function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
  */
 export function readTar(content: Content): tar.Extract {
   const ignored = { get: () => null, set: () => {} }
-  return through(Object.defineProperty(tar.extract(), '_paxGlobal', ignored), content)
+  return pipeInto(Object.defineProperty(tar.extract(), '_paxGlobal', ignored), content)
 }
 
 /** Pipes `content` into `stream`, and returns that stream. */
-function through<Stream extends Duplex | tar.Extract>(stream: Stream, content: Content): Stream {
+function pipeInto<Stream extends Duplex | tar.Extract>(stream: Stream, content: Content): Stream {
   pipeline(Readable.from(content), stream as Duplex, () => {}) // `stream` has the error as well
   return stream
 }
@@ -292,13 +311,13 @@ function through<Stream extends Duplex | tar.Extract>(stream: Stream, content: C
  * Unlike Node's zlib, `gzip -dc` returns the whole snapshot despite trailing garbage.
  * @param key is passed to the program on file descriptor 3
  */
-export async function* run(
+export async function* pipeThroughProgram(
   command: string,
   content: Content,
   key?: Secret,
 ): AsyncGenerator<Buffer> {
-  if (command === 'zstd -dc') return yield* through(createZstdDecompress(), content)
-  const [program = '', ...args] = await wordsOf(command)
+  if (command === 'zstd -dc') return yield* pipeInto(createZstdDecompress(), content)
+  const [program = '', ...args] = await buildArgv(command)
   const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] })
   await once(child, 'spawn').catch(() => {
     throw new ProgramMissing(`install ${program}`)
@@ -323,7 +342,7 @@ export async function* run(
     yield* child.stdout
     const [exitCode] = await ended
     if (ofInput !== undefined) throw ofInput
-    if (exitCode !== 0) throw new Error(reasonIn(printed, key))
+    if (exitCode !== 0) throw new Error(readLastError(printed, key))
   } finally {
     child.kill()
   }
@@ -333,14 +352,14 @@ export async function* run(
  * Splits a command into arguments. age needs a path to its identity, but Node's pipes are sockets,
  * which cannot be opened by path. So Bash relays the identity through a real pipe.
  */
-async function wordsOf(command: string): Promise<readonly string[]> {
+async function buildArgv(command: string): Promise<readonly string[]> {
   const [program = '', ...args] = command.split(' ')
   if (program !== 'age') return [program, ...args]
-  return ['bash', '-c', 'exec "$0" "$@" <(cat <&3)', await hostProgram('age'), ...args]
+  return ['bash', '-c', 'exec "$0" "$@" <(cat <&3)', await ensureHostProgram('age'), ...args]
 }
 
 /** Returns the last line of a program's stderr. The key is masked, because age may quote it. */
-function reasonIn(printed: string, key: Secret | undefined): string {
+function readLastError(printed: string, key: Secret | undefined): string {
   const lines = printed.split('\n').filter((line) => line && !line.startsWith('age: report'))
   const secrets = (key?.reveal().split('\n') ?? []).map((line) => new Secret(line.trim()))
   return markForeign(maskSecrets(lines.at(-1) ?? '', secrets))

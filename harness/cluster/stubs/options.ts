@@ -25,7 +25,7 @@ export function readOptions<Name extends string>(
   list: OptionList<Name>,
   until: 'operand' | 'end' = 'end',
 ): Arguments<Name> {
-  const known = spellingsOf(list)
+  const known = indexSpellings(list)
   const options: Partial<Record<Name, string[]>> = {}
   const operands: string[] = []
   const rest = [...args]
@@ -53,7 +53,7 @@ export function readOptions<Name extends string>(
   return { options, operands: [...operands, ...rest] }
 }
 
-function spellingsOf<Name extends string>(list: OptionList<Name>) {
+function indexSpellings<Name extends string>(list: OptionList<Name>) {
   const rows = (Object.entries(list) as [Name, string][]).flatMap(([name, text]) => {
     const option = { name, hasValue: text.endsWith('=') }
     return text.split(/[ =]/).flatMap((spelling) => (spelling ? [[spelling, option] as const] : []))

@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Secret } from '../../lib/secret.ts'
 import type { ConfigSetting } from '../../verdict/record/plan.ts'
-import { adaptConfig, type Sandbox } from './adapt-config.ts'
-import { readUserConfig, titleOf } from './user-config.ts'
+import { adaptConfig, type NodeOverrides } from './adapt-config.ts'
+import { formatSettingTitle, readUserConfig } from './user-config.ts'
 
-const SANDBOX: Sandbox = {
+const SANDBOX: NodeOverrides = {
   product: 'vault',
   version: '2.0.1',
   host: 'b',
@@ -21,7 +21,7 @@ const SANDBOX: Sandbox = {
   seal: { keyId: 'alias/unseal', region: 'us-east-1' },
   audit: { file: '/audit.log' },
 }
-const OPENBAO: Sandbox = {
+const OPENBAO: NodeOverrides = {
   ...SANDBOX,
   product: 'openbao',
   plugin: { folder: '/plugins', command: 'kms', sha256: '0' },
@@ -83,7 +83,7 @@ const flatten = (
 ): { path: string; text: string }[] =>
   settings.flatMap((each) => {
     const path = `${above.path}${each.name.replace('backend', 'storage')}.`
-    const own = { path, text: `${above.text}${titleOf(each)} ${each.value ?? ''}` }
+    const own = { path, text: `${above.text}${formatSettingTitle(each)} ${each.value ?? ''}` }
     return [own, ...flatten(each.settings ?? [], own)]
   })
 

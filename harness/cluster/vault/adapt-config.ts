@@ -1,25 +1,25 @@
-import { textOf } from '../../lib/hcl.ts'
+import { unquoteHcl } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { LOOPBACK } from '../../project/listeners.ts'
 import type { ConfigSetting, Product, Replacement, UserConfig } from '../../verdict/record/plan.ts'
 import { compareVersions, products } from './products.ts'
-import { type TransitSeal, transitSettingsOf } from './transit.ts'
+import { buildTransitSettings, type TransitSeal } from './transit.ts'
 import {
-  allIn,
-  autoUnsealOf,
+  findAutoUnseal,
+  findSettings,
+  findSettingValue,
+  findStorageBlock,
+  flattenSettings,
+  formatSettingTitle,
   IS_TEMPLATE,
   isOpaque,
   type Listener,
-  listenersOf,
-  settingsAt,
-  storageOf,
+  listListeners,
   TEMPLATE,
-  titleOf,
-  valueAt,
 } from './user-config.ts'
 
 /**
- * Adapts the user's server configuration to the sandbox. Only `RULES` and `additionsFor` change
+ * Adapts the user's server configuration to the sandbox. Only `RULES` and `listAdditions` change
  * settings, and each change is reported as a replacement. Everything else is kept, even mistakes.
  */
 
@@ -28,11 +28,11 @@ export type KmsSeal = { readonly keyId: string; readonly region: string }
 /** The auto-unseal of a sandbox. */
 export type AutoUnseal = KmsSeal | TransitSeal
 
-const kmsOf = (seal: AutoUnseal | undefined): KmsSeal | undefined =>
+const asKmsSeal = (seal: AutoUnseal | undefined): KmsSeal | undefined =>
   seal && 'keyId' in seal ? seal : undefined
 
 /** The values that the sandbox imposes on the configuration of one node. */
-export type Sandbox = {
+export type NodeOverrides = {
   readonly product: Product
   readonly version: string
   /** The node's name in `api_addr` and `cluster_addr`. */
@@ -69,11 +69,11 @@ export type Sandbox = {
  */
 export function adaptConfig(
   config: UserConfig,
-  sandbox: Sandbox,
+  sandbox: NodeOverrides,
 ): { readonly text: string; readonly replacements: readonly Replacement[] } {
   const { file } = config
   const replacements: Replacement[] = []
-  const context = { config, sandbox, client: listenersOf(config)[0] as Listener }
+  const context = { config, sandbox, client: listListeners(config)[0] as Listener }
   const adapt = (setting: ConfigSetting, above = '', parent = setting): ConfigSetting[] => {
     const path = `${above}${setting.name === 'backend' ? 'storage' : setting.name}`
     const inside = (block: ConfigSetting) =>
@@ -93,17 +93,21 @@ export function adaptConfig(
     return [{ ...setting, ...inside(setting) }]
   }
   const settings = config.settings.flatMap((each) => adapt(each))
-  for (const [reason, added] of additionsFor(context)) {
+  for (const [reason, added] of listAdditions(context)) {
     settings.push(added)
     replacements.push({ file, setting: added.name, used: show([added]), reason })
   }
-  const template = allIn({ settings }).find(({ value = '' }) => TEMPLATE.test(value))
+  const template = flattenSettings({ settings }).find(({ value = '' }) => TEMPLATE.test(value))
   if (template) throw new WrongInput(`${file}: line ${template.line}: ${IS_TEMPLATE}`)
   const distinct = new Map(replacements.map((each) => [JSON.stringify(each), each]))
   return { text: write(settings), replacements: [...distinct.values()] }
 }
 
-type Context = { readonly config: UserConfig; readonly sandbox: Sandbox; readonly client: Listener }
+type Context = {
+  readonly config: UserConfig
+  readonly sandbox: NodeOverrides
+  readonly client: Listener
+}
 
 /** Returns the replacement for a setting, or `undefined` if the rule does not apply. */
 type Replace = (
@@ -120,7 +124,7 @@ const leaveOutIf =
 
 /** Creates a rule that replaces the value of a setting. */
 const to =
-  (textFor: (sandbox: Sandbox) => string | undefined): Replace =>
+  (textFor: (sandbox: NodeOverrides) => string | undefined): Replace =>
   (setting, { sandbox }) => {
     const text = textFor(sandbox)
     return text === undefined ? undefined : [scalar(setting.name, text)]
@@ -128,16 +132,16 @@ const to =
 
 /** Each row has a pattern for the path of a setting. The first row that applies wins. */
 const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
-  [/^api_addr$/, 'address', to((it) => `${schemeOf(it.hasTls)}${it.host}:${it.port}`)],
+  [/^api_addr$/, 'address', to((it) => `${formatSchemePrefix(it.hasTls)}${it.host}:${it.port}`)],
   [/^cluster_addr$/, 'address', to((it) => `https://${it.host}:${it.clusterPort}`)],
   [/^listener$/, 'address', leaveOutIf(isUnusable)],
-  [/^listener\.(cluster_)?address$/, 'address', listenerAddress],
-  [/^storage\.retry_join$/, 'address', discoveredPeers],
-  [/^storage\.retry_join\.leader_api_addr$/, 'address', leaderAddress],
+  [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
+  [/^storage\.retry_join$/, 'address', expandRetryJoin],
+  [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress],
   [/^storage\.node_id$/, 'node-id', to((it) => it.nodeId)],
   [/^storage\.path$/, 'path', to((it) => it.files.data)],
   [/^(log_file|log_rotate_\w+|pid_file)$/, 'path', leaveOut],
-  [/^audit\.options\.file_path$/, 'path', auditFile],
+  [/^audit\.options\.file_path$/, 'path', adaptAuditFile],
 
   [
     /^listener\.tls_cert_file$|\.leader_client_cert_file$/,
@@ -146,17 +150,17 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   ],
   [/^listener\.tls_key_file$|\.leader_client_key_file$/, 'certificate', to((it) => it.files.key)],
   [/^listener\.tls_client_ca_file$|\.leader_ca_cert_file$/, 'certificate', to((it) => it.files.ca)],
-  [/\.leader_(ca_cert|client_cert|client_key)$/, 'certificate', inlineCertificate],
+  [/\.leader_(ca_cert|client_cert|client_key)$/, 'certificate', adaptInlineCertificate],
   // Every certificate of the sandbox is valid for `localhost`.
   [/\.leader_tls_servername$/, 'certificate', to(() => 'localhost')],
   [/^listener\.tls_(require_and_verify_client_cert|acme_\w+)$/, 'certificate', leaveOutIf(isOn)],
 
   [/^seal$/, 'seal', seal],
-  [/^seal\.region$/, 'seal', to((it) => kmsOf(it.seal)?.region)],
-  [/^seal\.kms_key_id$/, 'seal', to((it) => kmsOf(it.seal)?.keyId)],
+  [/^seal\.region$/, 'seal', to((it) => asKmsSeal(it.seal)?.region)],
+  [/^seal\.kms_key_id$/, 'seal', to((it) => asKmsSeal(it.seal)?.keyId)],
   [/^seal\.(endpoint|role_\w+|shared_creds_\w+|web_identity_\w+)$/, 'seal', leaveOut],
   [/^plugin_directory$/, 'seal', to((it) => it.plugin?.folder)],
-  [/^plugin$/, 'seal', kmsPlugin],
+  [/^plugin$/, 'seal', adaptKmsPlugin],
 
   [/^(plugin\w*|license_\w+|reporting|sentinel)$/, 'outside-service', leaveOut],
   [/^telemetry\.(circonus|dogstatsd|stackdriver|statsd|statsite)_/, 'outside-service', leaveOut],
@@ -166,25 +170,25 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/^\w+$/, 'outside-service', leaveOutIf(isOpaque)],
 
   [/^listener\.(chroot_namespace|redact_\w+|require_request_header)$/, 'clients', leaveOutIf(isOn)],
-  [/^log_level$/, 'logs', quietLog],
+  [/^log_level$/, 'logs', adaptLogLevel],
   [/^disable_mlock$/, 'mlock', mlock],
   [/./, 'secret', leaveOutIf(({ value, settings }) => (value ?? settings) === undefined)],
 ]
 
 /** Lists the settings that the sandbox adds to the user's file, each with its reason. */
-function additionsFor({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
+function listAdditions({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
   const { product, version, plugin, audit } = sandbox
-  const lacks = (name: string) => settingsAt(config, name).length === 0
+  const lacks = (name: string) => findSettings(config, name).length === 0
   const additions: [Replacement['reason'], ConfigSetting][] = []
   // Before 1.20, Vault locks memory by default. Later releases require an explicit setting.
   const locksByDefault = product === 'vault' && compareVersions(version, '1.20') < 0
   const { addsMlock = locksByDefault } = sandbox
   if (addsMlock && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
-  const type = autoUnsealOf(config)?.labels[0] ?? 'awskms'
-  if (plugin !== undefined && kmsOf(sandbox.seal) !== undefined && type !== 'awskms') {
+  const type = findAutoUnseal(config)?.labels[0] ?? 'awskms'
+  if (plugin !== undefined && asKmsSeal(sandbox.seal) !== undefined && type !== 'awskms') {
     const folder = scalar('plugin_directory', plugin.folder)
     if (lacks(folder.name)) additions.push(['seal', folder])
-    additions.push(['seal', pluginBlock(plugin)])
+    additions.push(['seal', buildPluginBlock(plugin)])
   }
   const devices = products[product].auditBy === 'config' ? Object.entries(audit).slice(1) : []
   for (const [name, path] of devices) {
@@ -196,42 +200,44 @@ function additionsFor({ config, sandbox }: Context): [Replacement['reason'], Con
 
 /** Whether a listener is a Unix socket, or an additional listener on a port of the sandbox. */
 function isUnusable(...[setting, { config, sandbox, client }]: Parameters<Replace>): boolean {
-  const other = listenersOf(config).find(({ block }) => block === setting)
+  const other = listListeners(config).find(({ block }) => block === setting)
   if (other === undefined) return true
   const taken = [sandbox.port, sandbox.clusterPort]
   return setting !== client.block && [other.port, other.clusterPort].some((n) => taken.includes(n))
 }
 
-function listenerAddress(...[{ name }, { config, sandbox, client, parent }]: Parameters<Replace>) {
-  const own = listenersOf(config).find(({ block }) => block === parent)
+function adaptListenerAddress(
+  ...[{ name }, { config, sandbox, client, parent }]: Parameters<Replace>
+) {
+  const own = listListeners(config).find(({ block }) => block === parent)
   if (own === undefined || own.isLoopback) return undefined
   const { port, clusterPort } = parent === client.block ? sandbox : own
   return [scalar(name, `${sandbox.ip}:${name === 'address' ? port : clusterPort}`)]
 }
 
-const schemeOf = (hasTls: boolean): string => (hasTls ? 'https://' : 'http://')
+const formatSchemePrefix = (hasTls: boolean): string => (hasTls ? 'https://' : 'http://')
 
 const LEADER = /^(?<scheme>\w+:\/\/)?(?<host>.*?)(?<port>:\d+)?\/?$/
 
-const leaderOf = (join: ConfigSetting) => {
-  const groups = LEADER.exec(valueAt(join, 'leader_api_addr') ?? '')?.groups
+const parseLeaderAddress = (join: ConfigSetting) => {
+  const groups = LEADER.exec(findSettingValue(join, 'leader_api_addr') ?? '')?.groups
   const { scheme = '', host = '', port = '' } = groups ?? {}
   return { scheme, host, port }
 }
 
 /** Expands `auto_join` or a template loop to one block for each node. Drops surplus peers. */
-function discoveredPeers(...[join, context]: Parameters<Replace>) {
+function expandRetryJoin(...[join, context]: Parameters<Replace>) {
   const { sandbox } = context
-  const isAuto = settingsAt(join, 'auto_join').length > 0
+  const isAuto = findSettings(join, 'auto_join').length > 0
   const { scheme, host, port } = isAuto
     ? {
-        scheme: `${valueAt(join, 'auto_join_scheme') ?? 'https'}://`,
+        scheme: `${findSettingValue(join, 'auto_join_scheme') ?? 'https'}://`,
         host: '',
-        port: `:${valueAt(join, 'auto_join_port') ?? 8200}`,
+        port: `:${findSettingValue(join, 'auto_join_port') ?? 8200}`,
       }
-    : leaderOf(join)
+    : parseLeaderAddress(join)
   const isLoop = TEMPLATE.test(host) && sandbox.nameOf?.(host) === undefined
-  if (!isAuto && !isLoop) return host && peerOf(host, context) === undefined ? [] : undefined
+  if (!isAuto && !isLoop) return host && mapHostToPeer(host, context) === undefined ? [] : undefined
   const others = (join.settings ?? []).filter(({ name }) => !/^(auto_join|leader_api)/.test(name))
   return sandbox.peers.map((peer) =>
     block('retry_join', [], [scalar('leader_api_addr', `${scheme}${peer}${port}`), ...others]),
@@ -239,36 +245,38 @@ function discoveredPeers(...[join, context]: Parameters<Replace>) {
 }
 
 /** Points `leader_api_addr` to a sandbox node. A wrong scheme or port is deliberately kept. */
-function leaderAddress(...[{ name }, context]: Parameters<Replace>) {
+function adaptLeaderAddress(...[{ name }, context]: Parameters<Replace>) {
   const { sandbox, client, parent } = context
-  const { scheme, host, port } = leaderOf(parent)
+  const { scheme, host, port } = parseLeaderAddress(parent)
   if (host === sandbox.publicHost) return undefined
   const ownPort = port === `:${client.port}` ? `:${sandbox.port}` : port
-  return [scalar(name, `${scheme}${peerOf(host, context)}${ownPort}`)]
+  return [scalar(name, `${scheme}${mapHostToPeer(host, context)}${ownPort}`)]
 }
 
 /** Maps the user's hosts to nodes, one to one. A name that exists in the sandbox is kept. */
-function peerOf(host: string, { config, sandbox }: Context): string | undefined {
+function mapHostToPeer(host: string, { config, sandbox }: Context): string | undefined {
   const { peers, publicHost, nameOf } = sandbox
   const known = (each: string) =>
     [...peers, publicHost].includes(each) || LOOPBACK.test(each) ? each : nameOf?.(each)
-  const hosts = settingsAt(storageOf(config), 'retry_join').map((join) => leaderOf(join).host)
+  const hosts = findSettings(findStorageBlock(config), 'retry_join').map(
+    (join) => parseLeaderAddress(join).host,
+  )
   const free = peers.filter((peer) => !hosts.map(known).includes(peer))
   const unknown = [...new Set(hosts)].filter((each) => each && known(each) === undefined)
   return known(host) ?? free[unknown.indexOf(host)]
 }
 
 /** Moves the log of a file audit device to the audit disk. Additional devices get numbered files. */
-function auditFile(...[setting, { config, sandbox }]: Parameters<Replace>) {
-  const isFile = ({ value = '' }) => !/^(stdout|discard)$/.test(textOf(value))
-  const files = settingsAt(config, 'audit', 'options', 'file_path').filter(isFile)
+function adaptAuditFile(...[setting, { config, sandbox }]: Parameters<Replace>) {
+  const isFile = ({ value = '' }) => !/^(stdout|discard)$/.test(unquoteHcl(value))
+  const files = findSettings(config, 'audit', 'options', 'file_path').filter(isFile)
   const [usual = 'stdout'] = Object.values(sandbox.audit)
   const i = files.indexOf(setting)
   if (i < 0) return undefined
   return [scalar(setting.name, i === 0 || usual === 'stdout' ? usual : `${usual}.${i + 1}`)]
 }
 
-function inlineCertificate(...[{ name }, { sandbox }]: Parameters<Replace>) {
+function adaptInlineCertificate(...[{ name }, { sandbox }]: Parameters<Replace>) {
   const kind = name === 'leader_ca_cert' ? 'ca' : name === 'leader_client_key' ? 'key' : 'cert'
   return [scalar(`${name}_file`, sandbox.files[kind])]
 }
@@ -277,33 +285,36 @@ function inlineCertificate(...[{ name }, { sandbox }]: Parameters<Replace>) {
 function seal(...[setting, { config, sandbox }]: Parameters<Replace>) {
   const [type] = setting.labels
   if (type === 'shamir') return undefined
-  if (sandbox.seal === undefined || setting !== autoUnsealOf(config)) return []
-  return type === 'awskms' && kmsOf(sandbox.seal) ? undefined : [sealBlock(sandbox.seal)]
+  if (sandbox.seal === undefined || setting !== findAutoUnseal(config)) return []
+  return type === 'awskms' && asKmsSeal(sandbox.seal) ? undefined : [buildSealBlock(sandbox.seal)]
 }
 
-function sealBlock(seal: AutoUnseal): ConfigSetting {
+function buildSealBlock(seal: AutoUnseal): ConfigSetting {
   const [type, settings] =
     'keyId' in seal
       ? ['awskms', { region: seal.region, kms_key_id: seal.keyId }]
-      : ['transit', transitSettingsOf(seal)]
+      : ['transit', buildTransitSettings(seal)]
   const scalars = Object.entries(settings).map(([name, value]) => scalar(name, value))
   return block('seal', [type], scalars)
 }
 
 /** Returns the `seal` stanza of a built-in configuration, which is empty for a Shamir seal. */
-export const sealStanza = (seal: AutoUnseal | undefined): string =>
-  seal === undefined ? '' : `\n${write([sealBlock(seal)])}`
+export const formatSealStanza = (seal: AutoUnseal | undefined): string =>
+  seal === undefined ? '' : `\n${write([buildSealBlock(seal)])}`
 
-function kmsPlugin(...[setting, { sandbox }]: Parameters<Replace>) {
-  return sandbox.plugin && !isOpaque(setting) ? [pluginBlock(sandbox.plugin)] : undefined
+function adaptKmsPlugin(...[setting, { sandbox }]: Parameters<Replace>) {
+  return sandbox.plugin && !isOpaque(setting) ? [buildPluginBlock(sandbox.plugin)] : undefined
 }
 
-const pluginBlock = ({ command, sha256 }: NonNullable<Sandbox['plugin']>): ConfigSetting =>
+const buildPluginBlock = ({
+  command,
+  sha256,
+}: NonNullable<NodeOverrides['plugin']>): ConfigSetting =>
   block('plugin', ['kms', 'awskms'], [scalar('command', command), scalar('sha256sum', sha256)])
 
 /** Sets a quieter log level to `info`, because the drill detects restores in the log. */
-function quietLog({ name, value = '' }: ConfigSetting) {
-  return /^(warn|warning|err|error)$/i.test(textOf(value)) ? [scalar(name, 'info')] : undefined
+function adaptLogLevel({ name, value = '' }: ConfigSetting) {
+  return /^(warn|warning|err|error)$/i.test(unquoteHcl(value)) ? [scalar(name, 'info')] : undefined
 }
 
 /** Disables mlock for Vault, because containers may not lock memory. OpenBao never locks it. */
@@ -314,7 +325,7 @@ function mlock(...[setting, { sandbox }]: Parameters<Replace>) {
 export const NO_MLOCK: ConfigSetting = { name: 'disable_mlock', labels: [], line: 0, value: 'true' }
 
 function isOn({ value = '' }: ConfigSetting): boolean {
-  return !/^(0|f|false|)$/i.test(textOf(value))
+  return !/^(0|f|false|)$/i.test(unquoteHcl(value))
 }
 
 /** Creates a setting. Line 0 means that it is not from the user's file. */
@@ -331,8 +342,8 @@ const write = (settings: readonly ConfigSetting[], indent = ''): string =>
   settings
     .map((each) =>
       each.settings === undefined
-        ? `${indent}${titleOf(each)} = ${each.value}\n`
-        : `${indent}${titleOf(each)} {\n${write(each.settings, `${indent}  `)}${indent}}\n`,
+        ? `${indent}${formatSettingTitle(each)} = ${each.value}\n`
+        : `${indent}${formatSettingTitle(each)} {\n${write(each.settings, `${indent}  `)}${indent}}\n`,
     )
     .join('')
 
@@ -342,9 +353,9 @@ const show = (settings: readonly ConfigSetting[]): string =>
     .map((each) => {
       const { value = '…', settings: inner } = each
       const isHidden = each.name === 'token' || /\n|\\n/.test(value)
-      if (inner === undefined) return `${titleOf(each)} = ${isHidden ? '…' : value}`
+      if (inner === undefined) return `${formatSettingTitle(each)} = ${isHidden ? '…' : value}`
       // The content of the user's opaque blocks was dropped, but the sandbox's seal can be shown.
       const isUnread = isOpaque(each) && inner.every(({ name }) => name === 'disabled')
-      return `${titleOf(each)} { ${isUnread ? '…' : show(inner)} }`
+      return `${formatSettingTitle(each)} { ${isUnread ? '…' : show(inner)} }`
     })
     .join(', ')

@@ -173,7 +173,7 @@ type AutopilotServer = {
 }
 
 /** Reads the autopilot state from the leader. @throws {NotYet} if there is no state yet */
-export async function autopilot(api: VaultApi, options: CallOptions = {}): Promise<Autopilot> {
+export async function readAutopilot(api: VaultApi, options: CallOptions = {}): Promise<Autopilot> {
   type State = {
     readonly healthy?: boolean
     readonly voters?: readonly string[]
@@ -185,9 +185,9 @@ export async function autopilot(api: VaultApi, options: CallOptions = {}): Promi
   const { healthy = false, voters, servers } = response.data
   const unhealthy = Object.values(servers)
     .filter((server) => !server.healthy)
-    .map(({ address, last_index }) => `${hostOf(address)} at entry ${last_index}`)
-  const named = (voters ?? []).map((id) => ({ id, host: hostOf(servers[id]?.address) }))
+    .map(({ address, last_index }) => `${parseFirstLabel(address)} at entry ${last_index}`)
+  const named = (voters ?? []).map((id) => ({ id, host: parseFirstLabel(servers[id]?.address) }))
   return { healthy, voters: named, unhealthy }
 }
 
-const hostOf = (address = ''): string => /^[\w-]*/.exec(address)?.[0] ?? ''
+const parseFirstLabel = (address = ''): string => /^[\w-]*/.exec(address)?.[0] ?? ''

@@ -1,8 +1,13 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
-import { aliasesOf, nodeAddressOf, nodeIdOf } from '../../project/network.ts'
+import { formatNodeAddress, getNodeId, listHostAliases } from '../../project/network.ts'
 import type { ClusterOptions, NetworkNames, Product, SitePaths } from '../../verdict/record/plan.ts'
-import { type AutoUnseal, adaptConfig, type Sandbox, sealStanza } from './adapt-config.ts'
+import {
+  type AutoUnseal,
+  adaptConfig,
+  formatSealStanza,
+  type NodeOverrides,
+} from './adapt-config.ts'
 import { products } from './products.ts'
 
 type ServerConfig = {
@@ -29,28 +34,30 @@ type ServerConfig = {
 export const KMS_PLUGIN = '/etc/vault.d/plugins/openbao-plugin-kms-aws'
 
 /** Returns the configuration of one server: the user's, adapted, or else the built-in one. */
-export function serverConfig(server: ServerConfig): string {
+export function buildServerConfig(server: ServerConfig): string {
   const { config } = server.options
-  return config === undefined ? builtInConfig(server) : adaptConfig(config, sandboxOf(server)).text
+  return config === undefined
+    ? formatBuiltInConfig(server)
+    : adaptConfig(config, buildNodeOverrides(server)).text
 }
 
 /** Collects the values that replace the user's settings on one node. */
-export function sandboxOf(server: ServerConfig): Sandbox {
+export function buildNodeOverrides(server: ServerConfig): NodeOverrides {
   const { product, version, paths, network, peers, node, ip, seal, plugin, audit } = server
   const { port, clusterPort, tls: hasTls } = network
   return {
     ...{ product, version, ip, port, clusterPort, hasTls, peers, seal, audit },
     host: node,
-    nodeId: nodeIdOf(node, network),
+    nodeId: getNodeId(node, network),
     publicHost: network.hostname,
-    nameOf: (host) => peers.find((peer) => aliasesOf(peer, network).includes(host)),
+    nameOf: (host) => peers.find((peer) => listHostAliases(peer, network).includes(host)),
     files: paths,
-    plugin: pluginOf(plugin),
+    plugin: describeKmsPlugin(plugin),
   }
 }
 
 /** @param content the KMS plugin binary */
-export const pluginOf = (content: string | Buffer | undefined): Sandbox['plugin'] =>
+export const describeKmsPlugin = (content: string | Buffer | undefined): NodeOverrides['plugin'] =>
   content === undefined
     ? undefined
     : {
@@ -59,29 +66,29 @@ export const pluginOf = (content: string | Buffer | undefined): Sandbox['plugin'
         sha256: hash('sha256', content),
       }
 
-function builtInConfig(config: ServerConfig): string {
+function formatBuiltInConfig(config: ServerConfig): string {
   const { product, paths, node, ip, network, seal, plugin, audit } = config
   const { raftMultiplier = 1, settings = {} } = config.options
   return `cluster_name  = "${config.clusterName}"
 disable_mlock = true
-api_addr      = "${nodeAddressOf(node, network)}"
+api_addr      = "${formatNodeAddress(node, network)}"
 cluster_addr  = "https://${node}:${network.clusterPort}"
 log_level     = "info"
 log_format    = "json"
 
 storage "raft" {
   path                         = "${paths.data}"
-  node_id                      = "${nodeIdOf(node, network)}"
+  node_id                      = "${getNodeId(node, network)}"
   performance_multiplier       = ${raftMultiplier}
   # A new node becomes a voter sooner than with the default 10 s and 2 s.
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
-${settings.trailingLogs === undefined ? '' : shortLog(settings.trailingLogs)}}
+${settings.trailingLogs === undefined ? '' : formatShortLog(settings.trailingLogs)}}
 
 listener "tcp" {
   address         = "${ip}:${network.port}"
   cluster_address = "${ip}:${network.clusterPort}"
-${network.tls ? listenerTls(paths) : '  tls_disable     = true'}
+${network.tls ? formatListenerTls(paths) : '  tls_disable     = true'}
   telemetry {
     unauthenticated_metrics_access = true
   }
@@ -92,15 +99,15 @@ telemetry {
   disable_hostname          = true
 }
 ${product === 'vault' && !settings.generateRootNeedsToken ? GENERATE_ROOT : ''}
-${sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
+${formatSealStanza(seal)}${plugin === undefined ? '' : formatPluginStanza(plugin)}${formatAuditStanzas(product, audit)}`
 }
 
-const shortLog = (entries: number): string => `  trailing_logs      = ${entries}
+const formatShortLog = (entries: number): string => `  trailing_logs      = ${entries}
   snapshot_threshold = ${entries}
   snapshot_interval  = "1s"
 `
 
-const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "${cert}"
+const formatListenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "${cert}"
   tls_key_file    = "${key}"
   tls_min_version = "tls13"`
 
@@ -115,7 +122,7 @@ enable_unauthenticated_access = ["generate-root"]
 `
 
 /** @param content the KMS plugin binary */
-export const pluginStanza = (content: string | Buffer): string => `
+export const formatPluginStanza = (content: string | Buffer): string => `
 plugin_directory = "${dirname(KMS_PLUGIN)}"
 plugin "kms" "awskms" {
   command   = "${basename(KMS_PLUGIN)}"
@@ -124,7 +131,7 @@ plugin "kms" "awskms" {
 `
 
 /** Returns the audit devices: name → file on each node. */
-export const auditFilesOf = (
+export const listAuditFiles = (
   paths: SitePaths,
   { secondAudit }: ClusterOptions,
 ): ServerConfig['audit'] => ({
@@ -134,7 +141,7 @@ export const auditFilesOf = (
 })
 
 /** Returns the `audit` stanzas, or '' if the product creates audit devices through its API. */
-export const auditStanzas = (product: Product, files: ServerConfig['audit']): string =>
+export const formatAuditStanzas = (product: Product, files: ServerConfig['audit']): string =>
   Object.entries(products[product].auditBy === 'config' ? files : {})
     .map(
       ([name, file]) => `

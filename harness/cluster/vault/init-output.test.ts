@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { keysIn, rootTokenIn, wordsIn } from './init-output.ts'
+import { extractKeys, extractRootTokens, parseSecretList } from './init-output.ts'
 
 /** Two shares of a key. */
 const KEYS = [1, 2].map((byte) => Buffer.alloc(33, byte).toString('base64'))
@@ -19,16 +19,16 @@ test.each([
   ['variables', `export UNSEAL_KEY_1="${a}"\nUNSEAL_KEY_2=${b}\nVAULT_TOKEN=hvs.x`],
   ['single quotes', `UNSEAL_KEY_1='${a}'\nUNSEAL_KEY_2='${b}'\nVAULT_TOKEN='hvs.x'`],
 ])('keys and root token are found in %s', (_, printed) => {
-  expect(keysIn(printed).map((key) => key.reveal())).toEqual(KEYS)
-  expect(rootTokenIn(printed).map((token) => token.reveal())).toEqual(['hvs.x'])
+  expect(extractKeys(printed).map((key) => key.reveal())).toEqual(KEYS)
+  expect(extractRootTokens(printed).map((token) => token.reveal())).toEqual(['hvs.x'])
 })
 
 test('keys are found in hex, and without being shared', () => {
   const keys = [...HEX, Buffer.alloc(32, 3).toString('hex')]
-  expect(keysIn(keys.join('\n')).map((key) => key.reveal())).toEqual(keys)
-  expect(keysIn(Buffer.alloc(32, 3).toString('base64'))).toHaveLength(1)
+  expect(extractKeys(keys.join('\n')).map((key) => key.reveal())).toEqual(keys)
+  expect(extractKeys(Buffer.alloc(32, 3).toString('base64'))).toHaveLength(1)
 })
 
 test('other secrets are found in a list of JSON', () => {
-  expect(wordsIn('["a+/=", "b"]').map((key) => key.reveal())).toEqual(['a+/=', 'b'])
+  expect(parseSecretList('["a+/=", "b"]').map((key) => key.reveal())).toEqual(['a+/=', 'b'])
 })

@@ -6,13 +6,13 @@ const IN_HEX = /(?<!\w)[\da-f]{64}(?:[\da-f]{2})?(?!\w)/g
 const ROOT_TOKEN = /(?:root|vault)[ _]token"?\s*[:=]\s*["']?([^\s"',]+)/gi
 
 /** Extracts unseal or recovery keys from a text, such as any output format of `operator init`. */
-export const keysIn = (text: string): readonly Secret[] =>
+export const extractKeys = (text: string): readonly Secret[] =>
   (text.match(IN_BASE64) ?? text.match(IN_HEX) ?? []).map((key) => new Secret(key))
 
 /** Extracts the root token from the output of `operator init`. Returns `[]` if there is none. */
-export const rootTokenIn = (printed: string): readonly Secret[] =>
+export const extractRootTokens = (printed: string): readonly Secret[] =>
   [...printed.matchAll(ROOT_TOKEN)].map(([, token = '']) => new Secret(token))
 
 /** Parses a list of secrets: a JSON array, or words separated by spaces, commas or quotes. */
-export const wordsIn = (text: string): readonly Secret[] =>
+export const parseSecretList = (text: string): readonly Secret[] =>
   [...text.matchAll(/[^\s",[\]]+/g)].map(([word]) => new Secret(word))

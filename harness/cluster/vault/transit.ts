@@ -14,7 +14,7 @@ export const TRANSIT = {
 export type TransitSeal = { readonly address: string; readonly token?: Secret | undefined }
 
 /** Returns the settings of the stanza `seal "transit"`. */
-export const transitSettingsOf = ({ address, token }: TransitSeal): Record<string, string> => ({
+export const buildTransitSettings = ({ address, token }: TransitSeal): Record<string, string> => ({
   address,
   ...(token && { token: token.reveal() }),
   mount_path: TRANSIT.mount,

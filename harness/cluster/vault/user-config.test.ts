@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import {
   explainNoJoin,
+  findMentionedSetting,
   hasMetrics,
   hidesMetrics,
-  listenersOf,
-  multiplierOf,
+  listListeners,
+  readRaftMultiplier,
   readUserConfig,
-  settingIn,
 } from './user-config.ts'
 
 const fixture = (name: string): string =>
@@ -52,7 +52,7 @@ test.each([
   ['statsd.hcl', 1],
   ['two-listeners.hcl', 5],
 ])('%s has the performance_multiplier %i', (name, multiplier) => {
-  expect(multiplierOf(read(fixture(name)))).toBe(multiplier)
+  expect(readRaftMultiplier(read(fixture(name)))).toBe(multiplier)
 })
 
 test.each([
@@ -69,7 +69,7 @@ test.each([
     '"listener": { "tcp": [{ "address": "localhost:8202" }, { "address": ":8300" }] }',
   ],
 ])('the listener of the clients %s', (_, text) => {
-  expect(listenersOf(read(RAFT + text))[0]).toMatchObject({ port: 8300, clusterPort: 8301 })
+  expect(listListeners(read(RAFT + text))[0]).toMatchObject({ port: 8300, clusterPort: 8301 })
 })
 
 test.each([
@@ -115,10 +115,10 @@ test.each([
   ['HeartbeatTimeout is too low', undefined],
 ])('the line is found for "%s"', (message, line) => {
   const text = `${RAFT}\ndefault_lease_ttl = "24x"\nlistener "tcp" { max_request_duration = "soon" }`
-  expect(settingIn(read(text), message)?.line).toBe(line)
+  expect(findMentionedSetting(read(text), message)?.line).toBe(line)
 })
 
 test('a refused setting is found beside one whose name is no regular expression', () => {
   const config = read(`${RAFT}ui = 3\n"a(" = 1${LISTENER}`)
-  expect(settingIn(config, 'cannot parse ui')).toMatchObject({ name: 'ui', line: 2 })
+  expect(findMentionedSetting(config, 'cannot parse ui')).toMatchObject({ name: 'ui', line: 2 })
 })

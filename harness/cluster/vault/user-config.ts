@@ -1,7 +1,19 @@
-import { isBlock, NotHcl, readHcl, type Setting, textOf, writeValue } from '../../lib/hcl.ts'
+import {
+  HclSyntaxError,
+  isBlock,
+  readHcl,
+  type Setting,
+  unquoteHcl,
+  writeValue,
+} from '../../lib/hcl.ts'
 import { hasCredential, isSecretName } from '../../lib/secret.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { DEFAULT_ADDRESS, LOOPBACK, portOf, rankListeners } from '../../project/listeners.ts'
+import {
+  DEFAULT_ADDRESS,
+  LOOPBACK,
+  parseAddressPort,
+  rankListeners,
+} from '../../project/listeners.ts'
 import type { ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
 
 /** Parses and queries the user's server configuration. `adapt-config.ts` makes all changes. */
@@ -14,10 +26,10 @@ import type { ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
  * @throws {WrongInput} if the text is no configuration, or lacks storage or a TCP listener
  */
 export function readUserConfig(text: string, file: string): UserConfig {
-  const config = { file, settings: read(text).flatMap((each) => settingsOf(each)) }
+  const config = { file, settings: read(text).flatMap((each) => convertSetting(each)) }
   checkStorage(config)
-  multiplierOf(config)
-  if (listenersOf(config).length === 0) {
+  readRaftMultiplier(config)
+  if (listListeners(config).length === 0) {
     throw new WrongInput(`it has no listener "tcp", so no client can reach the server; ${JOIN}`)
   }
   return config
@@ -36,7 +48,7 @@ const OPAQUE =
 
 const HAS_SECRET = /:\/\/[^/\s]*@|PRIVATE KEY|(key|token|secret|password)=/i
 
-function settingsOf(
+function convertSetting(
   { name, value, line }: Setting,
   labels: readonly string[] = [],
 ): readonly ConfigSetting[] {
@@ -50,52 +62,57 @@ function settingsOf(
   const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []
   const hasLabel = value.settings.length > 0 && value.settings.every((each) => isBlock(each.value))
   if (labels.length < count && hasLabel) {
-    return value.settings.flatMap((each) => settingsOf({ ...each, name }, [...labels, each.name]))
+    return value.settings.flatMap((each) =>
+      convertSetting({ ...each, name }, [...labels, each.name]),
+    )
   }
   const block = { name, labels, line }
   const isRead = (each: Setting) => !isOpaque(block) || each.name === 'disabled'
-  return [{ ...block, settings: value.settings.filter(isRead).flatMap((each) => settingsOf(each)) }]
+  return [
+    { ...block, settings: value.settings.filter(isRead).flatMap((each) => convertSetting(each)) },
+  ]
 }
 
 /** Whether a block's content is omitted from the record, because it may hold secrets. */
 export const isOpaque = (block: ConfigSetting): boolean =>
-  block.value === undefined && OPAQUE.test(titleOf(block))
+  block.value === undefined && OPAQUE.test(formatSettingTitle(block))
 
 /** Formats the name and labels of a setting, such as `seal "awskms"` or `api_addr`. */
-export const titleOf = ({ name, labels }: ConfigSetting): string =>
+export const formatSettingTitle = ({ name, labels }: ConfigSetting): string =>
   [/^[a-z_]\w*$/i.test(name) ? name : `"${name}"`, ...labels.map((each) => `"${each}"`)].join(' ')
 
 type Parent = { readonly settings?: readonly ConfigSetting[] | undefined } | undefined
 
 /** Returns the settings at a path of names, such as `telemetry`, `disable_hostname`. */
-export const settingsAt = (parent: Parent, ...[name, ...rest]: string[]): ConfigSetting[] =>
+export const findSettings = (parent: Parent, ...[name, ...rest]: string[]): ConfigSetting[] =>
   (parent?.settings ?? [])
     .filter((each) => each.name === name)
-    .flatMap((each) => (rest.length === 0 ? [each] : settingsAt(each, ...rest)))
+    .flatMap((each) => (rest.length === 0 ? [each] : findSettings(each, ...rest)))
 
 /** Returns the last value at a path of names, without its quotes. */
-export function valueAt(parent: Parent, ...path: string[]): string | undefined {
-  const value = settingsAt(parent, ...path).at(-1)?.value
-  return value && textOf(value)
+export function findSettingValue(parent: Parent, ...path: string[]): string | undefined {
+  const value = findSettings(parent, ...path).at(-1)?.value
+  return value && unquoteHcl(value)
 }
 
 /** Parses a boolean as the servers do. */
 export const isTrue = (value = ''): boolean => /^(1|t|true)$/i.test(value)
 
 /** Lists all settings, recursively. */
-export const allIn = (parent: Parent): readonly ConfigSetting[] =>
-  (parent?.settings ?? []).flatMap((each) => [each, ...allIn(each)])
+export const flattenSettings = (parent: Parent): readonly ConfigSetting[] =>
+  (parent?.settings ?? []).flatMap((each) => [each, ...flattenSettings(each)])
 
-const storagesOf = (config: UserConfig) =>
-  ['storage', 'backend'].flatMap((name) => settingsAt(config, name))
+const listStorageBlocks = (config: UserConfig) =>
+  ['storage', 'backend'].flatMap((name) => findSettings(config, name))
 
 /** Returns the block `storage "raft"`. */
-export const storageOf = (config: UserConfig): ConfigSetting | undefined => storagesOf(config)[0]
+export const findStorageBlock = (config: UserConfig): ConfigSetting | undefined =>
+  listStorageBlocks(config)[0]
 
 const JOIN = 'if the configuration has several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
 
 function checkStorage(config: UserConfig): void {
-  const [storage, second] = storagesOf(config)
+  const [storage, second] = listStorageBlocks(config)
   if (storage === undefined) throw new WrongInput(`it has no storage block; ${JOIN}`)
   if (second !== undefined) throw new BadConfig(second.line, 'a second storage block')
   if (storage.labels[0] !== 'raft') {
@@ -107,18 +124,20 @@ function checkStorage(config: UserConfig): void {
 }
 
 /** Returns `performance_multiplier`, or the servers' default of 5. */
-export function multiplierOf(config: UserConfig): number {
-  const [setting] = settingsAt(storageOf(config), 'performance_multiplier')
+export function readRaftMultiplier(config: UserConfig): number {
+  const [setting] = findSettings(findStorageBlock(config), 'performance_multiplier')
   if (setting === undefined) return 5
   if (TEMPLATE.test(setting.value ?? '')) throw new BadConfig(setting.line, IS_TEMPLATE)
-  const multiplier = Number(textOf(setting.value ?? ''))
+  const multiplier = Number(unquoteHcl(setting.value ?? ''))
   if (Number.isInteger(multiplier) && multiplier >= 1 && multiplier <= 10) return multiplier
   throw new BadConfig(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
 }
 
 /** Whether `disable_standby_reads` is set. Only OpenBao has this setting. */
 export const disablesStandbyReads = (config: UserConfig): boolean =>
-  settingsAt(config, 'disable_standby_reads').some(({ value = '' }) => textOf(value) === 'true')
+  findSettings(config, 'disable_standby_reads').some(
+    ({ value = '' }) => unquoteHcl(value) === 'true',
+  )
 
 export type Listener = {
   readonly block: ConfigSetting
@@ -131,63 +150,71 @@ export type Listener = {
 }
 
 /** Lists the TCP listeners, beginning with the listener that clients use. */
-export function listenersOf(config: UserConfig): readonly Listener[] {
-  const blocks = settingsAt(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
-  return rankListeners(blocks, valueAt(config, 'api_addr'), valueAt).map((block) => {
-    const address = valueAt(block, 'address') ?? DEFAULT_ADDRESS
-    const port = portOf(address) ?? 8200
-    return {
-      block,
-      port,
-      clusterPort: portOf(valueAt(block, 'cluster_address')) ?? port + 1,
-      hasTls: !isTrue(valueAt(block, 'tls_disable')),
-      isLoopback: LOOPBACK.test(address),
-      showsMetrics: isTrue(valueAt(block, 'telemetry', 'unauthenticated_metrics_access')),
-    }
-  })
+export function listListeners(config: UserConfig): readonly Listener[] {
+  const blocks = findSettings(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
+  return rankListeners(blocks, findSettingValue(config, 'api_addr'), findSettingValue).map(
+    (block) => {
+      const address = findSettingValue(block, 'address') ?? DEFAULT_ADDRESS
+      const port = parseAddressPort(address) ?? 8200
+      return {
+        block,
+        port,
+        clusterPort: parseAddressPort(findSettingValue(block, 'cluster_address')) ?? port + 1,
+        hasTls: !isTrue(findSettingValue(block, 'tls_disable')),
+        isLoopback: LOOPBACK.test(address),
+        showsMetrics: isTrue(
+          findSettingValue(block, 'telemetry', 'unauthenticated_metrics_access'),
+        ),
+      }
+    },
+  )
 }
 
 /** Finds a listener from which another host can scrape metrics without a token. */
-export const metricsListenerOf = (config: UserConfig | undefined): Listener | undefined =>
-  config && listenersOf(config).find((each) => each.showsMetrics && !each.isLoopback)
+export const findMetricsListener = (config: UserConfig | undefined): Listener | undefined =>
+  config && listListeners(config).find((each) => each.showsMetrics && !each.isLoopback)
 
 /** Whether scraping metrics requires a token. A sealed server then serves no metrics. */
 export const hidesMetrics = (config: UserConfig | undefined): boolean =>
-  config !== undefined && metricsListenerOf(config) === undefined
+  config !== undefined && findMetricsListener(config) === undefined
 
 /** Whether the servers keep metrics for Prometheus. */
 export const hasMetrics = (config: UserConfig): boolean =>
-  settingsAt(config, 'telemetry').length > 0 &&
-  Number.parseFloat(valueAt(config, 'telemetry', 'prometheus_retention_time') ?? '24h') !== 0
+  findSettings(config, 'telemetry').length > 0 &&
+  Number.parseFloat(findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? '24h') !==
+    0
 
 /** Returns the active auto-unseal block, or `undefined` if the servers need key shares. */
-export const autoUnsealOf = (config: UserConfig): ConfigSetting | undefined =>
-  settingsAt(config, 'seal').find(
-    (seal) => seal.labels[0] !== 'shamir' && !isTrue(valueAt(seal, 'disabled')),
+export const findAutoUnseal = (config: UserConfig): ConfigSetting | undefined =>
+  findSettings(config, 'seal').find(
+    (seal) => seal.labels[0] !== 'shamir' && !isTrue(findSettingValue(seal, 'disabled')),
   )
 
 /** Explains why a node with an empty disk did not join, and which line to fix. */
 export function explainNoJoin(config: UserConfig): string {
   const { file } = config
-  const storage = storageOf(config)
-  const [join] = settingsAt(storage, 'retry_join')
+  const storage = findStorageBlock(config)
+  const [join] = findSettings(storage, 'retry_join')
   if (join !== undefined) {
     return `no retry_join has reached the leader: check the scheme, host, port and CA from line ${join.line} of ${file}`
   }
   const where = `the block storage "raft" in line ${storage?.line}`
-  const misplaced = allIn(config).find(({ name }) => name === 'retry_join')
+  const misplaced = flattenSettings(config).find(({ name }) => name === 'retry_join')
   return misplaced === undefined
     ? `${file} has no retry_join, so no node joins by itself: add one for each node to ${where}`
     : `the server ignores retry_join in line ${misplaced.line} of ${file}, so no node joins by itself: move it into ${where}`
 }
 
 /** Finds the setting whose name or value appears in a server's error message. */
-export const settingIn = (config: UserConfig, message: string): ConfigSetting | undefined =>
-  allIn(config).findLast(
+export const findMentionedSetting = (
+  config: UserConfig,
+  message: string,
+): ConfigSetting | undefined =>
+  flattenSettings(config).findLast(
     ({ name, value }) =>
       value !== undefined &&
       (new RegExp(`\\b${RegExp.escape(name)}\\b`).test(message) ||
-        message.includes(`"${textOf(value)}"`)),
+        message.includes(`"${unquoteHcl(value)}"`)),
   )
 
 export const TEMPLATE = /\$\{|%\{|\{\{|\{%|<%/
@@ -198,7 +225,7 @@ function read(text: string): readonly Setting[] {
     if (settings.length === 0) throw new WrongInput('it has no settings')
     return settings
   } catch (error) {
-    if (!(error instanceof NotHcl)) throw error
+    if (!(error instanceof HclSyntaxError)) throw error
     const lines = text.split('\n')
     const line = lines[error.line - 1] ?? ''
     if (TEMPLATE.test(line)) throw new BadConfig(error.line, IS_TEMPLATE)

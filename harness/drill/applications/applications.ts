@@ -5,7 +5,7 @@ import { inServingRegion } from '../../cluster/serving-region.ts'
 import { findLockedRoles } from '../../cluster/vault/lockout.ts'
 import type { File } from '../../lib/files.ts'
 import { JsonLines } from '../../lib/json-lines.ts'
-import { NeverHappened, NotYet, until } from '../../lib/until.ts'
+import { NotYet, until, WaitTimeoutError } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
 import {
   type Application,
@@ -16,7 +16,7 @@ import {
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { keepTime } from './clock.ts'
 import { createInContainers } from './in-containers.ts'
-import { ApplicationFailed, type Instance } from './instance.ts'
+import { ApplicationFailed, type Deployment } from './instance.ts'
 import { createOnHost } from './on-host.ts'
 import { Redactor } from './redactor.ts'
 import { RunningInstance } from './running-instance.ts'
@@ -147,7 +147,7 @@ export class Applications implements Deployments {
     }
     await until('all applications work', allWork, { withinMs, everyMs: 100, signal }).catch(
       (error) => {
-        if (!(error instanceof NeverHappened)) throw error
+        if (!(error instanceof WaitTimeoutError)) throw error
       },
     )
   }
@@ -189,7 +189,7 @@ export class Applications implements Deployments {
     }
   }
 
-  async #deployOne(application: Application): Promise<Instance> {
+  async #deployOne(application: Application): Promise<Deployment> {
     const { cluster } = this.#setup
     const files = await this.#run(application, 'deploy', this.#files.get(application) ?? [])
     const name = `${application.name}-${++this.#deployments}`

@@ -9,7 +9,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { type KeyPath, readText, readYamlFile } from '../../project/yaml-file.ts'
 import type { InCompose } from '../../verdict/record/applications.ts'
 import type { Replacement } from '../../verdict/record/plan.ts'
-import { CHECK_TIMEOUT_MS, inheritedVariables } from './instance.ts'
+import { CHECK_TIMEOUT_MS, getInheritedVariables } from './instance.ts'
 
 /** A service, with its variables interpolated. Paths are relative to the folder of its file. */
 export type Service = {
@@ -96,7 +96,7 @@ export function readCompose({ compose, services: wanted }: InCompose, given: Var
   const names = wanted ?? Object.keys(value.services)
   const dotEnv = join(dirname(compose), '.env')
   const ofFile = existsSync(dotEnv) ? parseEnv(readText(dotEnv)) : {}
-  const variables = { ...ofFile, ...inheritedVariables(), ...given }
+  const variables = { ...ofFile, ...getInheritedVariables(), ...given }
   const read = names.map((name) => {
     const written = value.services[name]
     if (written === undefined) {
@@ -123,24 +123,24 @@ export function readCompose({ compose, services: wanted }: InCompose, given: Var
 }
 
 function findLeftOut(written: WrittenService, running: readonly string[]) {
-  const unknownIn = (object: object, { shape }: { readonly shape: object }) =>
+  const listUnknownKeys = (object: object, { shape }: { readonly shape: object }) =>
     Object.keys(object).filter((key) => !(key in shape))
-  const absent = Object.keys(dependenciesOf(written)).filter((name) => !running.includes(name))
+  const absent = Object.keys(readDependencies(written)).filter((name) => !running.includes(name))
   const ofMounts = (written.volumes ?? []).flatMap((mount, i) => {
     if (typeof mount === 'string') return []
     // Any other type, such as tmpfs, is treated as a volume.
     const ofType = ['bind', 'volume'].includes(mount.type ?? 'volume') ? [] : ['type']
-    return [...ofType, ...unknownIn(mount, LongMount)].map((key) => ['volumes', i, key])
+    return [...ofType, ...listUnknownKeys(mount, LongMount)].map((key) => ['volumes', i, key])
   })
   return [
-    ...unknownIn(written, WrittenService).map((key) => [key]),
-    ...unknownIn(written.healthcheck ?? {}, Healthcheck).map((key) => ['healthcheck', key]),
+    ...listUnknownKeys(written, WrittenService).map((key) => [key]),
+    ...listUnknownKeys(written.healthcheck ?? {}, Healthcheck).map((key) => ['healthcheck', key]),
     ...ofMounts,
     ...absent.map((name) => ['depends_on', name]),
   ]
 }
 
-const dependenciesOf = ({ depends_on = [] }: WrittenService): Service['dependsOn'] =>
+const readDependencies = ({ depends_on = [] }: WrittenService): Service['dependsOn'] =>
   Object.fromEntries(
     Array.isArray(depends_on)
       ? depends_on.map((name) => [name, 'service_started'])
@@ -166,8 +166,8 @@ function readService(name: string, written: WrittenService, context: Context): S
     if (typeof words === 'string') return splitWords(textAt(words, key))
     return words?.map((word) => textAt(word, key))
   }
-  const test = testOf(healthcheck, place('healthcheck', 'test'))
-  const running = Object.entries(dependenciesOf(written)).filter(([each]) => names.includes(each))
+  const test = readHealthCommand(healthcheck, place('healthcheck', 'test'))
+  const running = Object.entries(readDependencies(written)).filter(([each]) => names.includes(each))
   return {
     name,
     place: place(),
@@ -178,7 +178,7 @@ function readService(name: string, written: WrittenService, context: Context): S
     workingDir: working_dir && textAt(working_dir, 'working_dir'),
     restart: written.restart ?? 'no',
     envFiles: [env_file].flat().map((path) => posix.normalize(textAt(path, 'env_file'))),
-    environment: environmentOf(written, context),
+    environment: readServiceEnvironment(written, context),
     mounts: volumes.map((volume, i) =>
       readMount(volume, `${name}-${i}`, (text) => textAt(text, 'volumes', i), place('volumes', i)),
     ),
@@ -220,7 +220,7 @@ const splitWords = (text: string): readonly string[] =>
     }),
   )
 
-function testOf({ test, disable }: z.infer<typeof Healthcheck>, place: string) {
+function readHealthCommand({ test, disable }: z.infer<typeof Healthcheck>, place: string) {
   const [form, ...words] = typeof test === 'string' ? ['CMD-SHELL', test] : (test ?? ['NONE'])
   if (disable || form === 'NONE') return undefined
   if (form === 'CMD-SHELL' && words.length > 0) return ['/bin/sh', '-c', ...words]
@@ -229,7 +229,10 @@ function testOf({ test, disable }: z.infer<typeof Healthcheck>, place: string) {
 }
 
 /** Reads `environment`. A variable without a value is inherited from the drill, if set there. */
-function environmentOf({ environment = {} }: WrittenService, { place, variables }: Context) {
+function readServiceEnvironment(
+  { environment = {} }: WrittenService,
+  { place, variables }: Context,
+) {
   const pairs = Array.isArray(environment)
     ? environment.map((line) => line.split(/=(.*)/s))
     : Object.entries(environment)

@@ -26,7 +26,7 @@ export const readFolder = (folder: string): readonly File[] =>
   listFiles(folder).map((path) => readFile(folder, path))
 
 /** Formats variables as a file with one `NAME=value` per line. */
-export const asFile = (variables: Readonly<Record<string, string>>): File => ({
+export const toEnvFile = (variables: Readonly<Record<string, string>>): File => ({
   path: 'variables.env',
   content: Object.entries(variables)
     .map((pair) => `${pair.join('=')}\n`)

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import type { PodContainer } from '../../cluster/pod.ts'
 import type { OpenProcess } from '../../cluster/shell.ts'
-import { quoted } from '../../lib/quoted.ts'
+import { shellQuote } from '../../lib/quoted.ts'
 import { formatMs } from '../../lib/time.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import type { CheckResult } from './instance.ts'
 
 type Check = { readonly command: readonly string[]; readonly withinMs: number }
@@ -31,7 +31,10 @@ export class HealthChecker {
       .catch((error) => {
         this.close()
         const isDown = (error as { statusCode?: number }).statusCode === 409
-        return { isHealthy: false, output: isDown ? 'its container is down' : messageOf(error) }
+        return {
+          isHealthy: false,
+          output: isDown ? 'its container is down' : getErrorMessage(error),
+        }
       })
       .finally(() => {
         this.#running = undefined
@@ -53,11 +56,14 @@ export class HealthChecker {
       this.#shell = await this.#container.open(['/bin/sh'], { env: {}, cwd: '' })
       this.#shell.stream.on('error', () => {}) // reported when the shell's output closes
     }
-    return runIn(this.#shell, this.#check)
+    return runCheckInShell(this.#shell, this.#check)
   }
 }
 
-async function runIn({ stream, output: from }: OpenProcess, { command, withinMs }: Check) {
+async function runCheckInShell(
+  { stream, output: from }: OpenProcess,
+  { command, withinMs }: Check,
+) {
   const mark = randomUUID()
   const end = new RegExp(`${mark} (\\d+)\\n`)
   const { promise, resolve, reject } = Promise.withResolvers<RegExpExecArray>()
@@ -71,7 +77,7 @@ async function runIn({ stream, output: from }: OpenProcess, { command, withinMs 
   const timer = setTimeout(() => reject(new Error(`no result in ${formatMs(withinMs)}`)), withinMs)
   from.on('data', onData).on('close', onClose)
   try {
-    stream.write(`(exec ${command.map(quoted).join(' ')}) < /dev/null 2>&1; echo ${mark} $?\n`)
+    stream.write(`(exec ${command.map(shellQuote).join(' ')}) < /dev/null 2>&1; echo ${mark} $?\n`)
     const found = await promise
     return { exitCode: Number(found[1]), output: output.slice(0, found.index) }
   } finally {

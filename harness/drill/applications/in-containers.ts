@@ -1,7 +1,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
 import { parseEnv } from 'node:util'
-import { containerEnvironmentOf } from '../../cluster/client-environment.ts'
+import { buildContainerEnvironment } from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { PodContainer, PodContainerSpec } from '../../cluster/pod.ts'
 import type { File } from '../../lib/files.ts'
@@ -10,9 +10,9 @@ import { NotYet, until } from '../../lib/until.ts'
 import type { InCompose } from '../../verdict/record/applications.ts'
 import { CLOCK_PATH } from './clock.ts'
 import { isBelow, type Mount, readCompose, type Service } from './compose.ts'
-import { asFile, readFile, readFolder } from './files.ts'
+import { readFile, readFolder, toEnvFile } from './files.ts'
 import { HealthChecker } from './health-checker.ts'
-import { ApplicationFailed, type Instance } from './instance.ts'
+import { ApplicationFailed, type Deployment } from './instance.ts'
 
 /**
  * Creates the containers of one instance, without starting them.
@@ -25,8 +25,8 @@ export async function createInContainers(
   application: InCompose,
   name: string,
   written: readonly File[],
-): Promise<Instance> {
-  const access = containerEnvironmentOf(cluster)
+): Promise<Deployment> {
+  const access = buildContainerEnvironment(cluster)
   const variables = { ...access.variables, DRILL_CLOCK: CLOCK_PATH }
   const { services } = readCompose(application, variables)
   const sources = new Sources(dirname(application.compose), written)
@@ -51,7 +51,7 @@ export async function createInContainers(
     startsWithinMs: minutes(1) + Math.max(...services.map((each) => each.startPeriodMs)),
     settings: [
       ...written,
-      ...specs.map(({ env }) => asFile(env)),
+      ...specs.map(({ env }) => toEnvFile(env)),
       ...sources.used.filter(isSetting),
     ],
     start: (signal) => startInOrder(members, signal),
@@ -96,7 +96,7 @@ class Sources {
     const [mounts, files]: [PodContainerSpec['mounts'][number][], File[]] = [[], []]
     for (const { source, isPath, target, isReadOnly } of wanted) {
       const file = isPath ? this.#fileAt(source) : undefined
-      if (file !== undefined) files.push(forAnyUser({ ...file, path: target }))
+      if (file !== undefined) files.push(makeWorldWritable({ ...file, path: target }))
       else mounts.push({ volume: this.#volumeOf(source, isPath), target, isReadOnly })
     }
     return { mounts, files }
@@ -144,12 +144,15 @@ class Sources {
     const written = this.#written
       .filter(({ path }) => isBelow(path, source))
       .map((file) => ({ ...file, path: posix.relative(source, file.path) }))
-    return [...own, ...written].map(forAnyUser)
+    return [...own, ...written].map(makeWorldWritable)
   }
 }
 
 /** Makes a file readable and writable for everyone, because the image's user is unknown. */
-const forAnyUser = (file: File): File => ({ ...file, mode: 0o666 | ((file.mode ?? 0) & 0o111) })
+const makeWorldWritable = (file: File): File => ({
+  ...file,
+  mode: 0o666 | ((file.mode ?? 0) & 0o111),
+})
 
 type Member = {
   readonly service: Service
@@ -205,10 +208,10 @@ async function mergeLogs(members: readonly Member[]): Promise<string> {
       ? lines
       : lines.map((line) => line.replace(' ', ` ${service.name}: `))
   })
-  const timeOf = (line: string) => line.slice(0, line.indexOf(' '))
+  const readTimestamp = (line: string) => line.slice(0, line.indexOf(' '))
   const lines = (await Promise.all(all)).flat()
   return lines
-    .toSorted((a, b) => timeOf(a).localeCompare(timeOf(b)))
+    .toSorted((a, b) => readTimestamp(a).localeCompare(readTimestamp(b)))
     .map((line) => `${line}\n`)
     .join('')
 }

@@ -2,7 +2,7 @@ import type { File } from '../../lib/files.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
 /** One deployment of an instance: either containers, or a process on this host. */
-export type Instance = {
+export type Deployment = {
   /** The image IDs, for the record. Empty for a process. */
   readonly images: string
   /** The timeout for the first successful health check. */
@@ -31,7 +31,7 @@ export const CHECK_TIMEOUT_MS = 5000
 export class ApplicationFailed extends WrongInput {}
 
 /** Returns this process's environment without VAULT_* and BAO_*, which may be for a real cluster. */
-export const inheritedVariables = (): Readonly<Record<string, string>> =>
+export const getInheritedVariables = (): Readonly<Record<string, string>> =>
   Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) =>
       value === undefined || /^(VAULT|BAO)_/.test(name) ? [] : [[name, value]],

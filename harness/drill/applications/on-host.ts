@@ -11,11 +11,11 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { File } from '../../lib/files.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import type { OnHost } from '../../verdict/record/applications.ts'
 import { CLOCK_PATH } from './clock.ts'
-import { asFile } from './files.ts'
-import { CHECK_TIMEOUT_MS, type Instance, inheritedVariables } from './instance.ts'
+import { toEnvFile } from './files.ts'
+import { CHECK_TIMEOUT_MS, type Deployment, getInheritedVariables } from './instance.ts'
 
 /** Kills the process group when descriptor 3 closes, that is, when vault-drill exits or dies. */
 const GUARDED = '(read -r _ <&3; kill -KILL 0) > /dev/null 2>&1 & exec sh -c "$1" 3<&-'
@@ -31,7 +31,7 @@ export async function createOnHost(
   cluster: Cluster,
   { command, url, folder }: OnHost,
   written: readonly File[],
-): Promise<Instance> {
+): Promise<Deployment> {
   const temporary = mkdtempSync(join(tmpdir(), 'vault-drill-application-'))
   const files = join(temporary, 'files')
   mkdirSync(files)
@@ -41,7 +41,7 @@ export async function createOnHost(
   }
   const port = await findFreePort()
   const env = {
-    ...inheritedVariables(),
+    ...getInheritedVariables(),
     ...writeHostEnvironment(cluster, temporary),
     PORT: String(port),
     DRILL_CLOCK: CLOCK_PATH,
@@ -68,7 +68,7 @@ export async function createOnHost(
   return {
     images: '',
     startsWithinMs: minutes(1),
-    settings: [...written, asFile(env)],
+    settings: [...written, toEnvFile(env)],
     async start() {
       const stdio = ['ignore', 'pipe', 'pipe', 'pipe'] as const
       const options = { cwd: folder, env, detached: true }
@@ -85,7 +85,7 @@ export async function createOnHost(
           isHealthy: status >= 200 && status < 300,
           output: `${status} ${body}`,
         }),
-        (error) => ({ isHealthy: false, output: messageOf(error) }),
+        (error) => ({ isHealthy: false, output: getErrorMessage(error) }),
       ),
     async findExit() {
       const status = child?.exitCode || child?.signalCode

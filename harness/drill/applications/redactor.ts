@@ -11,7 +11,7 @@ const MIN_LENGTH = 6
 const MAX_SECRETS = 1000
 
 /** Folders that only the drill writes. They are skipped, as they would exhaust `MAX_SECRETS`. */
-const OF_DRILL = ['journal', 'register', 'deleted', CLOCK_FOLDER, SYNTHETIC].map(
+const DRILL_FOLDERS = ['journal', 'register', 'deleted', CLOCK_FOLDER, SYNTHETIC].map(
   (name) => `secret/${name}/`,
 )
 
@@ -59,7 +59,7 @@ export class Redactor {
       const paths = ['']
       for (const path of paths) {
         const url = (kind: string) => encodeURI(`${mount}${kind}${path}`)
-        if (OF_DRILL.includes(`${mount}${path}`)) continue
+        if (DRILL_FOLDERS.includes(`${mount}${path}`)) continue
         if (path !== '' && !path.endsWith('/'))
           this.#addValues(await read(api, url(reads), !!reads))
         else if (paths.length < MAX_SECRETS) {

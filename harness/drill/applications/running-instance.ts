@@ -1,15 +1,15 @@
 import type { JsonLines } from '../../lib/json-lines.ts'
-import { messageOf, NeverHappened, NotYet, pause, until } from '../../lib/until.ts'
+import { getErrorMessage, NotYet, pause, until, WaitTimeoutError } from '../../lib/until.ts'
 import type { HealthCheck, InstanceName, Symptom } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import { ApplicationFailed, type Instance } from './instance.ts'
+import { ApplicationFailed, type Deployment } from './instance.ts'
 import type { Redactor } from './redactor.ts'
 
 type Setup = {
   readonly application: string
   readonly instance: InstanceName
   /** Deploys the instance, without starting it. */
-  readonly create: () => Promise<Instance>
+  readonly create: () => Promise<Deployment>
   readonly events: EventLog
   /** Returns the Unix time in milliseconds, on the clock that the instance's log uses. */
   readonly now: () => number
@@ -31,7 +31,8 @@ const PATTERNS: readonly (readonly [Symptom, RegExp])[] = [
 ]
 
 /** Matches a "permission denied" that comes from the file system, not from Vault. */
-const OF_FILE = /EACCES|Errno 13|\b(open|mkdir|remove) \S+: permission|: Permission denied/
+const FILE_PERMISSION_ERROR =
+  /EACCES|Errno 13|\b(open|mkdir|remove) \S+: permission|: Permission denied/
 
 /** One instance of an application. Its health check runs once a second, even during a redeploy. */
 export class RunningInstance {
@@ -39,7 +40,7 @@ export class RunningInstance {
   readonly instance: InstanceName
   readonly #setup: Setup
   readonly #closed = new AbortController()
-  #deployment: Instance
+  #deployment: Deployment
   #start = new AbortController()
   #starting: Promise<void> = Promise.resolve()
   #startError: string | undefined
@@ -51,7 +52,7 @@ export class RunningInstance {
   /** The output of the last failed health check, and its end time on the log's clock. */
   #failure = { output: '', utc: '' }
 
-  private constructor(setup: Setup, deployment: Instance) {
+  private constructor(setup: Setup, deployment: Deployment) {
     this.application = setup.application
     this.instance = setup.instance
     this.#setup = setup
@@ -106,7 +107,7 @@ export class RunningInstance {
     }
     const wait = { withinMs: this.#deployment.startsWithinMs, everyMs: 200, signal }
     const why = await until('its health check passes', findEnd, wait).catch((error) => {
-      if (error instanceof NeverHappened) return 'its health check did not pass in time'
+      if (error instanceof WaitTimeoutError) return 'its health check did not pass in time'
       throw error
     })
     if (why === undefined) return
@@ -145,7 +146,7 @@ export class RunningInstance {
     this.#startError = undefined
     const { signal } = this.#start
     this.#starting = this.#deployment.start(signal).catch((error) => {
-      if (!signal.aborted) this.#startError = messageOf(error)
+      if (!signal.aborted) this.#startError = getErrorMessage(error)
     })
   }
 
@@ -181,7 +182,7 @@ export class RunningInstance {
     const { application, instance, events } = this.#setup
     const lines = await this.#lastLines()
     const printed = [...lines, this.#failure.output]
-      .filter((line) => !OF_FILE.test(line))
+      .filter((line) => !FILE_PERMISSION_ERROR.test(line))
       .join('\n')
     const words = this.#deployment.settings.flatMap(({ content }) =>
       String(content).split(/[^\w.-]/),

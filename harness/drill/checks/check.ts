@@ -1,5 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { isBug, lastSeen } from '../../lib/until.ts'
+import { describeLastSeen, isBug } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { CheckResult } from '../../verdict/record/record.ts'
 
@@ -39,7 +39,7 @@ export async function runCheck(
     signal.throwIfAborted()
     if (isBug(error) || cluster.isPlatformError(error)) throw error
     const outcome = error instanceof Unchecked ? 'not-checked' : 'missed'
-    result = { ...about, outcome, saw: lastSeen(error) }
+    result = { ...about, outcome, saw: describeLastSeen(error) }
   }
   events.add({ type: 'check', ...result })
   return result

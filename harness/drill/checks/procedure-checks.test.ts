@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { rejected, testDecision } from '../../../tests/support/test-decision.ts'
-import { NeverHappened, NotYet } from '../../lib/until.ts'
+import { NotYet, WaitTimeoutError } from '../../lib/until.ts'
 import { type Check, Unchecked } from './check.ts'
 import {
   type Condition,
@@ -65,7 +65,7 @@ test.each([
   ['is missed', throws(new Error('no')), [event('missed', 'no')], missed],
   [
     'never holds',
-    throws(new NeverHappened('it', 1, new NotYet('no'))),
+    throws(new WaitTimeoutError('it', 1, new NotYet('no'))),
     [event('missed', 'no')],
     missed,
   ],

@@ -1,8 +1,8 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import { restartNode } from '../../cluster/form-cluster.ts'
-import { appliedIndexOf } from '../../cluster/replication.ts'
+import { readAppliedIndex } from '../../cluster/replication.ts'
 import { formatMs, minutes, seconds } from '../../lib/time.ts'
-import { isBug, lastSeen, NotYet, until } from '../../lib/until.ts'
+import { describeLastSeen, isBug, NotYet, until } from '../../lib/until.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { type Check, runCheck } from './check.ts'
@@ -29,7 +29,7 @@ export async function checkRestartAfterRestore(
     cluster.nodes.length === 1
       ? 'the only node acknowledges writes after a restart'
       : 'a restarted standby catches up'
-  const node = (await longestRunningStandby(cluster)) ?? (await cluster.waitForLeader(signal))
+  const node = (await findLongestRunningStandby(cluster)) ?? (await cluster.waitForLeader(signal))
   const observe = async () => {
     const from = events.clock.now()
     try {
@@ -38,7 +38,7 @@ export async function checkRestartAfterRestore(
     } catch (error) {
       if (isBug(error) || cluster.isPlatformError(error)) throw error
       const hint = 'After a restore, restart each node that was running during it'
-      throw new Error(`${node} did not: ${lastSeen(error)}. ${hint}`)
+      throw new Error(`${node} did not: ${describeLastSeen(error)}. ${hint}`)
     }
     return `${node} caught up within ${formatMs(events.clock.now() - from)}`
   }
@@ -47,7 +47,7 @@ export async function checkRestartAfterRestore(
 }
 
 /** Returns the standby with the longest uptime, which the procedure has least likely restarted. */
-async function longestRunningStandby(cluster: Cluster): Promise<string | undefined> {
+async function findLongestRunningStandby(cluster: Cluster): Promise<string | undefined> {
   const starts = (await cluster.standbys()).map(async (node) => {
     return { node, at: Date.parse((await cluster.server(node).state())?.startedAt ?? '') }
   })
@@ -57,7 +57,7 @@ async function longestRunningStandby(cluster: Cluster): Promise<string | undefin
 /** Waits until a node has applied a new write. Times out only when the node makes no progress. */
 async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
   const wait = { withinMs: PROGRESS_WITHIN_MS + cluster.loadMs, everyMs: 100, signal }
-  const appliedBy = (name: string) => appliedIndexOf(cluster, name)
+  const appliedBy = (name: string) => readAppliedIndex(cluster, name)
   /** Writes a secret, and returns the leader's applied index. */
   const write = async () => {
     const leader = await cluster.waitForLeader(signal)

@@ -37,7 +37,7 @@ export async function recordUnseenRestores(
   if (findUnseenRestores(logs, events.all, []).length > 0) {
     const { backups } = cluster
     const stored = await readStored(await listBackups(cluster))
-    const isOfRun = ({ savedAt }: StoredSnapshot) => savedAt > originOf(events.all)
+    const isOfRun = ({ savedAt }: StoredSnapshot) => savedAt > getRunStartMs(events.all)
     const known = backups ? await addOlderBackups(stored.filter(isOfRun), backups, logs) : stored
     for (const restore of findUnseenRestores(logs, events.all, known)) events.add(restore)
     for (const snapshot of findUnseenSnapshots(events.all, known, !!backups)) events.add(snapshot)
@@ -54,7 +54,7 @@ async function addOlderBackups(
   backups: Backups,
   logs: Readonly<Record<string, string>>,
 ): Promise<readonly StoredSnapshot[]> {
-  const restores = Object.values(logs).flatMap(findRestoresIn)
+  const restores = Object.values(logs).flatMap(parseLoggedRestores)
   const known = [...ofRun]
   const findUnknown = () =>
     restores.filter(({ bytes }) => !known.some((each) => each.bytes === bytes))
@@ -106,8 +106,8 @@ export function findUnseenRestores(
   const interrupted = ofType(events, 'step').filter(({ outcome }) => outcome === 'interrupted')
   return (
     Object.values(logs)
-      .flatMap(findRestoresIn)
-      .map(({ utcMs, bytes }) => ({ at: utcMs - originOf(events), bytes }))
+      .flatMap(parseLoggedRestores)
+      .map(({ utcMs, bytes }) => ({ at: utcMs - getRunStartMs(events), bytes }))
       // Skips restores from before this run's start: by an earlier run, or of synthetic data.
       .filter(({ at }) => at > (ofType(events, 'cluster')[0]?.at ?? 0))
       .sort((a, b) => a.at - b.at)
@@ -127,7 +127,7 @@ export function findUnseenRestores(
   )
 }
 
-function findRestoresIn(log: string) {
+function parseLoggedRestores(log: string) {
   const lines = log.match(RESTORE_LINES) ?? []
   return lines.flatMap((line, i) => {
     if (!line.includes('restored user snapshot')) return []
@@ -158,15 +158,15 @@ export const findUnseenSnapshots = (
 ): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
   findUnknownFiles(events).flatMap((sha256) => {
     const { savedAt = 0, bytes = 0 } = stored.find((each) => each.sha256 === sha256) ?? {}
-    const at = savedAt - originOf(events)
+    const at = savedAt - getRunStartMs(events)
     if (!(at > 0 || (allowsOlder && savedAt > 0))) return []
     const to = at > 0 ? at + ROUNDING_MS : Math.min(0, at + ROUNDING_MS)
-    const from = earliestStart(at, bytes, events)
+    const from = estimateEarliestStart(at, bytes, events)
     return { type: 'snapshot', from, to, sha256 } as const
   })
 
 /** A large snapshot may have begun long before its archive, but not before the step that saved it. */
-function earliestStart(at: number, bytes: number, events: readonly Event[]): number {
+function estimateEarliestStart(at: number, bytes: number, events: readonly Event[]): number {
   const ofSmall = at - BEFORE_ARCHIVE_MS
   const bySize = ofSmall - seconds(Math.floor(bytes / BYTES_PER_SECOND))
   const step = ofType(events, 'step').find(({ from, to }) => from <= at + ROUNDING_MS && at <= to)
@@ -181,7 +181,7 @@ function findUnknownFiles(events: readonly Event[]): readonly string[] {
 }
 
 /** Returns when the run began, in milliseconds since 1970. */
-function originOf(events: readonly Event[]): number {
+function getRunStartMs(events: readonly Event[]): number {
   const [clock] = ofType(events, 'clock')
   return Date.parse(clock?.utc ?? '') - (clock?.at ?? 0)
 }

@@ -1,4 +1,4 @@
-import { logLinesNear } from '../../report/log-lines.ts'
+import { readNearestLogLines } from '../../report/log-lines.ts'
 import { readEvents, readRun } from '../../report/read-run.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
@@ -6,12 +6,12 @@ import { DRILL } from '../kind.ts'
 import type { Problem } from './summary.ts'
 
 /** A problem seen in one round. Problems with the same key count as the same. */
-type Finding = Pick<Problem, 'title' | 'about'> & { readonly key: string }
+type RoundProblem = Pick<Problem, 'title' | 'about'> & { readonly key: string }
 
 type Round = Pick<Verdict, 'result' | 'because'> & {
   readonly number: number
   /** Why the round did not pass, followed by the procedures that failed. */
-  readonly problems: readonly Finding[]
+  readonly problems: readonly RoundProblem[]
   /** Steps that were impossible, such as stopping the leader while there was none. */
   readonly skipped: readonly string[]
 }
@@ -29,14 +29,15 @@ export async function readRounds(folder: string): Promise<readonly Round[]> {
       const stops = timeline.steps
         .filter(({ outcome }) => outcome === 'failed')
         .map(
-          ({ procedure, number, title }): Finding => ({
+          ({ procedure, number, title }): RoundProblem => ({
             key: `${procedure} ${number}`,
             title: `the procedure ${procedure} stops at step ${number}: ${title}`,
             about: 'unclear',
           }),
         )
       const procedures = new Map(stops.map((stop) => [stop.key, stop])).values()
-      const cause = result === 'passed' ? [] : [(await findKnown(round)) ?? findingOf(verdict)]
+      const cause =
+        result === 'passed' ? [] : [(await findKnown(round)) ?? identifyProblem(verdict)]
       const number = Number(entry.name.split(':').at(-1))
       return [{ number, result, because, skipped, problems: [...cause, ...procedures] }]
     },
@@ -54,7 +55,7 @@ const KNOWN_BUGS = [
 ]
 
 /** Recognizes a known bug: its check is the only failure, and its line appears in a log. */
-async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
+async function findKnown(round: ScenarioRun): Promise<RoundProblem | undefined> {
   const { reasons, objectives, timeline } = round.verdict
   const missed = objectives.filter(
     ({ result, isInformational }) => result === 'missed' && !isInformational,
@@ -64,7 +65,7 @@ async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
   })
   if (bugs.length === 0) return undefined
   const events = await readEvents(round)
-  const lines = await logLinesNear([0], round.folder, events, Number.POSITIVE_INFINITY)
+  const lines = await readNearestLogLines([0], round.folder, events, Number.POSITIVE_INFINITY)
   // Earlier elections and rounds log the same line, so search only after the last fault.
   const since = timeline.faults.at(-1)?.issued ?? 0
   const bug = bugs.find(({ logs }) =>
@@ -74,7 +75,13 @@ async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
 }
 
 /** Identifies a failure by the objective or check that was missed, and by the reason. */
-function findingOf({ result, reasons: [reason], because, objectives, timeline }: Verdict): Finding {
+function identifyProblem({
+  result,
+  reasons: [reason],
+  because,
+  objectives,
+  timeline,
+}: Verdict): RoundProblem {
   const broken = objectives.find((each) => {
     return !each.isInformational && each.result === 'missed' && each.reason === reason
   })

@@ -10,7 +10,7 @@ import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { readRounds } from './findings.ts'
-import { exitCodeOfSearch } from './search.ts'
+import { getSearchExitCode } from './search.ts'
 
 const STEP_DOWN = 'step-down-time'
 const HEALTHY = 'healthy'
@@ -90,7 +90,7 @@ test.each<[code: number, results: readonly Verdict['result'][], hasUsedItsTime: 
   [2, ['passed'], false],
   [2, [], true],
 ])('a search ends with %i after %j', (code, results, hasUsedItsTime) => {
-  expect(exitCodeOfSearch(new Set(results), hasUsedItsTime)).toBe(code)
+  expect(getSearchExitCode(new Set(results), hasUsedItsTime)).toBe(code)
 })
 
 test('two rounds that lost other writes have the same failure', async () => {

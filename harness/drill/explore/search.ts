@@ -4,7 +4,7 @@ import { escapeForTerminal } from '../../lib/escape.ts'
 import { lockFile } from '../../lib/lock.ts'
 import { replaceFile, writeJson } from '../../lib/replace-file.ts'
 import { minutes } from '../../lib/time.ts'
-import { isBug, messageOf, pause } from '../../lib/until.ts'
+import { getErrorMessage, isBug, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { readRun } from '../../report/read-run.ts'
 import { writeReport } from '../../report/report.ts'
@@ -12,12 +12,12 @@ import type { Engine } from '../../sandbox/engine/engine.ts'
 import { readJson } from '../../verdict/record/files.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
-import { Clusters, defaultParallelism } from '../clusters.ts'
+import { Clusters, chooseParallelism } from '../clusters.ts'
 import { DRILL } from '../kind.ts'
 import { type PreparedRun, runAll } from '../run.ts'
 import { drawSteps, type Kind, shrink } from '../sequence.ts'
 import { readRounds } from './findings.ts'
-import { describeAll, type Problem, Summary } from './summary.ts'
+import { formatSearchSummary, type Problem, Summary } from './summary.ts'
 
 export type SearchOptions = {
   readonly seed: string
@@ -35,11 +35,11 @@ export type SearchOptions = {
 
 /** A failure may depend on timing, so it gets `ATTEMPTS` tries, of which `MOST` must reproduce it. */
 const ATTEMPTS = 3
-const MOST = 2
+const MAJORITY = 2
 /** The search ends after this many attempts in a row that could not run: the host is broken. */
-const ERRORS = 5
+const MAX_ERRORS = 5
 /** The maximum number of rounds that stay on disk for a failure that has been reproduced. */
-const KEPT = 10
+const MAX_KEPT_ROUNDS = 10
 /** The free disk space that the search requires. A round needs 10 MB, but Docker needs room too. */
 const FREE_GIB = 2
 
@@ -47,7 +47,7 @@ const FREE_GIB = 2
  * Returns 1 if a new failure was found, and 0 if the search used its time and all rounds passed.
  * Otherwise returns 2: a round had no clear result, no round ran, or the search ended early.
  */
-export function exitCodeOfSearch(
+export function getSearchExitCode(
   results: ReadonlySet<Verdict['result']>,
   hasUsedItsTime: boolean,
 ): number {
@@ -66,7 +66,7 @@ type Batch = {
 type Attempt = Batch & { readonly times: number; readonly isNew: boolean }
 
 /** A failure, with its key in the summary. */
-type Wanted = readonly [key: string, failure: Problem]
+type KeyedFailure = readonly [key: string, failure: Problem]
 
 /** A search on one release of a product. It resumes from the summary of earlier invocations. */
 export class Search {
@@ -89,7 +89,7 @@ export class Search {
     this.#options = options
     this.#version = version
     this.#signal = signal
-    this.#parallel = options.parallel ?? defaultParallelism(engine)
+    this.#parallel = options.parallel ?? chooseParallelism(engine)
     this.#folder = join('reports', `explore-${options.seed}-${options.product}-${version}`)
     mkdirSync(this.#folder, { recursive: true })
     // The lock is released when this process ends.
@@ -106,12 +106,12 @@ export class Search {
     return this.#summary.rounds
   }
 
-  /** Searches for `forMs`, and returns the exit code from {@link exitCodeOfSearch}. */
+  /** Searches for `forMs`, and returns the exit code from {@link getSearchExitCode}. */
   async run(forMs: number): Promise<number> {
     this.#end = performance.now() + forMs
     const close = async () => {
       // A clean-up error must not hide why the search ended.
-      await this.#clusters?.close().catch((error) => say(messageOf(error)))
+      await this.#clusters?.close().catch((error) => say(getErrorMessage(error)))
     }
     await using _ = { [Symbol.asyncDispose]: close }
     this.#save()
@@ -119,7 +119,7 @@ export class Search {
     say(`A round on ${this.#release} takes about a minute. Results so far: ${text}`)
     say('Ctrl-C ends the search, and the same command continues it.')
     const { problems } = this.#summary
-    while (!this.#isOver() && hasSpace(this.#folder) && this.#errors < ERRORS) {
+    while (!this.#isOver() && hasSpace(this.#folder) && this.#errors < MAX_ERRORS) {
       // Wait before a retry, because Docker may be restarting.
       if (this.#errors > 0) await pause(minutes(1), this.#signal)
       const found = Object.entries(problems).find(([, problem]) => problem.forms)
@@ -128,16 +128,16 @@ export class Search {
         else await this.#shrink(found)
       } catch (error) {
         if (this.#signal.aborted || isBug(error)) throw error
-        say(messageOf(error))
+        say(getErrorMessage(error))
         this.#errors++
       }
     }
-    if (this.#errors >= ERRORS)
+    if (this.#errors >= MAX_ERRORS)
       say('The search ends, because rounds repeatedly failed to run. See the error above.')
     say(this.#describe())
     if (Object.values(problems).some(({ about }) => about === 'failed'))
       say('What to do with a failure: docs/bugs.md')
-    return exitCodeOfSearch(this.#results, performance.now() >= this.#end)
+    return getSearchExitCode(this.#results, performance.now() >= this.#end)
   }
 
   async #playRounds(): Promise<void> {
@@ -146,7 +146,9 @@ export class Search {
     const drawn = Array.from({ length: this.#parallel }, (_, i) =>
       drawSteps(`${seed} ${from + i}`, { steps, kinds, procedures }),
     )
-    const code = drawn.map((its, i) => `'${from + i}': ${inCode('Random faults', its, true)}`)
+    const code = drawn.map(
+      (its, i) => `'${from + i}': ${formatSequence('Random faults', its, true)}`,
+    )
     const batch = await this.#play(`rounds-${from}`, `{ ${code.join(', ')} }`)
     this.#summary.drawn += this.#parallel
     const kept = batch.rounds.map((round) =>
@@ -171,7 +173,7 @@ export class Search {
     if (!isKnown) this.#results.add(result)
     const { command, times: met = 0 } = summary.problems[first] ?? {}
     // Keep several runs of a failure, because different bugs may miss the same objective.
-    let isKept = isFailure && (command === undefined || met < KEPT)
+    let isKept = isFailure && (command === undefined || met < MAX_KEPT_ROUNDS)
     for (const { key, ...finding } of problems) {
       const before = summary.problems[key]
       isKept ||= before === undefined
@@ -180,7 +182,7 @@ export class Search {
     }
     const failure = isFailure ? summary.problems[first] : undefined
     if (failure !== undefined && (failure.command ?? failure.forms) === undefined) {
-      const forms = [without(steps, skipped)]
+      const forms = [removeSkipped(steps, skipped)]
       summary.problems[first] = { ...failure, firstRound: number, run, forms }
     }
     return isKept
@@ -190,7 +192,7 @@ export class Search {
    * Shrinks a failure by removing steps as long as it still reproduces. Progress is saved, so that
    * the next invocation can resume from the shortest sequence so far.
    */
-  async #shrink(wanted: Wanted): Promise<void> {
+  async #shrink(wanted: KeyedFailure): Promise<void> {
     const [, failure] = wanted
     const { forms = [], tooFew = [] } = failure
     failure.tooFew = tooFew
@@ -199,7 +201,7 @@ export class Search {
     if (await this.#isReproduced(wanted, steps, 1)) {
       await shrink(steps, async (fewer) => {
         if (tooFew.includes(fewer.join())) return false
-        const isEnough = await this.#isReproduced(wanted, fewer, MOST)
+        const isEnough = await this.#isReproduced(wanted, fewer, MAJORITY)
         if (isEnough) forms.unshift(fewer)
         else if (!this.#isOver() && this.#errors === 0) tooFew.push(fewer.join())
         this.#save()
@@ -208,7 +210,7 @@ export class Search {
     }
     const best = await this.#findBest(wanted, forms)
     // If the attempts were cut short, leave the failure for a later retry.
-    if ((this.#isOver() || this.#errors > 0) && (best?.times ?? 0) < MOST) return drop(best)
+    if ((this.#isOver() || this.#errors > 0) && (best?.times ?? 0) < MAJORITY) return drop(best)
     failure.forms = undefined
     failure.tooFew = undefined
     failure.again = 'it was not reproduced'
@@ -224,7 +226,11 @@ export class Search {
   }
 
   /** Whether these steps reproduce the failure in at least `times` attempts. */
-  async #isReproduced(wanted: Wanted, form: readonly string[], times: number): Promise<boolean> {
+  async #isReproduced(
+    wanted: KeyedFailure,
+    form: readonly string[],
+    times: number,
+  ): Promise<boolean> {
     // Parallel attempts take no longer than one.
     const atOnce = Math.min(this.#parallel, ATTEMPTS)
     let [back, missed] = [0, 0]
@@ -241,10 +247,10 @@ export class Search {
   }
 
   /** Finds the shortest sequence that reproduces the failure reliably, or else the most often. */
-  async #findBest(wanted: Wanted, forms: readonly (readonly string[])[]) {
+  async #findBest(wanted: KeyedFailure, forms: readonly (readonly string[])[]) {
     let best: Attempt | undefined
     for (const form of forms) {
-      if (this.#isOver() || (best?.times ?? 0) >= MOST) break
+      if (this.#isOver() || (best?.times ?? 0) >= MAJORITY) break
       const shown = await this.#attempt(wanted, form, `found-${wanted[1].firstRound}`, ATTEMPTS)
       const isBetter = shown.times > (best?.times ?? 0)
       drop(isBetter ? best : shown)
@@ -254,7 +260,7 @@ export class Search {
   }
 
   async #attempt(
-    wanted: Wanted,
+    wanted: KeyedFailure,
     form: readonly string[],
     prefix: string,
     repeat: number,
@@ -262,7 +268,7 @@ export class Search {
     const [name, { firstRound, title }] = wanted
     // Each attempt needs a new file name, because Node caches modules.
     const file = `${prefix}-${++this.#summary.attempts}`
-    const code = inCode(`Found in round ${firstRound}: ${title}`, form)
+    const code = formatSequence(`Found in round ${firstRound}: ${title}`, form)
     const batch = await this.#play(file, code, repeat)
     const shown = batch.rounds.filter(({ problems }) => problems.some(({ key }) => key === name))
     if (shown.length > 0) this.#results.add('failed')
@@ -275,7 +281,7 @@ export class Search {
    */
   #countOthers(
     { path, rounds }: Batch,
-    [name, { firstRound }]: Wanted,
+    [name, { firstRound }]: KeyedFailure,
     form: readonly string[],
   ): boolean {
     const known = this.#summary.problems
@@ -315,7 +321,7 @@ export class Search {
     return `${this.#options.product} ${this.#version}`
   }
 
-  #describe = (): string => `${this.#release}: ${describeAll(this.#summary)}`
+  #describe = (): string => `${this.#release}: ${formatSearchSummary(this.#summary)}`
 
   #isOver = (): boolean => this.#signal.aborted || performance.now() >= this.#end
 
@@ -326,7 +332,7 @@ export class Search {
 }
 
 /** Removes the last occurrence of each skipped step: an earlier occurrence may have run. */
-function without(steps: readonly string[], skipped: readonly string[]): readonly string[] {
+function removeSkipped(steps: readonly string[], skipped: readonly string[]): readonly string[] {
   const left = [...steps]
   for (const step of skipped) if (left.includes(step)) left.splice(left.lastIndexOf(step), 1)
   return left
@@ -355,5 +361,5 @@ function hasSpace(folder: string): boolean {
 const quote = (text: string) => `'${text.replaceAll(/['\\]/g, '\\$&')}'`
 
 /** Formats a sequence as the source code of a scenario. */
-const inCode = (title: string, steps: readonly string[], maySkip = false): string =>
+const formatSequence = (title: string, steps: readonly string[], maySkip = false): string =>
   `sequence(${quote(title)}, [\n${steps.map((step) => `  ${quote(step)},\n`).join('')}]${maySkip ? ', { maySkip: true }' : ''})`

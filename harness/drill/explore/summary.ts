@@ -40,7 +40,7 @@ const HEADINGS = {
 }
 
 /** Formats the text of `summary.txt`. */
-export const describeAll = ({ rounds, passed, problems }: Summary): string =>
+export const formatSearchSummary = ({ rounds, passed, problems }: Summary): string =>
   [
     `${rounds} rounds, ${passed} passed`,
     ...Object.entries(HEADINGS).flatMap(([about, heading]) => {

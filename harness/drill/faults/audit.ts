@@ -4,14 +4,14 @@ import { health, VaultError } from '../../cluster/vault/api.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
-import { cutting } from './network.ts'
+import { defineFirewallFault } from './network.ts'
 import { each } from './processes.ts'
 
 /** Nothing listens on this port. Connections to it block only while their packets are dropped. */
 const LOG_PORT = 514
 const PATH = 'remote'
 
-const LOG_HOST = cutting({
+const LOG_HOST = defineFirewallFault({
   name: '',
   description: '',
   selectors: ['all'],

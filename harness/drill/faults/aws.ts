@@ -1,4 +1,4 @@
-import { kmsClient } from '../../cluster/aws/aws.ts'
+import { createKmsClient } from '../../cluster/aws/aws.ts'
 import { type AwsError, BLOCKAGES, type Blockage } from '../../cluster/capabilities.ts'
 import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
 import { NotYet } from '../../lib/until.ts'
@@ -54,7 +54,7 @@ const ERRORS = {
   internal: { status: 500, type: 'KMSInternalException' },
 } as const
 
-const errorOf = ({ error }: Settings): AwsError => ERRORS[error as keyof typeof ERRORS]
+const getAwsError = ({ error }: Settings): AwsError => ERRORS[error as keyof typeof ERRORS]
 
 const ERROR: FaultKind<'awsLink'> = {
   needs: ['awsLink'],
@@ -66,10 +66,10 @@ const ERROR: FaultKind<'awsLink'> = {
     error: { default: 'throttled', description: 'the API error', choices: Object.keys(ERRORS) },
   },
   prepare: prepareLinks,
-  inject: ({ can }, { id, on, settings }) => can.awsLink.failWith(on, errorOf(settings), id),
+  inject: ({ can }, { id, on, settings }) => can.awsLink.failWith(on, getAwsError(settings), id),
   witness: (cluster, { on, settings }) =>
     on.map((host) => async () => {
-      const { status, type } = errorOf(settings)
+      const { status, type } = getAwsError(settings)
       const response = await cluster.can.awsLink.probe(host)
       if (response.includes(` ${status} `)) return `${host} gets ${status} (${type}) from AWS`
       if (response.startsWith('HTTP')) throw new NotYet(`${host} gets ${response} from AWS`)
@@ -86,24 +86,24 @@ const KEY_PENDING_DELETION: FaultKind = {
   keepsWrites: true,
   changes: (_, { found }) => [`changes kms-keys ${found.key}`],
   // Look the key up, because a procedure may have rotated the cluster's original key.
-  prepare: async (cluster) => ({ key: (await sealKey(cluster))?.KeyId ?? '' }),
+  prepare: async (cluster) => ({ key: (await describeSealKey(cluster))?.KeyId ?? '' }),
   async inject(cluster, { found }) {
     const { ScheduleKeyDeletionCommand } = await import('@aws-sdk/client-kms')
-    using kms = await kmsClient(cluster.data.awsUrl)
+    using kms = await createKmsClient(cluster.data.awsUrl)
     const KeyId = String(found.key)
     await kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }))
   },
   witness: (cluster) => [
     async () => {
       // A key whose deletion was cancelled is disabled, so the fault is still active.
-      const state = (await sealKey(cluster))?.KeyState
+      const state = (await describeSealKey(cluster))?.KeyState
       if (state === 'Enabled') throw new NotYet('the key is enabled')
       return `the state of the KMS key is ${state}`
     },
   ],
   async heal(cluster, { found }) {
     const { CancelKeyDeletionCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
-    using kms = await kmsClient(cluster.data.awsUrl)
+    using kms = await createKmsClient(cluster.data.awsUrl)
     const KeyId = String(found.key)
     await kms.send(new CancelKeyDeletionCommand({ KeyId })).catch(() => {}) // it was not pending
     await kms.send(new EnableKeyCommand({ KeyId }))
@@ -111,9 +111,9 @@ const KEY_PENDING_DELETION: FaultKind = {
 }
 
 /** Returns the metadata of the KMS key that the seal's alias points to. */
-async function sealKey({ data, names }: Cluster) {
+async function describeSealKey({ data, names }: Cluster) {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
-  using kms = await kmsClient(data.awsUrl)
+  using kms = await createKmsClient(data.awsUrl)
   return (await kms.send(new DescribeKeyCommand({ KeyId: names.kmsAlias }))).KeyMetadata
 }
 

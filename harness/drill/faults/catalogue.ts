@@ -1,4 +1,4 @@
-import { nearest } from '../../lib/nearest.ts'
+import { findSimilarNames } from '../../lib/nearest.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { AUDIT_BLOCKED } from './audit.ts'
 import { AWS_FAULTS } from './aws.ts'
@@ -35,11 +35,11 @@ export const FAULTS: readonly FaultKind[] = [
 ]
 
 /** Looks up a kind of fault. @throws {WrongInput} for an unknown name, suggesting similar ones */
-export function faultKind(name: string): FaultKind {
+export function getFaultKind(name: string): FaultKind {
   const kind = FAULTS.find((each) => each.name === name)
   if (kind !== undefined) return kind
   const names = FAULTS.map((each) => each.name)
-  const near = nearest(name, names)
+  const near = findSimilarNames(name, names)
   const hint = near.length > 0 ? `did you mean ${near.join(' or ')}? All faults` : 'there are'
   throw new WrongInput(`there is no fault "${name}"; ${hint}: ${names.join(', ')}`)
 }

@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto'
-import { s3Client } from '../../cluster/aws/aws.ts'
+import { createS3Client } from '../../cluster/aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { auditDiskOf, dataDiskOf } from '../../cluster/disks.ts'
+import { getAuditDisk, getDataDisk } from '../../cluster/disks.ts'
 import { type Damage, damageObject } from '../../cluster/snapshot/damage.ts'
 import { health, listKeys, VaultApi, VaultError } from '../../cluster/vault/api.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
-import { messageOf, NotYet, pause } from '../../lib/until.ts'
+import { getErrorMessage, NotYet, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SitePaths } from '../../verdict/record/plan.ts'
 import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
@@ -16,7 +16,7 @@ import { each } from './processes.ts'
 
 const FILLING = '.drill-filling'
 
-function diskFull(
+function defineDiskFull(
   name: string,
   description: string,
   diskOf: (paths: SitePaths) => string,
@@ -67,17 +67,17 @@ function diskFull(
   }
 }
 
-const DATA_DISK_FULL = diskFull(
+const DATA_DISK_FULL = defineDiskFull(
   'data-disk-full',
   'fills the data disk of a node',
-  dataDiskOf,
+  getDataDisk,
   'dataMiB',
 )
 
-const AUDIT_DISK_FULL = diskFull(
+const AUDIT_DISK_FULL = defineDiskFull(
   'audit-disk-full',
   'fills the audit disk of a node: requests fail, and the node reports healthy',
-  auditDiskOf,
+  getAuditDisk,
   'auditMiB',
 )
 
@@ -166,7 +166,7 @@ const CERTIFICATE_EXPIRED: FaultKind<'certificates'> = {
     on.map((node) => async () => {
       const http = new HttpClient(cluster.endpoint(node), { keepAlive: false })
       const status = await health(new VaultApi(node, http)).catch((error) => {
-        if (messageOf(error).includes('certificate has expired')) return undefined
+        if (getErrorMessage(error).includes('certificate has expired')) return undefined
         throw error
       })
       if (status === undefined) return `clients reject ${node}: its certificate has expired`
@@ -182,7 +182,7 @@ const SECRETS_DELETED: FaultKind = {
   settings: { path: { default: 'tenants', description: 'path in the mount secret/' } },
   isRepairable: true,
   async prepare(cluster, { settings: { path } }) {
-    const secrets = await fingerprintsBelow(cluster, String(path))
+    const secrets = await fingerprintSecrets(cluster, String(path))
     if (secrets.size === 0) throw new WrongInput(`there is no secret below secret/${path}`)
     return Object.fromEntries(secrets)
   },
@@ -194,7 +194,7 @@ const SECRETS_DELETED: FaultKind = {
   // A secret counts as restored only if it has the same value as before the fault.
   witness: (cluster, { found, settings: { path } }) => [
     async () => {
-      const now = await fingerprintsBelow(cluster, String(path))
+      const now = await fingerprintSecrets(cluster, String(path))
       const all = Object.keys(found)
       const [first, ...more] = all.filter((secret) => now.get(secret) !== found[secret])
       if (first === undefined)
@@ -210,7 +210,7 @@ const SECRETS_DELETED: FaultKind = {
  * @param path a folder, with or without a trailing slash, or '' for the whole mount
  * @param skipped folders to omit
  */
-export async function secretsBelow(
+export async function listSecretsBelow(
   cluster: Cluster,
   path: string,
   skipped: readonly string[] = [],
@@ -219,19 +219,19 @@ export async function secretsBelow(
   if (skipped.includes(folder.slice(0, -1))) return []
   const keys = await listKeys(cluster.vault('balancer'), `secret/metadata/${encodePath(folder)}`)
   const below = keys.map((key) =>
-    key.endsWith('/') ? secretsBelow(cluster, folder + key, skipped) : [folder + key],
+    key.endsWith('/') ? listSecretsBelow(cluster, folder + key, skipped) : [folder + key],
   )
   return (await Promise.all(below)).flat()
 }
 
-/** Maps each path from {@link secretsBelow} to a hash of its data. Omits deleted secrets. */
-export async function fingerprintsBelow(
-  ...[cluster, ...where]: Parameters<typeof secretsBelow>
+/** Maps each path from {@link listSecretsBelow} to a hash of its data. Omits deleted secrets. */
+export async function fingerprintSecrets(
+  ...[cluster, ...where]: Parameters<typeof listSecretsBelow>
 ): Promise<ReadonlyMap<string, string>> {
   type Response = { readonly data: { readonly data: object } }
   const vault = cluster.vault('balancer')
   const found = new Map<string, string>()
-  for (const secret of await secretsBelow(cluster, ...where)) {
+  for (const secret of await listSecretsBelow(cluster, ...where)) {
     try {
       const { data } = await vault.call<Response>('GET', `secret/data/${encodePath(secret)}`)
       found.set(secret, hash('sha256', JSON.stringify(data.data))) // the server sorts the keys
@@ -270,30 +270,32 @@ const BACKUP_DAMAGED: FaultKind = {
     `${settings.how === 'deleted' ? 'removes' : 'changes'} backups */${found.key}`,
   ],
   async prepare(cluster) {
-    const newest = await newestBackup(cluster)
+    const newest = await findNewestObject(cluster)
     if (newest === undefined)
       throw new WrongInput('there is no backup to damage; run the procedure backup first')
     return newest
   },
   async inject(cluster, { found: { key }, settings: { how } }) {
     const { DeleteObjectCommand } = await import('@aws-sdk/client-s3')
-    using s3 = await s3Client(cluster.data.awsUrl)
+    using s3 = await createS3Client(cluster.data.awsUrl)
     const at = { Bucket: cluster.names.bucket, Key: String(key) }
     if (how === 'deleted') await s3.send(new DeleteObjectCommand(at))
     else await damageObject(s3, at, DAMAGES[String(how)] as Damage, 'kept')
   },
   witness: (cluster, { found: { key, etag } }) => [
     async () => {
-      const now = await newestBackup(cluster)
+      const now = await findNewestObject(cluster)
       if (now?.key === key && now?.etag === etag) throw new NotYet(`${key} is unchanged`)
       return `${key} was changed or deleted in the bucket`
     },
   ],
 }
 
-async function newestBackup(cluster: Cluster): Promise<{ key: string; etag: string } | undefined> {
+async function findNewestObject(
+  cluster: Cluster,
+): Promise<{ key: string; etag: string } | undefined> {
   const { ListObjectsV2Command } = await import('@aws-sdk/client-s3')
-  using s3 = await s3Client(cluster.data.awsUrl)
+  using s3 = await createS3Client(cluster.data.awsUrl)
   const { Contents = [] } = await s3.send(
     new ListObjectsV2Command({ Bucket: cluster.names.bucket }),
   )

@@ -13,7 +13,7 @@ const NAMESPACE_LOST: FaultKind<'namespace'> = {
   selectors: ['all'],
   isRepairable: true,
   inject: ({ can }) => can.namespace.delete(),
-  witness: (cluster) => [namespaceIsGone(cluster)],
+  witness: (cluster) => [probeNamespaceGone(cluster)],
 }
 
 const KUBERNETES_LOST: FaultKind<'namespace' | 'rebuild'> = {
@@ -30,12 +30,12 @@ const KUBERNETES_LOST: FaultKind<'namespace' | 'rebuild'> = {
     async () => {
       if ((await cluster.can.rebuild.id()) === found.id)
         throw new NotYet('Kubernetes has not been replaced')
-      return `Kubernetes has another UID; ${await namespaceIsGone(cluster)()}`
+      return `Kubernetes has another UID; ${await probeNamespaceGone(cluster)()}`
     },
   ],
 }
 
-const namespaceIsGone =
+const probeNamespaceGone =
   (cluster: ClusterWith<'namespace'>): Probe =>
   async () => {
     const [left] = await cluster.can.namespace.findRemains()

@@ -1,7 +1,7 @@
 import { seconds } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, findForEach, type Selector } from './fault.ts'
-import { machinesOf } from './power.ts'
+import { listFaultMachines } from './power.ts'
 
 const BUDGET_ADVICE =
   'Kubernetes drains no host while a pod is not ready. Standbys are never ready unless readinessProbe.path has ?standbyok=true'
@@ -13,16 +13,16 @@ export const DRAINED: FaultKind<'drain' | 'power'> = {
     'drains the hosts of nodes one by one with "kubectl drain", as before a Kubernetes upgrade',
   selectors: ['leader,standby', '<nodes>'],
   async prepare({ can }, { on }) {
-    const { pod = '', graceSeconds } = await can.drain.placementOf(on[0])
-    return { ...(await findForEach(on, can.power.machineOf)), pod, graceSeconds }
+    const { pod = '', graceSeconds } = await can.drain.getPlacement(on[0])
+    return { ...(await findForEach(on, can.power.findMachine)), pod, graceSeconds }
   },
-  inject: ({ can }, fault) => can.drain.start(machinesOf(fault)),
+  inject: ({ can }, fault) => can.drain.start(listFaultMachines(fault)),
   seenWithinMs: ({ found }) => seconds(30 + Number(found.graceSeconds)),
   // Check only the first node, because a disruption budget may block the other evictions.
   witness: ({ can }, { on: [node], found }) => [
     async () => {
       const left = String(found[node])
-      const { machine: host, pod } = await can.drain.placementOf(node)
+      const { machine: host, pod } = await can.drain.getPlacement(node)
       if (host === left) {
         if (pod !== found.pod) {
           throw new NotYet(
@@ -40,7 +40,7 @@ export const DRAINED: FaultKind<'drain' | 'power'> = {
       return `Kubernetes has evicted ${node} from ${left}, and it is on ${host ?? 'no host'}`
     },
   ],
-  heal: ({ can }, fault) => can.drain.end(machinesOf(fault)),
+  heal: ({ can }, fault) => can.drain.end(listFaultMachines(fault)),
 }
 
 /**

@@ -6,7 +6,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { Clock } from '../../lib/time.ts'
 import { EventLog } from '../../verdict/record/event-log.ts'
 import { DEFAULT_NAMES } from '../../verdict/record/plan.ts'
-import { faultKind } from './catalogue.ts'
+import { getFaultKind } from './catalogue.ts'
 import { aim, checkSelector, healFaults, type PlannedFault } from './fault.ts'
 import { latencyAdded } from './network.ts'
 import { kill } from './processes.ts'
@@ -23,7 +23,7 @@ test.each<[string, string, string, Readonly<Record<string, string>>, string]>([
     'how of aws-unreachable is refused or timeout or reset, not "slowly"',
   ],
 ])('a fault rejects %s', (_, kind, selector, settings, message) => {
-  expect(() => aim(faultKind(kind), selector, settings)).toThrow(message)
+  expect(() => aim(getFaultKind(kind), selector, settings)).toThrow(message)
 })
 
 const SITE = { ...DEFAULT_NAMES, hosts: ['kv-a.acme.io', 'kv-b.acme.io', 'kv-c.acme.io'] }
@@ -55,7 +55,7 @@ test('a selector may be a list, or a node name that is known only at run time', 
 })
 
 test('a fault takes the given settings, and defaults for the rest', () => {
-  const { settings } = aim(faultKind('latency'), 'all', { ms: '250', to: 'aws' })
+  const { settings } = aim(getFaultKind('latency'), 'all', { ms: '250', to: 'aws' })
   expect(settings).toEqual({ ms: 250, jitterMs: 0, to: 'aws' })
 })
 
@@ -68,7 +68,7 @@ test('a fault that needs a leader is healed again after the others', async () =>
     on: ['vault-1'],
     settings: {},
     found: {},
-    kind: { ...faultKind('kill'), remains: () => [], heal },
+    kind: { ...getFaultKind('kill'), remains: () => [], heal },
   })
   const faults = [
     fault(1, async () => {

@@ -1,7 +1,7 @@
 import { type Capability, REQUIREMENTS } from '../../cluster/capabilities.ts'
 import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
-import { nearest } from '../../lib/nearest.ts'
-import { lastSeen, NotYet, until, type Wait } from '../../lib/until.ts'
+import { findSimilarNames } from '../../lib/nearest.ts'
+import { describeLastSeen, NotYet, until, type Wait } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findNode } from '../../project/network.ts'
 import type { ChangeRule } from '../../verdict/record/changes.ts'
@@ -91,7 +91,7 @@ export type FaultKind<C extends Capability = never> = Needs<C> & {
   /** Whether the fault acts between nodes, and so does not apply to a single-node cluster. */
   isBetweenNodes?(fault: Pick<Fault, 'selector' | 'settings'>): boolean
   /** Returns the affected metric, for a fault that only an alert on that metric can detect. */
-  metricOf?(settings: Settings): string
+  getMetric?(settings: Settings): string
   /**
    * Lists the changes that injecting or healing makes, such as `adds audit-devices remote/`. They
    * do not count as side effects of a procedure.
@@ -189,21 +189,23 @@ const ROLES = [
  */
 export function checkSelector(selector: string, names: NetworkNames): void {
   const known: readonly string[] = [...ROLES, ...names.hosts]
-  const unknown = partsOf(selector).find((part) => !known.includes(findNode(part, names) ?? part))
+  const unknown = splitSelector(selector).find(
+    (part) => !known.includes(findNode(part, names) ?? part),
+  )
   if (unknown === undefined) return
-  const [near] = nearest(unknown, ROLES)
+  const [near] = findSimilarNames(unknown, ROLES)
   const hint = near === undefined ? 'use' : `did you mean ${near}? Use`
   throw new WrongInput(`unknown selector "${unknown}"; ${hint} one of: ${known.join(', ')}`)
 }
 
-const OF_PEERS: readonly string[] = ['standby', 'standbys', 'second', 'third']
+const PEER_SELECTORS: readonly string[] = ['standby', 'standbys', 'second', 'third']
 
 /** Whether a fault needs a cluster of several nodes. */
 export const needsPeers = (fault: Fault): boolean =>
   fault.kind.isBetweenNodes?.(fault) === true ||
-  partsOf(fault.selector).some((part) => OF_PEERS.includes(part))
+  splitSelector(fault.selector).some((part) => PEER_SELECTORS.includes(part))
 
-const partsOf = (selector: string): readonly string[] =>
+const splitSelector = (selector: string): readonly string[] =>
   selector.split(',').map((part) => part.trim())
 
 /**
@@ -228,19 +230,19 @@ export async function planFault(
   }
   const chosen = { id, kind, on: await resolveSelector(cluster, selector), settings, found: {} }
   const planned = { ...chosen, found: (await kind.prepare?.(cluster, chosen)) ?? {} }
-  const what = `the witness can tell whether ${nameOf(planned)} is active already`
+  const what = `the witness can tell whether ${formatPlannedFault(planned)} is active already`
   const { seen, missing } = await until(what, () => probe(cluster, planned), { withinMs: 15_000 })
   if (missing.length > 0) return planned
-  throw new WrongInput(`${nameOf(planned)} is active already: ${inShort(seen)}`)
+  throw new WrongInput(`${formatPlannedFault(planned)} is active already: ${summarizeProbes(seen)}`)
 }
 
 /** Checks once where a fault is active. @throws if a probe cannot determine the state */
-export const probe = (cluster: Cluster, fault: PlannedFault): Promise<Findings> =>
+export const probe = (cluster: Cluster, fault: PlannedFault): Promise<ProbeResults> =>
   runProbes(fault.kind.remains?.(cluster, fault) ?? fault.kind.witness(cluster, fault))
 
-type Findings = { readonly seen: readonly string[]; readonly missing: readonly string[] }
+type ProbeResults = { readonly seen: readonly string[]; readonly missing: readonly string[] }
 
-async function runProbes(probes: readonly Probe[]): Promise<Findings> {
+async function runProbes(probes: readonly Probe[]): Promise<ProbeResults> {
   const results = probes.map(async (check) => {
     try {
       return { saw: await check() }
@@ -260,13 +262,17 @@ async function runProbes(probes: readonly Probe[]): Promise<Findings> {
 const endsByItself = (cluster: Cluster, { kind }: PlannedFault): boolean =>
   cluster.restartsServers && kind.endsWithRestart === true
 
-/** Waits until a fault is no longer active anywhere. @throws {NeverHappened} on timeout */
-export const untilGone = (cluster: Cluster, fault: PlannedFault, wait: Wait): Promise<void> =>
+/** Waits until a fault is no longer active anywhere. @throws {WaitTimeoutError} on timeout */
+export const waitUntilFaultGone = (
+  cluster: Cluster,
+  fault: PlannedFault,
+  wait: Wait,
+): Promise<void> =>
   until(
-    `${nameOf(fault)} is over`,
+    `${formatPlannedFault(fault)} is over`,
     async () => {
       const { seen } = await probe(cluster, fault)
-      if (seen.length > 0) throw new NotYet(inShort(seen))
+      if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
     },
     wait,
   )
@@ -300,15 +306,15 @@ export async function injectFaults(
     })
     const probeEverywhere = async () => {
       const { seen, missing } = await runProbes(kind.witness(cluster, fault))
-      if (missing.length > 0) throw new NotYet(inShort(missing))
-      return inShort(seen)
+      if (missing.length > 0) throw new NotYet(summarizeProbes(missing))
+      return summarizeProbes(seen)
     }
     const wait = { withinMs: kind.seenWithinMs?.(fault) ?? 30_000, signal }
-    await until(`a witness sees ${nameOf(fault)}`, probeEverywhere, wait).then(
+    await until(`a witness sees ${formatPlannedFault(fault)}`, probeEverywhere, wait).then(
       (saw) => events.add({ type: 'witnessed', fault: id, saw }),
       (error) => {
         signal?.throwIfAborted()
-        events.add({ type: 'not-witnessed', fault: id, saw: lastSeen(error) })
+        events.add({ type: 'not-witnessed', fault: id, saw: describeLastSeen(error) })
       },
     )
   })
@@ -339,9 +345,10 @@ export async function healFaults(
   const left = healing.map(async ({ fault, from, undone }) => {
     // Retry, because a fault may be healable only after healing another has started the server.
     const undo = async () => fault.kind.heal?.(cluster, fault)
-    const again = () => until(`${nameOf(fault)} is undone`, undo, { ...wait, everyMs: 1000 })
-    const gone = undone.catch(again).then(() => untilGone(cluster, fault, wait))
-    const failures = await gone.then(() => []).catch((error) => [lastSeen(error)])
+    const again = () =>
+      until(`${formatPlannedFault(fault)} is undone`, undo, { ...wait, everyMs: 1000 })
+    const gone = undone.catch(again).then(() => waitUntilFaultGone(cluster, fault, wait))
+    const failures = await gone.then(() => []).catch((error) => [describeLastSeen(error)])
     events.add({ type: 'healed', fault: fault.id, from, left: failures })
     return failures
   })
@@ -351,11 +358,12 @@ export async function healFaults(
 const rank = ({ kind }: PlannedFault): number => (kind.isRepairable ? 1 : 0)
 
 /** Summarizes the results of several probes in one sentence. */
-export const inShort = ([first = '', ...more]: readonly string[]): string =>
+export const summarizeProbes = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first}; ${more.length} more like this`
 
 /** Formats a fault for messages, such as `"kill vault-1, vault-2"`. */
-export const nameOf = ({ kind, on }: PlannedFault): string => `"${kind.name} ${on.join(', ')}"`
+export const formatPlannedFault = ({ kind, on }: PlannedFault): string =>
+  `"${kind.name} ${on.join(', ')}"`
 
 /** Maps each node to the result of `find`, or to ''. A helper for `prepare`. */
 export async function findForEach(
@@ -378,7 +386,7 @@ export async function startTools(
 async function resolveSelector(cluster: Cluster, selector: string): Promise<PlannedFault['on']> {
   const names = { ...cluster.names, hosts: cluster.nodes }
   checkSelector(selector, names)
-  const parts = partsOf(selector).map(async (part): Promise<readonly string[]> => {
+  const parts = splitSelector(selector).map(async (part): Promise<readonly string[]> => {
     if (part === 'all') return cluster.nodes
     if (part === 'leader') return [await cluster.waitForLeader()]
     if (part === 'standbys') return cluster.standbys()

@@ -28,7 +28,7 @@ export const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
   // A restart clears the OOM flag without fixing the cause, so check the limit too.
   remains: ({ can }, { on }) =>
     on.map((node) => async () => {
-      const bytes = (await can.memory.limitOf(node)) ?? Number.POSITIVE_INFINITY
+      const bytes = (await can.memory.getLimit(node)) ?? Number.POSITIVE_INFINITY
       if (bytes <= LIMIT_MIB * 2 ** 20) return `${node} may use only ${LIMIT_MIB} MiB`
       if (await can.memory.wasKilled(node)) return `${node} is down after an OOM kill`
       throw new NotYet(`${node} has enough memory`)

@@ -1,5 +1,10 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { firstLeader, nodeIs, nodeServes, unseal } from '../../cluster/form-cluster.ts'
+import {
+  initializeLeader,
+  unseal,
+  waitForNodeHealth,
+  waitUntilNodeServes,
+} from '../../cluster/form-cluster.ts'
 import { describeClusters, findClusters } from '../../cluster/membership.ts'
 import { minutes } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
@@ -27,7 +32,7 @@ const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
       await (await firewall.shell(node)).script(`iptables -w -I ${rule}`)
       try {
         await machine.provide(node)
-        const { rootToken, keys } = await firstLeader(cluster, node, undefined)
+        const { rootToken, keys } = await initializeLeader(cluster, node, undefined)
         cluster.secrets.push(rootToken, ...keys)
       } finally {
         await (await firewall.shell(node)).script(`iptables -w -D ${rule}`)
@@ -57,9 +62,9 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
       const tools = await cluster.need('rootShell').open(node)
       await cluster.can.process.stop(node)
       // The child of flock inherits the lock, so a procedure has to end both processes.
-      await tools.script(`setsid flock ${dataFileOf(cluster)} sleep infinity < /dev/null > /dev/null 2>&1 &
+      await tools.script(`setsid flock ${getDataFile(cluster)} sleep infinity < /dev/null > /dev/null 2>&1 &
         echo $! > ${HOLDER}
-        while flock -n ${dataFileOf(cluster)} true; do sleep 0.05; done`)
+        while flock -n ${getDataFile(cluster)} true; do sleep 0.05; done`)
       await cluster.server(node).start()
     }),
   witness: (cluster, { on }) =>
@@ -75,7 +80,7 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
     on.map((node) => async () => {
       await checkUnreachable(cluster, node)
       const tools = await cluster.need('rootShell').open(node)
-      const held = await tools.script(`flock -n ${dataFileOf(cluster)} true || echo held`)
+      const held = await tools.script(`flock -n ${getDataFile(cluster)} true || echo held`)
       if (held.trim() !== 'held') throw new NotYet(`the data file of ${node} is not locked`)
       return `${node} is unreachable, and its data file is locked`
     }),
@@ -84,11 +89,11 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
       const tools = await cluster.need('rootShell').open(node)
       await tools.script(`kill -9 -$(cat ${HOLDER}) 2> /dev/null; rm -f ${HOLDER}`)
       await cluster.server(node).start()
-      await nodeServes(cluster, node, { withinMs: minutes(1) })
+      await waitUntilNodeServes(cluster, node, { withinMs: minutes(1) })
     }),
 }
 
-const dataFileOf = ({ paths }: Cluster): string => `${paths.data}/vault.db`
+const getDataFile = ({ paths }: Cluster): string => `${paths.data}/vault.db`
 
 const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
   needs: ['process', 'logins'],
@@ -103,13 +108,13 @@ const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
     // Stop all nodes first: a Vault leader removes any node that contacts it with an unknown ID.
     await each(on, cluster.can.process.stop)
     await each(on, async (node) => {
-      const id = otherIdOf(node)
+      const id = makeChangedId(node)
       await (await cluster.need('rootShell').open(node)).script(`set -e
         sed -i -E 's/^(\\s*node_id\\s*=\\s*)"[^"]*"/\\1"${id}"/' ${config}
         [ ! -e ${data}/node-id ] || printf ${id} > ${data}/node-id`)
       await cluster.server(node).start()
       if (cluster.data.options.seal !== 'shamir') return
-      await nodeIs(cluster, node, 'sealed', undefined)
+      await waitForNodeHealth(cluster, node, 'sealed', undefined)
       await unseal(cluster.vault(node), cluster.need('admin').keys)
     })
   },
@@ -118,12 +123,12 @@ const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
     on.map((node) => async () => {
       const ids = [...(await cluster.server(node).logs()).matchAll(/LocalID:\\*"([^"\\]+)/g)]
       const id = ids.at(-1)?.[1] ?? 'unknown'
-      if (id !== otherIdOf(node)) throw new NotYet(`the Raft ID of ${node} is ${id}`)
+      if (id !== makeChangedId(node)) throw new NotYet(`the Raft ID of ${node} is ${id}`)
       return `${node} has started Raft as ${id}`
     }),
 }
 
-const otherIdOf = (node: string): string => `renamed-${node}`
+const makeChangedId = (node: string): string => `renamed-${node}`
 
 export const MISTAKE_FAULTS = [SECOND_INIT, DATA_FILE_LOCKED, NODE_ID_CHANGED]
 

@@ -1,9 +1,9 @@
-import { askPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
+import { queryPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
 import { formatMs, hours } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
-const metricOf = ({ job }: Fault['settings']): string => `vault_${job}_success_timestamp`
+const getMetric = ({ job }: Fault['settings']): string => `vault_${job}_success_timestamp`
 
 export const JOB_FAILS: FaultKind<'monitoring'> = {
   needs: ['monitoring'],
@@ -16,7 +16,7 @@ export const JOB_FAILS: FaultKind<'monitoring'> = {
     hours: { default: 26, description: 'hours since its last success; 0 means never' },
   },
   isRepairable: true,
-  metricOf,
+  getMetric,
   async inject({ can: { monitoring } }, { settings }) {
     const job = String(settings.job)
     const ageHours = Number(settings.hours)
@@ -25,8 +25,8 @@ export const JOB_FAILS: FaultKind<'monitoring'> = {
   },
   witness: ({ can: { monitoring } }, { settings }) => [
     async () => {
-      const query = `time() - ${metricOf(settings)}`
-      const [age] = await askPrometheus(monitoring, query)
+      const query = `time() - ${getMetric(settings)}`
+      const [age] = await queryPrometheus(monitoring, query)
       if (age === undefined) return 'Prometheus has no successful run'
       if (settings.hours === 0 || age < 3600 * Number(settings.hours)) {
         throw new NotYet(`the last success was ${age.toFixed(0)} s ago`)

@@ -2,10 +2,10 @@ import type { Destination, Partition, Shape } from '../../cluster/capabilities.t
 import type { Cluster } from '../../cluster/cluster.ts'
 import {
   addRules,
-  bothWays,
-  chainOf,
   connects,
   deleteRules,
+  dropBothWays,
+  nameChain,
   type Rule,
 } from '../../cluster/iptables.ts'
 import { NotYet } from '../../lib/until.ts'
@@ -37,14 +37,18 @@ const cannotConnect = (pairs: readonly Pair[], connect: (...pair: Pair) => Promi
     return `${from} cannot connect to ${to}`
   })
 
-type Cutting = Facts & {
+type FirewallFaultSpec = Facts & {
   readonly cuts: (fault: PlannedFault) => readonly (Rule & { readonly host: string })[]
   /** Connections that the witness tries. All must fail. */
   readonly proof: (fault: PlannedFault) => readonly Pair[]
 }
 
 /** Defines a fault that drops packets on any host, using its own iptables rules. */
-export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall'> {
+export function defineFirewallFault({
+  cuts,
+  proof,
+  ...facts
+}: FirewallFaultSpec): FaultKind<'firewall'> {
   const byHost = (fault: PlannedFault) => Map.groupBy(cuts(fault), ({ host }) => host)
   return {
     needs: ['firewall'],
@@ -62,11 +66,13 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall
     witness: ({ can }, fault) =>
       cannotConnect(proof(fault), (from, to) => connects(can.firewall, from, to)),
     heal: ({ can }, fault) =>
-      each([...byHost(fault).keys()], (host) => deleteRules(can.firewall, host, chainOf(fault.id))),
+      each([...byHost(fault).keys()], (host) =>
+        deleteRules(can.firewall, host, nameChain(fault.id)),
+      ),
   }
 }
 
-type Partitioning = Facts & {
+type PartitionSpec = Facts & {
   readonly scope: Partition['scope']
   /** Returns the two sides of the partition. The default is the selected nodes against the rest. */
   readonly sides?: (fault: PlannedFault) => Sides
@@ -75,16 +81,16 @@ type Partitioning = Facts & {
 type Sides = readonly [own: readonly string[], peers: readonly string[]]
 
 /** Defines a partition between nodes. The target decides how to implement it. */
-function partitioning({ scope, sides, ...facts }: Partitioning): FaultKind<'partitions'> {
-  function sidesOf({ nodes }: Cluster, fault: PlannedFault): Sides {
+function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind<'partitions'> {
+  function getSides({ nodes }: Cluster, fault: PlannedFault): Sides {
     const others = nodes.filter((node) => !fault.on.includes(node))
     const [own, peers] = sides?.(fault) ?? [fault.on, others]
     if (peers.length === 0)
       throw new WrongInput('a partition needs a node on each side; change the selector')
     return [own, peers]
   }
-  function pairsOf(cluster: Cluster, fault: PlannedFault): readonly Pair[] {
-    const [own, peers] = sidesOf(cluster, fault)
+  function listCutPairs(cluster: Cluster, fault: PlannedFault): readonly Pair[] {
+    const [own, peers] = getSides(cluster, fault)
     const outbound = own.flatMap((node) => peers.map((peer) => [node, peer] as const))
     const inbound = outbound.map(([node, peer]) => [peer, node] as const)
     return scope === 'everything' ? [...outbound, ...inbound] : outbound
@@ -94,36 +100,36 @@ function partitioning({ scope, sides, ...facts }: Partitioning): FaultKind<'part
     ...facts,
     isBetweenNodes: () => true,
     async prepare(cluster, fault) {
-      const sources = new Set(pairsOf(cluster, fault).map(([from]) => from))
+      const sources = new Set(listCutPairs(cluster, fault).map(([from]) => from))
       await each([...sources], cluster.can.partitions.prepare)
       return {}
     },
     inject(cluster, fault) {
-      const [own, peers] = sidesOf(cluster, fault)
+      const [own, peers] = getSides(cluster, fault)
       return each(own, (node) => cluster.can.partitions.add(node, fault.id, { scope, peers }))
     },
     witness: (cluster, fault) =>
-      cannotConnect(pairsOf(cluster, fault), cluster.can.partitions.connects),
+      cannotConnect(listCutPairs(cluster, fault), cluster.can.partitions.connects),
     heal: (cluster, fault) =>
-      each(sidesOf(cluster, fault)[0], (node) => cluster.can.partitions.remove(node, fault.id)),
+      each(getSides(cluster, fault)[0], (node) => cluster.can.partitions.remove(node, fault.id)),
   }
 }
 
-const ISOLATED = partitioning({
+const ISOLATED = definePartition({
   name: 'isolated',
   description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
   selectors: ['leader', 'standby', '<node>'],
   scope: 'everything',
 })
 
-const PARTITION = partitioning({
+const PARTITION = definePartition({
   name: 'partition',
   description: 'partitions nodes from the other nodes; clients and AWS still reach them',
   selectors: ['leader', 'standby', '<nodes>'],
   scope: 'peers',
 })
 
-const LINK_CUT = partitioning({
+const LINK_CUT = definePartition({
   name: 'link-cut',
   description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
   selectors: ['leader,standby', '<node>,<node>'],
@@ -131,7 +137,7 @@ const LINK_CUT = partitioning({
   sides: ({ on }) => [on.slice(0, 1), on.slice(1, 2)],
 })
 
-const ONE_WAY = partitioning({
+const ONE_WAY = definePartition({
   name: 'one-way',
   description:
     'asymmetric partition: a node cannot connect to the other nodes, but they can connect to it',
@@ -139,12 +145,13 @@ const ONE_WAY = partitioning({
   scope: 'outbound',
 })
 
-const CLIENTS_CUT = cutting({
+const CLIENTS_CUT = defineFirewallFault({
   name: 'clients-cut',
   description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
   selectors: ['leader', '<node>'],
-  cuts: ({ on }) => on.flatMap((host) => bothWays('balancer').map((rule) => ({ host, ...rule }))),
+  cuts: ({ on }) =>
+    on.flatMap((host) => dropBothWays('balancer').map((rule) => ({ host, ...rule }))),
   proof: ({ on }) => on.map((node) => ['balancer', node]),
 })
 
@@ -180,15 +187,15 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
 
 // --- slow links --------------------------------------------------------------------------------
 
-type Slowing = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
+type ShapingSpec = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
   readonly shape: (settings: Settings) => Shape
   /** Returns the response time from which the witness considers the link to be slowed down. */
   readonly leastMs: (settings: Settings) => number
 }
 
 /** Defines a fault that slows network links down. */
-function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
-  const toOf = ({ settings }: PlannedFault) => settings.to as Destination
+function defineShapingFault({ shape, leastMs, ...facts }: ShapingSpec): FaultKind<'shaping'> {
+  const getDestination = ({ settings }: PlannedFault) => settings.to as Destination
   return {
     needs: ['shaping'],
     ...facts,
@@ -205,27 +212,27 @@ function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
       },
     },
     async prepare({ can }, fault) {
-      await each(fault.on, (host) => can.shaping.prepare(host, toOf(fault)))
+      await each(fault.on, (host) => can.shaping.prepare(host, getDestination(fault)))
       return {}
     },
     // Change the links sequentially, so that no change is still running if an error occurs.
     async inject({ can }, fault) {
       for (const host of fault.on)
-        await can.shaping.add(host, toOf(fault), fault.id, shape(fault.settings))
+        await can.shaping.add(host, getDestination(fault), fault.id, shape(fault.settings))
     },
     witness: ({ can }, fault) =>
       fault.on.map((host) => async () => {
-        const tookMs = await can.shaping.responseMs(host, toOf(fault))
+        const tookMs = await can.shaping.responseMs(host, getDestination(fault))
         const least = leastMs(fault.settings)
         if (tookMs < least) throw new NotYet(`a response took ${tookMs} ms at ${host}`)
         return `a response through the links of ${host} took ${tookMs} ms (expected: at least ${least} ms)`
       }),
     heal: ({ can }, fault) =>
-      each(fault.on, (host) => can.shaping.remove(host, toOf(fault), fault.id)),
+      each(fault.on, (host) => can.shaping.remove(host, getDestination(fault), fault.id)),
   }
 }
 
-const LATENCY = slow({
+const LATENCY = defineShapingFault({
   name: 'latency',
   description: 'adds latency to the network links of a host',
   settings: {
@@ -240,7 +247,7 @@ const LATENCY = slow({
   leastMs: ({ ms, jitterMs }) => Math.max(1, Number(ms) - Number(jitterMs)),
 })
 
-const BANDWIDTH = slow({
+const BANDWIDTH = defineShapingFault({
   name: 'bandwidth',
   description: 'limits the bandwidth of the network links of a host',
   settings: {

@@ -8,11 +8,11 @@ export const POD_DELETED: FaultKind<'pods'> = {
   description: 'force-deletes the pod of a node; Kubernetes recreates it with the same disk',
   selectors: ['leader', 'standby', 'all', '<node>'],
   endsWithRestart: true,
-  prepare: ({ can }, { on }) => findForEach(on, can.pods.idOf),
+  prepare: ({ can }, { on }) => findForEach(on, can.pods.findPodUid),
   inject: ({ can }, { on }) => each(on, can.pods.delete),
   witness: ({ can }, { on, found }) =>
     on.map((node) => async () => {
-      const id = await can.pods.idOf(node)
+      const id = await can.pods.findPodUid(node)
       if (id === found[node]) throw new NotYet(`Kubernetes has the same pod ${node}`)
       return `Kubernetes has ${id === undefined ? 'no' : 'another'} pod ${node}`
     }),

@@ -14,8 +14,8 @@ export const HOST_LOST: FaultKind<'power'> = {
   name: 'host-lost',
   description: 'powers off the host of a node; Kubernetes still lists its pod',
   selectors: ['leader', 'standby', '<nodes>'],
-  prepare: ({ can }, { on }) => findForEach(on, can.power.machineOf),
-  inject: ({ can }, fault) => each(machinesOf(fault), can.power.turnOff),
+  prepare: ({ can }, { on }) => findForEach(on, can.power.findMachine),
+  inject: ({ can }, fault) => each(listFaultMachines(fault), can.power.turnOff),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
       if (await cluster.can.power.isOn(String(found[node])))
@@ -23,11 +23,11 @@ export const HOST_LOST: FaultKind<'power'> = {
       await checkUnreachable(cluster, node)
       return `host ${found[node]} is powered off, and ${node} is unreachable`
     }),
-  heal: ({ can }, fault) => each(machinesOf(fault), can.power.turnOn),
+  heal: ({ can }, fault) => each(listFaultMachines(fault), can.power.turnOn),
 }
 
 /** Lists the machines that `prepare` found. Two nodes may share one, if the Helm values allow it. */
-export const machinesOf = ({ on, found }: PlannedFault): readonly string[] => [
+export const listFaultMachines = ({ on, found }: PlannedFault): readonly string[] => [
   ...new Set(on.map((node) => String(found[node]))),
 ]
 

@@ -22,8 +22,8 @@ const EXITED = {
   isRepairable: true,
   endsWithRestart: true,
   prepare: findProcesses,
-  witness: processIsGone,
-  remains: hasNoProcess,
+  witness: probeProcessGone,
+  remains: probeNoProcess,
   heal: startServers,
 } as const
 
@@ -74,11 +74,11 @@ const HOST_DESTROYED: FaultKind<'machine'> = {
   selectors: ['standby', 'leader', 'all', '<node>'],
   isRepairable: true,
   endsWithRestart: true,
-  prepare: ({ can }, { on }) => findForEach(on, can.machine.diskOf),
+  prepare: ({ can }, { on }) => findForEach(on, can.machine.findDiskId),
   inject: ({ can }, { on }) => each(on, can.machine.destroy),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const disk = await cluster.can.machine.diskOf(node)
+      const disk = await cluster.can.machine.findDiskId(node)
       if (disk === found[node]) throw new NotYet(`${node} still has its disk`)
       if (disk === undefined) await checkUnreachable(cluster, node)
       return `the disk ${shortId(found[node])} of ${node} is gone`
@@ -97,7 +97,7 @@ const STEP_DOWN: FaultKind = {
   selectors: ['leader'],
   inject: (cluster, { on }) =>
     each(on, (leader) => cluster.vault(leader).call('PUT', 'sys/step-down')),
-  prepare: async (cluster, { on: [leader] }) => ({ since: await leadsSince(cluster, leader) }),
+  prepare: async (cluster, { on: [leader] }) => ({ since: await readActiveTime(cluster, leader) }),
   witness: (cluster, { on, found }) => [
     async () => {
       const healths = await cluster.healths()
@@ -108,7 +108,7 @@ const STEP_DOWN: FaultKind = {
         return `there is no leader, because only ${left} of ${cluster.nodes.length} nodes are left`
       }
       if (!on.includes(now)) return `${now} is the leader`
-      const since = await leadsSince(cluster, now)
+      const since = await readActiveTime(cluster, now)
       if (since === '' || since === found.since) throw new NotYet(`${now} is still the leader`)
       return `${now} was elected again`
     },
@@ -116,7 +116,7 @@ const STEP_DOWN: FaultKind = {
 }
 
 /** Returns when a node became the leader, or '' if it has just stepped down. */
-async function leadsSince(cluster: Cluster, node: string): Promise<string> {
+async function readActiveTime(cluster: Cluster, node: string): Promise<string> {
   type Leader = { readonly is_self: boolean; readonly active_time: string }
   const { is_self, active_time } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')
   return is_self ? active_time : ''
@@ -250,7 +250,7 @@ function findProcesses({ can }: WithProcesses, { on, kind }: PlannedFault) {
 }
 
 /** Probes that the original process is gone, even if the platform has started a new one. */
-function processIsGone(cluster: WithProcesses, { on, found }: PlannedFault): readonly Probe[] {
+function probeProcessGone(cluster: WithProcesses, { on, found }: PlannedFault): readonly Probe[] {
   return on.map((node) => async () => {
     const now = await cluster.can.process.find(node)
     if (now?.id === found[node]) throw new NotYet(`${node} is running`)
@@ -260,7 +260,7 @@ function processIsGone(cluster: WithProcesses, { on, found }: PlannedFault): rea
   })
 }
 
-function hasNoProcess(cluster: WithProcesses, { on }: PlannedFault): readonly Probe[] {
+function probeNoProcess(cluster: WithProcesses, { on }: PlannedFault): readonly Probe[] {
   return on.map((node) => async () => {
     if ((await cluster.can.machine?.exists(node)) === false) throw new NotYet(`${node} has no host`)
     if (await cluster.can.process.find(node)) throw new NotYet(`${node} is running`)

@@ -1,9 +1,9 @@
-import { copyBackups, replicaOf } from '../../cluster/aws/aws.ts'
+import { copyBackups, nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
-import { cutting } from './network.ts'
+import { defineFirewallFault } from './network.ts'
 
-const HOSTS = cutting({
+const HOSTS = defineFirewallFault({
   name: '',
   description: '',
   selectors: ['all'],
@@ -28,7 +28,7 @@ export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
     },
   },
   // The injection copies the backups, to simulate S3 replication.
-  changes: ({ names }) => [`adds backups ${replicaOf(names.bucket)}/*`],
+  changes: ({ names }) => [`adds backups ${nameReplicaBucket(names.bucket)}/*`],
   async prepare(cluster, fault) {
     const until = Date.now() - Number(fault.settings.lagMs)
     await HOSTS.prepare?.(cluster, fault)

@@ -6,7 +6,7 @@ import { aim, type Fault, type FaultKind } from './fault.ts'
 
 /** Faults of the unsealing server of a transit seal. Each affects all nodes. */
 
-const stateOf = (server: VaultApi) =>
+const readTransitHealth = (server: VaultApi) =>
   health(server).catch((error) => {
     if (error instanceof RequestFailed) return 'unreachable' as const
     throw error
@@ -21,7 +21,7 @@ const DOWN: FaultKind<'transit'> = {
   inject: ({ can }) => can.transit.kill(),
   witness: ({ can }) => [
     async () => {
-      const state = await stateOf(can.transit.api)
+      const state = await readTransitHealth(can.transit.api)
       if (state !== 'unreachable') throw new NotYet(`the unsealing server is ${state}`)
       return 'the unsealing server does not respond'
     },
@@ -56,14 +56,14 @@ const TOKEN_REVOKED: FaultKind<'transit'> = {
   isRepairable: true,
   keepsWrites: true,
   async inject({ can: { transit } }, { on }) {
-    const tokens = await Promise.all(on.map(transit.tokenOf))
+    const tokens = await Promise.all(on.map(transit.getToken))
     for (const token of new Set(tokens.map((each) => each.reveal()))) {
       await transit.api.call('POST', 'auth/token/revoke', { body: { token } })
     }
   },
   witness: ({ can: { transit } }, { on }) =>
     on.map((node) => async () => {
-      if (await isTokenAccepted(transit.api, await transit.tokenOf(node))) {
+      if (await isTokenAccepted(transit.api, await transit.getToken(node))) {
         throw new NotYet(`the token of ${node} is accepted`)
       }
       return `the unsealing server refuses the token of ${node}`

@@ -1,8 +1,8 @@
-import { hidesMetrics, isTrue, valueAt } from '../../cluster/vault/user-config.ts'
+import { findSettingValue, hidesMetrics, isTrue } from '../../cluster/vault/user-config.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, NO_FAULT, unended } from '../../verdict/judge/judgement.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import { applyBestCase, hostDelay } from './busy-host.ts'
+import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 
 /** Judges whether the named alert fired within the limit after the first fault, and not before it. */
@@ -27,13 +27,14 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
   }
   const missed: Judgement = { result: 'missed', reason: 'late-alert', ...about, because }
   // A busy host can delay an alert, but cannot suppress it.
-  const delayMs = first === undefined ? 0 : hostDelay(facts, { from: fault.issued, to: first.at })
+  const delayMs =
+    first === undefined ? 0 : estimateHostDelay(facts, { from: fault.issued, to: first.at })
   return applyBestCase(missed, afterMs - withinMs, delayMs)
 }
 
 /** Names the user's settings that can keep an alert from firing. */
 function explainSilence({ cluster: { config, alerts } }: Facts['plan']): string {
-  const retention = valueAt(config, 'telemetry', 'prometheus_retention_time') ?? ''
+  const retention = findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? ''
   const labels = Object.entries({ job: 'vault', ...alerts?.labels }).map((each) => each.join('='))
   return [
     hidesMetrics(config) &&
@@ -41,7 +42,7 @@ function explainSilence({ cluster: { config, alerts } }: Facts['plan']): string 
     /^\d+s$/.test(retention) &&
       `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
     config !== undefined &&
-      !isTrue(valueAt(config, 'telemetry', 'disable_hostname')) &&
+      !isTrue(findSettingValue(config, 'telemetry', 'disable_hostname')) &&
       'without disable_hostname = true in telemetry, the names of gauges contain the host name',
     alerts !== undefined && `the servers have the labels ${labels.join(', ')} (alerts.labels)`,
   ]

@@ -1,7 +1,7 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
-import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
+import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import {
   InstanceName,
@@ -16,10 +16,10 @@ import type {
   ObjectiveResult,
   Outage,
 } from '../../verdict/record/verdict.ts'
-import { applyBestCase, hostDelay } from './busy-host.ts'
+import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
-import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
+import { describeSum, listAssumedTimes, requireStepDurations, sumAssumedTimes } from './recovery.ts'
 
 /** Even a correct health check may miss an outage that is shorter than this. */
 const LONG_OUTAGE_MS = 20_000
@@ -41,14 +41,14 @@ export function judgeApplications(
     .find(({ includesManualSteps, isInformational }) => includesManualSteps && !isInformational)
   const limits = { delayMs: objective.withinMs, rto }
   return (plan.applications ?? []).flatMap(({ name }) =>
-    expectedInstances(facts).map((instance): ObjectiveResult => {
+    listExpectedInstances(facts).map((instance): ObjectiveResult => {
       const found = timeline.instances?.find(
         (each) => each.application === name && each.instance === instance,
       )
       const label = `${name}, ${describeInstance(instance, timeline)}`
       const judged = judgeInstance(found, limits, facts)
       return {
-        id: idOf(name, instance),
+        id: buildResultId(name, instance),
         kind: 'application',
         label: `RTO of ${label}`,
         target: rto ? formatMs(rto.withinMs) : `${formatMs(objective.withinMs)} after Vault`,
@@ -62,10 +62,10 @@ export function judgeApplications(
   )
 }
 
-const idOf = (application: string, instance: InstanceName): string =>
+const buildResultId = (application: string, instance: InstanceName): string =>
   `application-${application}-${instance}`
 
-function expectedInstances({
+function listExpectedInstances({
   events,
   timeline: { faults, instances },
 }: Facts): readonly InstanceName[] {
@@ -93,7 +93,7 @@ function judgeInstance(
   const vault = facts.recoveries.at(-1)
   if (vault?.isOver === false)
     return unmeasured('could not recover, because Vault was still down at the end')
-  const worst = worstOf(
+  const worst = pickWorst(
     instance.downtimes.map((each) => judgeDowntime(instance, each, limits, facts)),
   )
   if (worst !== undefined && worst.result !== 'met') return worst
@@ -167,7 +167,7 @@ function hasNoticed(instance: InstanceOnTimeline, facts: Facts): boolean {
   }
   // The drill's clients cache an address for its TTL. Applications may follow DNS at once.
   const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
-  const end = minOf([outage.lastBad ?? 0, stopped, ...moves])
+  const end = findMin([outage.lastBad ?? 0, stopped, ...moves])
   return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
 }
 
@@ -194,8 +194,8 @@ function judgeDowntime(
   )
   const since = Math.max(vaultBack, Math.min(step?.to ?? 0, to))
   const counted = { from, to: Math.max(vaultBack, step?.from ?? 0) }
-  const stated = statedTimes(facts, counted)
-  const total = to - from + sumOf(stated)
+  const stated = listAssumedTimes(facts, counted)
+  const total = to - from + sumAssumedTimes(stated)
   const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : 'the fault'}`
   const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
   const limit =
@@ -213,11 +213,11 @@ function judgeDowntime(
   const about = { ...duration(total), detail }
   if (overMs <= 0) {
     const met: Judgement = { result: 'met', ...about }
-    return rto === undefined ? met : unlessUntimed(met, facts, counted)
+    return rto === undefined ? met : requireStepDurations(met, facts, counted)
   }
   const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(instance, facts)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-  return applyBestCase(missed, overMs, hostDelay(facts, { from: since, to }))
+  return applyBestCase(missed, overMs, estimateHostDelay(facts, { from: since, to }))
 }
 
 const REDEPLOY = 'redeploy it with a new secret ID (after-restore, step 3)'
@@ -282,7 +282,7 @@ export function listApplicationCaveats(
   const hasRestore = ofType(events, 'restore').length > 0
   const isUnproven = (name: string) =>
     InstanceName.options
-      .flatMap((instance) => results.filter(({ id }) => id === idOf(name, instance)))
+      .flatMap((instance) => results.filter(({ id }) => id === buildResultId(name, instance)))
       .every(({ result, isInformational }) => result === 'inconclusive' && isInformational)
   const caveats = applications
     .filter(({ name }) => isUnproven(name))
@@ -292,7 +292,10 @@ export function listApplicationCaveats(
   }
   for (const each of applicationsLeftOut) caveats.push({ code: 'application-not-run', ...each })
   if (applications.length === 0) return caveats
-  const assumedMs = maxOf([0, ...recoveries.map((each) => sumOf(statedTimes(facts, each)))])
+  const assumedMs = findMax([
+    0,
+    ...recoveries.map((each) => sumAssumedTimes(listAssumedTimes(facts, each))),
+  ])
   if (assumedMs > 0) caveats.push({ code: 'outage-shortened', assumedMs })
   const names = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
   if (hasRestore && names.length > 0) caveats.push({ code: 'old-credentials', names })

@@ -10,7 +10,13 @@ import {
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import type { HostSample, Operation } from '../../verdict/record/record.ts'
-import { delayOfSecond, findStalls, hostDelay, outageDelay, wasOftenBusy } from './busy-host.ts'
+import {
+  estimateHostDelay,
+  estimateOutageDelay,
+  estimateSampleDelay,
+  findStalls,
+  wasOftenBusy,
+} from './busy-host.ts'
 
 // Real failures, recorded beside two busy loops. Each was once reported as "the host was busy".
 test.each([
@@ -42,7 +48,7 @@ test.each<[Partial<HostSample>, number]>([
   [{ steal: 0.1 }, 200],
   [{ steal: 0.9 }, 1000],
 ])('a second with %o may have cost %i ms', (sample, delayMs) => {
-  expect(delayOfSecond(second(1000, sample))).toBe(delayMs)
+  expect(estimateSampleDelay(second(1000, sample))).toBe(delayMs)
 })
 
 const leads = (at: number) => probe('a', at, 'leader')
@@ -74,7 +80,7 @@ test.each([
   [1000, 5001, 2000],
 ])('with a wait from %i to %i ms, a busy host explains %i ms of 1 to 5 s', (from, to, delayMs) => {
   const facts = smallFacts({ host: BUSY, events: [{ type: 'wait', at: to, from, to }] })
-  expect(hostDelay(facts, { from: 1000, to: 5000 })).toBe(delayMs)
+  expect(estimateHostDelay(facts, { from: 1000, to: 5000 })).toBe(delayMs)
 })
 
 const sentAt = (...calls: readonly number[]) => ({
@@ -90,7 +96,7 @@ test.each<[string, Parts, number, boolean, number]>([
   ['timeouts while the clients ran', sentAt(0, 1000, 1500, 3000), 1500, false, 0],
 ])('how much the host explains of %s', (_, parts, to, hasErrors, delayMs) => {
   const outage = { from: 1000, noticed: 1000, to, hasErrors, isOpen: false, isHole: false }
-  expect(outageDelay(smallFacts(parts), { lane: 'read', ...outage })).toBe(delayMs)
+  expect(estimateOutageDelay(smallFacts(parts), { lane: 'read', ...outage })).toBe(delayMs)
 })
 
 test.each([

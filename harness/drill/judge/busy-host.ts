@@ -5,7 +5,7 @@ import type { HostSample, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { firstChange } from './timeline.ts'
+import { findFirstChange } from './timeline.ts'
 
 /**
  * Host noise widens a measured interval. The upper bound is what the clients saw, with unobserved
@@ -17,13 +17,13 @@ import { firstChange } from './timeline.ts'
  * Returns how many milliseconds of an interval a busy host may have caused. A fixed wait inside the
  * interval would have taken as long on an idle host.
  */
-export function hostDelay(record: DrillRecord, span: Span): number {
+export function estimateHostDelay(record: DrillRecord, span: Span): number {
   const { host, events } = record
   const waits = ofType(events, 'wait').filter(({ from, to }) => from >= span.from && to <= span.to)
   const inside = (noise: Span) =>
     Math.max(0, overlap(noise, span) - sum(waits.map((wait) => overlap(noise, wait))))
   const delays = [
-    ...host.map((sample) => Math.min(delayOfSecond(sample), inside(sampledSpan(sample)))),
+    ...host.map((sample) => Math.min(estimateSampleDelay(sample), inside(getSampledSpan(sample)))),
     ...findStalls(record).map(inside),
   ]
   return Math.min(sum(delays), span.to - span.from)
@@ -59,7 +59,7 @@ function hasKeptLeader(history: DrillRecord['history'], span: Span): boolean {
 }
 
 /** Returns the time that a sample covers. */
-export const sampledSpan = ({ from, at, delayMs }: HostSample): Span => ({
+export const getSampledSpan = ({ from, at, delayMs }: HostSample): Span => ({
   from: from ?? at - Math.max(1000, delayMs),
   to: at,
 })
@@ -84,7 +84,7 @@ export const SATURATED_MS = 500
  * Returns how many milliseconds of a sample a busy host may have cost. One Vault write needs about
  * ten disk writes, so disk latency counts tenfold.
  */
-export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample): number =>
+export const estimateSampleDelay = ({ delayMs, idle, diskMs, steal = 0 }: HostSample): number =>
   Math.max(
     Math.min(1000, 2 * 1000 * steal), // all steal time may have hit the leader's core
     delayMs > 25 ? delayMs : 0,
@@ -97,7 +97,7 @@ const COVERED = 0.9
 
 /** Whether the host was busy for all of an interval, so that clients could send or complete little. */
 export function wasBusy(record: DrillRecord, span: Span): boolean {
-  const delayMs = hostDelay(record, span)
+  const delayMs = estimateHostDelay(record, span)
   return delayMs > 0 && delayMs >= COVERED * (SATURATED_MS / 1000) * (span.to - span.from)
 }
 
@@ -108,11 +108,11 @@ const STARVED_MS = 4000
  * Returns how many milliseconds of an outage a busy host may have caused. CPU starvation explains a
  * few seconds of timeouts, but only a stall explains error responses.
  */
-export function outageDelay(record: DrillRecord, outage: Outage): number {
+export function estimateOutageDelay(record: DrillRecord, outage: Outage): number {
   const lengthMs = outage.to - outage.from
   const isTimeout = !outage.hasErrors && lengthMs <= STARVED_MS
   const isStarved = isTimeout && (wasBusy(record, outage) || haveClientsStalled(record, outage))
-  return isStarved ? lengthMs : hostDelay(record, outage)
+  return isStarved ? lengthMs : estimateHostDelay(record, outage)
 }
 
 /**
@@ -121,7 +121,11 @@ export function outageDelay(record: DrillRecord, outage: Outage): number {
  * can go on until the load ends. A hang looks similar, so this may lower a bound, but must never
  * dismiss an outage.
  */
-export function bestCaseDelay(record: DrillRecord, timeline: Timeline, outage: Outage): number {
+export function estimateBestCaseDelay(
+  record: DrillRecord,
+  timeline: Timeline,
+  outage: Outage,
+): number {
   const hasHung = ofType(record.events, 'unresponsive').some(
     ({ from, at }) => overlap({ from, to: at }, outage) > 0,
   )
@@ -130,12 +134,12 @@ export function bestCaseDelay(record: DrillRecord, timeline: Timeline, outage: O
     (wasLeaderOnlySlow(record, outage) || hasFailedUntouched(record, timeline))
   return isStarved && !hasHung && !outage.isOpen
     ? outage.to - outage.from
-    : outageDelay(record, outage)
+    : estimateOutageDelay(record, outage)
 }
 
 /** Whether overload alone caused errors, before any fault or procedure touched the cluster. */
 function hasFailedUntouched(record: DrillRecord, timeline: Timeline): boolean {
-  const changed = firstChange(timeline)
+  const changed = findFirstChange(timeline)
   // A run that changes nothing has no baseline to compare with.
   if (changed >= timeline.watched.to) return false
   const early = timeline.outages.filter(({ to }) => to < changed)
@@ -144,11 +148,12 @@ function hasFailedUntouched(record: DrillRecord, timeline: Timeline): boolean {
 
 /** Whether tasks waited for a CPU all the time, and not only because of the cluster's own load. */
 function wasOverloaded({ host }: DrillRecord, span: Span): boolean {
-  const averageOf = (read: (sample: HostSample) => number) =>
-    sum(host.map((each) => read(each) * overlap(sampledSpan(each), span))) / (span.to - span.from)
+  const computeAverage = (read: (sample: HostSample) => number) =>
+    sum(host.map((each) => read(each) * overlap(getSampledSpan(each), span))) /
+    (span.to - span.from)
   return (
-    averageOf(({ pressure = 0 }) => pressure) >= 0.9 &&
-    averageOf(({ foreign = 0, steal = 0 }) => foreign + steal) > 0.1
+    computeAverage(({ pressure = 0 }) => pressure) >= 0.9 &&
+    computeAverage(({ foreign = 0, steal = 0 }) => foreign + steal) > 0.1
   )
 }
 
@@ -188,4 +193,4 @@ export function applyBestCase(judged: Judgement, overMs: number, delayMs: number
 
 /** Whether the host was busy for at least a quarter of the run. It never decides a result. */
 export const wasOftenBusy = (host: readonly HostSample[]): boolean =>
-  host.filter((second) => delayOfSecond(second) >= 250).length > host.length / 4
+  host.filter((second) => estimateSampleDelay(second) >= 250).length > host.length / 4

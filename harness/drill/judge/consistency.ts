@@ -1,4 +1,4 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import type { Judgement, Objection } from '../../verdict/judge/judgement.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
@@ -59,8 +59,10 @@ export function checkVersions(
     if (!mayLag(read)) versions.set(read, typeof value === 'string' ? version : 0)
     if (typeof value !== 'string') continue
     const write = writers.get(value)
-    const isWritten = write?.key === key && !(mayLag(read) && write.call > overAt(read))
-    const violation = isWritten ? (wasRefused(write) ?? assign(version, write)) : wrongValue(read)
+    const isWritten = write?.key === key && !(mayLag(read) && write.call > getCertainEnd(read))
+    const violation = isWritten
+      ? (checkNotRefused(write) ?? assign(version, write))
+      : reportWrongValue(read)
     if (violation !== undefined) return violation
   }
   const versioned = operations.flatMap((operation) => {
@@ -77,20 +79,20 @@ export function checkVersions(
   )
 }
 
-const nameOf = (via: string): string => (via === 'balancer' ? 'the balancer' : via)
+const describeRecipient = (via: string): string => (via === 'balancer' ? 'the balancer' : via)
 
-const wrongValue = ({ key, version }: Operation): Violation => ({
+const reportWrongValue = ({ key, version }: Operation): Violation => ({
   reason: 'wrong-value',
   because: `version ${version} of ${key} was read with a value that was never written`,
 })
 
-const wasRefused = ({ key, outcome }: Operation): Violation | undefined =>
+const checkNotRefused = ({ key, outcome }: Operation): Violation | undefined =>
   outcome === 'ok' || outcome === 'unknown'
     ? undefined
     : { reason: 'refused-write', because: `a write to ${key} was refused but took effect` }
 
 /** Returns when an operation had certainly ended. An unanswered write may apply at any time. */
-const overAt = ({ outcome, end }: Operation): number =>
+const getCertainEnd = ({ outcome, end }: Operation): number =>
   outcome === 'unknown' || end === undefined ? Number.POSITIVE_INFINITY : end
 
 /**
@@ -98,12 +100,12 @@ const overAt = ({ outcome, end }: Operation): number =>
  * began, and a write must create a newer one.
  */
 function checkOrder(versioned: readonly Versioned[]): Violation | undefined {
-  const newestBefore = newestVersionIn(versioned)
+  const newestBefore = indexKnownVersions(versioned)
   for (const { operation, version } of versioned) {
     const { f, key, call, end = call, via } = operation
     const newest = newestBefore(call)
     if (f === 'read' && newest > version) {
-      const because = `${nameOf(via)} returned version ${version} of ${key} after version ${newest} was known`
+      const because = `${describeRecipient(via)} returned version ${version} of ${key} after version ${newest} was known`
       return { reason: 'stale-read', because, at: end }
     }
     if (f === 'write' && newest >= version) {
@@ -118,11 +120,11 @@ function checkOrder(versioned: readonly Versioned[]): Violation | undefined {
  * Returns a lookup for the newest version that completed operations had seen by a given time. It
  * groups by version for speed: a secret has few versions, but may have many reads.
  */
-function newestVersionIn(versioned: readonly Versioned[]): (at: number) => number {
+function indexKnownVersions(versioned: readonly Versioned[]): (at: number) => number {
   const known = [...Map.groupBy(versioned, ({ version }) => version)].map(([version, same]) => {
-    return { version, since: minOf(same.map(({ operation }) => overAt(operation))) }
+    return { version, since: findMin(same.map(({ operation }) => getCertainEnd(operation))) }
   })
-  return (at) => maxOf([0, ...known.map(({ version, since }) => (since < at ? version : 0))])
+  return (at) => findMax([0, ...known.map(({ version, since }) => (since < at ? version : 0))])
 }
 
 function checkConditions(versioned: readonly Versioned[]): Violation | undefined {
@@ -148,11 +150,11 @@ function checkOwners(
   const open = operations.filter((operation) => {
     return operation.f === 'write' && operation.outcome === 'unknown' && !known.has(operation)
   })
-  const newest = maxOf([0, ...versioned.map(({ version }) => version)])
+  const newest = findMax([0, ...versioned.map(({ version }) => version)])
   for (let version = 1; version <= newest; version++) {
     if (owners.has(version)) continue
     const later = versioned.filter((each) => each.version >= version)
-    const seenAt = minOf(later.map(({ operation }) => overAt(operation)))
+    const seenAt = findMin(later.map(({ operation }) => getCertainEnd(operation)))
     const fitting = open.filter(({ call, cas = version - 1 }) => {
       return cas === version - 1 && call <= seenAt
     })
@@ -181,21 +183,21 @@ function checkConflicts(
 ): Violation | undefined {
   const writes = [...owners].map(([version, operation]) => ({ operation, version }))
   const reads = versioned.filter(({ operation }) => operation.f === 'read')
-  const newest = maxOf([0, ...owners.keys()])
+  const newest = findMax([0, ...owners.keys()])
   const open = operations.filter((operation) => {
     const { f, outcome, cas = newest } = operation
     const isOwner = writes.some((write) => write.operation === operation)
     return f === 'write' && outcome === 'unknown' && cas === newest && !isOwner
   })
-  const newestBefore = newestVersionIn(versioned)
+  const newestBefore = indexKnownVersions(versioned)
   const seen: { readonly end: number; readonly version: number }[] = []
   for (const { key, cas, call, outcome, end = call } of operations) {
     if (outcome !== 'conflict') continue
     const before = seen.filter((other) => other.end < call).map(({ version }) => version)
-    const oldest = maxOf([newestBefore(call), ...before])
+    const oldest = findMax([newestBefore(call), ...before])
     const version = oldest === cas ? oldest + 1 : oldest
     const mayBeNewer = open.some((write) => write.call <= end)
-    const possible = minOf([
+    const possible = findMin([
       isComplete ? newest + (mayBeNewer ? 1 : 0) : Number.POSITIVE_INFINITY,
       ...writes.filter(({ operation }) => operation.call > end).map((write) => write.version - 1),
       ...reads.filter(({ operation }) => operation.call > end).map((read) => read.version),
@@ -216,20 +218,20 @@ export function checkDeleted(
 ): Violation | undefined {
   const write = operations.find(({ f }) => f === 'write')
   const deletes = operations.filter(({ f, outcome }) => f === 'delete' && outcome !== 'refused')
-  let isThereFrom = write === undefined ? Number.POSITIVE_INFINITY : overAt(write)
-  let isGoneFrom = minOf(deletes.map(overAt))
+  let isThereFrom = write === undefined ? Number.POSITIVE_INFINITY : getCertainEnd(write)
+  let isGoneFrom = findMin(deletes.map(getCertainEnd))
   for (const read of operations) {
     if (read.f !== 'read' || read.outcome !== 'ok') continue
     const { key, value, call, end = call, via } = read
     if (typeof value === 'string') {
       // After a restore the write is not among the operations.
       const isWritten = write === undefined || (value === write.value && write.call <= end)
-      if (!isWritten || read.version !== 1) return wrongValue(read)
+      if (!isWritten || read.version !== 1) return reportWrongValue(read)
       if (mayLag(read)) continue
       if (isGoneFrom < call) {
         return {
           reason: 'deleted-is-back',
-          because: `${nameOf(via)} returned ${key} after it had been deleted`,
+          because: `${describeRecipient(via)} returned ${key} after it had been deleted`,
         }
       }
       isThereFrom = Math.min(isThereFrom, end)
@@ -237,7 +239,7 @@ export function checkDeleted(
       if (!deletes.some((each) => each.call <= end)) {
         return {
           reason: 'stale-read',
-          because: `${nameOf(via)} did not return ${key}, which was never deleted`,
+          because: `${describeRecipient(via)} did not return ${key}, which was never deleted`,
         }
       }
       isGoneFrom = Math.min(isGoneFrom, end)
@@ -272,7 +274,7 @@ export function judgeConsistency(
   const about = { measured, ...detail, unit: 'count', value: violations.length } as const
   const [first] = violations
   if (first !== undefined) {
-    const because = `${first.because}${twoLeadersAt(first.at, timeline)}`
+    const because = `${first.because}${describeSplitBrain(first.at, timeline)}`
     return { result: 'missed', reason: first.reason, because, ...about }
   }
   const shared = secrets.filter((operations) => {
@@ -287,14 +289,14 @@ export function judgeConsistency(
     const count = `${unread.length} of ${shared.length} shared secrets could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', measured: count, because: count }
   }
-  const few = tooFewResponses(facts) ?? noStandbyResponds(facts)
+  const few = checkResponseCount(facts) ?? checkStandbyResponses(facts)
   return few === undefined
     ? { result: 'met', ...about }
     : { result: 'inconclusive', ...about, ...few }
 }
 
 /** A leader that was frozen or partitioned may serve reads until it notices that another one leads. */
-function twoLeadersAt(at: number | undefined, { leaders }: Timeline): string {
+function describeSplitBrain(at: number | undefined, { leaders }: Timeline): string {
   const own = leaders.filter(({ from, to }) => at !== undefined && from <= at && to >= at)
   const nodes = [...new Set(own.map(({ node }) => node))]
   return nodes.length > 1 ? `, while ${nodes.join(' and ')} both reported being the leader` : ''
@@ -315,14 +317,14 @@ function checkParts(
   return undefined
 }
 
-function noStandbyResponds({ plan, history }: Facts): Objection | undefined {
+function checkStandbyResponses({ plan, history }: Facts): Objection | undefined {
   const hasResponse = history.some(({ lane, value }) => lane === 'standby' && value)
   if (!plan.clients.standby || hasResponse) return undefined
   return { reason: 'few-responses', because: 'no standby returned a secret' }
 }
 
 /** Requires half of the planned responses before and after the fault, where violations arise. */
-function tooFewResponses(facts: Facts): Objection | undefined {
+function checkResponseCount(facts: Facts): Objection | undefined {
   const { plan, history, timeline } = facts
   const { faults, outages, watched } = timeline
   const responses = history.filter(({ lane, outcome }) => lane === 'register' && outcome === 'ok')
@@ -338,7 +340,7 @@ function tooFewResponses(facts: Facts): Objection | undefined {
   const before = tooFew('before the first fault', Math.max(watched.from, issued - 5000), issued)
   if (first === undefined || before !== undefined) return before
   if (outages.some(({ isOpen }) => isOpen)) return undefined // the recovery objective reports that
-  const served = maxOf([issued, ...outages.filter(({ isHole }) => !isHole).map(({ to }) => to)])
+  const served = findMax([issued, ...outages.filter(({ isHole }) => !isHole).map(({ to }) => to)])
   // A request from the outage can block a client for 5 s more. Clients resume at different times,
   // so later responses count too.
   const free = responses.find(({ call }) => call >= served)?.call ?? watched.to

@@ -1,5 +1,5 @@
 import { formatMs } from '../../lib/time.ts'
-import { duration, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
+import { duration, type Judgement, pickWorst } from '../../verdict/judge/judgement.ts'
 import { isService, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
@@ -21,5 +21,5 @@ export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, { events, history }: 
       : { result: 'inconclusive', reason: 'short-watch', because, ...about }
   })
   const because = 'the DNS record was not changed'
-  return worstOf(judged) ?? { result: 'inconclusive', reason: 'no-fault', measured: '–', because }
+  return pickWorst(judged) ?? { result: 'inconclusive', reason: 'no-fault', measured: '–', because }
 }

@@ -14,7 +14,7 @@ import {
   witnessed,
 } from '../../../tests/records/small-run.ts'
 import type { Event } from '../../verdict/record/record.ts'
-import { doubtsOf } from './doubts.ts'
+import { findDoubts } from './doubts.ts'
 
 const FAULT = [fault(10_000, { isFinal: true }), witnessed(10_000)]
 const jump = (ms: number): readonly Event[] => [
@@ -125,7 +125,7 @@ test.each<[string, Parts, string]>([
   ['a single late request fails', traffic([30_000, 30_100]), ''],
 ])('the doubts when %s', (_, { events = [], history = [], ...parts }, expected) => {
   const all = { events: [...FAULT, ...events], history: [...history, request('read-back', 60_000)] }
-  const doubts = doubtsOf(smallFacts({ ...parts, ...all }))
+  const doubts = findDoubts(smallFacts({ ...parts, ...all }))
   expect([...new Set(doubts.map(({ reason, about }) => `${reason} ${about}`))].join()).toBe(
     expected,
   )

@@ -5,23 +5,23 @@ import {
   findSuspension,
   listRecordedDoubts,
 } from '../../verdict/judge/doubts.ts'
-import { faultName } from '../../verdict/judge/judgement.ts'
+import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
-import { outageDelay, wasBusy } from './busy-host.ts'
+import { estimateOutageDelay, wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { isInForce } from './recoveries.ts'
-import { findOlderBackup, firstAct, firstChange } from './timeline.ts'
+import { findFirstAction, findFirstChange, findOlderBackup } from './timeline.ts'
 
 /** A clock that NTP synchronizes drifts less than this in an hour. */
 const MAX_DRIFT_MS = 500
 
-export function doubtsOf(facts: Facts): readonly Doubt[] {
+export function findDoubts(facts: Facts): readonly Doubt[] {
   const { plan, events, timeline } = facts
   const doubts = listRecordedDoubts(facts)
   for (const { fault, witness, isFinal, ...named } of timeline.faults) {
-    const what = `"${faultName(named)}"`
+    const what = `"${formatFaultName(named)}"`
     if (witness === undefined) {
       const seen = ofType(events, 'not-witnessed').find((event) => event.fault === fault)?.saw
       const because = `${what} was not seen to take effect${seen === undefined ? '' : `: ${seen}`}`
@@ -35,12 +35,12 @@ export function doubtsOf(facts: Facts): readonly Doubt[] {
       doubts.push({ reason: 'not-healed', because, about: 'met' })
     }
   }
-  doubts.push(...unread(facts))
+  doubts.push(...findUnverifiedData(facts))
   if (plan.load !== undefined) {
     doubts.push(...findClockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
   }
   if (facts.environment.isRemote) doubts.push(...findSuspension(facts))
-  return [...findLostToken(facts), ...doubts, ...interference(facts)]
+  return [...findLostToken(facts), ...doubts, ...findInterference(facts)]
 }
 
 /** Detects that restoring an older backup removed the clients' token, so they measured nothing. */
@@ -49,11 +49,11 @@ function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[]
   if (!isRefused || !findOlderBackup(events, dataLosses.at(-1)?.sha256)) return []
   const because =
     "the restored backup does not have the drill's token; use a token that is older than the backup"
-  return [foreign('token-refused', because)]
+  return [blameInterference('token-refused', because)]
 }
 
 /** Returns doubts if no data was read back, or if the restored snapshot is not from this run. */
-function unread({ events, history }: Facts): readonly Doubt[] {
+function findUnverifiedData({ events, history }: Facts): readonly Doubt[] {
   const doubts: Doubt[] = []
   for (const restore of ofType(events, 'restore')) {
     const saved = ofType(events, 'snapshot').filter(({ to }) => to <= restore.from)
@@ -71,33 +71,39 @@ function unread({ events, history }: Facts): readonly Doubt[] {
 }
 
 /** Finds signs of outside interference: failures that no fault or step explains. */
-const interference = (facts: Facts): readonly Doubt[] => [
-  ...troubleBefore(facts),
-  ...unexplainedOutages(facts),
-  ...nodesDown(facts),
+const findInterference = (facts: Facts): readonly Doubt[] => [
+  ...findEarlyFailures(facts),
+  ...findUnexplainedOutages(facts),
+  ...reportNodesDown(facts),
 ]
 
-const foreign = (reason: Reason, because: string): Doubt => ({ reason, because, about: 'all' })
+const blameInterference = (reason: Reason, because: string): Doubt => ({
+  reason,
+  because,
+  about: 'all',
+})
 
 /** Unlike interference, a busy host casts doubt only on a pass, and never hides a failure. */
-const ofBusyHost = (because: string): Doubt => ({
+const blameBusyHost = (because: string): Doubt => ({
   reason: 'busy-host',
   because: `${because}, on a busy host`,
   about: 'met',
 })
 
 /** Finds failed requests and elections before the first fault. */
-function troubleBefore(facts: Facts): readonly Doubt[] {
+function findEarlyFailures(facts: Facts): readonly Doubt[] {
   const { plan, timeline } = facts
-  const begun = firstChange(timeline)
+  const begun = findFirstChange(timeline)
   const steady = { from: begun - plan.steadyMs, to: begun }
   const early = timeline.outages
     .filter(({ noticed, to, isHole }) => !isHole && noticed < begun && to > steady.from)
     .map((outage) => ({ ...outage, to: Math.min(outage.to, begun) }))
-    .filter((span) => outageDelay(facts, span) < span.to - span.from)
+    .filter((span) => estimateOutageDelay(facts, span) < span.to - span.from)
   const doubts = early.map((span) => {
     const because = 'client requests failed before the first fault'
-    return wasBusy(facts, span) ? ofBusyHost(because) : foreign('early-outage', because)
+    return wasBusy(facts, span)
+      ? blameBusyHost(because)
+      : blameInterference('early-outage', because)
   })
   // One health check that times out splits the span of a leader, without any election.
   const leader = timeline.leaders.find(
@@ -105,12 +111,12 @@ function troubleBefore(facts: Facts): readonly Doubt[] {
   )
   if (leader !== undefined) {
     const because = `${leader.node} became the leader before the first fault`
-    doubts.push(foreign('early-election', because))
+    doubts.push(blameInterference('early-election', because))
   }
   return doubts
 }
 
-function unexplainedOutages(facts: Facts): readonly Doubt[] {
+function findUnexplainedOutages(facts: Facts): readonly Doubt[] {
   const { events, timeline, recoveries } = facts
   const { faults, steps, restarts, phases, leaders } = timeline
   // Rejoining nodes may disturb clients, but do not explain why the leader exited.
@@ -127,7 +133,9 @@ function unexplainedOutages(facts: Facts): readonly Doubt[] {
       const acts = [...steps, ...restarts, ...(hasLeaderEnded(from, to) ? [] : returns)]
       const isPlanned = acts.some((act) => act.from <= to && act.to >= from)
       const isOfFault = cause !== undefined || faults.some((fault) => isInForce(fault, from))
-      const isOfHost = outages.every((each) => outageDelay(facts, each) >= each.to - each.from)
+      const isOfHost = outages.every(
+        (each) => estimateOutageDelay(facts, each) >= each.to - each.from,
+      )
       const isRepeated = outages.some(({ lastBad = from }) => lastBad > from)
       return !isOfFault && !isPlanned && !isOfHost && isRepeated
     })
@@ -136,11 +144,13 @@ function unexplainedOutages(facts: Facts): readonly Doubt[] {
       // A server that hangs or exits is a failure of the cluster, not interference.
       const hung = ofType(events, 'unresponsive').find((each) => each.from < to && each.at > from)
       const [ended] = findNodesDown(facts, from, to)
-      const own = hung ? `${because}; ${hung.node} did not respond` : ended && endedByItself(ended)
+      const own = hung
+        ? `${because}; ${hung.node} did not respond`
+        : ended && describeUntargetedExit(ended)
       if (own !== undefined) return { reason: 'unexplained-outage', because: own, about: 'met' }
       return wasBusy(facts, { from, to })
-        ? ofBusyHost(because)
-        : foreign('unexplained-outage', because)
+        ? blameBusyHost(because)
+        : blameInterference('unexplained-outage', because)
     })
 }
 
@@ -148,21 +158,21 @@ function unexplainedOutages(facts: Facts): readonly Doubt[] {
  * Finds servers that went down without being targeted. Before the first fault, that is
  * interference. Afterwards it may be a server bug, which does not excuse a missed objective.
  */
-function nodesDown(facts: Facts): readonly Doubt[] {
+function reportNodesDown(facts: Facts): readonly Doubt[] {
   const { timeline } = facts
-  return findNodesDown(facts, timeline.watched.from, firstAct(timeline)).map((probe) => {
-    if (probe.call > firstChange(timeline)) {
-      return { reason: 'node-down', because: endedByItself(probe), about: 'met' }
+  return findNodesDown(facts, timeline.watched.from, findFirstAction(timeline)).map((probe) => {
+    if (probe.call > findFirstChange(timeline)) {
+      return { reason: 'node-down', because: describeUntargetedExit(probe), about: 'met' }
     }
     const because = `${describeDown(probe)}, and no fault was aimed at it`
-    return foreign('node-down', because)
+    return blameInterference('node-down', because)
   })
 }
 
 const describeDown = ({ key, call }: Operation): string =>
   `${key} refused connections ${formatMs(call)} after the start of the run`
 
-const endedByItself = (probe: Operation): string =>
+const describeUntargetedExit = (probe: Operation): string =>
   `${describeDown(probe)}, although the fault was aimed at another node`
 
 /** For each untargeted node, returns the first of three consecutive refused health probes. */

@@ -26,7 +26,7 @@ export function listInstances(
         )
         // The start-up of an instance on a healthy cluster does not count as downtime.
         const isUp = ({ isHealthy }: HealthCheck) => isHealthy || instance === 'in-outage'
-        const downtimes = downtimesOf(all.slice(Math.max(0, all.findIndex(isUp))), outages)
+        const downtimes = findDowntimes(all.slice(Math.max(0, all.findIndex(isUp))), outages)
         return { application, instance, from, to: all.at(-1)?.to ?? from, downtimes }
       }),
   )
@@ -36,7 +36,7 @@ export function listInstances(
  * Finds the downtimes. Each ends when checks pass for `STABLE_MS`. A single failed check outside an
  * outage is ignored: a client that logs in only after a 403 fails once per token.
  */
-function downtimesOf(checks: readonly HealthCheck[], outages: readonly Outage[]): Downtime[] {
+function findDowntimes(checks: readonly HealthCheck[], outages: readonly Outage[]): Downtime[] {
   const all: { from: number; failures: number; back?: number | undefined; isOpen: boolean }[] = []
   for (const { from, to, isHealthy } of checks) {
     const open = all.at(-1)?.isOpen ? all.at(-1) : undefined

@@ -4,10 +4,10 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Facts } from './facts.ts'
-import { restoresOf } from './timeline.ts'
+import { listRecordedRestores } from './timeline.ts'
 
 /** An empty Vault knows no token (403) and no path (404). Before `init`, it may return 501. */
-const OF_EMPTY_VAULT = [403, 404, 501]
+const EMPTY_VAULT_STATUSES = [403, 404, 501]
 
 /**
  * Judges whether an empty Vault responded to clients between the data loss and the restore. Clients
@@ -20,16 +20,18 @@ export function judgeEmptyVault(
 ): Judgement {
   // Until the witness has seen the loss, the old servers may still answer.
   const faults = ofType(events, 'witnessed')
-  const restore = restoresOf(events).find(({ from }) => faults.some(({ at }) => at < from))
+  const restore = listRecordedRestores(events).find(({ from }) =>
+    faults.some(({ at }) => at < from),
+  )
   const lost = faults.findLast(({ at }) => restore === undefined || at < restore.from)?.at
   if (lost === undefined) return NO_FAULT
-  const since = history.filter(({ lane, call }) => isOfClient(lane) && call > lost)
+  const since = history.filter(({ lane, call }) => isBalancerLane(lane) && call > lost)
   // The server replaces its data only after the restore command has returned.
   const served = since.find(({ outcome, call }) => outcome === 'ok' && restore && call > restore.to)
   const meanwhile = since.filter(({ call }) => served === undefined || call < served.call)
   const answered = meanwhile.filter(({ outcome, status = 0, call, end = call }) => {
     const isAccepted = outcome === 'ok' && restore !== undefined && end < restore.from
-    return isAccepted || (outcome !== 'ok' && OF_EMPTY_VAULT.includes(status))
+    return isAccepted || (outcome !== 'ok' && EMPTY_VAULT_STATUSES.includes(status))
   })
   const measured = `${answered.length} of ${meanwhile.length} requests`
   const about = { measured, unit: 'count', value: answered.length } as const
@@ -44,5 +46,5 @@ export function judgeEmptyVault(
   return { result: 'inconclusive', reason: 'few-responses', ...about, because }
 }
 
-const isOfClient = (lane: Operation['lane']): boolean =>
+const isBalancerLane = (lane: Operation['lane']): boolean =>
   !['health', 'standby', 'read-back'].includes(lane)

@@ -15,7 +15,7 @@ import {
 } from '../../../tests/records/small-run.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
-import { endingOf } from './ending.ts'
+import { findDrillEnding } from './ending.ts'
 
 const refusals = (length: number) => [
   request('read', 1),
@@ -102,7 +102,7 @@ test.each<[string, Parts, string]>([
     'failed cluster-error',
   ],
 ])('how a run ends when %s', (_, parts, expected) => {
-  const ending = endingOf(smallFacts(parts))
+  const ending = findDrillEnding(smallFacts(parts))
   expect(ending ? `${ending.result} ${ending.reason}` : '').toBe(expected)
 })
 
@@ -122,5 +122,5 @@ test.each<[string, Operation, boolean]>([
   ['the read-back begins', request('read-back', 10), false],
 ])('whether an error of the harness is late when %s', (_, read, isLate) => {
   const facts = smallFacts({ history: [read], events: [error(10, 'harness', 'other')] })
-  expect(endingOf(facts)?.isLate).toBe(isLate)
+  expect(findDrillEnding(facts)?.isLate).toBe(isLate)
 })

@@ -5,7 +5,7 @@ import {
   findFirstError,
   findInterruption,
 } from '../../verdict/judge/ending.ts'
-import { startOf } from '../../verdict/judge/timeline.ts'
+import { findPhaseStart } from '../../verdict/judge/timeline.ts'
 import { findStalls, isDuring } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 
@@ -13,7 +13,7 @@ import type { Facts } from './facts.ts'
 const SILENCE_MS = 10_000
 
 /** Finds why a scenario ended early, and who is to blame. Returns `undefined` if it completed. */
-export const endingOf = (facts: Facts): Ending | undefined =>
+export const findDrillEnding = (facts: Facts): Ending | undefined =>
   findInterruption(facts) ??
   findClientFailure(facts) ??
   findStallFailure(facts) ??
@@ -35,7 +35,7 @@ function findClientFailure(facts: Facts): Ending | undefined {
     }
     if (timeline.steps.length === 0) return { result: 'error', reason: 'token-refused', because }
   }
-  const stopped = startOf(timeline, 'read-back') ?? timeline.phases.at(-1)?.to ?? 0
+  const stopped = findPhaseStart(timeline, 'read-back') ?? timeline.phases.at(-1)?.to ?? 0
   if (plan.clients.write > 0 && stopped - timeline.watched.to > SILENCE_MS) {
     const because = `the clients sent nothing in the last ${formatMs(stopped - timeline.watched.to)} before they were stopped`
     return { result: 'error', reason: 'clients-silent', because }

@@ -1,18 +1,18 @@
 import { findWrites, type WritesFound } from '../../verdict/judge/writes.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { type Recovery, recoveriesOf } from './recoveries.ts'
-import { type MayLag, mayLagIn, measureStaleReads, type StaleReads } from './standby-reads.ts'
+import { findRecoveries, type Recovery } from './recoveries.ts'
+import { inferMayLag, type MayLag, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {
   type BlindSpot,
-  blindSpotsOf,
+  buildDrillTimeline,
   type DataLoss,
-  dataLossesOf,
-  timelineOf,
+  findBlindSpots,
+  findDataLosses,
 } from './timeline.ts'
 
 /** What the judges of a drill must know about the place where its cluster runs. */
-export type Environment = {
+export type DrillEnvironment = {
   /** Whether the drill may read the nodes' disks, in order to compare the replicas. */
   readonly comparesReplicas: boolean
   /** Whether the backup location may hold backups from before the run. */
@@ -21,11 +21,15 @@ export type Environment = {
   readonly isRemote: boolean
 }
 
-const SANDBOX: Environment = { comparesReplicas: true, hasOlderBackups: false, isRemote: false }
+const SANDBOX: DrillEnvironment = {
+  comparesReplicas: true,
+  hasOlderBackups: false,
+  isRemote: false,
+}
 
 /** The record of a drill, and the facts that are derived from it once for all judges. */
 export type Facts = DrillRecord & {
-  readonly environment: Environment
+  readonly environment: DrillEnvironment
   readonly timeline: Timeline
   readonly recoveries: readonly Recovery[]
   readonly blindSpots: readonly BlindSpot[]
@@ -36,17 +40,17 @@ export type Facts = DrillRecord & {
   readonly staleReads: StaleReads | undefined
 }
 
-export function factsOf(record: DrillRecord, environment = SANDBOX): Facts {
-  const timeline = timelineOf(record)
-  const recoveries = recoveriesOf(record, timeline)
-  const dataLosses = dataLossesOf(record, timeline, recoveries)
-  const mayLag = mayLagIn(record, timeline)
+export function deriveFacts(record: DrillRecord, environment = SANDBOX): Facts {
+  const timeline = buildDrillTimeline(record)
+  const recoveries = findRecoveries(record, timeline)
+  const dataLosses = findDataLosses(record, timeline, recoveries)
+  const mayLag = inferMayLag(record, timeline)
   return {
     ...record,
     environment,
     timeline,
     recoveries,
-    blindSpots: blindSpotsOf(record, timeline),
+    blindSpots: findBlindSpots(record, timeline),
     writes: findWrites(record),
     dataLosses,
     mayLag,

@@ -19,10 +19,10 @@ import { wasOftenBusy } from './busy-host.ts'
 import { judgeConsistency } from './consistency.ts'
 import { describeData } from './data.ts'
 import { judgeDns } from './dns.ts'
-import { doubtsOf } from './doubts.ts'
+import { findDoubts } from './doubts.ts'
 import { judgeEmptyVault } from './empty-vault.ts'
-import { endingOf } from './ending.ts'
-import { type Facts, factsOf } from './facts.ts'
+import { findDrillEnding } from './ending.ts'
+import { deriveFacts, type Facts } from './facts.ts'
 import { judgeLoad } from './latency.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
@@ -34,7 +34,7 @@ import { listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
 export function judgeDrill(record: DrillRecord): Verdict {
-  const facts = factsOf(record)
+  const facts = deriveFacts(record)
   const assessment = assessDrill(facts)
   const verdict = buildVerdict(record, assessment)
   const runAgainAlone = mayPassAlone(verdict, assessment.ending, facts)
@@ -46,7 +46,7 @@ export function assessDrill(facts: Facts): Assessment {
   const { plan, events, timeline, writes, staleReads } = facts
   const usedBy = ofType(events, 'cluster')[0]?.usedBy
   const objectives = [
-    ...[...plan.objectives, ...implicitObjectives(facts)].flatMap((objective) =>
+    ...[...plan.objectives, ...listImplicitObjectives(facts)].flatMap((objective) =>
       objective.kind === 'application'
         ? judgeApplications(objective, facts)
         : judgeObjective(objective, JUDGES, facts),
@@ -59,8 +59,8 @@ export function assessDrill(facts: Facts): Assessment {
     objectives,
     writes,
     staleReads,
-    ending: endingOf(facts),
-    doubts: doubtsOf(facts),
+    ending: findDrillEnding(facts),
+    doubts: findDoubts(facts),
     summary: summarizeDrill(objectives),
     caveats: [
       ...listDrillCaveats(facts),
@@ -71,7 +71,7 @@ export function assessDrill(facts: Facts): Assessment {
       seed: plan.seed,
       ...(usedBy && { clusterUsedBy: usedBy }),
       ...(plan.runbook && { procedures: describeProcedures(timeline) }),
-      ...gameDayOf(facts),
+      ...summarizeGameDay(facts),
     },
   }
 }
@@ -94,7 +94,7 @@ const JUDGES: Judges<Facts> = {
 }
 
 /** Lists the objectives of every drill. A scenario may replace them with its own or weaker ones. */
-function implicitObjectives({ plan, dataLosses, environment }: Facts): readonly Objective[] {
+function listImplicitObjectives({ plan, dataLosses, environment }: Facts): readonly Objective[] {
   const { clients, objectives } = plan
   const source = 'every run'
   // An informational objective fails no run, so it replaces nothing.
@@ -129,7 +129,7 @@ function summarizeDrill(objectives: readonly ObjectiveResult[]): readonly string
   return [summarizeResults(objectives.filter(({ kind }) => kind !== 'application')), ...slowest]
 }
 
-function gameDayOf({ events }: Facts): Pick<Verdict, 'gameDay'> {
+function summarizeGameDay({ events }: Facts): Pick<Verdict, 'gameDay'> {
   const [played] = ofType(events, 'game-day')
   if (played === undefined) return {}
   const { isTerminal, commands, hints, performed } = played
@@ -179,8 +179,8 @@ function listDrillCaveats({ plan, events, environment }: Facts): readonly Caveat
 
 /** Names the procedures that ran: the user's by path, and the built-in ones by name. */
 function describeProcedures({ steps }: Timeline): string {
-  const proceduresOf = (wanted: Timeline['steps'][number]['origin']) =>
+  const listByOrigin = (wanted: Timeline['steps'][number]['origin']) =>
     distinct(steps.filter(({ origin }) => origin === wanted).map(({ procedure }) => procedure))
-  const [ofUser, builtIn] = [proceduresOf('user'), proceduresOf('built-in')]
+  const [ofUser, builtIn] = [listByOrigin('user'), listByOrigin('built-in')]
   return [...ofUser, ...(builtIn.length > 0 ? [`${builtIn.join(', ')} (built-in)`] : [])].join('; ')
 }

@@ -9,10 +9,10 @@ import {
 } from '../../../tests/records/spoil.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { failover } from '../../project/objective-factories.ts'
-import { startOf } from '../../verdict/judge/timeline.ts'
-import { timelineOf } from './timeline.ts'
+import { findPhaseStart } from '../../verdict/judge/timeline.ts'
+import { buildDrillTimeline } from './timeline.ts'
 
-const collecting = (startOf(timelineOf(crash), 'collect') ?? 0) - faultOf(crash) + 1
+const collecting = (findPhaseStart(buildDrillTimeline(crash), 'collect') ?? 0) - faultOf(crash) + 1
 const harnessError = (after: number, kind: 'timeout' | 'other') =>
   event(after, { type: 'error', blame: 'harness', kind, message: 'no logs' })
 const tooSlow = withObjectives(failover(500, { source: 'test' }))(crash)

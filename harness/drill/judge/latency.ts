@@ -1,16 +1,23 @@
-import { maxOf } from '../../lib/extremes.ts'
+import { findMax } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
-import { describeMeasurement, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
+import { describeMeasurement, type Judgement, pickWorst } from '../../verdict/judge/judgement.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { LoadLine, Span } from '../../verdict/record/record.ts'
 import type { SloPhase } from '../../verdict/record/verdict.ts'
 import type { LoadPlan } from '../record/plan.ts'
-import { delayOfSecond, findStalls, isDuring, SATURATED_MS, sampledSpan, sum } from './busy-host.ts'
+import {
+  estimateSampleDelay,
+  findStalls,
+  getSampledSpan,
+  isDuring,
+  SATURATED_MS,
+  sum,
+} from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { findDisturbances, MAX_SET_ASIDE, measureSetAside, WARM_UP_MS } from './set-aside.ts'
-import { firstChange } from './timeline.ts'
+import { findFirstChange } from './timeline.ts'
 
-type AboutLoad = ObjectiveOf<'latency' | 'errors'>
+type LoadObjective = ObjectiveOf<'latency' | 'errors'>
 
 /** The share of `countNeeded` that each phase requires. Some phases last only a few seconds. */
 const SHARES = { whole: 1, before: 0.1, outage: 0, procedure: 0.5, after: 1 }
@@ -20,27 +27,27 @@ const SHARES = { whole: 1, before: 0.1, outage: 0, procedure: 0.5, after: 1 }
  * while clients are served and the procedure still runs, and afterwards. Each request is in exactly
  * one phase. The outage is reported and not enforced: the recovery time judges it.
  */
-export function judgeLoad(objective: AboutLoad, facts: Facts): Judgement {
+export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
   const { load, plan, timeline } = facts
   const { faults, steps, watched } = timeline
   const start = load[0]?.at ?? 0
   if (plan.load?.doublings) return judgeGrowth(objective, facts, start, plan.load)
   const from = start + WARM_UP_MS
   if (faults.length + steps.length === 0) {
-    const whole = judgePart(objective, facts, partOf('whole', load, { from, to: watched.to }))
-    return worstOf([whole, ...judgeEnd(facts)]) as Judgement
+    const whole = judgePart(objective, facts, sliceLoad('whole', load, { from, to: watched.to }))
+    return pickWorst([whole, ...judgeEnd(facts)]) as Judgement
   }
-  const judged = phasesOf(objective, facts, from).map((part) => {
+  const judged = splitLoadIntoPhases(objective, facts, from).map((part) => {
     const judgement = judgePart(objective, facts, part)
     const { name } = part
-    const requests = sampleOf(objective, part).times.length
+    const requests = buildLoadSample(objective, part).times.length
     const phase = { name, isEnforced: name !== 'outage', requests, value: judgement.value }
     const because = judgement.because && `${PHASES[name]}, ${judgement.because}`
     return { phase, judgement: { ...judgement, because } }
   })
   const enforced = judged.filter(({ phase }) => phase.isEnforced).map((each) => each.judgement)
   return {
-    ...(worstOf([...enforced, ...judgeEnd(facts)]) as Judgement),
+    ...(pickWorst([...enforced, ...judgeEnd(facts)]) as Judgement),
     detail: judged
       .map(({ phase, judgement }) => {
         return `${PHASES[phase.name]}${phase.isEnforced ? '' : ', not enforced'}: ${describeMeasurement(judgement)}`
@@ -58,11 +65,11 @@ const PHASES: Readonly<Record<SloPhase['name'], string>> = {
 }
 
 /** Splits k6's requests since `from` into phases, and omits phases that did not occur. */
-function phasesOf(
-  objective: AboutLoad,
+function splitLoadIntoPhases(
+  objective: LoadObjective,
   { load, timeline, recoveries }: Facts,
   from: number,
-): readonly Part<SloPhase['name']>[] {
+): readonly LoadPhase<SloPhase['name']>[] {
   const { faults, steps, watched } = timeline
   const outages = recoveries.flatMap(({ cause, from, outages }) =>
     // The first outage begins with its fault. Between two outages, the SLO is enforced.
@@ -76,18 +83,19 @@ function phasesOf(
     return outages.some((outage) => line.at < outage.to && end >= outage.from)
   }
   const served = load.filter((line) => !isInOutage(line))
-  const changed = firstChange(timeline)
-  const done = maxOf([changed, ...steps.map(({ to }) => to), ...faults.map((f) => f.effective)])
-  const procedure = partOf('procedure', served, { from: changed, to: done })
-  const after = partOf('after', served, { from: done, to: watched.to })
+  const changed = findFirstChange(timeline)
+  const done = findMax([changed, ...steps.map(({ to }) => to), ...faults.map((f) => f.effective)])
+  const procedure = sliceLoad('procedure', served, { from: changed, to: done })
+  const after = sliceLoad('after', served, { from: done, to: watched.to })
   // If either phase has too few requests, both are judged together.
-  const isShort = steps.length === 0 || [procedure, after].some((part) => lacks(objective, part))
-  const outage = partOf('outage', load.filter(isInOutage), { from, to: watched.to })
+  const isShort =
+    steps.length === 0 || [procedure, after].some((part) => hasTooFewRequests(objective, part))
+  const outage = sliceLoad('outage', load.filter(isInOutage), { from, to: watched.to })
   return [
-    partOf('before', served, { from, to: changed }),
+    sliceLoad('before', served, { from, to: changed }),
     ...(outage.lines.length > 0 ? [outage] : []),
     ...(isShort
-      ? [partOf('after', served, { from: changed, to: watched.to })]
+      ? [sliceLoad('after', served, { from: changed, to: watched.to })]
       : [procedure, after]),
   ]
 }
@@ -112,7 +120,7 @@ function judgeEnd({ plan, load, timeline: { steps } }: Facts): readonly Judgemen
 
 /** Judges the initial request rate, and reports the doubled rate at which the SLO is missed. */
 function judgeGrowth(
-  objective: AboutLoad,
+  objective: LoadObjective,
   facts: Facts,
   start: number,
   { perSecond, lengthMs, doublings = 0 }: LoadPlan,
@@ -120,7 +128,7 @@ function judgeGrowth(
   const judgeAt = (doubled: number): Judgement => {
     const from = start + doubled * lengthMs
     const span = { from: from + WARM_UP_MS, to: from + lengthMs }
-    return judgePart(objective, facts, partOf('whole', facts.load, span))
+    return judgePart(objective, facts, sliceLoad('whole', facts.load, span))
   }
   const first = judgeAt(0)
   const measured = `${first.measured} at ${perSecond} requests a second`
@@ -142,12 +150,16 @@ function judgeGrowth(
 }
 
 /** What k6 sent in one phase. */
-type Part<Name = keyof typeof SHARES> = Span & {
+type LoadPhase<Name = keyof typeof SHARES> = Span & {
   readonly name: Name
   readonly lines: readonly LoadLine[]
 }
 
-const partOf = <Name extends Part['name']>(name: Name, load: readonly LoadLine[], span: Span) => ({
+const sliceLoad = <Name extends LoadPhase['name']>(
+  name: Name,
+  load: readonly LoadLine[],
+  span: Span,
+) => ({
   name,
   ...span,
   lines: load.filter(({ at }) => at >= span.from && at < span.to),
@@ -166,7 +178,7 @@ type Sample = {
  * Judges all requests of a phase. If they miss the objective, judges only the seconds without host
  * noise. Failed requests always count.
  */
-function judgePart(objective: AboutLoad, facts: Facts, part: Part): Judgement {
+function judgePart(objective: LoadObjective, facts: Facts, part: LoadPhase): Judgement {
   const all = judgeRequests(objective, facts, part)
   const sent = { from: part.lines[0]?.at ?? 0, to: part.lines.at(-1)?.at ?? 0 }
   const asideMs = measureSetAside(facts.host, sent)
@@ -177,7 +189,7 @@ function judgePart(objective: AboutLoad, facts: Facts, part: Part): Judgement {
   if (lines.length === part.lines.length) return all
   const quiet = judgeRequests(objective, facts, { ...part, lines })
   const share = asideMs / (sent.to - sent.from)
-  const disturbed = `${percent(share)} of the time`
+  const disturbed = `${formatShare(share)} of the time`
   if (all.result !== 'met' && share <= MAX_SET_ASIDE) {
     const detail = `${disturbed} was set aside for steal time or other programs; with it: ${all.measured}`
     const doubt = quiet.result === 'met' && findUnexplained(objective, facts, part, lines)
@@ -191,24 +203,29 @@ function judgePart(objective: AboutLoad, facts: Facts, part: Part): Judgement {
 }
 
 /** A little steal time must not hide a server that hangs in the same second. */
-function findUnexplained(objective: AboutLoad, facts: Facts, part: Part, kept: Part['lines']) {
+function findUnexplained(
+  objective: LoadObjective,
+  facts: Facts,
+  part: LoadPhase,
+  kept: LoadPhase['lines'],
+) {
   if (objective.kind === 'errors') return undefined
   const unexplained = findDisturbances(facts.host).flatMap(({ delayMs, ...span }) =>
-    partOf(part.name, part.lines, span).lines.filter(
+    sliceLoad(part.name, part.lines, span).lines.filter(
       (line) => 'ms' in line && line.ok && line.ms > objective.withinMs + delayMs,
     ),
   )
-  const sample = sampleOf(objective, { ...part, lines: [...kept, ...unexplained] })
+  const sample = buildLoadSample(objective, { ...part, lines: [...kept, ...unexplained] })
   if (judgeLatency(objective, sample).result === 'met') return undefined
   const because = `${unexplained.length} requests in the disturbed seconds were slower than the disturbance explains`
   return { result: 'inconclusive', reason: 'busy-host', because } as const
 }
 
-function judgeRequests(objective: AboutLoad, facts: Facts, part: Part): Judgement {
-  const sample = sampleOf(objective, part)
+function judgeRequests(objective: LoadObjective, facts: Facts, part: LoadPhase): Judgement {
+  const sample = buildLoadSample(objective, part)
   const { length } = sample.times
-  if (lacks(objective, part)) {
-    const because = `k6 completed only ${length} requests, and ${neededIn(objective, part)} are needed`
+  if (hasTooFewRequests(objective, part)) {
+    const because = `k6 completed only ${length} requests, and ${countNeededInPhase(objective, part)} are needed`
     return {
       result: 'inconclusive',
       reason: 'few-samples',
@@ -223,7 +240,7 @@ function judgeRequests(objective: AboutLoad, facts: Facts, part: Part): Judgemen
   const judged = judge(sample)
   if (judged.result !== 'missed') return judged
   const isMostlySlow = objective.kind === 'latency' && median(sample.times) > objective.withinMs
-  const best = judge(sampleOf(objective, toBestCase(part, facts, isMostlySlow)))
+  const best = judge(buildLoadSample(objective, toBestCase(part, facts, isMostlySlow)))
   if (best.result === 'missed') return judged
   const because = `${judged.because}, and the host was so busy that it may be the cause`
   return { ...judged, result: 'inconclusive', reason: 'busy-host', low: best.value, because }
@@ -236,12 +253,12 @@ const IDLE_NEEDED = 0.33
  * Subtracts the delay that the host may have added to each request. This only decides between
  * missed and inconclusive. A host with some idle time explains a slow tail, but not a slow median.
  */
-function toBestCase(part: Part, facts: Facts, isMostlySlow: boolean): Part {
+function toBestCase(part: LoadPhase, facts: Facts, isMostlySlow: boolean): LoadPhase {
   const stalls = findStalls(facts)
   const seconds = facts.host.filter(({ at }) => at >= part.from && at <= part.to + 1000)
   const isTight = !isMostlySlow && median(seconds.map(({ idle }) => idle)) < IDLE_NEEDED
   const delays = seconds
-    .map((second) => ({ ...sampledSpan(second), ms: delayOfSecond(second) }))
+    .map((second) => ({ ...getSampledSpan(second), ms: estimateSampleDelay(second) }))
     .filter(({ ms }) => ms > 0)
   const lines = part.lines.map((line) => {
     if (!('ms' in line)) return line
@@ -250,7 +267,7 @@ function toBestCase(part: Part, facts: Facts, isMostlySlow: boolean): Part {
     const met = delays.filter(
       ({ from, to, ms }) => from < line.at + line.ms && line.at < to + 2 * ms,
     )
-    const delayMs = maxOf([isTight ? SATURATED_MS : 0, ...met.map(({ ms }) => ms)])
+    const delayMs = findMax([isTight ? SATURATED_MS : 0, ...met.map(({ ms }) => ms)])
     return { ...line, ms: Math.max(0, line.ms - delayMs) }
   })
   return { ...part, lines }
@@ -259,19 +276,19 @@ function toBestCase(part: Part, facts: Facts, isMostlySlow: boolean): Part {
 const median = (numbers: readonly number[]): number =>
   numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? Number.NaN
 
-const lacks = (objective: AboutLoad, part: Part): boolean =>
-  sampleOf(objective, part).times.length < neededIn(objective, part)
+const hasTooFewRequests = (objective: LoadObjective, part: LoadPhase): boolean =>
+  buildLoadSample(objective, part).times.length < countNeededInPhase(objective, part)
 
-const neededIn = (objective: AboutLoad, { name }: Part): number =>
+const countNeededInPhase = (objective: LoadObjective, { name }: LoadPhase): number =>
   Math.max(1, Math.ceil(SHARES[name] * countNeeded(objective)))
 
 /** Returns how many requests an objective needs for a verdict. */
-export const countNeeded = (objective: AboutLoad): number =>
+export const countNeeded = (objective: LoadObjective): number =>
   objective.kind === 'errors'
     ? Math.max(100, 1 / (objective.atMost || 1))
     : Math.min(1000, 1000 / (100 - objective.percentile))
 
-function sampleOf(objective: AboutLoad, { lines }: Part): Sample {
+function buildLoadSample(objective: LoadObjective, { lines }: LoadPhase): Sample {
   const wanted = objective.kind === 'latency' ? objective.operation : undefined
   const responses = lines.filter((line) => 'ms' in line)
   const counted = responses.filter(({ operation }) => wanted === undefined || operation === wanted)
@@ -284,23 +301,23 @@ function sampleOf(objective: AboutLoad, { lines }: Part): Sample {
   }
 }
 
-const notSent = (dropped: number) => `${dropped} requests of k6 could not be sent in time`
+const describeDropped = (dropped: number) => `${dropped} requests of k6 could not be sent in time`
 
 function judgeErrors(
   { atMost }: ObjectiveOf<'errors'>,
   { times, failed, dropped }: Sample,
 ): Judgement {
   const value = failed / times.length
-  const measured = `${percent(value)} of ${times.length} requests`
+  const measured = `${formatShare(value)} of ${times.length} requests`
   const about = { measured, unit: 'share', value } as const
   if (value > atMost) {
-    const because = `${measured} failed; the target is ${percent(atMost)}`
+    const because = `${measured} failed; the target is ${formatShare(atMost)}`
     return { result: 'missed', reason: 'failed-requests', ...about, because }
   }
   if ((failed + dropped) / (times.length + dropped) <= atMost) {
     return { result: 'met', ...about }
   }
-  const because = `${notSent(dropped)}, and they might have failed`
+  const because = `${describeDropped(dropped)}, and they might have failed`
   return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
 }
 
@@ -321,11 +338,11 @@ function judgeLatency(
   // Dropped requests count as the slowest.
   if (at(percentile, times.length + dropped) <= withinMs) return { result: 'met', ...about }
   if (value <= withinMs) {
-    const because = `${notSent(dropped)}, and they might have been the slowest`
+    const because = `${describeDropped(dropped)}, and they might have been the slowest`
     return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
   }
   const because = `the p${percentile} ${operation ? `${operation} ` : ''}latency was ${formatMs(value)}; the target is ${formatMs(withinMs)}`
   return { result: 'missed', reason: 'slow-requests', ...about, because }
 }
 
-const percent = (share: number): string => `${Number((100 * share).toPrecision(2))} %`
+const formatShare = (share: number): string => `${Number((100 * share).toPrecision(2))} %`

@@ -1,15 +1,15 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
   compareWithLimit,
   duration,
-  faultName,
+  formatFaultName,
   type Judgement,
   type Objection,
-  worstOf,
+  pickWorst,
 } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import { countLost, endOf } from '../../verdict/judge/writes.ts'
+import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
@@ -27,11 +27,11 @@ export function judgeWrites(
   const isKnown = lost.length > 0 || unread.length === 0
   const about = { measured, ...(isKnown && ({ unit: 'count', value: lost.length } as const)) }
   if (damaged[0] !== undefined) {
-    const because = `${countOf(damaged, 'secret')} returned with a value that was not written, such as ${damaged[0]}`
+    const because = `${formatItemCount(damaged, 'secret')} returned with a value that was not written, such as ${damaged[0]}`
     return { result: 'missed', reason: 'damaged-write', ...about, because }
   }
   if (refusedButThere[0] !== undefined) {
-    const because = `${countOf(refusedButThere, 'write')} had been refused but took effect, such as ${refusedButThere[0]}`
+    const because = `${formatItemCount(refusedButThere, 'write')} had been refused but took effect, such as ${refusedButThere[0]}`
     return { result: 'missed', reason: 'refused-write', ...about, because }
   }
   const mayLose = objective.kind === 'rpo' && facts.dataLosses.length > 0
@@ -50,10 +50,10 @@ export function judgeWrites(
         )
   if (judged.result !== 'met') return judged
   if (unread.length > 0) {
-    const because = `${unread.length} of ${countOf(acknowledged, 'acknowledged write')} could not be read back`
+    const because = `${unread.length} of ${formatItemCount(acknowledged, 'acknowledged write')} could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', ...about, because }
   }
-  const few = tooFewWrites(facts)
+  const few = checkWriteCount(facts)
   if (few !== undefined) return { result: 'inconclusive', ...about, ...few }
   return objective.kind === 'rpo' ? requireSchedule(objective, judged) : judged
 }
@@ -66,16 +66,16 @@ function requireSchedule(objective: ObjectiveOf<'rpo'>, judged: Judgement): Judg
     result: 'inconclusive',
     reason: 'no-schedule',
     measured: 'unknown',
-    detail: `backups.every is not set; ${describeRun(judged)}`,
+    detail: `backups.every is not set; ${describeMeasuredLoss(judged)}`,
     because:
       'the RPO depends on the time between two backups, and backups.every is not set in vault-drill.yaml',
   }
 }
 
-const describeRun = ({ measured, detail }: Judgement): string =>
+const describeMeasuredLoss = ({ measured, detail }: Judgement): string =>
   `in this run: ${[measured, detail ?? []].flat().join(', ')}`
 
-const countOf = ({ length }: readonly unknown[], what: string): string =>
+const formatItemCount = ({ length }: readonly unknown[], what: string): string =>
   `${length} ${what}${length === 1 ? '' : 's'}`
 
 /**
@@ -97,7 +97,7 @@ function addSchedule(
   const about = {
     ...duration(value, backupEveryMs + (ofRun.low ?? 0)),
     measured: `${formatMs(value)} assumed`,
-    detail: `with a backup every ${formatMs(backupEveryMs)}; ${describeRun(judged)}`,
+    detail: `with a backup every ${formatMs(backupEveryMs)}; ${describeMeasuredLoss(judged)}`,
   }
   if (value <= withinMs) return { ...judged, ...about }
   const because = `with a backup every ${formatMs(backupEveryMs)}, a disaster just before the next one loses up to ${formatMs(value)}; the target is ${formatMs(withinMs)}`
@@ -119,7 +119,7 @@ function judgeWindow(withinMs: number, facts: Facts): Judgement {
     const faults = timeline.faults.filter(({ issued }) => issued > since && issued <= loss.from)
     return judgeLoss(withinMs, own, faults, loss, facts)
   })
-  return worstOf(judged) as Judgement
+  return pickWorst(judged) as Judgement
 }
 
 /**
@@ -137,20 +137,20 @@ function judgeLoss(
 ): Judgement {
   const count = `${lost.length} of ${kept.length + lost.length} writes`
   const snapshot = ofType(events, 'snapshot').findLast(({ sha256 }) => sha256 === loss.sha256)
-  const effective = faults.length > 0 ? maxOf(faults.map((fault) => fault.effective)) : from
+  const effective = faults.length > 0 ? findMax(faults.map((fault) => fault.effective)) : from
   // Lost disks explain only the loss of writes from before the last fault.
   const to = loss.sha256 === undefined ? effective : loss.to
-  const old = kept.filter((write) => endOf(write) < from)
+  const old = kept.filter((write) => getEndTime(write) < from)
   // No write of the clients can date a backup that is older than the run.
   const older = findOlderBackup(events, loss.sha256)
-  const lastKept = maxOf([older?.from ?? 0, ...old.map(({ call }) => call)])
-  const firstLost = older?.to ?? minOf(lost.map(endOf))
+  const lastKept = findMax([older?.from ?? 0, ...old.map(({ call }) => call)])
+  const firstLost = older?.to ?? findMin(lost.map(getEndTime))
   const about = { measured: count }
   const inexcusable = lost.filter(
-    (write) => endOf(write) < (snapshot?.from ?? 0) || write.call > to,
+    (write) => getEndTime(write) < (snapshot?.from ?? 0) || write.call > to,
   )
   if (inexcusable[0] !== undefined) {
-    const because = `${countOf(inexcusable, 'lost write')} had been acknowledged before the snapshot began, or sent after the loss, such as ${inexcusable[0].key}`
+    const because = `${formatItemCount(inexcusable, 'lost write')} had been acknowledged before the snapshot began, or sent after the loss, such as ${inexcusable[0].key}`
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
   if (old.length === 0 && snapshot === undefined) {
@@ -166,7 +166,7 @@ function judgeLoss(
     const because = `${count} are lost, but newer ones exist: the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', ...about, because }
   }
-  const low = Math.max(0, minOf([from, ...faults.map(({ issued }) => issued)]) - firstLost)
+  const low = Math.max(0, findMin([from, ...faults.map(({ issued }) => issued)]) - firstLost)
   const high = Math.max(0, effective - lastKept)
   const lossMs = { ...duration(high, low), detail: count }
   const because = `writes of the last ${formatMs(high)} before the fault are lost; the target is ${formatMs(withinMs)}`
@@ -178,11 +178,11 @@ function judgeLoss(
  * the writes planned for the last second suffice, normally one every 33 ms. No writes are required
  * for time spent in an outage.
  */
-function tooFewWrites(facts: Facts): Objection | undefined {
+function checkWriteCount(facts: Facts): Objection | undefined {
   const { plan, timeline, writes } = facts
   const { acknowledged } = writes
   if (acknowledged.length < 10) {
-    const because = `only ${countOf(acknowledged, 'write')} had been acknowledged`
+    const because = `only ${formatItemCount(acknowledged, 'write')} had been acknowledged`
     return { reason: 'few-writes', because }
   }
   // A sequence injects faults in quick succession, so few writes fit between them.
@@ -191,13 +191,15 @@ function tooFewWrites(facts: Facts): Objection | undefined {
   for (const { issued, effective, keepsWrites, ...fault } of timeline.faults) {
     if (keepsWrites) continue
     const from = issued - 1000
-    const near = acknowledged.filter((write) => endOf(write) > from && endOf(write) <= effective)
+    const near = acknowledged.filter(
+      (write) => getEndTime(write) > from && getEndTime(write) <= effective,
+    )
     const outage = timeline.outages.findLast(({ lane, noticed, isHole }) => {
       return lane === 'write' && noticed < issued && !isHole
     })
     const servedMs = issued - Math.min(issued, Math.max(from, outage?.to ?? from))
     if (near.length >= ((perSecond / 2) * servedMs) / 1000) continue
-    const because = `only ${countOf(near, 'write')} had been acknowledged in the last second before "${faultName(fault)}"`
+    const because = `only ${formatItemCount(near, 'write')} had been acknowledged in the last second before "${formatFaultName(fault)}"`
     return { reason: wasBusy(facts, { from, to: issued }) ? 'busy-host' : 'few-writes', because }
   }
   return undefined

@@ -22,7 +22,7 @@ import { expectJudgement, type Outcome } from '../../../tests/support/verdict-te
 import { noOutage } from '../../project/objective-factories.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { judgeNoOutage } from './no-outage.ts'
-import { timelineOf } from './timeline.ts'
+import { buildDrillTimeline } from './timeline.ts'
 
 const calm = withObjectives(noOutage({ source: 'test', ignoreBelowMs: 1000 }))(inUsualCalm(crash))
 const judge = (...spoils: readonly Spoil[]) => judgeSpoiled(() => calm, ...spoils)
@@ -38,7 +38,7 @@ describe('no outage lasts 1 s', () => {
   })
 
   test('an outage that had not ended when the clients stopped has no known length', () => {
-    const end = timelineOf(calm).watched.to - faultOf(calm)
+    const end = buildDrillTimeline(calm).watched.to - faultOf(calm)
     const verdict = judge(bad(end - 600, end + 1))
     expect(verdict.result).toBe('inconclusive')
     expect(verdict.objectives[0]).toMatchObject({ reason: 'short-watch', hasEnded: false })

@@ -4,11 +4,11 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
-import { applyBestCase, bestCaseDelay, hostDelay, sum } from './busy-host.ts'
+import { applyBestCase, estimateBestCaseDelay, estimateHostDelay, sum } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { TOGETHER_MS } from './recoveries.ts'
-import { worstOutage } from './recovery.ts'
-import { type BlindSpot, firstChange } from './timeline.ts'
+import { pickWorstOutage } from './recovery.ts'
+import { type BlindSpot, findFirstChange } from './timeline.ts'
 
 /** Judges availability from the first fault or step on. `doubts.ts` handles earlier outages. */
 export function judgeNoOutage(
@@ -18,7 +18,7 @@ export function judgeNoOutage(
   const { timeline, blindSpots } = facts
   const { faults, steps, restarts, watched } = timeline
   const isQuiet = faults.length + steps.length + restarts.length === 0
-  const from = isQuiet ? watched.from : firstChange(timeline)
+  const from = isQuiet ? watched.from : findFirstChange(timeline)
   const outages = timeline.outages.filter(({ to, isHole }) => to > from && !isHole)
   const judged = joinFlapping(outages).map((outage): Judgement => {
     // The outage may have begun in a hole just before its first failed request.
@@ -37,17 +37,18 @@ export function judgeNoOutage(
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }
     if (low >= ignoreBelowMs) {
       const overMs = outage.to - outage.from - ignoreBelowMs
-      return applyBestCase(missed, overMs, bestCaseDelay(facts, timeline, outage))
+      return applyBestCase(missed, overMs, estimateBestCaseDelay(facts, timeline, outage))
     }
     const open: Judgement = { ...missed, result: 'inconclusive', reason: 'limit-inside' }
-    const delayMs = bestCaseDelay(facts, timeline, outage) + (hole ? hostDelay(facts, hole) : 0)
+    const delayMs =
+      estimateBestCaseDelay(facts, timeline, outage) + (hole ? estimateHostDelay(facts, hole) : 0)
     return applyBestCase(open, high - ignoreBelowMs, delayMs)
   })
   const spots = blindSpots.filter(({ to }) => to > from)
   // Without a limit, a request may take as long as the clients wait for it.
   const limitMs = ignoreBelowMs || CLIENT_TIMEOUT_MS
   const unseen = ignoreBelowMs === 0 ? judgeCoverage(spots, { from, to: watched.to }, facts) : []
-  return worstOutage([...judged, ...unseen], limitMs, facts, from)
+  return pickWorstOutage([...judged, ...unseen], limitMs, facts, from)
 }
 
 /**
@@ -80,7 +81,7 @@ function judgeCoverage(spots: readonly BlindSpot[], span: Span, facts: Facts): J
     if (blindMs <= MAX_BLIND_SHARE * (span.to - span.from)) return []
     return {
       result: 'inconclusive',
-      reason: hostDelay(facts, span) > 0 ? 'busy-host' : 'limit-inside',
+      reason: estimateHostDelay(facts, span) > 0 ? 'busy-host' : 'limit-inside',
       measured: `not observed for ${formatMs(blindMs)}`,
       because: `no client sent a ${lane} request for ${formatMs(blindMs)} of ${formatMs(span.to - span.from)}`,
     }

@@ -5,8 +5,8 @@ import { expectJudgement, formatValue } from '../../../tests/support/verdict-tex
 import { hours, minutes } from '../../lib/time.ts'
 import { LIVE_CLUSTER } from '../../live/judge/live-drill.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
-import { doubtsOf } from './doubts.ts'
-import { factsOf } from './facts.ts'
+import { findDoubts } from './doubts.ts'
+import { deriveFacts } from './facts.ts'
 import { judgeWrites } from './lost-writes.ts'
 
 const run = readKeptRun('full-restore')
@@ -22,7 +22,7 @@ function restore(ageMs: number | undefined, change = (each: Operation) => each) 
   const history = run.history.map((each) =>
     each.lane === 'read-back' && early.has(each.key) ? { ...each, value: null } : change(each),
   )
-  return factsOf({ ...run, events, history }, LIVE_CLUSTER)
+  return deriveFacts({ ...run, events, history }, LIVE_CLUSTER)
 }
 
 const RPO = {
@@ -76,5 +76,5 @@ test("a backup from before the drill's token is not the fault of the runbook", (
   const facts = restore(minutes(2), (each) =>
     each.call > FAULT_AT ? { ...each, outcome: 'refused', status: 403 } : each,
   )
-  expect(doubtsOf(facts)[0]).toMatchObject({ reason: 'token-refused', about: 'all' })
+  expect(findDoubts(facts)[0]).toMatchObject({ reason: 'token-refused', about: 'all' })
 })

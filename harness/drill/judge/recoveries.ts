@@ -1,10 +1,10 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
-import { faultName } from '../../verdict/judge/judgement.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
+import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { RELAPSE_MS } from '../../verdict/judge/timeline.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { bestCaseDelay } from './busy-host.ts'
-import { firstAct } from './timeline.ts'
+import { estimateBestCaseDelay } from './busy-host.ts'
+import { findFirstAction } from './timeline.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
 export type Recovery = {
@@ -44,14 +44,14 @@ export const HELD = 0.9
  * served in between. Any other outage, such as that of a planned step-down, starts a new recovery
  * if it follows `RELAPSE_MS` of good service.
  */
-export function recoveriesOf(record: DrillRecord, timeline: Timeline): readonly Recovery[] {
-  const causes = causesOf(timeline.faults)
+export function findRecoveries(record: DrillRecord, timeline: Timeline): readonly Recovery[] {
+  const causes = listOutageCauses(timeline.faults)
   const incidents: Incident[] = []
   for (const outage of causes.length === 0 ? [] : timeline.outages) {
     const latest =
       causes.findLast(({ issued }) => issued <= outage.noticed) ??
       causes.find(({ issued }) => issued < outage.to)
-    if (latest === undefined && outage.noticed < firstAct(timeline)) continue
+    if (latest === undefined && outage.noticed < findFirstAction(timeline)) continue
     const last = incidents.at(-1)
     const goodMs = last === undefined ? 0 : outage.from - last.to
     // A brief period of successful requests does not end the incident.
@@ -99,21 +99,21 @@ function measure(
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
   // It is unknown whether clients would have been served in a hole from before the fault.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
-  const from = minOf([issued, ...counted.map((outage) => outage.from)])
+  const from = findMin([issued, ...counted.map((outage) => outage.from)])
   const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
   // A later outage that the host alone explains may not have happened on an idle one.
   const certain = outages.filter((outage) => {
     const isLater = outage.from > (outages[0]?.to ?? 0)
-    return !isLater || bestCaseDelay(record, timeline, outage) < outage.to - outage.from
+    return !isLater || estimateBestCaseDelay(record, timeline, outage) < outage.to - outage.from
   })
-  const lastBad = maxOf([0, ...certain.map((outage) => outage.lastBad ?? 0)])
+  const lastBad = findMax([0, ...certain.map((outage) => outage.lastBad ?? 0)])
   // The hold phase counts from the last failed request, because the first success may be slow.
-  const calm = maxOf(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
+  const calm = findMax(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
   return {
     cause: cause?.what,
     from,
     to,
-    certainTo: maxOf(certain.map((outage) => outage.to)),
+    certainTo: findMax(certain.map((outage) => outage.to)),
     isOver: timeline.watched.to - calm > HELD * record.plan.holdMs,
     low: Math.max(0, lastBad - isSureFrom),
     high: to - from,
@@ -122,9 +122,9 @@ function measure(
 }
 
 /** Lists the moments that can break the service: each fault, and the healing of each fault. */
-function causesOf(faults: readonly FaultOnTimeline[]): readonly Cause[] {
+function listOutageCauses(faults: readonly FaultOnTimeline[]): readonly Cause[] {
   const all = faults.flatMap(({ issued, effective, healed, ...fault }) => {
-    const what = `"${faultName(fault)}"`
+    const what = `"${formatFaultName(fault)}"`
     const injection = { what, issued, effective }
     if (healed === undefined) return [injection]
     return [injection, { what: `the healing of ${what}`, issued: healed, effective: healed }]

@@ -16,7 +16,7 @@ import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Event, HostSample, Operation } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import type { Plan } from '../record/plan.ts'
-import { factsOf } from './facts.ts'
+import { deriveFacts } from './facts.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairTime } from './repairs.ts'
 
@@ -271,7 +271,7 @@ describe('recovery counts', () => {
       ['nothing without a failed request', {}, []],
     ],
   )('%s', (_, parts, expected) => {
-    const found = factsOf(run(parts)).recoveries
+    const found = deriveFacts(run(parts)).recoveries
     expect(found.map(({ low, high }) => [Math.round(low), Math.round(high)])).toEqual(expected)
     expect(found.every(({ isOver }) => isOver)).toBe(true)
   })
@@ -418,7 +418,7 @@ describe('a limit of 5 s is', () => {
       ...rto(withinMs, { source: 'HLD' }),
       kind: 'recovery',
     } as const
-    expectJudgement(judgeRecovery(objective as never, factsOf(run(parts))), expected)
+    expectJudgement(judgeRecovery(objective as never, deriveFacts(run(parts))), expected)
   })
 })
 
@@ -439,7 +439,7 @@ describe('a recovery of 7 s, with alerts in between,', () => {
     const status = isOld ? 'resolved' : 'firing'
     const told = alerts.map((at) => ({ ...about, at: 1000 * at, status }) as const)
     const objective = { ...failover(8000), ...(from && { from }) }
-    const facts = factsOf({ ...record, events: [...record.events, ...told] })
+    const facts = deriveFacts({ ...record, events: [...record.events, ...told] })
     expect(judgeRecovery(objective as never, facts)).toMatchObject({ value, low: value - 130 })
   })
 })
@@ -450,7 +450,7 @@ test("a missed limit names the user's own setting that explains it", () => {
   const config = { file: 'vault.hcl', settings: [] }
   const { because } = judgeRecovery(
     { ...failover(5000, { source: 'HLD' }), kind: 'recovery' } as never,
-    factsOf({
+    deriveFacts({
       ...record,
       history: [...record.history, leads as Operation],
       plan: { ...record.plan, cluster: { config, raftMultiplier: 5 } },
@@ -470,7 +470,7 @@ test.each([
   const repair = { at: 14_000, ...repairCheck(0) } as const
   const events = isSeen ? [...record.events, repair] : record.events
   const objective = { ...repairTime(withinMs, { source: 'RB 1' }), kind: 'repair' } as const
-  const { reason, value } = judgeRepairTime(objective as never, factsOf({ ...record, events }))
+  const { reason, value } = judgeRepairTime(objective as never, deriveFacts({ ...record, events }))
   expect([reason, value]).toEqual([expected, 123_000])
 })
 
@@ -478,7 +478,7 @@ test('provisioning is counted like a manual step, and both are named', () => {
   const record = run({ bad: [[10, 12]], manualMinutes: 2 })
   const objective = rto(minutes(5), { source: 'RB 1' })
   const made = { at: 11_000, type: 'provisioned', nodes: ['vault-1'] } as const
-  const facts = factsOf({
+  const facts = deriveFacts({
     ...record,
     plan: { ...record.plan, site: { provisioningMs: minutes(4) } },
     events: [...record.events, made],

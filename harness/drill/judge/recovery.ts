@@ -1,20 +1,20 @@
-import { maxOf } from '../../lib/extremes.ts'
+import { findMax } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
   compareWithLimit,
   duration,
   type Judgement,
   NO_FAULT,
+  pickWorst,
   unended,
-  worstOf,
 } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
-import { applyBestCase, hostDelay } from './busy-host.ts'
+import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
-import { firstChange } from './timeline.ts'
+import { findFirstChange } from './timeline.ts'
 
 /** Judges whether service returned within the limit after every outage. */
 export function judgeRecovery(
@@ -25,20 +25,20 @@ export function judgeRecovery(
   if (timeline.faults.length === 0) return NO_FAULT
   const judged = recoveries.map((recovery) => {
     const statedUntil = (to: number) =>
-      includesManualSteps ? statedTimes(facts, { from: recovery.from, to }) : []
+      includesManualSteps ? listAssumedTimes(facts, { from: recovery.from, to }) : []
     const stated = { certain: statedUntil(recovery.certainTo), all: statedUntil(recovery.to) }
-    const counted = start === 'alert' ? afterAlert(recovery, timeline) : recovery
-    const judgement = judgeOne(withinMs, counted, stated, hostDelay(facts, counted))
+    const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
+    const judgement = judgeOne(withinMs, counted, stated, estimateHostDelay(facts, counted))
     if (judgement.result === 'met' && includesManualSteps) {
-      return unlessUntimed(judgement, facts, recovery)
+      return requireStepDurations(judgement, facts, recovery)
     }
     if (judgement.because === undefined) return judgement
     return {
       ...judgement,
-      because: `${judgement.because}${explainElection(recovery, facts)}${reasonOf(recovery, facts)}`,
+      because: `${judgement.because}${explainElection(recovery, facts)}${quoteDiagnosis(recovery, facts)}`,
     }
   })
-  return worstOutage(judged, withinMs, facts, firstChange(timeline))
+  return pickWorstOutage(judged, withinMs, facts, findFirstChange(timeline))
 }
 
 /**
@@ -55,7 +55,7 @@ function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): str
 }
 
 /** Returns the target's last diagnosis of the outage, if there is one. */
-const reasonOf = ({ from, to }: Recovery, { events }: Facts): string =>
+const quoteDiagnosis = ({ from, to }: Recovery, { events }: Facts): string =>
   ofType(events, 'diagnosis')
     .filter(({ at }) => at >= from && at <= to)
     .slice(-1)
@@ -63,7 +63,7 @@ const reasonOf = ({ from, to }: Recovery, { events }: Facts): string =>
     .join('')
 
 /** Subtracts the time until an alert was delivered, if one was. */
-function afterAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
+function countFromAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
   const { from, to, low, high } = recovery
   const alert = alerts.find(({ at, status }) => status === 'firing' && at >= from && at <= to)
   if (alert === undefined) return recovery
@@ -76,7 +76,7 @@ function afterAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
  * Returns the worst of all outages. An outage between two requests is not seen, so each blind spot
  * after `since` counts as a possible one.
  */
-export function worstOutage(
+export function pickWorstOutage(
   outages: readonly Judgement[],
   withinMs: number,
   facts: Facts,
@@ -86,12 +86,12 @@ export function worstOutage(
   const judged = [...outages, judgeUnseen(withinMs, facts, since)]
   // A fault or its healing may cause an outage only later, so clients are watched for a while.
   const changes = faults.flatMap(({ effective, healed = 0 }) => [effective, healed])
-  const watchedMs = watched.to - maxOf([watched.from, ...changes])
+  const watchedMs = watched.to - findMax([watched.from, ...changes])
   if (watchedMs < HELD * facts.plan.holdMs) {
     const because = `clients were watched for only ${formatMs(Math.max(0, watchedMs))} after the last change`
     judged.push({ result: 'inconclusive', reason: 'short-watch', measured: '–', because })
   }
-  return worstOf(judged) as Judgement
+  return pickWorst(judged) as Judgement
 }
 
 function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
@@ -116,20 +116,20 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
   }
   return {
     result: 'inconclusive',
-    reason: hostDelay(facts, longest) > 0 ? 'busy-host' : 'limit-inside',
+    reason: estimateHostDelay(facts, longest) > 0 ? 'busy-host' : 'limit-inside',
     ...duration(blindMs, 0),
     measured: `not observed for ${length}`,
     because: `no client sent a ${longest.lane} request for ${length}, ${formatMs(longest.from)} after the start of the run`,
   }
 }
 
-type Stated = readonly (readonly [what: string, ms: number])[]
+type AssumedTimes = readonly (readonly [what: string, ms: number])[]
 
 /** Lists the assumed times that a real disaster would add: manual steps and provisioning. */
-export function statedTimes(
+export function listAssumedTimes(
   { plan, events, timeline }: Facts,
   { from, to }: { readonly from: number; readonly to: number },
-): Stated {
+): AssumedTimes {
   const steps = timeline.steps.filter((step) => step.from >= from && step.from <= to)
   const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= to)
   const times = [
@@ -140,7 +140,7 @@ export function statedTimes(
 }
 
 /** Turns a met time limit into inconclusive if a manual step has no stated duration. */
-export function unlessUntimed(
+export function requireStepDurations(
   met: Judgement,
   { timeline }: Facts,
   { from, to }: { readonly from: number; readonly to: number },
@@ -154,10 +154,11 @@ export function unlessUntimed(
   return { ...met, result: 'inconclusive', reason: 'no-duration', measured, because }
 }
 
-export const sumOf = (stated: Stated): number => stated.reduce((sum, [, ms]) => sum + ms, 0)
+export const sumAssumedTimes = (stated: AssumedTimes): number =>
+  stated.reduce((sum, [, ms]) => sum + ms, 0)
 
 /** Returns a text such as `39 s measured + 1 min assumed for manual steps`. */
-export const describeSum = (measuredMs: number, stated: Stated): string =>
+export const describeSum = (measuredMs: number, stated: AssumedTimes): string =>
   [
     `${formatMs(measuredMs)} measured`,
     ...stated.map(([what, ms]) => `${formatMs(ms)} assumed for ${what}`),
@@ -166,11 +167,11 @@ export const describeSum = (measuredMs: number, stated: Stated): string =>
 function judgeOne(
   withinMs: number,
   { cause, isOver, ...recovery }: Recovery,
-  { certain, all: stated }: { readonly certain: Stated; readonly all: Stated },
+  { certain, all: stated }: { readonly certain: AssumedTimes; readonly all: AssumedTimes },
   delayMs: number,
 ): Judgement {
-  const low = recovery.low + sumOf(certain)
-  const high = recovery.high + sumOf(stated)
+  const low = recovery.low + sumAssumedTimes(certain)
+  const high = recovery.high + sumAssumedTimes(stated)
   const after = cause === undefined ? 'after a new outage began' : `after ${cause}`
   const limit = `the target is ${formatMs(withinMs)}`
   if (!isOver) {

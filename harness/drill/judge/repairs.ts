@@ -1,12 +1,17 @@
 import { formatMs } from '../../lib/time.ts'
-import { duration, faultName, type Judgement, NO_FAULT } from '../../verdict/judge/judgement.ts'
-import { findChecks, ofType, startOf } from '../../verdict/judge/timeline.ts'
+import {
+  duration,
+  formatFaultName,
+  type Judgement,
+  NO_FAULT,
+} from '../../verdict/judge/judgement.ts'
+import { findChecks, findPhaseStart, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { BY_HAND, type EventOf, type Operation } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
-import { applyBestCase, hostDelay } from './busy-host.ts'
+import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
-import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
+import { describeSum, listAssumedTimes, requireStepDurations, sumAssumedTimes } from './recovery.ts'
 
 /** Healing may break a request that was sent up to this long before it. */
 const ON_ITS_WAY_MS = 1000
@@ -35,7 +40,7 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
   return findChecks(events, 'repair').map(({ at, fault, outcome, saw }): ObjectiveResult => {
     const injected = faults.find((each) => each.fault === fault)
     const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
-    const what = `"${faultName({ kind, nodes })}"`
+    const what = `"${formatFaultName({ kind, nodes })}"`
     const ran = steps.filter(({ from, to }) => to > issued && from < at)
     // In a game day, the player may run single procedures.
     const player =
@@ -63,10 +68,11 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
   const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
   // An aborted scenario might have healed the fault later.
   const isComplete = ofType(events, 'error').length === 0
-  const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
+  const cleanUp =
+    (isComplete ? findPhaseStart(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
   return faults.flatMap(
     ({ fault, kind, nodes, issued, healed = 0, endsByItself }): readonly ObjectiveResult[] => {
-      const what = `"${faultName({ kind, nodes })}"`
+      const what = `"${formatFaultName({ kind, nodes })}"`
       const step = procedureBefore(healed)
       const hasProcedure = step !== undefined && step.from >= issued
       // A failed step is not blamed here: some procedures must refuse to destroy a working cluster.
@@ -86,7 +92,7 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
       const isGone = findChecks(events, 'repair', 'met').some((each) => each.fault === fault)
       // Healing does nothing to a fault that the platform has ended.
-      if (isGone && (endsByItself || onlyElected(facts, healed, outage.to))) return []
+      if (isGone && (endsByItself || wasAwaitingElection(facts, healed, outage.to))) return []
       const detail = `${what}, by ${step.procedure}`
       const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
       return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
@@ -99,7 +105,11 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
  * one of them became the leader before clients were served. The RTO judges how
  * long that took.
  */
-function onlyElected({ history, timeline }: Facts, healed: number, served: number): boolean {
+function wasAwaitingElection(
+  { history, timeline }: Facts,
+  healed: number,
+  served: number,
+): boolean {
   const says = new Map<string, Operation['value']>()
   for (const { lane, key, value, call, end = call } of history) {
     if (lane === 'health' && end < healed) says.set(key, value)
@@ -122,8 +132,8 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   const from = timeline.faults[0]?.issued
   const last = timeline.steps.findLast((step) => from !== undefined && step.from >= from)
   if (from === undefined || last === undefined) return NO_FAULT
-  const stated = statedTimes(facts, { from, to: last.to })
-  const value = last.to - from + sumOf(stated)
+  const stated = listAssumedTimes(facts, { from, to: last.to })
+  const value = last.to - from + sumAssumedTimes(stated)
   const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
   if (value <= withinMs && findChecks(events, 'repair').length === 0) {
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
@@ -133,11 +143,11 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
     return { result: 'met', measured: 'by the platform', isInformational: true }
   }
   if (value <= withinMs) {
-    return unlessUntimed({ result: 'met', ...about }, facts, { from, to: last.to })
+    return requireStepDurations({ result: 'met', ...about }, facts, { from, to: last.to })
   }
   const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-  return applyBestCase(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
+  return applyBestCase(missed, value - withinMs, estimateHostDelay(facts, { from, to: last.to }))
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { HostSample, Span } from '../../verdict/record/record.ts'
-import { overlap, sampledSpan, sum } from './busy-host.ts'
+import { getSampledSpan, overlap, sum } from './busy-host.ts'
 
 /**
  * Decides which seconds of a latency measurement do not count. Only the host's samples decide that,
@@ -36,7 +36,7 @@ const isDisturbed = ({ steal = 0, foreign = 0, pressure = 1 }: HostSample): bool
 export function findDisturbances(host: readonly HostSample[]): readonly Disturbance[] {
   const spans: Disturbance[] = []
   for (const sample of host.filter(isDisturbed)) {
-    const { from, to } = sampledSpan(sample)
+    const { from, to } = getSampledSpan(sample)
     const takenMs = ((sample.steal ?? 0) + (sample.foreign ?? 0)) * (to - from)
     const span = { from: from - IN_FLIGHT_MS, to: to + 2 * takenMs, delayMs: MAX_DELAY * takenMs }
     const last = spans.at(-1)
@@ -56,8 +56,10 @@ export const measureSetAside = (host: readonly HostSample[], span: Span): number
 /** Whether a measurement has its undisturbed time, or has gone on so long that it cannot get a verdict. */
 export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: number): boolean {
   const lengthMs = span.to - span.from
-  return lengthMs - measureSetAside(host, span) >= wantedMs || lengthMs >= longestFor(wantedMs)
+  return (
+    lengthMs - measureSetAside(host, span) >= wantedMs || lengthMs >= computeMaxLoadMs(wantedMs)
+  )
 }
 
 /** Returns the maximum length of a measurement that needs `wantedMs` of undisturbed time. */
-export const longestFor = (wantedMs: number): number => wantedMs / (1 - MAX_SET_ASIDE)
+export const computeMaxLoadMs = (wantedMs: number): number => wantedMs / (1 - MAX_SET_ASIDE)

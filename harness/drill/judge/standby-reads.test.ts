@@ -10,8 +10,8 @@ import {
 } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
-import { mayLagIn } from './standby-reads.ts'
-import { timelineOf } from './timeline.ts'
+import { inferMayLag } from './standby-reads.ts'
+import { buildDrillTimeline } from './timeline.ts'
 
 /** The leader is frozen from 1 s to 10 s, and is a standby afterwards. */
 const history: readonly Operation[] = [
@@ -41,7 +41,7 @@ test.each([
 ])('whether a read may lag that %s', (_, reachableMs, read, mayLag) => {
   const standbyReads = reachableMs === undefined ? {} : { reachableMs }
   const record = { ...checkRecord('freeze', { plan: { standbyReads } }), history }
-  expect(mayLagIn(record, timelineOf(record))(read)).toBe(mayLag)
+  expect(inferMayLag(record, buildDrillTimeline(record))(read)).toBe(mayLag)
 })
 
 const LEADS = [probe('a', 990, 'leader'), probe('a', 19_990, 'leader')]

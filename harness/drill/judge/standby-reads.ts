@@ -1,4 +1,4 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { Operation, Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
@@ -23,17 +23,17 @@ export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
 const STALE_ROUTE_MS = 15_000
 
 /** Infers `MayLag` from each request's recipient and time, because responses name no node. */
-export function mayLagIn({ plan, history }: DrillRecord, timeline: Timeline): MayLag {
+export function inferMayLag({ plan, history }: DrillRecord, timeline: Timeline): MayLag {
   if (plan.standbyReads === undefined) return () => false
   const { reachableMs = Number.POSITIVE_INFINITY } = plan.standbyReads
   const atStandby = [
-    ...afterStepDowns(history, reachableMs),
+    ...listStepDownSpans(history, reachableMs),
     // Only a load balancer with its own health checks routes to standbys while it starts.
-    ...(Number.isFinite(reachableMs) ? afterBalancerStarts(timeline, reachableMs) : []),
+    ...(Number.isFinite(reachableMs) ? listBalancerStartSpans(timeline, reachableMs) : []),
   ]
   const ofNewConnections = Number.isFinite(reachableMs)
     ? atStandby
-    : afterStepDowns(history, STALE_ROUTE_MS)
+    : listStepDownSpans(history, STALE_ROUTE_MS)
   return ({ lane, via, call, end = call }) => {
     if (lane === 'read-back') return false
     const spans = lane === 'fresh' ? ofNewConnections : atStandby
@@ -46,7 +46,7 @@ export function mayLagIn({ plan, history }: DrillRecord, timeline: Timeline): Ma
  * Lists the intervals in which the load balancer may still route to a leader that stepped down. A
  * dead, frozen or sealed leader serves nothing, so it has no such interval.
  */
-function afterStepDowns(history: readonly Operation[], reachableMs: number): readonly Span[] {
+function listStepDownSpans(history: readonly Operation[], reachableMs: number): readonly Span[] {
   const probes = history.filter(({ lane }) => lane === 'health')
   return [...Map.groupBy(probes, ({ key }) => key).values()].flatMap((ofNode) => {
     // A probe that timed out says nothing about the node's role.
@@ -70,7 +70,7 @@ const START_MS = 1000
  * health checks. A start is inferred from an outage that ends during a step or the healing of the
  * load balancer, and that no election explains.
  */
-function afterBalancerStarts(
+function listBalancerStartSpans(
   { outages, steps, faults, leaders }: Timeline,
   reachableMs: number,
 ): readonly Span[] {
@@ -101,11 +101,11 @@ export function measureStaleReads(
       .filter((each) => each.f === 'read' && mayLag(each))
       .map((read) => {
         const lacking = changes.filter((change) => lacks(read, change))
-        return read.call - minOf(lacking.map(({ call, end = call }) => end))
+        return read.call - findMin(lacking.map(({ call, end = call }) => end))
       })
       .filter((ageMs) => ageMs > 0)
   })
-  return { count: ages.length, maxAgeMs: maxOf([0, ...ages]) }
+  return { count: ages.length, maxAgeMs: findMax([0, ...ages]) }
 }
 
 /** Whether a read misses a change. A deleted secret keeps its version; an unknown one has none. */

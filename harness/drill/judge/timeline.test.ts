@@ -8,11 +8,11 @@ import {
   step,
   traffic,
 } from '../../../tests/records/small-run.ts'
-import { faultsOf } from '../../verdict/judge/timeline.ts'
+import { listInjectedFaults } from '../../verdict/judge/timeline.ts'
 import type { Event, EventOf, Operation } from '../../verdict/record/record.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { USUAL_CLIENTS } from '../record/rates.ts'
-import { dataLossesOf, timelineOf } from './timeline.ts'
+import { buildDrillTimeline, findDataLosses } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */
 const asked = (second: number, rest: Partial<Operation>): Operation => {
@@ -22,7 +22,11 @@ const asked = (second: number, rest: Partial<Operation>): Operation => {
 }
 
 const timeline = (history: readonly Operation[]) =>
-  timelineOf({ plan: { clients: USUAL_CLIENTS }, events: [], history } as unknown as DrillRecord)
+  buildDrillTimeline({
+    plan: { clients: USUAL_CLIENTS },
+    events: [],
+    history,
+  } as unknown as DrillRecord)
 
 test('each second has the share of each region', () => {
   const { regions } = timeline([
@@ -59,7 +63,7 @@ test('a node leads from the first response that says so to the last one', () => 
 test('data losses are in the order of their times, also where a restore was recorded late', () => {
   const restore = (at: number, from: number) => ({ type: 'restore', at, from, to: from + 5 })
   const record = { events: [restore(60, 50), restore(90, 10)] } as unknown as DrillRecord
-  expect(dataLossesOf(record, timeline([]), []).map(({ from }) => from)).toEqual([10, 50])
+  expect(findDataLosses(record, timeline([]), []).map(({ from }) => from)).toEqual([10, 50])
 })
 
 const destroy = (at: number, nodes: string, kind = 'host-destroyed') =>
@@ -139,6 +143,6 @@ test.each<[string, Partial<EventOf<'fault'>>, readonly Event[], true?]>([
     true,
   ],
 ])('whether a fault ends by itself when systemd %s', (_, about, events, expected) => {
-  const [found] = faultsOf([fault(1000, { endsWithRestart: true, ...about }), ...events])
+  const [found] = listInjectedFaults([fault(1000, { endsWithRestart: true, ...about }), ...events])
   expect(found?.endsByItself).toBe(expected)
 })

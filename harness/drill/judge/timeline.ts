@@ -16,7 +16,7 @@ import { listInstances } from './downtimes.ts'
 const HOLE = 3
 
 /** Derives the timeline of a drill, with the outages of its clients and applications. */
-export function timelineOf(record: DrillRecord): Timeline {
+export function buildDrillTimeline(record: DrillRecord): Timeline {
   const { plan, history } = record
   const written = new Map<string, Operation['value']>()
   for (const { lane, key, value } of history) if (lane === 'write') written.set(key, value)
@@ -26,7 +26,7 @@ export function timelineOf(record: DrillRecord): Timeline {
   const outages = SERVICE_LANES.flatMap((lane) => {
     if (plan.clients[lane] <= 0) return []
     const ofLane = requests.filter((request) => request.lane === lane)
-    return outagesOf(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
+    return findLaneOutages(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
   }).sort((a, b) => a.from - b.from)
   return {
     ...timeline,
@@ -35,7 +35,7 @@ export function timelineOf(record: DrillRecord): Timeline {
   }
 }
 
-function outagesOf(
+function findLaneOutages(
   lane: ServiceLane,
   requests: readonly ServiceRequest[],
   intervalMs: number,
@@ -71,7 +71,7 @@ function outagesOf(
 export type BlindSpot = Span & { readonly lane: ServiceLane }
 
 /** Finds where a lane skipped at least one request of its schedule. */
-export function blindSpotsOf(
+export function findBlindSpots(
   { plan, history }: DrillRecord,
   { watched }: Timeline,
 ): readonly BlindSpot[] {
@@ -89,11 +89,11 @@ export function blindSpotsOf(
 const SKIPPED = 1.9
 
 /** Returns the time of the first fault, step or planned restart. */
-export const firstChange = (timeline: Timeline): number =>
-  Math.min(timeline.faults[0]?.issued ?? timeline.watched.to, firstAct(timeline))
+export const findFirstChange = (timeline: Timeline): number =>
+  Math.min(timeline.faults[0]?.issued ?? timeline.watched.to, findFirstAction(timeline))
 
 /** Returns the time of the first step or planned restart. */
-export const firstAct = ({ steps, restarts, watched }: Timeline): number =>
+export const findFirstAction = ({ steps, restarts, watched }: Timeline): number =>
   Math.min(steps[0]?.from ?? watched.to, restarts[0]?.from ?? watched.to)
 
 /** Faults that leave a node without its data. */
@@ -106,7 +106,7 @@ const DESTROY_DATA: readonly string[] = [
 ]
 
 /** Lists restores by start time. A restore found only in a server log is recorded out of order. */
-export const restoresOf = (events: readonly Event[]): readonly EventOf<'restore'>[] =>
+export const listRecordedRestores = (events: readonly Event[]): readonly EventOf<'restore'>[] =>
   ofType(events, 'restore').sort((a, b) => a.from - b.from)
 
 /** An interval in which the data may be rolled back. */
@@ -123,12 +123,12 @@ export type DataLoss = {
  * Lists the intervals in which data may be rolled back, the earliest first. That happens in a
  * restore, or when a majority of nodes lose their disks, because the rest may lack recent writes.
  */
-export function dataLossesOf(
+export function findDataLosses(
   { events, history }: DrillRecord,
   { faults }: Timeline,
   recoveries: readonly { readonly from: number; readonly to: number }[],
 ): readonly DataLoss[] {
-  const restores = restoresOf(events)
+  const restores = listRecordedRestores(events)
   if (restores.length > 0) return restores.map((each) => ({ ...each, needsBackup: true }))
   const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
   const destroying = faults.filter(({ kind }) => DESTROY_DATA.includes(kind))

@@ -1,7 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import tls from 'node:tls'
-import { containerEnvironmentOf, writeHostEnvironment } from '../../cluster/client-environment.ts'
+import {
+  buildContainerEnvironment,
+  writeHostEnvironment,
+} from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { say } from '../../lib/say.ts'
 import { Clock, minutes } from '../../lib/time.ts'
@@ -17,14 +20,14 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import { EventLog } from '../../verdict/record/event-log.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import { prepareChecks } from '../checks/postconditions/condition.ts'
-import { conditionsOf } from '../checks/postconditions/table.ts'
+import { listConditions } from '../checks/postconditions/table.ts'
 import { ProcedureChecks } from '../checks/procedure-checks.ts'
-import { faultKind } from '../faults/catalogue.ts'
+import { getFaultKind } from '../faults/catalogue.ts'
 import {
   type Fault,
+  formatPlannedFault,
   healFaults,
   injectFaults,
-  nameOf,
   type PlannedFault,
   planFault,
 } from '../faults/fault.ts'
@@ -85,7 +88,7 @@ export class Sandbox {
     mkdirSync(this.#faultFolder, { recursive: true })
     for (const file of readdirSync(this.#faultFolder)) {
       const saved = JSON.parse(readFileSync(join(this.#faultFolder, file), 'utf8'))
-      this.#faults.set(saved.id, { ...saved, kind: faultKind(saved.kind.name) })
+      this.#faults.set(saved.id, { ...saved, kind: getFaultKind(saved.kind.name) })
     }
     trust(cluster.endpoint('balancer').ca)
   }
@@ -177,7 +180,7 @@ export class Sandbox {
     }
     const run = () => operator.run(procedure, { ...options, runbook })
     const checks = new ProcedureChecks({ ...context, signal: this.#stopping.signal })
-    const prepare = () => prepareChecks(context, conditionsOf(procedure))
+    const prepare = () => prepareChecks(context, listConditions(procedure))
     await checks.around({ ...context, isPartial: lastStep !== undefined }, run, prepare)
   }
 
@@ -192,7 +195,7 @@ export class Sandbox {
 
   /**
    * Waits until a write through the load balancer succeeds, such as after a failover.
-   * @throws {NeverHappened} with the last error, after `withinMs`; default: 1 min
+   * @throws {WaitTimeoutError} with the last error, after `withinMs`; default: 1 min
    */
   async waitUntilServing(withinMs = minutes(1)): Promise<void> {
     const { signal } = this.#stopping
@@ -210,7 +213,7 @@ export class Sandbox {
    */
   join<Container extends Joinable<Container>>(container: Container): Container {
     const { network, hosts } = this.cluster.need('applications')
-    const { variables, files } = containerEnvironmentOf(this.cluster)
+    const { variables, files } = buildContainerEnvironment(this.cluster)
     const contents = files.map(({ path, content }) => ({ content: String(content), target: path }))
     return container
       .withNetworkMode(network)
@@ -259,7 +262,8 @@ export class Sandbox {
 
   #checkWitnessed(fault: PlannedFault): void {
     const miss = ofType(this.#events.all, 'not-witnessed').find((each) => each.fault === fault.id)
-    if (miss !== undefined) throw new NotDone(`${nameOf(fault)} did not take effect: ${miss.saw}`)
+    if (miss !== undefined)
+      throw new NotDone(`${formatPlannedFault(fault)} did not take effect: ${miss.saw}`)
   }
 
   async #remove(): Promise<void> {

@@ -8,14 +8,14 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { loadProject } from '../../project/project.ts'
 import { connectEngine, EngineMissing } from '../../sandbox/engine/engine.ts'
 import { sweep } from '../../sandbox/engine/sweep.ts'
-import { checkCapacity, resourcesOf } from '../../sandbox/synthetic/capacity.ts'
-import { amountsOf } from '../../sandbox/synthetic/count.ts'
+import { checkCapacity, measureFreeResources } from '../../sandbox/synthetic/capacity.ts'
+import { resolveAmounts } from '../../sandbox/synthetic/count.ts'
 import { startAnyCluster, TARGETS } from '../../sandbox/targets.ts'
 import { describeCaveat, describeReplacements } from '../../verdict/caveats.ts'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
-import { chooseServers, imagesOf, resolveClusterImages } from '../clusters.ts'
+import { chooseServers, pickImages, resolveClusterImages } from '../clusters.ts'
 import { listInputCaveats } from '../judge/user-inputs.ts'
-import { replacementsOf } from '../plan/replacements.ts'
+import { planReplacements } from '../plan/replacements.ts'
 import { planCluster } from '../plan/resolve-plan.ts'
 import { resolveSystem } from '../plan/system.ts'
 import { Sandbox } from './sandbox.ts'
@@ -76,13 +76,13 @@ export async function prepareSandbox(
   const engine = await connectEngine()
   const obstacle = system.target.obstacle(engine, cluster)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
-  checkCapacity(cluster, resourcesOf(engine))
+  checkCapacity(cluster, measureFreeResources(engine))
   await sweep(engine.docker) // a test runner may have been killed
   const wanted = { version: system.version, offline, ...(signal && { signal }) }
   const [release] = (await chooseServers(engine, system, wanted)) as [Release]
   const images = await resolveClusterImages(engine, [{ ...release, cluster }], wanted)
-  for (const line of describeReplacements(replacementsOf(cluster, release, system))) tell(line)
-  const parts = { ...release, images: imagesOf(release, images) }
+  for (const line of describeReplacements(planReplacements(cluster, release, system))) tell(line)
+  const parts = { ...release, images: pickImages(release, images) }
   return { engine, signal, cluster, parts, runbook: system.runbook }
 }
 
@@ -96,7 +96,7 @@ async function readOptions(options: StartOptions) {
   )
   checkChoice('product', product, ['vault', 'openbao'])
   const project = loadProject(options.project)
-  const system = resolveSystem(project, options, await amountsOf(project))
+  const system = resolveSystem(project, options, await resolveAmounts(project))
   const { target } = system
   if (monitoring && !target.offers.includes('monitoring')) {
     throw new WrongInput(`--monitoring does not work with --on ${target.name}`)

@@ -3,8 +3,8 @@ import { registerHooks } from 'node:module'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Target } from '../../cluster/target.ts'
-import { nearest } from '../../lib/nearest.ts'
-import { messageOf } from '../../lib/until.ts'
+import { findSimilarNames } from '../../lib/nearest.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { isNamed } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
@@ -54,7 +54,7 @@ export async function readCatalogue(
   const userScenarios: string[] = []
   const broken: { file: string; why: string }[] = []
   for (const file of new Set(paths)) {
-    const base = baseOf(file)
+    const base = getFileStem(file)
     try {
       if (!existsSync(file)) throw new Error('there is no such file')
       const { default: value } = await import(pathToFileURL(file).href)
@@ -79,20 +79,20 @@ export async function readCatalogue(
         if (!builtIn.includes(file)) userScenarios.push(name)
       }
     } catch (error) {
-      broken.push({ file, why: `${lineIn(file, error)}${messageOf(error)}` })
+      broken.push({ file, why: `${formatErrorLine(file, error)}${getErrorMessage(error)}` })
     }
   }
   checkNames(project, { scenarios, broken })
   checkEntries(project, scenarios)
   return {
     scenarios,
-    suites: suitesOf({ scenarios, userScenarios }, project, target),
+    suites: buildSuites({ scenarios, userScenarios }, project, target),
     userScenarios,
     broken,
   }
 }
 
-const baseOf = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
+const getFileStem = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
 
 /** A misspelt name would silently shorten a suite, or leave an objective unenforced. */
 function checkNames(
@@ -111,8 +111,8 @@ function checkNames(
   for (const { keys, names } of lists) {
     for (const [i, name] of names.entries()) {
       // If the scenario's file is unreadable, that error is reported instead.
-      const isBroken = broken.some(({ file }) => isNamed(name, baseOf(file)))
-      if (isBroken || namedBy(name, scenarios).length > 0) continue
+      const isBroken = broken.some(({ file }) => isNamed(name, getFileStem(file)))
+      if (isBroken || expandName(name, scenarios).length > 0) continue
       throw new WrongInput(`${project.placeOf([...keys, i])}: ${describeUnknown(name, scenarios)}`)
     }
   }
@@ -122,7 +122,7 @@ function checkNames(
 function checkEntries({ objectives, placeOf }: Project, scenarios: Catalogue['scenarios']): void {
   for (const [i, entry] of objectives['per-scenario'].entries()) {
     for (const name of entry.scenarios) {
-      const named = namedBy(name, scenarios).flatMap((each) => scenarios.get(each) ?? [])
+      const named = expandName(name, scenarios).flatMap((each) => scenarios.get(each) ?? [])
       if (named.length === 0) continue // its file is unreadable
       const refuse = (key: string, why: string): never => {
         const place = placeOf(['objectives', 'per-scenario', i, key])
@@ -135,30 +135,32 @@ function checkEntries({ objectives, placeOf }: Project, scenarios: Catalogue['sc
   }
 }
 
-const namedBy = (name: string, scenarios: Catalogue['scenarios']): readonly string[] =>
+const expandName = (name: string, scenarios: Catalogue['scenarios']): readonly string[] =>
   [...scenarios.keys()].filter((each) => isNamed(each, name))
 
-function suitesOf(
+function buildSuites(
   { scenarios, userScenarios }: Pick<Catalogue, 'scenarios' | 'userScenarios'>,
   project: Project,
   target?: Target,
 ): Catalogue['suites'] {
   const builtIn = Object.entries(suites).map(([suite, description]) => {
     const members = [...scenarios].filter(([name, each]) => {
-      const labels = userScenarios.includes(name) ? each.suites : suitesOn(target, name, each)
+      const labels = userScenarios.includes(name)
+        ? each.suites
+        : listTargetSuites(target, name, each)
       return labels?.some((label) => label === suite)
     })
     return [suite, { description, scenarios: members.map(([name]) => name) }] as const
   })
   const ofProject = Object.entries(project.suites).map(([suite, names]) => {
-    const members = names.flatMap((name) => namedBy(name, scenarios))
+    const members = names.flatMap((name) => expandName(name, scenarios))
     return [suite, { description: `from ${project.file}`, scenarios: members }] as const
   })
   return new Map<string, { description: string; scenarios: string[] }>([...builtIn, ...ofProject])
 }
 
 /** Returns the suites of a built-in scenario. A target may have its own `nightly` list. */
-function suitesOn(
+function listTargetSuites(
   target: Target | undefined,
   name: string,
   { suites = [] }: Scenario,
@@ -169,7 +171,7 @@ function suitesOn(
 }
 
 /** Returns a prefix such as `line 3: ` if the error's stack trace mentions the file. */
-function lineIn(file: string, error: unknown): string {
+function formatErrorLine(file: string, error: unknown): string {
   const names = [file, pathToFileURL(file).href].map((name) => RegExp.escape(name))
   const place = new RegExp(`(?:${names.join('|')}):(\\d+)`)
   const [, line] = place.exec((error as Error | undefined)?.stack ?? '') ?? []
@@ -194,7 +196,7 @@ export function select(
     )
   }
   const named = names.flatMap((name) => {
-    const found = namedBy(name, scenarios)
+    const found = expandName(name, scenarios)
     if (found.length > 0) return found
     if (suites.has(name)) throw new WrongInput(`"${name}" is a suite: ./drill run --suite ${name}`)
     throw new WrongInput(describeUnknown(name, scenarios))
@@ -221,7 +223,7 @@ const MAX_SUGGESTIONS = 6
 function describeUnknown(name: string, scenarios: Catalogue['scenarios']): string {
   const names = [...scenarios.keys()].flatMap((each) => [each.replace(/:.*/, ''), each])
   const found = search(name, scenarios)
-  const near = found.length > 0 ? found : nearest(name, [...new Set(names)])
+  const near = found.length > 0 ? found : findSimilarNames(name, [...new Set(names)])
   const unknown = `there is no scenario "${name}"`
   if (near.length === 0) return `${unknown}; ./drill list shows all`
   if (near.length === 1) return `${unknown}; did you mean "${near[0]}"?`

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { REQUIREMENTS } from '../../cluster/capabilities.ts'
 import { checkShape } from '../../lib/check-shape.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { Application } from '../../verdict/record/applications.ts'
 import { Objective } from '../../verdict/record/objectives.ts'
@@ -63,6 +63,6 @@ export function checkScenario(name: string, value: unknown): void {
   try {
     checkShape(Shape, value)
   } catch (error) {
-    throw new WrongInput(`in the scenario "${name}", ${messageOf(error)}`)
+    throw new WrongInput(`in the scenario "${name}", ${getErrorMessage(error)}`)
   }
 }

@@ -5,7 +5,7 @@ import { minutes, seconds } from '../../lib/time.ts'
 import { loadProject } from '../../project/project.ts'
 import type { Scenario } from '../scenario.ts'
 import { readCatalogue } from './catalogue.ts'
-import { minNodesOf } from './needs.ts'
+import { countRequiredNodes } from './needs.ts'
 import { resolvePlan } from './resolve-plan.ts'
 import { resolveSystem } from './system.ts'
 
@@ -29,7 +29,7 @@ test.each([
   ['runbook:backup', 1, 'its body declares it'],
   ['full-restore', 1, 'it needs no other node'],
 ])('the smallest cluster of %s is %i, because %s', (name, nodes) => {
-  expect(minNodesOf(scenarios.get(name) as Scenario)).toBe(nodes)
+  expect(countRequiredNodes(scenarios.get(name) as Scenario)).toBe(nodes)
 })
 
 test('a single node is not enlarged for a scenario', () => {

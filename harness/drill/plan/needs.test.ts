@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
-import { TARGETS, targetNamed } from '../../sandbox/targets.ts'
+import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import { kill } from '../faults/processes.ts'
 import { readCatalogue } from './catalogue.ts'
-import { checkDeclared, missingOn, needsOf } from './needs.ts'
+import { checkDeclared, findUnmetNeed, listNeededCapabilities } from './needs.ts'
 
 const { scenarios } = await readCatalogue()
 
 test('needs follow from the cluster, the faults and the load, and from the declared ones', () => {
   const load = { perSecond: 1, lengthMs: 1, writes: 0 }
-  const needs = needsOf({
+  const needs = listNeededCapabilities({
     cluster: { database: true },
     fault: kill(),
     requires: ['disk', 'tls'],
@@ -25,14 +25,14 @@ test('a fault whose need the scenario has not declared is refused', () => {
 
 test('each scenario runs on some target, and at least 40 on each', () => {
   const targets = [...scenarios].map(([name, scenario]) => {
-    return { name, count: TARGETS.filter((each) => !missingOn(each, scenario)).length }
+    return { name, count: TARGETS.filter((each) => !findUnmetNeed(each, scenario)).length }
   })
   expect(targets.filter(({ count }) => count === 0)).toEqual([])
   expect(targets.filter(({ count }) => count === TARGETS.length).length).toBeGreaterThanOrEqual(40)
 })
 
 test("a target's nightly suite can run there, and the weekly one has the rest", async () => {
-  const target = targetNamed('kubernetes')
+  const target = getTarget('kubernetes')
   const scheduled = async (on = TARGETS[0]) => {
     const { suites } = await readCatalogue([], DEFAULT_PROJECT, on)
     return ['nightly', 'weekly'].map((suite) => suites.get(suite)?.scenarios ?? [])
@@ -40,6 +40,6 @@ test("a target's nightly suite can run there, and the weekly one has the rest", 
   const [nightly = [], weekly = []] = await scheduled(target)
   expect(nightly.toSorted()).toEqual(target.nightly?.toSorted())
   expect([...nightly, ...weekly].sort()).toEqual((await scheduled()).flat().sort())
-  const runnable = [...scenarios].filter(([, each]) => !missingOn(target, each))
+  const runnable = [...scenarios].filter(([, each]) => !findUnmetNeed(target, each))
   expect(runnable.map(([name]) => name)).toEqual(expect.arrayContaining([...nightly]))
 })

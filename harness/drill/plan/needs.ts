@@ -4,16 +4,16 @@ import { type Capability, REQUIREMENTS } from '../../cluster/capabilities.ts'
 import type { Target } from '../../cluster/target.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ScenarioObjective } from '../../project/objectives.ts'
-import { whyBuiltInCannotRun } from '../../runbook/find-procedure.ts'
+import { findMissingPrerequisite } from '../../runbook/find-procedure.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, type NodeCount, Product } from '../../verdict/record/plan.ts'
 import { type Fault, needsPeers } from '../faults/fault.ts'
 import type { Scenario } from '../scenario.ts'
-import { listBuiltInProcedures, proceduresOf } from './procedures.ts'
+import { collectProcedures, listBuiltInProcedures } from './procedures.ts'
 
 /** The capability that each cluster option needs. */
-const OF_OPTION = {
+const CAPABILITY_BY_OPTION = {
   secondRegion: 'regions',
   monitoring: 'monitoring',
   database: 'database',
@@ -22,12 +22,12 @@ const OF_OPTION = {
 } as const satisfies Partial<Record<keyof ClusterOptions, Capability>>
 
 /** Lists the capabilities that a scenario needs for its cluster, its faults, its load and its code. */
-export function needsOf(
+export function listNeededCapabilities(
   scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'requires' | 'applications'>,
 ): readonly Capability[] {
   const { cluster = {}, fault = [], load, requires = [], applications } = scenario
-  const ofCluster = Object.entries(OF_OPTION).flatMap(([option, capability]) =>
-    cluster[option as keyof typeof OF_OPTION] ? capability : [],
+  const ofCluster = Object.entries(CAPABILITY_BY_OPTION).flatMap(([option, capability]) =>
+    cluster[option as keyof typeof CAPABILITY_BY_OPTION] ? capability : [],
   )
   const ofFaults = [fault].flat().flatMap(({ kind }) => kind.needs ?? [])
   const declared = requires.filter((each): each is Capability => each in REQUIREMENTS)
@@ -39,23 +39,23 @@ export function needsOf(
  * Returns what a target lacks for a scenario, such as `5 nodes`, or `undefined` if it lacks nothing.
  * The user's procedures are checked later, when they are read.
  */
-export function missingOn(
+export function findUnmetNeed(
   target: Target,
   scenario: Scenario,
   runbook?: UserRunbook,
 ): string | undefined {
-  const capability = needsOf(scenario).find((each) => !target.offers.includes(each))
+  const capability = listNeededCapabilities(scenario).find((each) => !target.offers.includes(each))
   if (capability !== undefined) return `${capability} (${REQUIREMENTS[capability]})`
   const builtIn = listBuiltInProcedures(scenario, runbook)
   return (
     target.lacks(scenario.cluster ?? {}) ??
-    builtIn.map((name) => whyBuiltInCannotRun(name, target.operator)).find(Boolean)
+    builtIn.map((name) => findMissingPrerequisite(name, target.operator)).find(Boolean)
   )
 }
 
 /** Returns the first target that can run a scenario, or else the default target. */
-export const firstTargetOf = (scenario: Scenario, runbook?: UserRunbook) =>
-  TARGETS.find((target) => !missingOn(target, scenario, runbook)) ?? TARGETS[0]
+export const findFirstTarget = (scenario: Scenario, runbook?: UserRunbook) =>
+  TARGETS.find((target) => !findUnmetNeed(target, scenario, runbook)) ?? TARGETS[0]
 
 /** @throws {WrongInput} for an undeclared capability, which `list` and `--dry-run` cannot see */
 export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {
@@ -75,7 +75,7 @@ export const findRequiredProduct = ({ requires }: Scenario): Product | undefined
 const WITH_PEERS = ['host-lost', 'recover-quorum', 'replace-node', 'writes-fail']
 
 /** Returns the size of the smallest cluster on which a scenario can run. */
-export function minNodesOf(scenario: Scenario): NodeCount {
+export function countRequiredNodes(scenario: Scenario): NodeCount {
   const { cluster = {}, requires = [], body, fault = [], objectives } = scenario
   if (cluster.nodes !== undefined) return cluster.nodes
   const needsOthers =
@@ -84,7 +84,7 @@ export function minNodesOf(scenario: Scenario): NodeCount {
     cluster.secondRegion ||
     objectives.some(isFailover) ||
     [fault].flat().some(needsPeers) ||
-    Object.keys(proceduresOf(scenario)).some((name) => WITH_PEERS.includes(name))
+    Object.keys(collectProcedures(scenario)).some((name) => WITH_PEERS.includes(name))
   return needsOthers ? 3 : 1
 }
 

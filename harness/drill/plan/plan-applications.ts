@@ -1,11 +1,11 @@
 import { relative } from 'node:path'
 import { CLIENT_VARIABLES } from '../../cluster/client-environment.ts'
 import { SERVER_IMAGE } from '../../cluster/pod.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { applicationsOf } from '../../project/applications.ts'
+import { listProjectApplications } from '../../project/applications.ts'
 import { applicationRecovery } from '../../project/objective-factories.ts'
-import { isNamed, objectivesOf } from '../../project/objectives.ts'
+import { applyProjectLimits, isNamed } from '../../project/objectives.ts'
 import type { Project } from '../../project/project.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
 import { type ImageOptions, provideImage } from '../../sandbox/images/images.ts'
@@ -16,7 +16,7 @@ import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 
 /** Returns the scenario's own applications, or else the project applications that run in it. */
-export function applicationsIn(
+export function chooseApplications(
   name: string,
   scenario: Scenario,
   project: Project,
@@ -26,7 +26,7 @@ export function applicationsIn(
   const isUsual = (fault ?? body) !== undefined && !load && !isSequence && !isGameDay
   const wanted =
     scenario.applications?.map(withRelativePaths) ??
-    applicationsOf(project)
+    listProjectApplications(project)
       .filter(({ scenarios }) => scenarios?.some((each) => isNamed(name, each)) ?? isUsual)
       .map(({ application }) => application)
   const applications = wanted.filter((each) => 'compose' in each || !cluster?.secondRegion)
@@ -45,10 +45,10 @@ export const judgesApplications = ({ objectives }: Scenario): boolean =>
   objectives.some((each) => (each.kind === 'project' ? each.name : each.kind) === 'application')
 
 /** Resolves a scenario's objectives, with an application objective if any application runs. */
-export function objectivesWithApplications(name: string, scenario: Scenario, project: Project) {
-  const { applications } = applicationsIn(name, scenario, project)
+export function resolveScenarioObjectives(name: string, scenario: Scenario, project: Project) {
+  const { applications } = chooseApplications(name, scenario, project)
   const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
-  return objectivesOf(name, [...scenario.objectives, ...implicit], project).filter(
+  return applyProjectLimits(name, [...scenario.objectives, ...implicit], project).filter(
     ({ kind }) => kind !== 'application' || applications !== undefined,
   )
 }
@@ -67,10 +67,10 @@ const VARIABLES = Object.fromEntries(
   [...CLIENT_VARIABLES, 'DRILL_CLOCK'].map((name) => [name, 'unknown']),
 )
 
-const composeFilesOf = (applications: readonly Application[]) =>
+const readComposeFiles = (applications: readonly Application[]) =>
   applications.flatMap((each) => ('compose' in each ? readCompose(each, VARIABLES) : []))
 
-const scriptsOf = ({ setup, deploy }: Application): readonly string[] =>
+const listApplicationScripts = ({ setup, deploy }: Application): readonly string[] =>
   [setup, deploy].filter((path) => path !== undefined)
 
 /**
@@ -78,15 +78,15 @@ const scriptsOf = ({ setup, deploy }: Application): readonly string[] =>
  * @throws {WrongInput} with file and line
  */
 export function checkApplications(applications: readonly Application[] = []) {
-  for (const script of applications.flatMap(scriptsOf)) listFilesBeside(script)
-  return composeFilesOf(applications).flatMap(({ leftOut }) => leftOut)
+  for (const script of applications.flatMap(listApplicationScripts)) listFilesBeside(script)
+  return readComposeFiles(applications).flatMap(({ leftOut }) => leftOut)
 }
 
 /** Lists the Compose files and scripts of the project's applications. */
-export const applicationFilesOf = (project: Project): readonly string[] =>
-  applicationsOf(project).flatMap(({ application }) => [
+export const listApplicationFiles = (project: Project): readonly string[] =>
+  listProjectApplications(project).flatMap(({ application }) => [
     ...('compose' in application ? [application.compose] : []),
-    ...scriptsOf(application),
+    ...listApplicationScripts(application),
   ])
 
 /** Pulls the images of applications that this host lacks. @throws {WrongInput} with file and line */
@@ -95,14 +95,14 @@ export async function getApplicationImages(
   plans: readonly Plan[],
   options: ImageOptions,
 ): Promise<void> {
-  const files = composeFilesOf(plans.flatMap(({ applications = [] }) => applications))
+  const files = readComposeFiles(plans.flatMap(({ applications = [] }) => applications))
   const services = files.flatMap((file) => file.services)
   for (const [image, place] of new Map(services.map((each) => [each.image, each.place]))) {
     if (image === SERVER_IMAGE) continue
     await provideImage(engine, image, options).catch((error) => {
       options.signal?.throwIfAborted()
       throw new WrongInput(
-        `${place}: this host has no image ${image}. Build or load it. The pull failed: ${messageOf(error)}`,
+        `${place}: this host has no image ${image}. Build or load it. The pull failed: ${getErrorMessage(error)}`,
       )
     })
   }

@@ -8,9 +8,9 @@ import { loadProject } from '../../project/project.ts'
 import { kill } from '../faults/processes.ts'
 import type { Plan } from '../record/plan.ts'
 import { type Scenario, scenario } from '../scenario.ts'
-import { timeForFailover, timeForRecovery } from '../timeouts.ts'
+import { getFailoverWaitMs, getRecoveryWaitMs } from '../timeouts.ts'
 import { readCatalogue } from './catalogue.ts'
-import { firstTargetOf } from './needs.ts'
+import { findFirstTarget } from './needs.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
 import { resolveSystem } from './system.ts'
 
@@ -64,7 +64,7 @@ test('no built-in scenario has a limit or a source of its own, except that of an
 applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
   )
   for (const [name, each] of (await readCatalogue()).scenarios) {
-    const system = resolveSystem(project, { on: firstTargetOf(each).name })
+    const system = resolveSystem(project, { on: findFirstTarget(each).name })
     const { objectives, ...rest } = resolvePlan(each, { ...server, name, seed: '' }, system)
     const others = objectives.filter(({ source }) => source !== 'the rule')
     const limits = Object.values(limitsOf({ ...rest, objectives: others }))
@@ -83,10 +83,10 @@ test('the deadline leaves the whole RTO to the recovery', () => {
 
 test('a run waits as long as its enforced objectives allow', () => {
   const project = projectWith('objectives: { rto: 4h, rpo: 24h, failover: 3min }')
-  expect(timeForFailover(plan('network:leader-isolated', project))).toBe(minutes(3) + seconds(5))
-  expect(timeForFailover(plan('full-restore', project))).toBe(0)
-  expect(timeForRecovery(plan('full-restore', project))).toBe(hours(4))
-  expect(timeForRecovery(plan('leader-crash'))).toBe(seconds(5))
+  expect(getFailoverWaitMs(plan('network:leader-isolated', project))).toBe(minutes(3) + seconds(5))
+  expect(getFailoverWaitMs(plan('full-restore', project))).toBe(0)
+  expect(getRecoveryWaitMs(plan('full-restore', project))).toBe(hours(4))
+  expect(getRecoveryWaitMs(plan('leader-crash'))).toBe(seconds(5))
 })
 
 test('the site and the backup schedule of the project are in the plan', () => {

@@ -1,4 +1,4 @@
-import { nearest } from '../../lib/nearest.ts'
+import { findSimilarNames } from '../../lib/nearest.ts'
 import { formatMs, minutes, parseMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasAlertLimit, type ScenarioObjective, TIMED } from '../../project/objectives.ts'
@@ -7,7 +7,7 @@ import type { Procedure } from '../../runbook/procedure.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
-import { objectivesWithApplications } from './plan-applications.ts'
+import { resolveScenarioObjectives } from './plan-applications.ts'
 import type { Overrides, System } from './system.ts'
 
 type Limits = NonNullable<Overrides['limit']>
@@ -17,7 +17,7 @@ export function planObjectives(name: string, scenario: Scenario, system: System)
   const { project, overrides } = system
   const isSlower = needsRealTime(name, scenario, system)
   const listed = scenario.objectives.map((each) => adaptAlert(each, name, system, isSlower))
-  return objectivesWithApplications(name, { ...scenario, objectives: listed }, project)
+  return resolveScenarioObjectives(name, { ...scenario, objectives: listed }, project)
     .map((objective) => addSchedule(objective, project))
     .map((objective) => applyLimit(objective, overrides.limit))
 }
@@ -59,11 +59,11 @@ const addSchedule = (objective: Objective, { backups: { every } }: Project): Obj
     : objective
 
 /** Returns the key of `limits` that applies to an objective. `alert` applies to every alert. */
-export function limitNameOf(objective: Objective, limits: Limits): string | undefined {
-  return namesOf(objective).find((name) => Object.hasOwn(limits, name))
+export function findLimitName(objective: Objective, limits: Limits): string | undefined {
+  return listLimitNames(objective).find((name) => Object.hasOwn(limits, name))
 }
 
-function namesOf(objective: Objective): readonly string[] {
+function listLimitNames(objective: Objective): readonly string[] {
   if (objective.kind === 'alert') return [objective.id, 'alert']
   const isOutage = objective.kind === 'no-outage' && objective.ignoreBelowMs > 0
   return isOutage || 'withinMs' in objective || 'atMost' in objective ? [objective.id] : []
@@ -71,7 +71,7 @@ function namesOf(objective: Objective): readonly string[] {
 
 /** Applies `--limit`, which also makes an informational objective enforced. */
 function applyLimit(objective: Objective, limits: Limits = {}): Objective {
-  const name = limitNameOf(objective, limits)
+  const name = findLimitName(objective, limits)
   if (name === undefined) return objective
   const text = limits[name] ?? ''
   const { isInformational: _, ...enforced } = objective
@@ -109,7 +109,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
 
 /** @throws {WrongInput} for a limit that would change no objective of these plans */
 export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
-  const names = [...new Set(plans.flatMap(({ objectives }) => objectives.flatMap(namesOf)))]
+  const names = [...new Set(plans.flatMap(({ objectives }) => objectives.flatMap(listLimitNames)))]
   const unused = Object.keys(limits).find((name) => !names.includes(name))
   if (unused === undefined) return
   const theirs = `The chosen scenarios have: ${names.join(', ') || 'no objective with a limit'}`
@@ -121,7 +121,7 @@ export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
       `--limit ${unused}: no chosen scenario has this objective; ${hint}. ${theirs}`,
     )
   }
-  const [near] = nearest(unused, [...names, ...Object.keys(EXAMPLES)])
+  const [near] = findSimilarNames(unused, [...names, ...Object.keys(EXAMPLES)])
   const advice = near === undefined ? '.' : `; did you mean "${near}"?`
   throw new WrongInput(`--limit: there is no objective "${unused}"${advice} ${theirs}`)
 }
@@ -133,7 +133,7 @@ export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
  */
 export function checkObjectives(plan: Plan, scenario: Scenario, repair?: Procedure): void {
   const enforced = plan.objectives.filter(({ isInformational }) => !isInformational)
-  const assumedMs = assumedTime(plan, scenario, repair)
+  const assumedMs = sumAssumedTime(plan, scenario, repair)
   for (const objective of enforced) {
     const why = whyImpossible(objective, assumedMs)
     const source = objective.source === undefined ? '' : ` (limit from: ${objective.source})`
@@ -159,7 +159,7 @@ function whyImpossible(objective: Objective, assumedMs: number): string | undefi
  * Returns a lower bound for the assumed time that is added to the measured RTO. Only faults that
  * take down all nodes count, because after other faults service may return before the repair.
  */
-function assumedTime({ site }: Plan, { fault = [] }: Scenario, repair?: Procedure): number {
+function sumAssumedTime({ site }: Plan, { fault = [] }: Scenario, repair?: Procedure): number {
   const kinds = [fault]
     .flat()
     .filter(({ kind, selector }) => selector === 'all' || kind.name === 'region-lost')

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import { TEST_PROJECT } from '../../../tests/scenarios/project.ts'
 import { loadProject } from '../../project/project.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
-import { runbookOf } from '../../runbook/user-runbook.ts'
-import { targetNamed } from '../../sandbox/targets.ts'
+import { resolveRunbook } from '../../runbook/user-runbook.ts'
+import { getTarget } from '../../sandbox/targets.ts'
 import { readCatalogue } from './catalogue.ts'
-import { firstTargetOf } from './needs.ts'
-import { proceduresOf, readProcedures } from './procedures.ts'
+import { findFirstTarget } from './needs.ts'
+import { collectProcedures, readProcedures } from './procedures.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const { scenarios } = await readCatalogue([], TEST_PROJECT)
@@ -17,7 +17,7 @@ const scenario = (name: string) => {
   if (found === undefined) throw new Error(`there is no scenario ${name}`)
   return found
 }
-const runbook = (name: string) => runbookOf(loadProject(join(ROOT, 'fixtures/runbooks', name)))
+const runbook = (name: string) => resolveRunbook(loadProject(join(ROOT, 'fixtures/runbooks', name)))
 
 test('each scenario names the procedures that its body runs', () => {
   const files = Map.groupBy(scenarios.entries(), ([name]) => name.split(':')[0] as string)
@@ -29,7 +29,7 @@ test('each scenario names the procedures that its body runs', () => {
     const run = [...text.matchAll(/runProcedure\('([a-z-]+)'/g)].map(
       ([, procedure = '']) => procedure,
     )
-    const named = all.flatMap(([, each]) => Object.keys(proceduresOf(each)))
+    const named = all.flatMap(([, each]) => Object.keys(collectProcedures(each)))
     return run
       .filter((procedure) => !named.includes(procedure))
       .map((procedure) => `${file}: ${procedure}`)
@@ -57,7 +57,7 @@ test.each<[string, string, readonly string[]]>([
     ],
   ],
 ])('the runbook "%s" is read for %s', (name, of, titles) => {
-  const target = firstTargetOf(scenario(of))
+  const target = findFirstTarget(scenario(of))
   const steps = readProcedures(scenario(of), runbook(name), target.operator).flatMap(
     (procedure) => procedure.steps,
   )
@@ -70,7 +70,7 @@ test('kubectl is only there in Kubernetes', () => {
   const options = { runbook: runbook('kubernetes') }
   expect(() => findProcedure('host-lost', options)).toThrow('the sandbox has no "kubectl"')
   expect(
-    findProcedure('host-lost', { ...options, operator: targetNamed('kubernetes').operator }).steps,
+    findProcedure('host-lost', { ...options, operator: getTarget('kubernetes').operator }).steps,
   ).toHaveLength(3)
 })
 
@@ -78,5 +78,5 @@ test.each([
   ['renew-certificate', 'kubernetes', 'which only a target with systemd has'],
   ['host-lost', 'docker', 'choose '],
 ] as const)('%s is refused where it cannot run', (procedure, target, says) => {
-  expect(() => findProcedure(procedure, { operator: targetNamed(target).operator })).toThrow(says)
+  expect(() => findProcedure(procedure, { operator: getTarget(target).operator })).toThrow(says)
 })

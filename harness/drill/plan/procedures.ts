@@ -7,7 +7,7 @@ import type { Seal } from '../../verdict/record/plan.ts'
 import { type Scenario, suites } from '../scenario.ts'
 
 /** Returns the procedures that a scenario runs, each with the variables that the scenario sets. */
-export function proceduresOf(scenario: Scenario): Readonly<Record<string, Values>> {
+export function collectProcedures(scenario: Scenario): Readonly<Record<string, Values>> {
   const { before, repair, body, procedures } = scenario
   const actions = [before, repair, body].flatMap((action) =>
     action?.procedure === undefined ? [] : [[action.procedure, action.values ?? {}] as const],
@@ -17,7 +17,7 @@ export function proceduresOf(scenario: Scenario): Readonly<Record<string, Values
 
 /** Lists the procedures of a scenario that the user's runbook does not replace. */
 export const listBuiltInProcedures = (scenario: Scenario, runbook?: UserRunbook) =>
-  Object.keys(proceduresOf(scenario)).filter(
+  Object.keys(collectProcedures(scenario)).filter(
     (name) => !Object.hasOwn(runbook?.procedures ?? {}, name),
   )
 
@@ -31,7 +31,7 @@ export const readProcedures = (
   operator?: OperatorHost,
   seal?: Seal,
 ): readonly Procedure[] =>
-  Object.entries(proceduresOf(scenario)).map(([name, values]) =>
+  Object.entries(collectProcedures(scenario)).map(([name, values]) =>
     findProcedure(name, { runbook, values, operator, seal }),
   )
 
@@ -39,12 +39,12 @@ export const readProcedures = (
  * Lists the scenarios that run a procedure, the most typical first. They are sorted by their number
  * of procedures, then by how often their suite runs, then by duration.
  */
-export const scenariosRunning = (
+export const findScenariosRunning = (
   procedure: string,
   scenarios: ReadonlyMap<string, Scenario>,
 ): readonly string[] => {
-  const running = [...scenarios].filter(([, scenario]) => procedure in proceduresOf(scenario))
-  const rank = (scenario: Scenario) => Object.keys(proceduresOf(scenario)).length
+  const running = [...scenarios].filter(([, scenario]) => procedure in collectProcedures(scenario))
+  const rank = (scenario: Scenario) => Object.keys(collectProcedures(scenario)).length
   const rarity = ({ suites: its = [] }: Scenario) =>
     [...Object.keys(suites), undefined].indexOf(its[0])
   const length = ({ takesMs = Infinity }: Scenario) => takesMs

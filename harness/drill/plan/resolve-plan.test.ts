@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { TEST_PROJECT } from '../../../tests/scenarios/project.ts'
-import { versionOf } from '../../lib/packages/recipe.ts'
+import { resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { checkRepository } from '../../sandbox/kubernetes/read-files.ts'
@@ -16,7 +16,7 @@ import { balancerKilled, kill } from '../faults/processes.ts'
 import { listInputCaveats } from '../judge/user-inputs.ts'
 import { runbook, type Scenario, scenario } from '../scenario.ts'
 import { readCatalogue } from './catalogue.ts'
-import { missingOn } from './needs.ts'
+import { findUnmetNeed } from './needs.ts'
 import { judgesApplications } from './plan-applications.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
 import { type Overrides, resolveSystem, type System } from './system.ts'
@@ -55,7 +55,7 @@ function writeTemporary(name: string, text: string): string {
 test.each(TARGETS)('each scenario of $name has a plan, with unique objectives', (target) => {
   expect(broken).toEqual([])
   for (const [name, scenario] of scenarios) {
-    if (missingOn(target, scenario)) continue
+    if (findUnmetNeed(target, scenario)) continue
     const project = judgesApplications(scenario) ? WITH_APPLICATION : DEFAULT_PROJECT
     const system = resolveSystem(project, { on: target.name })
     const { objectives, cluster } = resolvePlan(scenario, { ...options, name }, system)
@@ -92,7 +92,7 @@ test.each([
   expect(plan.cluster.nodes ?? 3).toBe(nodes)
 })
 
-const [old, current] = [versionOf('vault', 'previous'), versionOf('vault')]
+const [old, current] = [resolveImageVersion('vault', 'previous'), resolveImageVersion('vault')]
 test.each([
   [{}, `${old} → ${current}`],
   [{ version: '1.19.0' }, `1.19.0 → ${current}`],
@@ -111,7 +111,7 @@ test.each([
       const [plan] = planScenarios(
         new Map([[name, scenarios.get(name) as Scenario]]),
         systemWith({ vaultVersion: version, upgradeTo }),
-        [{ product: 'vault', version: version ?? versionOf('vault') }],
+        [{ product: 'vault', version: version ?? resolveImageVersion('vault') }],
         'a',
       )
       // The report shows them, so that the run can be reproduced.

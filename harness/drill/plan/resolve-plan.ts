@@ -1,34 +1,34 @@
-import { namesOf } from '../../cluster/cluster.ts'
+import { resolveSiteNames } from '../../cluster/cluster.ts'
 import type { Release } from '../../cluster/target.ts'
 import { compareVersions, hasFeature } from '../../cluster/vault/products.ts'
 import { disablesStandbyReads } from '../../cluster/vault/user-config.ts'
-import { versionOf } from '../../lib/packages/recipe.ts'
+import { resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findRate } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { planRunbook } from '../../runbook/user-runbook.ts'
-import { formatAmounts, timeToLoad } from '../../verdict/record/amounts.ts'
+import { estimateLoadMs, formatAmounts } from '../../verdict/record/amounts.ts'
 import { FORMAT, validate } from '../../verdict/record/files.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { checkSelector } from '../faults/fault.ts'
-import { longestFor } from '../judge/set-aside.ts'
+import { computeMaxLoadMs } from '../judge/set-aside.ts'
 import { Plan } from '../record/plan.ts'
 import { FEW_CLIENTS, USUAL_CLIENTS, WITH_STANDBY_CLIENTS } from '../record/rates.ts'
 import type { Scenario } from '../scenario.ts'
 import { findRequiredProduct } from './needs.ts'
-import { applicationsIn, checkApplications } from './plan-applications.ts'
+import { checkApplications, chooseApplications } from './plan-applications.ts'
 import { planLoad } from './plan-load.ts'
 import {
   checkLimits,
   checkObjectives,
-  limitNameOf,
+  findLimitName,
   needsRealTime,
   planObjectives,
 } from './plan-objectives.ts'
-import { proceduresOf, readProcedures } from './procedures.ts'
-import { replacementsOf } from './replacements.ts'
+import { collectProcedures, readProcedures } from './procedures.ts'
+import { planReplacements } from './replacements.ts'
 import { explainSkip, findSkipReason } from './skip-reasons.ts'
 import { resolveSystem, type System } from './system.ts'
 
@@ -68,11 +68,14 @@ export function planScenarios(
 function chooseReleases(scenario: Scenario, { product, version: usual }: Release, system: System) {
   const chosen = system.version === undefined ? undefined : usual
   if (!scenario.upgradeTo) {
-    return { version: chosen ?? (scenario.version ? versionOf(product, scenario.version) : usual) }
+    return {
+      version:
+        chosen ?? (scenario.version ? resolveImageVersion(product, scenario.version) : usual),
+    }
   }
   const wanted = system.overrides.upgradeTo
-  const first = versionOf(product, scenario.version ?? 'previous')
-  const last = versionOf(product, wanted ?? scenario.upgradeTo)
+  const first = resolveImageVersion(product, scenario.version ?? 'previous')
+  const last = resolveImageVersion(product, wanted ?? scenario.upgradeTo)
   const isLast = chosen !== undefined && !wanted && compareVersions(chosen, last) >= 0
   const [version, upgradeTo] = isLast ? [first, chosen] : [chosen ?? first, last]
   if (compareVersions(version, upgradeTo) < 0) return { version, upgradeTo }
@@ -93,21 +96,21 @@ export function resolvePlan(
 ): Plan {
   const { name, product } = variant
   const { project, runbook, target, overrides } = system
-  checkEnd(name, scenario)
+  checkPhases(name, scenario)
   const skipReason = findSkipReason(name, scenario, system)
   if (skipReason !== undefined) throw new WrongInput(explainSkip([name], skipReason))
   const cluster = planCluster(name, scenario, system)
   const sized = { ...project, server: { ...project.server, nodes: cluster.nodes } }
-  const clients = applicationsIn(name, scenario, project)
+  const clients = chooseApplications(name, scenario, project)
   const objectives = planObjectives(name, scenario, { ...system, project: sized })
   const fit = { rate: findRate(name, project), hasFault: changesCluster(scenario) }
   const load = scenario.load && planLoad(scenario.load, objectives, fit)
   readProcedures(scenario, runbook, target.operator, cluster.seal)
-  const names = { ...namesOf(cluster), hosts: target.nodesOf(product, cluster) }
+  const names = { ...resolveSiteNames(cluster), hosts: target.listNodeNames(product, cluster) }
   for (const { selector } of [scenario.fault ?? []].flat()) checkSelector(selector, names)
   for (const selector of scenario.selectors ?? []) checkSelector(selector, names)
   const replacements = [
-    ...replacementsOf(cluster, variant, system),
+    ...planReplacements(cluster, variant, system),
     ...checkApplications(clients.applications),
   ]
   const plan: Plan = {
@@ -117,21 +120,23 @@ export function resolvePlan(
     title: scenario.title,
     source: scenario.source,
     objectives,
-    clients: clientsOf(scenario),
+    clients: chooseClientRates(scenario),
     load,
     ...clients,
     steadyMs: seconds(2),
     holdMs: scenario.holdMs ?? seconds(3),
     deadlineMs:
-      deadlineOf(scenario, objectives) + timeForData(cluster) + longestFor(load?.lengthMs ?? 0),
+      computeDeadline(scenario, objectives) +
+      estimateDataTime(cluster) +
+      computeMaxLoadMs(load?.lengthMs ?? 0),
     cluster,
-    ...standbyReadsOf(variant, system),
+    ...planStandbyReads(variant, system),
     ...(scenario.isGameDay && { isGameDay: true as const }),
     ...(overrides.attended && { attended: true as const }),
     ...(scenario.isSequence && { isSequence: true as const }),
-    runbook: planRunbook(runbook, Object.keys(proceduresOf(scenario))),
+    runbook: planRunbook(runbook, Object.keys(collectProcedures(scenario))),
     sideEffects: project.runbook['side-effects'],
-    site: rolesOf(project),
+    site: planSite(project),
     changes: listChanges(variant, objectives, system),
     ...(replacements.length > 0 && { replacements }),
     ...(cluster.alerts && { alert: project.alerts?.scenarios[name] }),
@@ -149,12 +154,12 @@ export function resolvePlan(
 const changesCluster = ({ fault, repair, body }: Scenario): boolean =>
   (fault ?? repair ?? body) !== undefined
 
-function clientsOf(scenario: Scenario): Plan['clients'] {
+function chooseClientRates(scenario: Scenario): Plan['clients'] {
   if (scenario.requires?.includes('standbyReads')) return WITH_STANDBY_CLIENTS
   return scenario.load && !changesCluster(scenario) ? FEW_CLIENTS : USUAL_CLIENTS
 }
 
-function standbyReadsOf(
+function planStandbyReads(
   { product, version, upgradeTo = version }: Variant,
   { target: { dropsStandbyWithinMs: reachableMs }, cluster: { config } }: System,
 ): Pick<Plan, 'standbyReads'> {
@@ -164,7 +169,10 @@ function standbyReadsOf(
 }
 
 /** Extends the deadline by the longest time limit. RPO limits do not extend it. */
-function deadlineOf({ deadlineMs = minutes(5) }: Scenario, objectives: Plan['objectives']): number {
+function computeDeadline(
+  { deadlineMs = minutes(5) }: Scenario,
+  objectives: Plan['objectives'],
+): number {
   const waits = objectives.map((each) =>
     'withinMs' in each && each.kind !== 'rpo' ? each.withinMs : 0,
   )
@@ -172,17 +180,20 @@ function deadlineOf({ deadlineMs = minutes(5) }: Scenario, objectives: Plan['obj
 }
 
 /** Returns the extra time that a scenario needs to save and restore its data several times. */
-const timeForData = ({ synthetic, bandwidth = Number.POSITIVE_INFINITY }: ClusterOptions): number =>
-  Math.round(8 * (timeToLoad(synthetic) + (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth))
+const estimateDataTime = ({
+  synthetic,
+  bandwidth = Number.POSITIVE_INFINITY,
+}: ClusterOptions): number =>
+  Math.round(8 * (estimateLoadMs(synthetic) + (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth))
 
-const rolesOf = ({ site }: Project): Plan['site'] => ({
+const planSite = ({ site }: Project): Plan['site'] => ({
   provisioningMs: site['provisioning-time'],
   commander: site['incident-commander'],
   operator: site.operator,
 })
 
 /** @throws {WrongInput} if the fault would end before its repair, or never be injected */
-function checkEnd(name: string, scenario: Scenario): void {
+function checkPhases(name: string, scenario: Scenario): void {
   const { body, fault, lastsMs, aloneMs, repair } = scenario
   const refuse = (why: string): never => {
     throw new WrongInput(`${name}: ${why}`)
@@ -218,7 +229,7 @@ export function planCluster(name: string, scenario: Scenario, system: System): C
 /** Lists the command-line options that reproduce a plan. */
 function listChanges(variant: Variant, objectives: Plan['objectives'], system: System): string[] {
   const { limit = {}, upgradeTo, project, on, data, bandwidth } = system.overrides
-  const limited = new Set(objectives.flatMap((each) => limitNameOf(each, limit) ?? []))
+  const limited = new Set(objectives.flatMap((each) => findLimitName(each, limit) ?? []))
   const isChosen = (system.version ?? upgradeTo) !== undefined
   const options = {
     ...(isChosen && { 'vault-version': variant.version, 'upgrade-to': variant.upgradeTo }),

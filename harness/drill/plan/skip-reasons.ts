@@ -1,13 +1,17 @@
 /** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
 
-import { disablesStandbyReads, hasMetrics, multiplierOf } from '../../cluster/vault/user-config.ts'
+import {
+  disablesStandbyReads,
+  hasMetrics,
+  readRaftMultiplier,
+} from '../../cluster/vault/user-config.ts'
 import { whyNoTls } from '../../project/network.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import type { Product, Seal } from '../../verdict/record/plan.ts'
 import { describeNotApplicable } from '../../verdict/record/run-header.ts'
 import type { Scenario } from '../scenario.ts'
-import { findRequiredProduct, minNodesOf, missingOn } from './needs.ts'
-import { applicationsIn, judgesApplications } from './plan-applications.ts'
+import { countRequiredNodes, findRequiredProduct, findUnmetNeed } from './needs.ts'
+import { chooseApplications, judgesApplications } from './plan-applications.ts'
 import { listBuiltInProcedures } from './procedures.ts'
 import { SEAL_TITLES, type SkipReason, type System } from './system.ts'
 
@@ -40,9 +44,9 @@ export function explainSkip(scenarios: readonly string[], { why, hint }: SkipRea
 }
 
 function checkTarget(scenario: Scenario, { target, runbook }: System) {
-  const missing = missingOn(target, scenario, runbook)
+  const missing = findUnmetNeed(target, scenario, runbook)
   if (missing === undefined) return undefined
-  const other = TARGETS.find((each) => !missingOn(each, scenario, runbook))
+  const other = TARGETS.find((each) => !findUnmetNeed(each, scenario, runbook))
   const hint = other && `Run it with --on ${other.name}`
   return { why: `needs what ${target.title} lacks: ${missing}`, hint }
 }
@@ -55,7 +59,7 @@ function checkProduct(scenario: Scenario, products?: readonly Product[]) {
 
 /** A scenario may enlarge a three-node cluster, but an enlarged single node is a different system. */
 function checkSize(scenario: Scenario, { cluster }: System) {
-  const needed = minNodesOf(scenario)
+  const needed = countRequiredNodes(scenario)
   if (cluster.nodes > 1 || needed === 1) return undefined
   return `needs at least ${needed} nodes, and your cluster has 1`
 }
@@ -74,7 +78,7 @@ function checkSite({ requires = [] }: Scenario, { cluster: { names } }: System) 
 }
 
 function checkHasApplication(name: string, scenario: Scenario, { project }: System) {
-  const { applications } = applicationsIn(name, scenario, project)
+  const { applications } = chooseApplications(name, scenario, project)
   if (applications || !judgesApplications(scenario)) return undefined
   const hint = 'Add one below "applications" in the project file: see docs/applications.md'
   return { why: 'needs an application of the project', hint }
@@ -111,8 +115,8 @@ function checkConfig({ cluster = {}, requires }: Scenario, { cluster: { config }
   if (requires?.includes('standbyReads') && disablesStandbyReads(config)) {
     return `needs standbys that serve reads, and ${config.file} has disable_standby_reads = true`
   }
-  if (raftMultiplier !== undefined && raftMultiplier !== multiplierOf(config)) {
-    return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${multiplierOf(config)}`
+  if (raftMultiplier !== undefined && raftMultiplier !== readRaftMultiplier(config)) {
+    return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${readRaftMultiplier(config)}`
   }
   if (monitoring !== undefined && !hasMetrics(config)) {
     return `needs metrics for Prometheus, and ${config.file} has none. Add to it: telemetry { prometheus_retention_time = "24h" }`
@@ -127,7 +131,7 @@ function checkAlerts(name: string, scenario: Scenario, { project, cluster: { ale
   if (cluster.alerts !== undefined) return 'tests alert rules of its own, not those of alerts.rules'
   const unread = [fault]
     .flat()
-    .flatMap(({ kind, settings }) => kind.metricOf?.(settings) ?? [])
+    .flatMap(({ kind, settings }) => kind.getMetric?.(settings) ?? [])
     .concat(metrics)
     .find((metric) => !rules.includes(metric))
   if (unread !== undefined) return `changes the metric ${unread}, which none of your rules reads`

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { loadProject } from '../../project/project.ts'
-import { targetNamed } from '../../sandbox/targets.ts'
+import { getTarget } from '../../sandbox/targets.ts'
 import { readCatalogue, select } from './catalogue.ts'
-import { missingOn } from './needs.ts'
+import { findUnmetNeed } from './needs.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const project = loadProject(ROOT)
@@ -27,7 +27,7 @@ const targetsOf = (suite: string) =>
     if (on.schedule === undefined || inputs === undefined) return []
     const isMatrix = inputs.target?.includes('matrix.target')
     return (isMatrix ? (strategy.matrix.target ?? []) : [inputs.target]).map((name) =>
-      targetNamed(name),
+      getTarget(name),
     )
   })
 
@@ -38,7 +38,7 @@ test.each(['nightly', 'weekly'] as const)(
     for (const target of targetsOf(suite)) {
       const members = select(await readCatalogue([], project, target), { names: [], suite })
       neverRun = neverRun.filter(
-        ([name, each]) => !members.includes(name) || missingOn(target, each),
+        ([name, each]) => !members.includes(name) || findUnmetNeed(target, each),
       )
     }
     expect(neverRun.map(([name]) => name)).toEqual([])

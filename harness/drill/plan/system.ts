@@ -2,12 +2,12 @@ import { readdirSync, statSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import type { SandboxTarget, ServerFiles, Target } from '../../cluster/target.ts'
 import { readAlerts } from '../../cluster/user-alerts.ts'
-import { autoUnsealOf, multiplierOf } from '../../cluster/vault/user-config.ts'
+import { findAutoUnseal, readRaftMultiplier } from '../../cluster/vault/user-config.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { type Project, siteNamesOf, withObjectivesOf } from '../../project/project.ts'
-import { runbookOf, type UserRunbook } from '../../runbook/user-runbook.ts'
-import { TARGETS, targetNamed } from '../../sandbox/targets.ts'
+import { applyTargetObjectives, type Project, resolveSiteNames } from '../../project/project.ts'
+import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
+import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import type { Amounts } from '../../verdict/record/amounts.ts'
 import type {
   ClusterOptions,
@@ -80,17 +80,17 @@ export function resolveSystem(
   // The products number their releases independently.
   const isSameProduct = product === (server.product ?? product)
   const version = vaultVersion ?? (isSameProduct ? server.version : undefined)
-  const target = targetNamed(overrides.on)
-  const files = target.filesOf(written)
+  const target = getTarget(overrides.on)
+  const files = target.listServerFiles(written)
   if (product === 'auto') refuseOpenbaoFiles(files)
   const { options, config, replacements: values } = target.read(files, product)
   const { alerts, labels } = files
   const rules = alerts ? readFile(alerts, (text) => readAlerts(text, alerts, labels)) : undefined
-  const project = applyConfiguredSeal(config, withObjectivesOf(target.name, written))
+  const project = applyConfiguredSeal(config, applyTargetObjectives(target.name, written))
   const paths = Object.keys(server.secrets ?? {})
   const system = buildSystem(project, target, {
     ...options,
-    ...(config && { config, raftMultiplier: multiplierOf(config) }),
+    ...(config && { config, raftMultiplier: readRaftMultiplier(config) }),
     ...(server.policies && { policies: readPolicies(server.policies) }),
     ...(rules && { alerts: rules.alerts }),
     ...(file && paths.length > 0 && { secrets: { project: file, paths } }),
@@ -115,9 +115,9 @@ export function buildSystem<T extends Target>(
     ...(target.name !== TARGETS[0].name && { target: target.name }),
     ...(seal && { seal }),
     nodes: Math.min(nodes, target.maxNodes ?? nodes) as NodeCount,
-    names: target.namesOf(siteNamesOf(project)),
+    names: target.adaptNames(resolveSiteNames(project)),
   }
-  const runbook = runbookOf(project)
+  const runbook = resolveRunbook(project)
   return { project, overrides: {}, target, runbook, cluster, product, files: {} }
 }
 
@@ -142,7 +142,7 @@ export const SEAL_TITLES = {
  */
 function applyConfiguredSeal(config: UserConfig | undefined, project: Project): Project {
   if (config === undefined) return project
-  const stanza = autoUnsealOf(config)
+  const stanza = findAutoUnseal(config)
   const autoUnseal = stanza?.labels[0] === 'transit' ? 'transit' : 'awskms'
   const seal = stanza === undefined ? 'shamir' : autoUnseal
   const place = stanza ? `${config.file}:${stanza.line}` : `${config.file} has no seal stanza`

@@ -6,14 +6,14 @@ import { crash } from '../../../tests/records/spoil.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
 import { KINDS } from '../../cli/kinds.ts'
 import { seconds } from '../../lib/time.ts'
-import { readPastResults, trendsOf } from '../../report/history.ts'
-import { htmlReport } from '../../report/html.ts'
-import { markdownReport } from '../../report/markdown.ts'
+import { buildTrends, readPastResults } from '../../report/history.ts'
+import { renderHtmlReport } from '../../report/html.ts'
+import { renderMarkdownReport } from '../../report/markdown.ts'
 import { readRun } from '../../report/read-run.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
 import { syntheticData } from '../../verdict/record/amounts.ts'
 import type { Plan } from '../record/plan.ts'
-import { type Curve, curvesOf, describeCrossing, estimateOf, rowsOf } from './growth.ts'
+import { buildCurves, type Curve, describeCrossing, fitEstimate, tabulateCurve } from './growth.ts'
 
 /** @param times seconds, by megabytes */
 const curve = (times: Record<number, number>, limit: number, gaps: Curve['gaps'] = []): Curve => ({
@@ -66,13 +66,13 @@ test.each<[string, Curve, string | RegExp]>([
 
 test('the range is the prediction interval of the line', () => {
   // By hand: the line is 30.5 s + 0.1 s/MB, its deviation 0.71 s, and t is 2.92.
-  const estimate = estimateOf(curve({ 100: 41, 200: 50, 300: 60, 400: 71 }, 999))
+  const estimate = fitEstimate(curve({ 100: 41, 200: 50, 300: 60, 400: 71 }, 999))
   const { low = 0, likely = 0, high = 0 } = estimate?.(450e6) ?? {}
   expect([low, likely, high].map((ms) => Math.round(ms / 100) / 10)).toEqual([72.5, 75.5, 78.5])
 })
 
 test('each time beyond the measured sizes is labelled as an estimate', () => {
-  const rows = rowsOf({ ...curve(LINE, 130), ownBytes: 5e9 })
+  const rows = tabulateCurve({ ...curve(LINE, 130), ownBytes: 5e9 })
   expect(rows.map(([size, , how]) => `${size} ${how.split(',')[0]}`)).toEqual([
     ...['50 MB', '100 MB', '200 MB'].map((size) => `${size} measured`),
     ...['400 MB', '800 MB', '2 GB', '5 GB (yours)'].map((size) => `${size} estimate`),
@@ -104,18 +104,18 @@ const readDrills = async (folder: string) =>
 
 test('a run at several sizes has a chart, and each time has its amount of data', async () => {
   const run = await readRun(runAt([10, 20, 40]), KINDS)
-  expect(await htmlReport(run)).toMatch(/Recovery time by amount of data.*<svg/s)
-  expect(await markdownReport(run)).toMatch(/target 5 s<br>Data: 20 MB: [\d,]+ secrets/)
-  expect(trendsOf(readPastResults(run.folder))).toHaveLength(3)
+  expect(await renderHtmlReport(run)).toMatch(/Recovery time by amount of data.*<svg/s)
+  expect(await renderMarkdownReport(run)).toMatch(/target 5 s<br>Data: 20 MB: [\d,]+ secrets/)
+  expect(buildTrends(readPastResults(run.folder))).toHaveLength(3)
 })
 
 test('a run at one size has no curve', async () => {
-  expect(curvesOf(await readDrills(runAt([10, 10])))).toEqual([])
+  expect(buildCurves(await readDrills(runAt([10, 10])))).toEqual([])
 })
 
 test('runs with another bandwidth are not on the same curve', async () => {
   const slow = await readDrills(runAt([10], { bandwidth: 1e6 }))
-  const [only] = curvesOf([...slow, ...(await readDrills(runAt([20, 40])))])
+  const [only] = buildCurves([...slow, ...(await readDrills(runAt([20, 40])))])
   expect(only?.points.map(({ bytes }) => bytes)).toEqual([20e6, 40e6])
 })
 
@@ -131,11 +131,11 @@ test.each([
     const verdict = { ...run.verdict, objectives, caveats, reasons: ['busy-host' as const] }
     return i === 0 ? run : { ...run, verdict }
   })
-  expect(curvesOf(scenarios)[0]).toMatchObject(expected)
+  expect(buildCurves(scenarios)[0]).toMatchObject(expected)
 })
 
 test('a recovery whose data was not read back gives no time', async () => {
-  const [only] = curvesOf(await readDrills(runAt([10, 20, 40], { withoutReadBack: 40 })))
+  const [only] = buildCurves(await readDrills(runAt([10, 20, 40], { withoutReadBack: 40 })))
   expect(only).toMatchObject({
     points: [{ bytes: 10e6 }, { bytes: 20e6 }],
     gaps: [{ bytes: 40e6 }],

@@ -35,31 +35,36 @@ export type Curve = {
 }
 
 /** Reasons that only concern a limit. Any other reason makes the measured time unusable. */
-const OF_LIMITS: readonly Reason[] = ['slow-recovery', 'limit-inside', 'no-schedule', 'old-loss']
+const LIMIT_REASONS: readonly Reason[] = [
+  'slow-recovery',
+  'limit-inside',
+  'no-schedule',
+  'old-loss',
+]
 
 /** Builds a curve for each timed objective that was measured at several sizes. */
-export function curvesOf(scenarios: readonly DrillRun[]): readonly Curve[] {
+export function buildCurves(scenarios: readonly DrillRun[]): readonly Curve[] {
   const sized = scenarios
-    .filter((each) => bytesOf(each) > 0)
-    .sort((a, b) => bytesOf(a) - bytesOf(b))
-  return [...Map.groupBy(sized, seriesOf).values()]
-    .filter((runs) => new Set(runs.map(bytesOf)).size > 1)
+    .filter((each) => getSyntheticBytes(each) > 0)
+    .sort((a, b) => getSyntheticBytes(a) - getSyntheticBytes(b))
+  return [...Map.groupBy(sized, getSeriesKey).values()]
+    .filter((runs) => new Set(runs.map(getSyntheticBytes)).size > 1)
     .flatMap((runs) => {
       const { plan } = runs[0] as DrillRun
       const name = `${plan.name} on ${plan.product} ${plan.version}`
       const timed = runs.flatMap(({ verdict }) => verdict.objectives.filter(isTimed))
       return [...Map.groupBy(timed, ({ id }) => id).values()].flatMap(([objective]) =>
-        objective ? curveOf(`${name}: ${objective.label}`, objective, runs) : [],
+        objective ? buildCurve(`${name}: ${objective.label}`, objective, runs) : [],
       )
     })
 }
 
 /** Returns a key that is equal for runs that differ only in their amount of data. */
-function seriesOf({ plan: { name, product, version, cluster, objectives } }: DrillRun): string {
+function getSeriesKey({ plan: { name, product, version, cluster, objectives } }: DrillRun): string {
   return JSON.stringify([name, product, version, { ...cluster, synthetic: undefined }, objectives])
 }
 
-const bytesOf = ({ plan }: DrillRun): number => plan.cluster.synthetic?.bytes ?? 0
+const getSyntheticBytes = ({ plan }: DrillRun): number => plan.cluster.synthetic?.bytes ?? 0
 
 const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
   (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
@@ -69,10 +74,10 @@ function isAtMostSlow({ reasons, objectives, caveats }: Verdict): boolean {
   const blurred = objectives.filter((each) => each.reason === 'busy-host' && !each.isInformational)
   const hasDoubt = caveats.some(({ code }) => code === 'doubt')
   const isOfLimits = !hasDoubt && blurred.length > 0 && blurred.every(isTimed)
-  return reasons.every((why) => OF_LIMITS.includes(why) || (why === 'busy-host' && isOfLimits))
+  return reasons.every((why) => LIMIT_REASONS.includes(why) || (why === 'busy-host' && isOfLimits))
 }
 
-function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readonly DrillRun[]) {
+function buildCurve(title: string, { id, limit = 0 }: ObjectiveResult, runs: readonly DrillRun[]) {
   const points: Point[] = []
   const gaps: Curve['gaps'][number][] = []
   for (const run of runs) {
@@ -80,8 +85,8 @@ function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readon
     const { value: ms, hasEnded = true, reason } = objectives.find((each) => each.id === id) ?? {}
     const isValid = ms !== undefined && hasEnded && isAtMostSlow(run.verdict)
     const isClose = reason === 'limit-inside' || reason === 'busy-host'
-    if (isValid) points.push({ bytes: bytesOf(run), ms, isClose })
-    else gaps.push({ bytes: bytesOf(run), because, hasFailed: result === 'failed' })
+    if (isValid) points.push({ bytes: getSyntheticBytes(run), ms, isClose })
+    else gaps.push({ bytes: getSyntheticBytes(run), because, hasFailed: result === 'failed' })
   }
   return { title, limitMs: limit, points, gaps, ownBytes: runs[0]?.plan.projectBytes }
 }
@@ -102,7 +107,7 @@ const UNCERTAIN_GROWTH = 0.25
  * @returns `undefined` with fewer than three sizes, after a failure at any size, or if the largest
  *   size gave no time
  */
-export function estimateOf({ points, gaps }: Curve): Estimate | undefined {
+export function fitEstimate({ points, gaps }: Curve): Estimate | undefined {
   const largest = points.at(-1)?.bytes ?? 0
   const hasEnough = new Set(points.map(({ bytes }) => bytes)).size >= 3
   if (!hasEnough || gaps.some(({ hasFailed, bytes }) => hasFailed || bytes > largest))
@@ -133,7 +138,7 @@ export function estimateOf({ points, gaps }: Curve): Estimate | undefined {
 export const REACH = 1000
 
 /** Finds the sizes at which the estimate reaches the limit, or Infinity beyond {@link REACH}. */
-export function crossingOf({ points, limitMs }: Curve, estimate: Estimate): Range {
+export function findCrossing({ points, limitMs }: Curve, estimate: Estimate): Range {
   const largest = points.at(-1)?.bytes ?? 0
   const first = (bound: keyof Range) => {
     for (let bytes = largest; bytes <= REACH * largest; bytes *= 1.005) {
@@ -173,9 +178,9 @@ function describeMeasured(curve: Curve): readonly string[] {
 }
 
 function describeEstimate(curve: Curve, largest: number): string {
-  const estimate = estimateOf(curve)
+  const estimate = fitEstimate(curve)
   if (estimate === undefined) return 'An estimate needs times at three sizes, and at the largest.'
-  const { low, likely, high } = crossingOf(curve, estimate)
+  const { low, likely, high } = findCrossing(curve, estimate)
   const reach = formatBytes(REACH * largest)
   if (Number.isFinite(likely)) {
     const to = Number.isFinite(high) ? formatBytes(high) : `more than ${reach}`
@@ -186,12 +191,12 @@ function describeEstimate(curve: Curve, largest: number): string {
 }
 
 /** Returns rows of size, time and origin: first the measurements, then the estimates. */
-export function rowsOf(curve: Curve): readonly (readonly [string, string, string])[] {
+export function tabulateCurve(curve: Curve): readonly (readonly [string, string, string])[] {
   const { points, ownBytes = 0 } = curve
   const largest = points.at(-1)?.bytes ?? 0
   const nameOf = (bytes: number) => `${formatBytes(bytes)}${bytes === ownBytes ? ' (yours)' : ''}`
   const measured = points.map(({ bytes, ms }) => [nameOf(bytes), formatMs(ms), 'measured'] as const)
-  const estimate = estimateOf(curve)
+  const estimate = fitEstimate(curve)
   if (estimate === undefined) return measured
   const sizes = [...new Set([2 * largest, 4 * largest, 10 * largest, ownBytes])]
   const estimated = sizes

@@ -1,5 +1,5 @@
 import { formatMs } from '../../lib/time.ts'
-import { manualStepsOf } from '../../report/overview.ts'
+import { collectManualSteps } from '../../report/overview.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { findChecks } from '../../verdict/judge/timeline.ts'
@@ -10,7 +10,7 @@ import type { Plan } from '../record/plan.ts'
 
 /** Lists the manual steps of a drill, and the changes that its restore has undone. */
 export function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {
-  const steps = manualStepsOf([scenario]).map((step) => {
+  const steps = collectManualSteps([scenario]).map((step) => {
     const { procedure, number, title, asked = '', by, manualMs } = step
     const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
     const status = by === undefined ? `skipped${assumed}` : `done by ${describePerson(by)}`

@@ -11,7 +11,7 @@ import { Clock } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { Container } from '../../sandbox/engine/containers.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
-import { labelsOf, removeRun } from '../../sandbox/engine/sweep.ts'
+import { buildRunLabels, removeRun } from '../../sandbox/engine/sweep.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
 import { type RunRecord, readRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
@@ -55,7 +55,7 @@ beforeAll(async () => {
     nodes: { 'vault-1': endpoint },
     steadyMs: 1000,
   })
-  await clients.steady()
+  await clients.waitUntilSteady()
   clients.burst(true)
   await sleep(1000)
   const from = clock.now()
@@ -63,7 +63,7 @@ beforeAll(async () => {
   await unseal(open, keys)
   restart = { from, to: clock.now() }
   clients.burst(false)
-  await clients.served(from, 1000, 30_000)
+  await clients.waitUntilServed(from, 1000, 30_000)
   await clients.stop()
   await new Reader().readBack({ folder, clock, via: 'balancer', endpoint, token: rootToken })
   vault.http.close()
@@ -142,7 +142,7 @@ async function createVault(port: number): Promise<Container> {
     Entrypoint: [...openbao.entrypoint],
     Cmd: ['server', '-config=/server.json'],
     User: '0:0',
-    Labels: { ...labelsOf(run) },
+    Labels: { ...buildRunLabels(run) },
     ExposedPorts: { '8200/tcp': {} },
     HostConfig: { PortBindings: { '8200/tcp': [{ HostIp: '127.0.0.1', HostPort: `${port}` }] } },
   })

@@ -4,8 +4,8 @@ import type { Endpoint, Lookup } from '../../lib/http.ts'
 import { Clock } from '../../lib/time.ts'
 import type { Lane, Operation } from '../../verdict/record/record.ts'
 import type { ClientsPlan } from '../record/rates.ts'
-import { type Dns, lookupIn } from './dns-lookup.ts'
-import { LaneClients, type LaneStatus, type Target } from './lane-clients.ts'
+import { createLookup, type Dns } from './dns-lookup.ts'
+import { LaneClients, type LaneStatus, type LaneTarget } from './lane-clients.ts'
 import { Recorder } from './recorder.ts'
 
 /**
@@ -76,7 +76,7 @@ class AllClients {
       token: () => setup.token,
     })
     this.#run = BigInt(setup.origin).toString(36)
-    this.#lookup = setup.dns && lookupIn(setup.dns)
+    this.#lookup = setup.dns && createLookup(setup.dns)
     this.#writers = this.#clientsOf('write')
   }
 
@@ -155,7 +155,7 @@ class AllClients {
 
   #clientsOf(lane: Exclude<Lane, 'read-back'>, node?: string): LaneClients {
     const { balancer, nodes, rates } = this.#setup
-    const target: Target =
+    const target: LaneTarget =
       node === undefined
         ? { endpoint: balancer, lookup: this.#lookup }
         : { endpoint: nodes[node] as Endpoint }

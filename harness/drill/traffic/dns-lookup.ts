@@ -10,7 +10,7 @@ export type Dns = {
 }
 
 /** Creates a resolver that caches for the TTL. If DNS fails, the cached address lasts 1 s more. */
-export function lookupIn({ server, name, regions }: Dns): Lookup {
+export function createLookup({ server, name, regions }: Dns): Lookup {
   const resolver = new Resolver({ timeout: 500, tries: 2 })
   resolver.setServers([server])
   let known: { readonly address: string; readonly until: number } | undefined

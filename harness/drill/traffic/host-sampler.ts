@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { JsonLines } from '../../lib/json-lines.ts'
-import { messageOf, NotYet, until } from '../../lib/until.ts'
+import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
 import { Container, createContainer } from '../../sandbox/engine/containers.ts'
-import { labelsOf, RUN, STARTED } from '../../sandbox/engine/sweep.ts'
+import { buildRunLabels, RUN, STARTED } from '../../sandbox/engine/sweep.ts'
 import type { ImageRef } from '../../sandbox/images/images.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { HostSample } from '../../verdict/record/record.ts'
@@ -54,14 +54,14 @@ export class HostSampler {
 
   /** Starts the sampler, and waits for its first sample. A failure is recorded, not thrown. */
   async start(folder: string, events: EventLog): Promise<void> {
-    const giveUp = (error: unknown) => events.notChecked("the host's load", messageOf(error))
+    const giveUp = (error: unknown) => events.notChecked("the host's load", getErrorMessage(error))
     try {
       const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
       await createContainer(this.#host.docker, {
         name: this.#container.name,
         image: this.#host.toolbox,
         entrypoint: ['python3', '-c', script, String(process.pid), STARTED ?? ''],
-        labels: labelsOf(this.#run),
+        labels: buildRunLabels(this.#run),
         network: { name: 'none' },
         user: NOBODY,
         dropsPrivileges: true,
@@ -89,7 +89,7 @@ export class HostSampler {
     const file = new JsonLines<HostSample>(join(folder, 'host.jsonl'))
     let offsetMs = Number.POSITIVE_INFINITY
     try {
-      for await (const line of this.#container.newLines()) {
+      for await (const line of this.#container.followLog()) {
         const reading: Reading = JSON.parse(line)
         // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
         offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)

@@ -20,12 +20,12 @@ export type LaneStatus = {
 /** This timeout lets a leader without a quorum step down and return an error. */
 const REGISTER_TIMEOUT_MS = 5000
 
-export type Target = { readonly endpoint: Endpoint; readonly lookup?: Lookup | undefined }
+export type LaneTarget = { readonly endpoint: Endpoint; readonly lookup?: Lookup | undefined }
 
 /** The clients of one lane at one address: one for each request in flight. */
 export class LaneClients {
   readonly #about: Pick<ClientRequest, 'lane' | 'via'>
-  readonly #target: Target
+  readonly #target: LaneTarget
   readonly #recorder: Recorder
   readonly #idle: { readonly name: string; readonly http: HttpClient }[] = []
   #made = 0
@@ -36,7 +36,7 @@ export class LaneClients {
   #since = 0
   #error: string | undefined
 
-  constructor(lane: Lane, via: string, target: Target, recorder: Recorder) {
+  constructor(lane: Lane, via: string, target: LaneTarget, recorder: Recorder) {
     this.#about = { lane, via }
     this.#target = target
     this.#recorder = recorder

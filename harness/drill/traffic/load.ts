@@ -11,7 +11,7 @@ import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
 import { saveLog } from '../../verdict/record/allow-list.ts'
 import type { HostSample, LoadDropped, LoadSample } from '../../verdict/record/record.ts'
-import { isLongEnough, longestFor, WARM_UP_MS } from '../judge/set-aside.ts'
+import { computeMaxLoadMs, isLongEnough, WARM_UP_MS } from '../judge/set-aside.ts'
 import type { LoadPlan } from '../record/plan.ts'
 
 const SCRIPT = join(import.meta.dirname, '../../../load/kv.ts')
@@ -57,7 +57,7 @@ export async function startLoad(
   }
   const { doublings = 0 } = plan
   // Schedule a constant load for the longest possible time. It is stopped once enough is measured.
-  const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + longestFor(plan.lengthMs)
+  const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + computeMaxLoadMs(plan.lengthMs)
   const { url, ip, ca } = load.balancer
   const generator = await load.create({
     image: k6,

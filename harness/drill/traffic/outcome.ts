@@ -81,7 +81,7 @@ const deleted = (status: number): Done => (status === 204 ? {} : undefined)
 function read(status: number, { data, errors }: Body): Done {
   const { version, deletion_time, destroyed } = data?.metadata ?? {}
   if (status === 200 && isVersion(version) && data?.data) {
-    return { version, value: textOf(data.data) }
+    return { version, value: formatSecretValue(data.data) }
   }
   if (status === 404) {
     if (isVersion(version) && (deletion_time || destroyed)) return { version, value: null }
@@ -93,7 +93,7 @@ function read(status: number, { data, errors }: Body): Done {
 }
 
 /** Returns the text that a client wrote. Other data becomes JSON, so that it matches no write. */
-function textOf(data: Readonly<Record<string, unknown>>): string {
+function formatSecretValue(data: Readonly<Record<string, unknown>>): string {
   const isFromClient = typeof data.value === 'string' && Object.keys(data).length === 1
   return isFromClient ? (data.value as string) : JSON.stringify(data)
 }

@@ -20,7 +20,7 @@ type ClientsOptions = Omit<ClientsSetup, 'token'> & {
 export async function startClients(options: ClientsOptions): Promise<Clients> {
   const { token, steadyMs, signal, ...setup } = options
   const clients = new Clients({ ...setup, token: token.reveal() }, steadyMs, signal)
-  await clients.running()
+  await clients.waitUntilRunning()
   return clients
 }
 
@@ -62,7 +62,7 @@ export class Clients {
     )
   }
 
-  async running(): Promise<void> {
+  async waitUntilRunning(): Promise<void> {
     await this.#until('the clients are running', () => this.status, 30_000).catch((error) => {
       this.#child.process.kill('SIGKILL')
       throw error
@@ -78,7 +78,7 @@ export class Clients {
    * Waits until `count` writes were acknowledged within one second, or clients lose service.
    * Returns after 5 s at the latest; the judge then notices that there were too few writes.
    */
-  async written(count: number): Promise<void> {
+  async waitForWrites(count: number): Promise<void> {
     const check = () => {
       if (this.isServed && this.status.recentWrites < count) throw new NotYet('too few')
     }
@@ -89,15 +89,15 @@ export class Clients {
 
   /**
    * Waits until every lane has had only successes for `steadyMs`, and no node has changed its state.
-   * @throws {NeverHappened}
+   * @throws {WaitTimeoutError}
    */
-  async steady(): Promise<void> {
+  async waitUntilSteady(): Promise<void> {
     await this.#until(
       `all clients are served for ${formatMs(this.#steadyMs)}`,
       () =>
         this.status.lanes
           .filter(({ lane }) => lane !== 'standby') // this lane is idle at the leader
-          .map((lane) => wasGoodFor(this.#steadyMs, lane)),
+          .map((lane) => assertLaneGood(this.#steadyMs, lane)),
       this.#steadyMs + 30_000,
     )
   }
@@ -105,9 +105,9 @@ export class Clients {
   /**
    * Waits until reads, writes and new connections were good for `holdMs` after `sinceMs` (on the
    * run's clock), without a failure in between.
-   * @throws {NeverHappened} after `withinMs`
+   * @throws {WaitTimeoutError} after `withinMs`
    */
-  async served(
+  async waitUntilServed(
     sinceMs: number,
     holdMs: number,
     withinMs: number,
@@ -118,7 +118,7 @@ export class Clients {
       () =>
         this.status.lanes
           .filter(({ lane }) => lane === 'write' || lane === 'read' || lane === 'fresh')
-          .map((lane) => wasGoodFor(holdMs, lane, sinceMs)),
+          .map((lane) => assertLaneGood(holdMs, lane, sinceMs)),
       withinMs,
       signal,
     )
@@ -144,7 +144,7 @@ export class Clients {
 }
 
 /** @throws {NotYet} with the lane's actual state */
-function wasGoodFor(
+function assertLaneGood(
   ms: number,
   { lane, via, state, since, ...more }: LaneStatus,
   sinceMs = 0,

@@ -9,9 +9,9 @@ import { fromBufferPromise as openZip } from 'yauzl'
 import { say } from '../say.ts'
 import { STATE } from '../state-folder.ts'
 import { minutes } from '../time.ts'
-import { messageOf } from '../until.ts'
-import { atCondaMirror } from './packages.ts'
-import { composeFolder, pinned } from './recipe.ts'
+import { getErrorMessage } from '../until.ts'
+import { applyCondaMirror } from './packages.ts'
+import { composeFolder, getPinned } from './recipe.ts'
 
 /** The folder for downloaded programs that run on this host, outside of containers. */
 export const TOOLS = join(STATE, 'tools')
@@ -21,8 +21,8 @@ export const TOOLS = join(STATE, 'tools')
  * once from conda-forge into the state folder.
  * @throws if the program is missing and cannot be downloaded
  */
-export async function hostProgram(name: 'age' | 'rclone'): Promise<string> {
-  const version = pinned(`${name.toUpperCase()}_VERSION`)
+export async function ensureHostProgram(name: 'age' | 'rclone'): Promise<string> {
+  const version = getPinned(`${name.toUpperCase()}_VERSION`)
   const path = join(TOOLS, `${name}-${version}`, name)
   const own = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name))
   const found = [...own, path].find(existsSync)
@@ -32,7 +32,7 @@ export async function hostProgram(name: 'age' | 'rclone'): Promise<string> {
     return path
   } catch (cause) {
     throw new Error(
-      `${name} is missing, and cannot be downloaded (${messageOf(cause)}): install it`,
+      `${name} is missing, and cannot be downloaded (${getErrorMessage(cause)}): install it`,
       {
         cause,
       },
@@ -45,7 +45,7 @@ async function download(name: string, version: string): Promise<Buffer> {
   const known = (await readFile(join(composeFolder, 'host-programs.txt'), 'utf8')).split('\n')
   const line = known.find((each) => each.includes(`/${platform}/${name}-${version}-`))
   if (line === undefined) throw new Error(`no package is pinned for ${platform}`)
-  const [url = '', sha256] = (await atCondaMirror(line)).split(' ')
+  const [url = '', sha256] = (await applyCondaMirror(line)).split(' ')
   say(`${name} is missing: downloading ${version} from conda-forge`)
   const response = await fetch(url, { signal: AbortSignal.timeout(minutes(15)) })
   if (!response.ok) throw new Error(`conda-forge returned ${response.status}`)

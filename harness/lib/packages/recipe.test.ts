@@ -1,16 +1,25 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { publicReference } from '../../sandbox/images/images.ts'
-import { baseOf, composeFolder, type ImageName, imageNames, tagOf, versionOf } from './recipe.ts'
+import { getPublicReference } from '../../sandbox/images/images.ts'
+import {
+  buildImageTag,
+  composeFolder,
+  findBaseImage,
+  type ImageName,
+  imageNames,
+  resolveImageVersion,
+} from './recipe.ts'
 
 describe('every image', () => {
   test.for(imageNames)('%s has a recipe and a pinned version', (name) => {
     expect(existsSync(join(composeFolder, name, 'Dockerfile'))).toBe(true)
-    expect(tagOf(name)).toMatch(new RegExp(`^vault-drill/${name}:${versionOf(name)}-[0-9a-f]{12}$`))
+    expect(buildImageTag(name)).toMatch(
+      new RegExp(`^vault-drill/${name}:${resolveImageVersion(name)}-[0-9a-f]{12}$`),
+    )
   })
   test.for(imageNames.slice(2))('%s is built on the same base', (name) => {
-    expect(baseOf(name)).toBe('base')
+    expect(findBaseImage(name)).toBe('base')
   })
 })
 
@@ -24,7 +33,7 @@ describe('the pinned version is also in', () => {
     ['kubernetes', 'conda.txt', 'linux-64/kubernetes-server-'],
   ])('%s/%s', ([name, file, before]) => {
     const lock = readFileSync(join(composeFolder, name, file), 'utf8')
-    expect(lock).toContain(`${before}${versionOf(name)}`)
+    expect(lock).toContain(`${before}${resolveImageVersion(name)}`)
   })
 })
 
@@ -62,6 +71,8 @@ describe('the public image is pulled from', () => {
     onTestFinished(() => void vi.unstubAllEnvs())
     const env = { [mirror]: undefined, [hubMirror]: undefined, ...settings }
     for (const [key, value] of Object.entries(env)) vi.stubEnv(key, value)
-    expect(publicReference(name)).toBe(repository && `${repository}:${versionOf(name)}`)
+    expect(getPublicReference(name)).toBe(
+      repository && `${repository}:${resolveImageVersion(name)}`,
+    )
   })
 })

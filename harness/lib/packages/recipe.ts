@@ -30,20 +30,20 @@ export const composeFolder = join(import.meta.dirname, '../../../compose')
 const pins = parseEnv(readFileSync(join(composeFolder, 'versions.env'), 'utf8'))
 
 /** Returns a pinned value from `versions.env`. @throws {Error} if the key is missing */
-export function pinned(key: string): string {
+export function getPinned(key: string): string {
   const value = pins[key]
   if (value === undefined) throw new Error(`compose/versions.env has no ${key}`)
   return value
 }
 
 /** Resolves the version of an image. `wanted` is `current`, `previous` or a version number. */
-export function versionOf(name: ImageName, wanted = 'current'): string {
-  if (wanted === 'current') return pinned(`${name.toUpperCase()}_VERSION`)
-  return wanted === 'previous' ? pinned(`${name.toUpperCase()}_PREVIOUS`) : wanted
+export function resolveImageVersion(name: ImageName, wanted = 'current'): string {
+  if (wanted === 'current') return getPinned(`${name.toUpperCase()}_VERSION`)
+  return wanted === 'previous' ? getPinned(`${name.toUpperCase()}_PREVIOUS`) : wanted
 }
 
 /** Returns the base image, if the image's Dockerfile names one with `ARG BASE=NAME`. */
-export const baseOf = (name: ImageName): ImageName | undefined => {
+export const findBaseImage = (name: ImageName): ImageName | undefined => {
   const recipe = readFileSync(join(composeFolder, name, 'Dockerfile'), 'utf8')
   return /^ARG BASE=(\w+)$/m.exec(recipe)?.[1] as ImageName | undefined
 }
@@ -55,10 +55,10 @@ const REVISION = 1
  * Returns the tag of a locally built image. The tag ends in a hash of all build inputs, so
  * checkouts with different inputs never use each other's images.
  */
-export const tagOf = (name: ImageName, version = versionOf(name)): string =>
-  `vault-drill/${name}:${version}-${recipeHash(name, version)}`
+export const buildImageTag = (name: ImageName, version = resolveImageVersion(name)): string =>
+  `vault-drill/${name}:${version}-${hashRecipe(name, version)}`
 
-function recipeHash(name: ImageName, version: string): string {
+function hashRecipe(name: ImageName, version: string): string {
   const hash = createHash('sha256')
   const add = (text: string) => hash.update(`${text.length}:${text}`)
   add(`${REVISION} ${process.arch} ${name} ${version}`)
@@ -66,7 +66,7 @@ function recipeHash(name: ImageName, version: string): string {
     add(file)
     add(readFileSync(join(composeFolder, name, file), 'utf8'))
   }
-  const base = baseOf(name)
-  if (base !== undefined) add(recipeHash(base, versionOf(base)))
+  const base = findBaseImage(name)
+  if (base !== undefined) add(hashRecipe(base, resolveImageVersion(base)))
   return hash.digest('hex').slice(0, 12)
 }

@@ -1,4 +1,4 @@
-import { type Environment, factsOf } from '../../drill/judge/facts.ts'
+import { type DrillEnvironment, deriveFacts } from '../../drill/judge/facts.ts'
 import { assessDrill } from '../../drill/judge/judge.ts'
 import type { DrillRecord } from '../../drill/record/plan.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
@@ -9,7 +9,7 @@ import type { Verdict } from '../../verdict/record/verdict.ts'
 import { listEndCaveats } from './watch.ts'
 
 /** Comparing the replicas would copy all of the user's data from their hosts. */
-export const LIVE_CLUSTER: Environment = {
+export const LIVE_CLUSTER: DrillEnvironment = {
   comparesReplicas: false,
   hasOlderBackups: true,
   isRemote: true,
@@ -17,7 +17,7 @@ export const LIVE_CLUSTER: Environment = {
 
 /** Judges a drill on one of the user's clusters. It is never retried: each fault needs consent. */
 export function judgeLiveDrill(record: DrillRecord): Verdict {
-  const drill = assessDrill(factsOf(record, LIVE_CLUSTER))
+  const drill = assessDrill(deriveFacts(record, LIVE_CLUSTER))
   const stops = ofType(record.events, 'no-further-fault').map(
     ({ why }): Caveat => ({ code: 'stop-condition', why }),
   )

@@ -1,6 +1,6 @@
 /** Derives lost writes and outages from a watch, whose probes overwrite a ring of secrets. */
 
-import { minOf } from '../../lib/extremes.ts'
+import { findMin } from '../../lib/extremes.ts'
 import type { WritesFound } from '../../verdict/judge/writes.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
@@ -65,7 +65,7 @@ export function findRingWrites(history: readonly Operation[]) {
     if (open !== undefined) found.unread.push(open)
   }
   const { misses, damaged, unread } = found
-  const rollbacks = groupMisses(misses).map((group) => rollbackOf(group, acknowledged, unread))
+  const rollbacks = groupMisses(misses).map((group) => buildRollback(group, acknowledged, unread))
   const lost = [...new Set(rollbacks.flatMap((each) => each.lost))]
   const all: WritesFound = { acknowledged, lost, damaged, refusedButThere, unread }
   return { ...all, rollbacks }
@@ -83,7 +83,7 @@ function groupMisses(misses: readonly Miss[]): readonly (readonly Miss[])[] {
 }
 
 /** The ring shows only the newest lost writes. All others since the last kept one are lost too. */
-function rollbackOf(
+function buildRollback(
   misses: readonly Miss[],
   acknowledged: readonly Operation[],
   unread: readonly Operation[],
@@ -99,7 +99,7 @@ function rollbackOf(
   const lost = before.filter(
     (write) => write.call > (lastKept?.call ?? -1) || missed.includes(write),
   )
-  const seenAt = minOf(misses.map(({ at }) => at))
+  const seenAt = findMin(misses.map(({ at }) => at))
   const hasOldVersion = misses.some(
     ({ write, version = Infinity }) => version < (write.version ?? 0),
   )
@@ -117,7 +117,7 @@ export type Gap = {
 }
 
 /** Finds the outages of a watch and its unobserved intervals. A slow host can only lengthen them. */
-export function findGaps(history: readonly Operation[], perSecond: number): readonly Gap[] {
+export function findProbeGaps(history: readonly Operation[], perSecond: number): readonly Gap[] {
   const blindMs = Math.max(1000, 3000 / perSecond)
   const gaps: { from: number; to: number; failed: Operation[]; isOpen: boolean }[] = []
   // A request has no end if the watch was killed while it was in flight.
@@ -146,7 +146,7 @@ export function findGaps(history: readonly Operation[], perSecond: number): read
 export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
 
 /** Converts the gaps with failed requests into outages for the timeline. */
-export const outagesIn = (gaps: readonly Gap[]): readonly Outage[] =>
+export const toOutages = (gaps: readonly Gap[]): readonly Outage[] =>
   gaps.flatMap(({ to, failed, isOpen }) => {
     const [first, last] = [failed[0], failed.at(-1)]
     if (first === undefined || last === undefined || failed.every(isRejected)) return []

@@ -4,15 +4,15 @@
  */
 
 import { count } from '../../lib/count.ts'
-import { maxOf } from '../../lib/extremes.ts'
+import { findMax } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
   compareWithLimit,
   duration,
   type Judgement,
   notTested,
+  pickWorst,
   unended,
-  worstOf,
 } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -53,9 +53,9 @@ export function judgeOutages(
   const outages = groupGaps(failing.filter((gap) => !isExpiry(gap)))
   const pauses = gaps.filter(({ failed }) => failed.length === 0).map((gap) => [gap])
   const unseen = { from: 0, to: 1000 / plan.watch.perSecond, failed: [], isOpen: false }
-  const worst = worstOf(
+  const worst = pickWorst(
     [[unseen], ...outages, ...pauses].map((parts) =>
-      judgeIncident(parts, maxOf(parts.map(measureProvenMs)), withinMs, facts),
+      judgeIncident(parts, findMax(parts.map(measureProvenMs)), withinMs, facts),
     ),
   ) as Judgement
   if (worst.result === 'missed') return worst

@@ -16,33 +16,33 @@ import {
   duration,
   type Judgement,
   notTested,
+  pickWorst,
   UNKNOWN_DATA,
   unended,
-  worstOf,
 } from '../../verdict/judge/judgement.ts'
 import {
   buildTimeline,
+  findPhaseStart,
   listServiceRequests,
   ofType,
-  startOf,
 } from '../../verdict/judge/timeline.ts'
-import { countLost, endOf } from '../../verdict/judge/writes.ts'
+import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import type { WatchPlan } from '../record/plan.ts'
-import { findGaps, findRingWrites, outagesIn, type Rollback, type WatchFacts } from './ring.ts'
+import { findProbeGaps, findRingWrites, type Rollback, toOutages, type WatchFacts } from './ring.ts'
 import { describeErrors, judgeOutages } from './watch-outages.ts'
 
 export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
   const { plan, events, history } = record
-  const gaps = findGaps(history, plan.watch.perSecond)
+  const gaps = findProbeGaps(history, plan.watch.perSecond)
   const writes = findRingWrites(history)
   const facts = { ...record, gaps, writes }
   const objectives = plan.objectives.map((each) => judgeObjective(each, JUDGES, facts))
   const timeline = {
     ...buildTimeline(record, listServiceRequests(history)),
-    outages: outagesIn(gaps),
+    outages: toOutages(gaps),
     remarks: ofType(events, 'remark').map(({ at, text }) => ({ at, text })),
   }
   return buildVerdict(record, {
@@ -67,7 +67,7 @@ const JUDGES: Judges<WatchFacts> = {
 
 /** A watch that ended early is judged by what it recorded. It can fail, but it cannot pass. */
 function findWatchEnding({ history }: RunRecord, timeline: Timeline): Ending | undefined {
-  if (startOf(timeline, 'end') === undefined) {
+  if (findPhaseStart(timeline, 'end') === undefined) {
     const because = `the watch was killed after ${formatMs(timeline.watched.to)}, so its last writes were not read back`
     return { result: 'inconclusive', reason: 'short-watch', because }
   }
@@ -98,7 +98,7 @@ function judgeLoss(objective: ObjectiveOf<'no-lost-writes' | 'rpo'>, facts: Watc
   }
   const judged =
     objective.kind === 'rpo'
-      ? worstOf(rollbacks.map((each) => judgeRollback(each, objective.withinMs, facts)))
+      ? pickWorst(rollbacks.map((each) => judgeRollback(each, objective.withinMs, facts)))
       : ({ result: 'met', ...about } as const)
   if (judged !== undefined && judged.result !== 'met') return judged
   if (unread.length > 0 || acknowledged.length === 0) {
@@ -116,9 +116,9 @@ function judgeRollback(
 ): Judgement {
   const { lost, lastKept, seenAt } = rollback
   const [first] = lost
-  const lastLost = endOf(lost.at(-1) ?? first)
+  const lastLost = getEndTime(lost.at(-1) ?? first)
   const detail = `${lost.length} of ${writes.acknowledged.length} writes`
-  if (lastKept !== undefined && lastKept.call > endOf(first)) {
+  if (lastKept !== undefined && lastKept.call > getEndTime(first)) {
     const because = `${detail} are lost, but newer ones exist: the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', measured: detail, because }
   }
@@ -127,7 +127,7 @@ function judgeRollback(
   const canary = ofType(events, 'canary').find(({ at }) => at >= seenAt)
   const keptAt = lastKept?.call ?? canary?.writtenAt
   const takenBy = (lastKept ? undefined : canary?.nextBy) ?? Infinity
-  const low = lastLost - Math.min(endOf(first), takenBy)
+  const low = lastLost - Math.min(getEndTime(first), takenBy)
   const target = `the target is ${formatMs(withinMs)}`
   const missed = {
     result: 'missed',
@@ -153,7 +153,7 @@ function judgeLatency(
   const times = facts.history
     .filter(({ lane, outcome }) => (lane === 'read' || lane === 'write') && outcome === 'ok')
     .filter(({ lane }) => wanted === undefined || lane === wanted)
-    .map((operation) => endOf(operation) - operation.call)
+    .map((operation) => getEndTime(operation) - operation.call)
     .sort((a, b) => a - b)
   const value = times[Math.ceil((percentile / 100) * times.length) - 1]
   if (value === undefined) return { result: 'inconclusive', measured: 'not measured' }

@@ -3,7 +3,7 @@ import { markForeign } from '../../lib/foreign-text.ts'
 import { hours } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import type { Ssh } from './ssh.ts'
-import type { Visit } from './types.ts'
+import type { LiveSession } from './types.ts'
 
 /** The unit `vault-drill` on one host. When it ends, systemd undoes the faults there. */
 export type Guard = {
@@ -16,7 +16,7 @@ export type Guard = {
  * stops.
  * @throws {HostUnreachable} if the guard does not start, such as when another drill holds the unit
  */
-export async function startGuard(ssh: Ssh, session: Visit): Promise<Guard> {
+export async function startGuard(ssh: Ssh, session: LiveSession): Promise<Guard> {
   const { node } = ssh.settings
   const title = `vault-drill ${session.data.run}`
   const child = ssh.open('guard', title, Math.ceil(session.longestMs / 1000), ...session.faults)

@@ -1,8 +1,8 @@
 import { basename } from 'node:path'
 import { describeLackOfSpace } from '../../cluster/disk-space.ts'
 import { HEALTH } from '../../cluster/vault/health.ts'
-import type { Facts, Ssh } from './ssh.ts'
-import { type HostState, VISIT_ID } from './types.ts'
+import type { HostFacts, Ssh } from './ssh.ts'
+import { type HostState, SESSION_ID } from './types.ts'
 
 /** Asks a host for its state. @throws if it is unreachable, or is not the host of that node */
 export async function observeHost(ssh: Ssh): Promise<HostState> {
@@ -17,7 +17,7 @@ export const hostName = (url: URL): string => url.hostname.replaceAll(/[[\]]/g, 
  * Reads the output of the verb `observe`.
  * @throws if a value that is later shown or sent back does not have its format
  */
-export function readHostState(node: string, { one, all }: Facts): HostState {
+export function readHostState(node: string, { one, all }: HostFacts): HostState {
   const checked = (what: string, value: string, format: RegExp): string => {
     if (format.test(value)) return value
     throw new Error(`${node} has reported an invalid ${what}`)
@@ -39,12 +39,12 @@ export function readHostState(node: string, { one, all }: Facts): HostState {
     key: checked('host key', one('key'), /^SHA256:[\w+/]+$/),
     health: status === 0 ? silent : reported,
     clusterId: body.cluster_id && checked('cluster ID', body.cluster_id, /^[\w-]+$/),
-    runningDrill: guard ? checked('drill', guard, VISIT_ID) : undefined,
+    runningDrill: guard ? checked('drill', guard, SESSION_ID) : undefined,
     hasUndo: one('hasUndo') !== '',
     data: one('disk') ? present : 'none',
     ...(folder && {
       oldData: {
-        drill: checked('drill', basename(folder), VISIT_ID),
+        drill: checked('drill', basename(folder), SESSION_ID),
         folder,
         clusterId: one('asideCluster'),
         bytes: Number.parseInt(one('asideBytes'), 10),

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { OpenProcess } from '../../cluster/shell.ts'
 import { hours } from '../../lib/time.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { type ClusterEntry, clusterEntryOf } from '../../project/clusters.ts'
-import { type Project, siteNamesOf } from '../../project/project.ts'
+import { type ClusterEntry, getClusterEntry } from '../../project/clusters.ts'
+import { type Project, resolveSiteNames } from '../../project/project.ts'
 import type { ShellPlace } from '../../runbook/procedure-host.ts'
 import type { SiteNames } from '../../verdict/record/plan.ts'
 import { onAbort } from '../stop-switch.ts'
@@ -17,7 +17,7 @@ import { spawnShell } from './spawn-shell.ts'
 import { Ssh } from './ssh.ts'
 import { SshCluster } from './ssh-cluster.ts'
 import { SSH } from './target.ts'
-import type { Claims, HostState, Visit } from './types.ts'
+import type { Claims, HostState, LiveSession } from './types.ts'
 
 /** The verbs of `host.sh` that `heal` uses. */
 export type HealVerb =
@@ -79,7 +79,7 @@ export class SshHosts {
   }
 
   /** Takes the lock on the hosts that {@link identify} has found. @throws if another drill has it */
-  async enter(session: Visit): Promise<SshCluster> {
+  async enter(session: LiveSession): Promise<SshCluster> {
     const sockets = mkdtempSync(join(tmpdir(), 'drill-'))
     const hosts = this.#proven.map((host, i) => {
       const ssh = host.ssh.with({
@@ -94,8 +94,8 @@ export class SshHosts {
     }
     try {
       // Lock the hosts in a fixed order, so that one of two concurrent drills gets all locks.
-      const keyOf = ({ ssh }: ProvenHost) => ssh.settings.key ?? ''
-      for (const { ssh } of hosts.toSorted((a, b) => keyOf(a).localeCompare(keyOf(b)))) {
+      const getHostKey = ({ ssh }: ProvenHost) => ssh.settings.key ?? ''
+      for (const { ssh } of hosts.toSorted((a, b) => getHostKey(a).localeCompare(getHostKey(b)))) {
         guards.push(await startGuard(ssh, session))
       }
     } catch (error) {
@@ -112,7 +112,7 @@ export class SshHosts {
     return {
       hosts: results.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])),
       failures: results.flatMap((each) =>
-        each.status === 'rejected' ? messageOf(each.reason) : [],
+        each.status === 'rejected' ? getErrorMessage(each.reason) : [],
       ),
     }
   }
@@ -129,9 +129,9 @@ export class SshHosts {
  * Returns the hosts of an entry of `clusters`, without contacting them.
  * @throws {WrongInput} unless the entry has `ssh`
  */
-export function infrastructureOf(name: string, project: Project): SshHosts {
-  const { ssh, nodes } = clusterEntryOf(name, project)
-  if (ssh) return new SshHosts(nodes, ssh, siteNamesOf(project))
+export function createSshHosts(name: string, project: Project): SshHosts {
+  const { ssh, nodes } = getClusterEntry(name, project)
+  if (ssh) return new SshHosts(nodes, ssh, resolveSiteNames(project))
   throw new WrongInput(
     `${project.placeOf(['clusters', name])}: a live drill needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
   )

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { hostName, observeHost, readResponse } from './host-state.ts'
-import type { Facts, Ssh } from './ssh.ts'
+import type { HostFacts, Ssh } from './ssh.ts'
 import { type Claims, type HostState, leadsSince } from './types.ts'
 
 /** A host that has proved which node it is. */
@@ -37,7 +37,7 @@ export async function identifyHost(ssh: Ssh, claims: Claims): Promise<ProvenHost
   return { ssh: bound, ...checkHost(ssh.settings, claims, { state, facts, skewMs }) }
 }
 
-type Report = { readonly state: HostState; readonly facts: Facts; readonly skewMs: number }
+type Report = { readonly state: HostState; readonly facts: HostFacts; readonly skewMs: number }
 
 /**
  * Compares what a host reports with what the cluster's API claims.

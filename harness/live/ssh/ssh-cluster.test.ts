@@ -15,7 +15,7 @@ test.for([
   const { port } = server.address() as AddressInfo
   const cluster = createHostlessCluster({ endpoints: { a: { host: '127.0.0.1', port } } })
   onTestFinished(() => cluster.close())
-  expect(await cluster.runningOn('a')).toEqual({ version: recorded })
+  expect(await cluster.readRelease('a')).toEqual({ version: recorded })
 })
 
 test('a confirmed fault is refused if the check before it was left out', async () => {

@@ -6,7 +6,7 @@ import { readVersion } from '../../cluster/vault/products.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import { maskSecrets, type Secret } from '../../lib/secret.ts'
 import { seconds } from '../../lib/time.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ProcedureHost } from '../../runbook/procedure-host.ts'
 import { Terminal } from '../../runbook/terminal.ts'
@@ -17,7 +17,7 @@ import type { ProvenHost } from './identify.ts'
 import { spawnShell } from './spawn-shell.ts'
 import type { Ssh } from './ssh.ts'
 import { SSH } from './target.ts'
-import type { Events, Visit } from './types.ts'
+import type { Events, LiveSession } from './types.ts'
 
 const PARTITIONS: Readonly<Record<Partition['scope'], readonly string[]>> = {
   everything: ['isolated'],
@@ -39,11 +39,11 @@ export class SshCluster extends Cluster {
   readonly data: ClusterData
   readonly nodes: readonly string[]
   readonly secrets: Secret[]
-  override readonly backups: Visit['backups']
+  override readonly backups: LiveSession['backups']
   readonly now = Date.now
   readonly isPlatformError = (error: unknown): boolean => error instanceof HostUnreachable
-  readonly stop: Visit['stop']
-  readonly #session: Visit
+  readonly stop: LiveSession['stop']
+  readonly #session: LiveSession
   readonly #hosts: ReadonlyMap<string, ProvenHost>
   readonly #connections: readonly Ssh[]
   readonly #endGuards: () => Promise<void>
@@ -55,7 +55,7 @@ export class SshCluster extends Cluster {
   #hasFault = false
   #left: Promise<void> | undefined
 
-  constructor(session: Visit, hosts: readonly ProvenHost[], endGuards: () => Promise<void>) {
+  constructor(session: LiveSession, hosts: readonly ProvenHost[], endGuards: () => Promise<void>) {
     super()
     this.#session = session
     this.data = session.data
@@ -82,7 +82,7 @@ export class SshCluster extends Cluster {
     },
     machine: {
       exists: async (node) => (await this.#readState(node)).disk !== undefined,
-      diskOf: async (node) => (await this.#readState(node)).disk,
+      findDiskId: async (node) => (await this.#readState(node)).disk,
       destroy: async (node) => {
         this.#permit(node, 'host-destroyed')
         this.#withoutData.add(node)
@@ -123,7 +123,7 @@ export class SshCluster extends Cluster {
 
   watch = async (): Promise<() => void> => () => {}
 
-  async runningOn(node: string): Promise<{ readonly version: string }> {
+  async readRelease(node: string): Promise<{ readonly version: string }> {
     const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
     return { version: readVersion(version) }
   }
@@ -135,12 +135,13 @@ export class SshCluster extends Cluster {
 
   /** Finds interference in the `sudo` logs. Commands that ran during a procedure are ignored. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
-    const isOfProcedure = (at: number) =>
+    const isDuringProcedure = (at: number) =>
       this.#procedures.some(({ from, to }) => at > from - 1000 && at < to + 1000)
     const all = this.nodes.map(async (node) =>
       [...(await this.#readLog(node, 'sudo_log')).matchAll(INTERFERES)]
         .filter(
-          ([, at]) => seconds(Number(at)) > this.#enteredAt && !isOfProcedure(seconds(Number(at))),
+          ([, at]) =>
+            seconds(Number(at)) > this.#enteredAt && !isDuringProcedure(seconds(Number(at))),
         )
         .map(([, , user, program]) => {
           const text = `${user} ran "sudo ${program}" on ${node}` // its arguments may be secret
@@ -155,7 +156,7 @@ export class SshCluster extends Cluster {
     this.#session.checkInputs()
     if (this.#session.faults.includes('host-destroyed')) {
       await checkDataCanMove(this.#connections).catch((error) =>
-        this.stop.automatically(messageOf(error)),
+        this.stop.automatically(getErrorMessage(error)),
       )
     }
     // The quorum check of the consent assumes that all other nodes are healthy.
@@ -260,7 +261,7 @@ export class SshCluster extends Cluster {
       ))
     const all = this.nodes.map((node) =>
       this.#recordLeftovers(node, isHealthy, events).catch((error) => {
-        const text = `it is unknown what is left on ${node}: ${messageOf(error)}; ${this.#healHint}`
+        const text = `it is unknown what is left on ${node}: ${getErrorMessage(error)}; ${this.#healHint}`
         events.add({ type: 'doubt', kind: 'doubt', text })
       }),
     )
@@ -329,22 +330,25 @@ export class SshCluster extends Cluster {
     const fault = PARTITIONS[scope].find((name) => this.#session.faults.includes(name)) ?? ''
     const own = this.#getHost(node)
     const others = peers.map((peer) => this.#getHost(peer))
-    const portsOf = (hosts: readonly ProvenHost[]) =>
+    const listPorts = (hosts: readonly ProvenHost[]) =>
       [...new Set(hosts.flatMap(({ apiPort, raft }) => [apiPort, raft.port]))].join(', ')
     // All hosts may have the same address on a local bridge.
     const addresses = others
       .flatMap((peer) => peer.addresses)
       .filter((each) => !own.addresses.includes(each))
-    const rules = rulesOf(scope, addresses)
+    const rules = buildFirewallRules(scope, addresses)
     const limit = Math.ceil(this.#session.longestMs / 1000)
-    await own.ssh.run('partition', fault, id, limit, portsOf([own]), portsOf(others), ...rules)
+    await own.ssh.run('partition', fault, id, limit, listPorts([own]), listPorts(others), ...rules)
   }
 }
 
 /**
  * Builds nftables rules, each a chain and a match. The sets `@own` and `@peers` hold Vault's ports.
  */
-function rulesOf(scope: Partition['scope'], peers: readonly string[]): readonly string[] {
+function buildFirewallRules(
+  scope: Partition['scope'],
+  peers: readonly string[],
+): readonly string[] {
   const match = (side: string, peer?: string) =>
     peer === undefined ? '' : `${isIPv6(peer) ? 'ip6' : 'ip'} ${side} ${peer}`
   const inbound = (peer?: string) => [

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { HostUnreachable } from '../../cluster/shell.ts'
 import { CommandFailed, runProgram } from '../../lib/command.ts'
-import { quoted } from '../../lib/quoted.ts'
+import { shellQuote } from '../../lib/quoted.ts'
 import { minutes } from '../../lib/time.ts'
 
 /** bash stops reading at the final `exit`, so the verb gets the rest of standard input. */
@@ -35,10 +35,10 @@ type Settings = {
 }
 
 /** The `name=value` lines that a verb has printed. A name may occur more than once. */
-export type Facts = { one(name: string): string; all(name: string): readonly string[] }
+export type HostFacts = { one(name: string): string; all(name: string): readonly string[] }
 
 /** Reads the output of a verb. The values are untrusted. */
-export function parseFacts(output: string): Facts {
+export function parseFacts(output: string): HostFacts {
   const lines = [...output.matchAll(/^(\w+)=(.*)$/gm)]
   const all = (name: string) => lines.flatMap(([, key, value = '']) => (key === name ? value : []))
   return { all, one: (name) => all(name)[0] ?? '' }
@@ -66,7 +66,7 @@ export class Ssh {
     })
   }
 
-  async facts(verb: string, ...args: readonly string[]): Promise<Facts> {
+  async facts(verb: string, ...args: readonly string[]): Promise<HostFacts> {
     return parseFacts(await this.run(verb, ...args))
   }
 
@@ -107,6 +107,6 @@ export class Ssh {
     const settings = [...OPTIONS, ...more].flatMap((option) => ['-o', option])
     const sharing = ['-S', session?.socket ?? 'none']
     const options = ['-T', ...(config ? ['-F', config] : []), ...settings, ...sharing]
-    return [...options, '--', destination, command.map(quoted).join(' ')]
+    return [...options, '--', destination, command.map(shellQuote).join(' ')]
   }
 }

@@ -1,4 +1,4 @@
-import { namesOf } from '../../cluster/cluster.ts'
+import { resolveSiteNames } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
 
 const UNDONE = 'The host starts it again if the drill ends first, and cannot unseal it'
@@ -26,7 +26,7 @@ export const SSH: Target = {
     '"sudo systemctl stop vault-drill" on any node ends the drill, and a running repair too.',
   ],
   operator: { platform: 'systemd', stubs: [], isReal: true },
-  namesOf: (site) => site,
-  nodesOf: (_, options) => namesOf(options).hosts,
+  adaptNames: (site) => site,
+  listNodeNames: (_, options) => resolveSiteNames(options).hosts,
   lacks: () => undefined,
 }

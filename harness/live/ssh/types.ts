@@ -8,7 +8,7 @@ import type { StopSwitch } from '../stop-switch.ts'
 export type Events = Pick<EventLog, 'add'>
 
 /** One confirmed scenario on the user's cluster. */
-export type Visit = {
+export type LiveSession = {
   /** `data.run` is the ID of the session, on hosts and in paths. */
   readonly data: ClusterData
   /** The address of each node, and the clients' address as `balancer`. */
@@ -69,7 +69,7 @@ type OldData = {
 }
 
 /** The ID of a session, such as `drill-20270131t180000-5e1f07c2`. It names folders and secrets. */
-export const VISIT_ID = /^drill-\d{8}t\d{6}-[0-9a-f]{8}$/
+export const SESSION_ID = /^drill-\d{8}t\d{6}-[0-9a-f]{8}$/
 
 /** Returns `active_time` of a `sys/leader` response, or an empty string for a standby. */
 export const leadsSince = (leader: { is_self?: boolean; active_time?: string }): string =>

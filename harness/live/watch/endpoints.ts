@@ -5,9 +5,9 @@ import { BlockList, isIP } from 'node:net'
 import { join } from 'node:path'
 import { createSecureContext, getCACertificates } from 'node:tls'
 import type { Endpoint } from '../../lib/http.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { clusterEntryOf } from '../../project/clusters.ts'
+import { getClusterEntry } from '../../project/clusters.ts'
 import type { Project } from '../../project/project.ts'
 import { Namespace } from '../../project/schema.ts'
 import { readText } from '../../project/yaml-file.ts'
@@ -24,7 +24,7 @@ export function resolveEndpoints(
   project: Project,
   env: Env = process.env,
 ): { readonly endpoint: Endpoint; readonly nodes: Readonly<Record<string, Endpoint>> } {
-  const entry = clusterEntryOf(name, project)
+  const entry = getClusterEntry(name, project)
   const resolve = (address: string): Endpoint => {
     const url = new URL(address)
     const hasTls = url.protocol === 'https:'
@@ -50,7 +50,7 @@ export function resolveNamespace(name: string, project: Project, env: Env = proc
     if (path === '' || Namespace.safeParse(path).success) return path
     throw new Error('expected a namespace such as team/app')
   }
-  const namespace = clusterEntryOf(name, project).namespace ?? readSetting(env, 'NAMESPACE', parse)
+  const namespace = getClusterEntry(name, project).namespace ?? readSetting(env, 'NAMESPACE', parse)
   return namespace && namespace !== 'root' ? `${namespace}/` : ''
 }
 
@@ -64,7 +64,7 @@ function readSetting(env: Env, setting: string, read = (value: string) => value)
   try {
     return read(env[name] as string)
   } catch (cause) {
-    throw new WrongInput(`${name} cannot be used: ${messageOf(cause)}`, { cause })
+    throw new WrongInput(`${name} cannot be used: ${getErrorMessage(cause)}`, { cause })
   }
 }
 

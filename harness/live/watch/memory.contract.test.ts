@@ -11,7 +11,7 @@ import { Secret } from '../../lib/secret.ts'
 import { pause, until } from '../../lib/until.ts'
 import { createContainer } from '../../sandbox/engine/containers.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
-import { labelsOf } from '../../sandbox/engine/sweep.ts'
+import { buildRunLabels } from '../../sandbox/engine/sweep.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
 
 /** At the default rate. */
@@ -28,7 +28,7 @@ test('the memory of a watch is flat over the probes of 8 h', async ({ annotate }
     image: (await resolveImages(engine, ['vault'])).vault,
     command: ['server', '-dev-tls', '-dev-no-store-token', ...options],
     env: { VAULT_DEV_ROOT_TOKEN_ID: TOKEN },
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: 'bridge' },
     publish: [8200],
   })

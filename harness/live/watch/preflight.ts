@@ -6,11 +6,11 @@ import { health, VaultApi, VaultError } from '../../cluster/vault/api.ts'
 import { readVersion } from '../../cluster/vault/products.ts'
 import { formatBytes } from '../../lib/bytes.ts'
 import { type Endpoint, HttpClient, RequestFailed } from '../../lib/http.ts'
-import { isBug, messageOf } from '../../lib/until.ts'
+import { getErrorMessage, isBug } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { clusterEntryOf, projectOn } from '../../project/clusters.ts'
+import { applyClusterEntry, getClusterEntry } from '../../project/clusters.ts'
 import { failover, noLostWrites, rpo, rto, slo } from '../../project/objective-factories.ts'
-import { objectivesOf } from '../../project/objectives.ts'
+import { applyProjectLimits } from '../../project/objectives.ts'
 import type { Project } from '../../project/project.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Product } from '../../verdict/record/plan.ts'
@@ -61,13 +61,13 @@ export type KvPath = { readonly mount: string; readonly mountId: string; readonl
  * @throws {WrongInput} with the file, the line and a hint
  */
 export async function connect(name: string, project: Project): Promise<Connection> {
-  const entry = clusterEntryOf(name, project)
+  const entry = getClusterEntry(name, project)
   const { address, 'token-command': command } = entry
   const step: Connection['step'] = (key, act) =>
     act().catch((cause) => {
       if (isBug(cause)) throw cause
       const place = project.placeOf(['clusters', name, ...(key ? [key] : [])])
-      throw new WrongInput(`${place}: ${messageOf(cause)}${suggestSetting(cause)}`, { cause })
+      throw new WrongInput(`${place}: ${getErrorMessage(cause)}${suggestSetting(cause)}`, { cause })
     })
   const { endpoint, nodes } = resolveEndpoints(name, project)
   const prefix = resolveNamespace(name, project)
@@ -93,7 +93,7 @@ export async function preflight(
   request: WatchRequest,
 ): Promise<Watched> {
   const { expects, perSecond, forMs } = request
-  const entry = clusterEntryOf(name, project)
+  const entry = getClusterEntry(name, project)
   const objectives = resolveObjectives(name, project, expects)
   checkOutput(request, Object.keys(entry.nodes).length)
   const connection = await connect(name, project)
@@ -133,7 +133,10 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   ]
   // The age of the real backup is measured, so no schedule is assumed.
   const backups = { ...project.backups, every: undefined }
-  const objectives = objectivesOf(`watch-${name}`, listed, { ...projectOn(name, project), backups })
+  const objectives = applyProjectLimits(`watch-${name}`, listed, {
+    ...applyClusterEntry(name, project),
+    backups,
+  })
   // The first two objectives require a witness. Without them, an untouched cluster would pass.
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
@@ -157,7 +160,7 @@ function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): vo
       throw new Error(`less than ${formatBytes(neededBytes)} is free`)
   } catch (cause) {
     throw new WrongInput(
-      `${out} cannot hold the record (${messageOf(cause)}); name another folder with --out`,
+      `${out} cannot hold the record (${getErrorMessage(cause)}); name another folder with --out`,
       { cause },
     )
   }
@@ -170,7 +173,7 @@ async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
     const api = new VaultApi(node, new HttpClient(endpoint, { keepAlive: false }))
     const found = await identify(api).catch((cause) => {
       throw new Error(
-        `${node} does not serve; repair it, or remove it from "nodes": ${messageOf(cause)}${suggestSetting(cause)}`,
+        `${node} does not serve; repair it, or remove it from "nodes": ${getErrorMessage(cause)}${suggestSetting(cause)}`,
         { cause },
       )
     })

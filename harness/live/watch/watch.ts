@@ -1,9 +1,9 @@
 import { platform } from 'node:os'
-import { hostOf } from '../../drill/run.ts'
+import { describeRunHost } from '../../drill/run.ts'
 import { recordRun, type SinglePlan, type TaskList } from '../../drill/runner.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import type { Event } from '../../verdict/record/record.ts'
-import { settingsOf } from '../../verdict/record/run-header.ts'
+import { buildHeaderSettings } from '../../verdict/record/run-header.ts'
 import { WATCH } from '../kinds.ts'
 import type { WatchPlan } from '../record/plan.ts'
 import type { Watched } from './preflight.ts'
@@ -35,13 +35,13 @@ export async function watch(options: Watch): Promise<string> {
   const { folder } = await recordRun(TASKS, {
     ...options,
     kind: WATCH,
-    plan: planOf(options),
+    plan: buildWatchPlan(options),
     servers: [{ product, version }],
     header: {
       options: options.options,
-      settings: settingsOf({ cluster: name, address, expects }),
+      settings: buildHeaderSettings({ cluster: name, address, expects }),
       inputs: {},
-      host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
+      host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
     },
     secrets: watched.token.all,
     // Ctrl-C ends a watch normally, through `end`. A watch never counts as stopped.
@@ -76,7 +76,7 @@ const TASKS: TaskList<Watch & { watcher: Watcher }> = [
   },
 ]
 
-function planOf({ name, watched, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
+function buildWatchPlan({ name, watched, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
   const { product, version, address, clusterId, folder, nodes, objectives } = watched
   return {
     kind: 'watch',

@@ -2,7 +2,7 @@ import { VaultApi } from '../../cluster/vault/api.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
-import { messageOf, pause, until } from '../../lib/until.ts'
+import { getErrorMessage, pause, until } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { LeaderTracker, readLeader } from './leader.ts'
 import type { Watched } from './preflight.ts'
@@ -190,7 +190,7 @@ export class Watcher {
       this.#setup.events.add({
         type: 'left-behind',
         path: `${mount}${path}/`,
-        why: messageOf(error),
+        why: getErrorMessage(error),
       })
     })
   }

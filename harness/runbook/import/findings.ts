@@ -4,7 +4,7 @@ import type { UserProcedure } from '../../verdict/record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 
 /** The procedure that is being imported, and the project's settings for it. */
-export type Context = {
+export type ImportContext = {
   readonly source: UserProcedure
   /** The name of the built-in procedure to replace. Unset if the file is run by its path. */
   readonly name: string | undefined
@@ -13,16 +13,16 @@ export type Context = {
 }
 
 /** Something that a procedure needs, with the entry of the project file that provides it. */
-export type Finding = {
+export type ImportFinding = {
   /** The line in the Markdown file. */
   readonly line: number
   readonly says: string
   /** If true, the procedure cannot run. Otherwise only `runbook import` reports the finding. */
   readonly stops?: boolean
-  readonly entry?: Entry
+  readonly entry?: ProposedEntry
 }
 
-type Entry = {
+type ProposedEntry = {
   /** The key path, from the root of the project file. */
   readonly keys: readonly string[]
   readonly value: unknown
@@ -31,23 +31,31 @@ type Entry = {
 }
 
 /** Returns the key path `runbook.procedures.NAME`, followed by `keys`. */
-export const keysOf = (
-  { name = 'NAME' }: Context,
+export const buildProcedureKeys = (
+  { name = 'NAME' }: ImportContext,
   ...keys: readonly string[]
 ): readonly string[] => ['runbook', 'procedures', name, ...keys]
 
 /** Creates a finding that blocks the run until the user supplies the value of an entry. */
-export const ask = (line: number, says: string, keys: Entry['keys'], value: unknown): Finding[] => [
-  { line, says, stops: true, entry: { keys, value, isOpen: true } },
-]
+export const requireEntry = (
+  line: number,
+  says: string,
+  keys: ProposedEntry['keys'],
+  value: unknown,
+): ImportFinding[] => [{ line, says, stops: true, entry: { keys, value, isOpen: true } }]
 
 /** Removes findings that repeat the same message for the same line. */
-export const distinct = (findings: readonly Finding[]): readonly Finding[] => [
+export const deduplicateFindings = (
+  findings: readonly ImportFinding[],
+): readonly ImportFinding[] => [
   ...new Map(findings.map((each) => [`${each.line} ${each.says}`, each])).values(),
 ]
 
 /** Formats the entries as YAML, with their reasons as comments. The first entry for a key wins. */
-export function yamlOf(findings: readonly Finding[], depth = 0): readonly string[] {
+export function formatProposedEntries(
+  findings: readonly ImportFinding[],
+  depth = 0,
+): readonly string[] {
   const inline = (value: unknown) =>
     stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trim()
   const groups = Map.groupBy(findings, ({ entry }) => entry?.keys[depth])
@@ -58,12 +66,15 @@ export function yamlOf(findings: readonly Finding[], depth = 0): readonly string
       const text = `${entry.isOpen ? '# ' : ''}${inline(key)}: ${inline(entry.value)}`
       return [`# Line ${line}: ${says.replaceAll('\n', ' ')}`, text]
     }
-    return [`${inline(key)}:`, ...yamlOf(group, depth + 1).map((each) => `  ${each}`)]
+    return [
+      `${inline(key)}:`,
+      ...formatProposedEntries(group, depth + 1).map((each) => `  ${each}`),
+    ]
   })
 }
 
 /** Adds the entries with known values to a project file, keeping its values and comments. */
-export function mergeInto(yaml: string, findings: readonly Finding[]): string {
+export function mergeProposedEntries(yaml: string, findings: readonly ImportFinding[]): string {
   const document: Document = parseDocument(yaml)
   for (const { line, says, entry } of findings) {
     if (entry === undefined || entry.isOpen) continue

@@ -1,15 +1,21 @@
 import { basename, resolve } from 'node:path'
 import type { OperatorHost } from '../../cluster/target.ts'
 import type { Project } from '../../project/project.ts'
-import { procedureNames } from '../built-in.ts'
+import { listProcedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
 import { DEFAULT_HOST } from '../programs.ts'
-import { runbookOf, splitHeading } from '../user-runbook.ts'
-import { type Context, distinct } from './findings.ts'
-import { fileEntryOf, type Imported, importProcedure, proceduresIn, rivalsIn } from './import.ts'
+import { resolveRunbook, splitHeading } from '../user-runbook.ts'
+import { deduplicateFindings, type ImportContext } from './findings.ts'
+import {
+  findCandidateSections,
+  findCommandSections,
+  type Imported,
+  importProcedure,
+  proposeFileEntry,
+} from './import.ts'
 import { findSection, readParts } from './markdown.ts'
 import { propose } from './propose.ts'
-import { replacedBy } from './rules.ts'
+import { guessReplacedProcedure } from './rules.ts'
 
 export type FileImport = Imported & {
   /** The built-in procedure that the chosen text replaces. */
@@ -40,7 +46,7 @@ export function importFile(
   { as, operator = DEFAULT_HOST }: Options = {},
 ): FileImport {
   const { file: path, heading } = splitHeading(reference)
-  const runbook = runbookOf(project)
+  const runbook = resolveRunbook(project)
   const parts = readParts(readMarkdown(path))
   const chosen = findSection(path, parts, heading)
   const [listed, settings] =
@@ -48,24 +54,29 @@ export function importFile(
       const isSame = resolve(each.path) === resolve(path) && (as ?? name) === name
       return isSame && findSection(path, parts, each.heading).parts[0] === chosen.parts[0]
     }) ?? []
-  const byFile = procedureNames().find((each) => `${each}.md` === basename(path))
-  const byTitle = replacedBy(chosen.title)
+  const byFile = listProcedureNames().find((each) => `${each}.md` === basename(path))
+  const byTitle = guessReplacedProcedure(chosen.title)
   const name = as ?? listed ?? (heading ? (byTitle ?? byFile) : (byFile ?? byTitle))
   const source = { ...settings, path, heading: heading ?? settings?.heading }
-  const context: Context = { source, name, runbook, operator }
+  const context: ImportContext = { source, name, runbook, operator }
   const imported = importProcedure(context)
-  const sections = proceduresIn(parts).map(({ title, parts: [first] }) => {
-    return { title, line: first?.line ?? 1, depth: first?.depth ?? 1, replaces: replacedBy(title) }
+  const sections = findCommandSections(parts).map(({ title, parts: [first] }) => {
+    return {
+      title,
+      line: first?.line ?? 1,
+      depth: first?.depth ?? 1,
+      replaces: guessReplacedProcedure(title),
+    }
   })
-  if (source.heading === undefined && rivalsIn(path, name).length > 0) {
+  if (source.heading === undefined && findCandidateSections(path, name).length > 0) {
     return { ...imported, findings: [], sections, needsSection: true }
   }
   const says = name
     ? `this text seems to replace ${name}; --as names another procedure`
     : 'NAME is the procedure that this text replaces; give it with --as'
   const needsFile = listed === undefined || !Object.hasOwn(project.runbook.procedures, listed)
-  const findings = distinct([
-    ...(needsFile ? [fileEntryOf(context, says, chosen.parts[0]?.line)] : []),
+  const findings = deduplicateFindings([
+    ...(needsFile ? [proposeFileEntry(context, says, chosen.parts[0]?.line)] : []),
     ...propose(imported.procedure.steps, context, project),
     ...imported.findings,
   ])

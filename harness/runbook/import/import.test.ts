@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { loadProject } from '../../project/project.ts'
-import { TARGETS, targetNamed } from '../../sandbox/targets.ts'
-import { builtInPath, procedureNames } from '../built-in.ts'
-import { findProcedure, whyBuiltInCannotRun } from '../find-procedure.ts'
-import { runbookOf } from '../user-runbook.ts'
-import { mergeInto, yamlOf } from './findings.ts'
+import { getTarget, TARGETS } from '../../sandbox/targets.ts'
+import { findBuiltInPath, listProcedureNames } from '../built-in.ts'
+import { findMissingPrerequisite, findProcedure } from '../find-procedure.ts'
+import { resolveRunbook } from '../user-runbook.ts'
+import { formatProposedEntries, mergeProposedEntries } from './findings.ts'
 import { importFile } from './import-file.ts'
 import { PROPOSALS } from './propose.ts'
-import { durationIn, hostsIn, LINE_RULES } from './rules.ts'
+import { findNamedHosts, findStepDuration, LINE_RULES } from './rules.ts'
 
 const sh = (text: string, language = 'sh') => `\`\`\`${language}\n${text}\n\`\`\`\n`
 
@@ -29,12 +29,12 @@ function projectWith(markdown: string, entry: object = {}, runbook: object = {})
   return {
     file,
     import: (heading = '', target = 'docker') =>
-      importFile(path + heading, loadProject(folder), { operator: targetNamed(target).operator }),
+      importFile(path + heading, loadProject(folder), { operator: getTarget(target).operator }),
     /** As before a run. */
     steps: () =>
       findProcedure('start-nodes', {
-        runbook: runbookOf(loadProject(folder)),
-        operator: targetNamed().operator,
+        runbook: resolveRunbook(loadProject(folder)),
+        operator: getTarget().operator,
       }).steps,
   }
 }
@@ -53,7 +53,7 @@ describe('the example of the rule', () => {
       const found = project.import().findings.filter(({ says }) => says === reason)
       const [{ entry } = {}] = found
       expect(entry).toBeDefined()
-      writeFileSync(project.file, mergeInto(readFileSync(project.file, 'utf8'), found))
+      writeFileSync(project.file, mergeProposedEntries(readFileSync(project.file, 'utf8'), found))
       expect(project.import().findings.some(({ says }) => says === reason)).toBe(entry?.isOpen)
     },
   )
@@ -183,10 +183,10 @@ describe('a line that looks like a command', () => {
     },
   )
 
-  test.each(procedureNames())('is not in a copy of the built-in %s', (name) => {
+  test.each(listProcedureNames())('is not in a copy of the built-in %s', (name) => {
     const hosts = TARGETS.map(({ operator }) => operator)
-    const operator = hosts.find((each) => whyBuiltInCannotRun(name, each) === undefined)
-    const path = builtInPath(name, operator?.platform ?? 'systemd') ?? ''
+    const operator = hosts.find((each) => findMissingPrerequisite(name, each) === undefined)
+    const path = findBuiltInPath(name, operator?.platform ?? 'systemd') ?? ''
     expect(() => findProcedure(path, { operator })).not.toThrow()
   })
 })
@@ -240,7 +240,7 @@ test('the duration of one paragraph is not that of the next', () => {
 
 test('a short entry of a procedure keeps its file when another key is added', () => {
   const entry = { keys: ['runbook', 'procedures', 'backup', 'hosts'], value: 'down' }
-  const merged = mergeInto('runbook: { procedures: { backup: DR.md } }', [
+  const merged = mergeProposedEntries('runbook: { procedures: { backup: DR.md } }', [
     { line: 1, says: 'Why', entry },
   ])
   expect(merged).toContain('# Line 1: Why')
@@ -267,7 +267,7 @@ test.each([
   ['Wait for 5 minutes.', 5],
   ['Ask a second person about `ttl=1h` and k8s.', undefined],
 ])('"%s" states %s minutes', (text, count) => {
-  expect(durationIn(text)).toBe(count && count * 60_000)
+  expect(findStepDuration(text)).toBe(count && count * 60_000)
 })
 
 test.each([
@@ -279,7 +279,7 @@ test.each([
   ['It depends on the weather. On each node:', 'kv-a.io kv-b.io'],
   ['On the bastion:', undefined],
 ])('"%s" names the nodes %s', (text, hosts) => {
-  expect(hostsIn(text, ['kv-a.io', 'kv-b.io'])).toBe(hosts)
+  expect(findNamedHosts(text, ['kv-a.io', 'kv-b.io'])).toBe(hosts)
 })
 
 test('what follows "ssh HOST" and "sudo -i" runs in that shell, until "exit"', () => {
@@ -325,7 +325,9 @@ test.each([
 test('a skipped program is not proposed as "true"', () => {
   const { findings } = projectWith(sh('helm install vault\nacme-restore now')).import()
   expect(findings).toHaveLength(2)
-  expect(parse(yamlOf(findings).join('\n'))).toEqual({ runbook: { substitutions: null } })
+  expect(parse(formatProposedEntries(findings).join('\n'))).toEqual({
+    runbook: { substitutions: null },
+  })
 })
 
 test.each(['vault operator unseal', 'vault operator unseal <key>', 'vault login <root token>'])(
@@ -364,10 +366,13 @@ test('the proposals are added to the project file, and its comments stay', () =>
   const project = projectWith(sh('sudo systemctl start vault\nvault status\nvault secrets list'))
   expect(project.steps).toThrow()
   const { findings } = project.import()
-  writeFileSync(project.file, mergeInto(`# Ours\n${readFileSync(project.file, 'utf8')}`, findings))
+  writeFileSync(
+    project.file,
+    mergeProposedEntries(`# Ours\n${readFileSync(project.file, 'utf8')}`, findings),
+  )
   const merged = readFileSync(project.file, 'utf8')
   expect(merged).toMatch(/^# Ours\n/)
-  expect(parse(merged)).toMatchObject(parse(yamlOf(findings).join('\n')))
+  expect(parse(merged)).toMatchObject(parse(formatProposedEntries(findings).join('\n')))
   expect(parse(merged).runbook).toMatchObject({ 'may-fail': { 'vault status': [2] } })
   expect(project.steps()).toMatchObject([{ host: 'down' }])
 })
@@ -376,7 +381,7 @@ test('no name of the site is copied from the procedure', () => {
   const project = projectWith(sh('curl https://kv.acme.io/v1/sys/health\naws s3 ls s3://acme/'))
   const before = readFileSync(project.file, 'utf8')
   expect(project.steps).toThrow(/# address: https:..kv.acme.io.*# location: s3:..acme/s)
-  expect(mergeInto(before, project.import().findings)).toBe(before)
+  expect(mergeProposedEntries(before, project.import().findings)).toBe(before)
 })
 
 test('key shares are proposed on each platform', () => {
@@ -387,5 +392,5 @@ test('key shares are proposed on each platform', () => {
 })
 
 test('a sentence that rules a node out does not choose it', () => {
-  expect(hostsIn('Do not run this on vault-2:', ['vault-1', 'vault-2'])).toBe('unclear')
+  expect(findNamedHosts('Do not run this on vault-2:', ['vault-1', 'vault-2'])).toBe('unclear')
 })

@@ -1,35 +1,49 @@
 import { basename, dirname, relative } from 'node:path'
-import { nearest } from '../../lib/nearest.ts'
+import { findSimilarNames } from '../../lib/nearest.ts'
 import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { builtInPaths } from '../built-in.ts'
+import { listBuiltInPaths } from '../built-in.ts'
 import { KEY_HOLDERS } from '../key-holders.ts'
-import { type Procedure, pathFromHere, readMarkdown, type Step } from '../procedure.ts'
+import { type Procedure, readMarkdown, type Step, shortenPath } from '../procedure.ts'
 import { hasLogins } from '../programs.ts'
-import { ask, type Context, distinct, type Finding, keysOf, yamlOf } from './findings.ts'
-import { findSection, listOf, type Part, readParts, type Section, sectionsOf } from './markdown.ts'
+import {
+  buildProcedureKeys,
+  deduplicateFindings,
+  formatProposedEntries,
+  type ImportContext,
+  type ImportFinding,
+  requireEntry,
+} from './findings.ts'
+import {
+  findSection,
+  formatSectionList,
+  type MarkdownPart,
+  type MarkdownSection,
+  readParts,
+  splitSections,
+} from './markdown.ts'
 import { findNeeds } from './needs.ts'
 import { isCommand, type Piece, readPieces } from './read-lines.ts'
 import { type Draft, readSteps } from './read-steps.ts'
-import { ALTERNATIVE, replacedBy } from './rules.ts'
+import { ALTERNATIVE, guessReplacedProcedure } from './rules.ts'
 
 export type Imported = {
   readonly procedure: Procedure
   /** The classified lines in file order, without code fences and empty lines. */
   readonly pieces: readonly Piece[]
-  readonly findings: readonly Finding[]
+  readonly findings: readonly ImportFinding[]
 }
 
 /**
  * Reads a procedure from free-form Markdown, and accounts for each of its lines. No command is changed.
  * @throws {WrongInput} when the file or the heading does not exist
  */
-export function importProcedure(context: Context): Imported {
+export function importProcedure(context: ImportContext): Imported {
   const { path, heading, lines, steps: entries } = context.source
   const { title, parts } = findSection(path, readParts(readMarkdown(path)), heading)
   const pieces = readPieces(parts, lines)
   const drafts = readSteps(pieces, context.runbook)
-  const steps = drafts.map((draft, i) => withEntries(draft, i + 1, context))
+  const steps = drafts.map((draft, i) => applyStepEntries(draft, i + 1, context))
   const titles = steps.map((step) => step.title)
   const findings = [
     ...findUnaccounted(pieces, context),
@@ -42,33 +56,36 @@ export function importProcedure(context: Context): Imported {
     findings.push({ line: 1, says: `"${title}" has no commands`, stops: true })
   else if (steps.every(({ blocks }) => blocks.join('').trim() === '')) {
     const says = `the procedure has no commands; name those that do "${first.title}"`
-    const keys = keysOf(context, 'steps', first.title)
-    findings.unshift(...ask(first.line, says, keys, { commands: 'COMMANDS' }))
+    const keys = buildProcedureKeys(context, 'steps', first.title)
+    findings.unshift(...requireEntry(first.line, says, keys, { commands: 'COMMANDS' }))
   }
-  const name = pathFromHere(path)
+  const name = shortenPath(path)
   return {
     procedure: { path, name, origin: 'user', title, isFreeForm: true, before: [], steps },
     pieces,
-    findings: distinct(findings).toSorted((a, b) => a.line - b.line),
+    findings: deduplicateFindings(findings).toSorted((a, b) => a.line - b.line),
   }
 }
 
 /** Proposes the `file` entry, which names the file and the section of a procedure. */
-export function fileEntryOf(context: Context, says: string, line = 1): Finding {
+export function proposeFileEntry(context: ImportContext, says: string, line = 1): ImportFinding {
   const { source, runbook } = context
   const file = relative(runbook.folder ?? dirname(runbook.project), source.path)
   const value = [file, source.heading ?? []].flat().join('#')
-  return { line, says, entry: { keys: keysOf(context, 'file'), value } }
+  return { line, says, entry: { keys: buildProcedureKeys(context, 'file'), value } }
 }
 
 /** @throws {WrongInput} if any finding blocks the run, with its location and proposed entry */
-export function refuseToRun(findings: readonly Finding[], context: Context): void {
+export function refuseToRun(findings: readonly ImportFinding[], context: ImportContext): void {
   const stopping = findings.filter(({ stops }) => stops)
   if (stopping.length === 0) return
   const { source, runbook, name } = context
   const places = stopping.map(({ line, says }) => `${basename(source.path)}:${line}: ${says}`)
   const isOwn = stopping.some(({ entry }) => entry?.keys[1] === 'procedures')
-  const yaml = yamlOf([...(isOwn ? [fileEntryOf(context, '')] : []), ...stopping])
+  const yaml = formatProposedEntries([
+    ...(isOwn ? [proposeFileEntry(context, '')] : []),
+    ...stopping,
+  ])
   const advice = [
     ...(isOwn && name === undefined
       ? ['NAME is the procedure that this file replaces. Run it by that name.']
@@ -76,25 +93,28 @@ export function refuseToRun(findings: readonly Finding[], context: Context): voi
     `Add this to ${runbook.project}. Commented-out entries need a value from you.`,
     ...yaml.filter((line) => !/^ *# Line /.test(line)),
   ]
-  const reference = [pathFromHere(source.path), source.heading ?? []].flat().join('#')
+  const reference = [shortenPath(source.path), source.heading ?? []].flat().join('#')
   const more = `./drill runbook import ${JSON.stringify(reference)} shows how each line is read.`
   throw new WrongInput([...places, ...(yaml.length > 0 ? advice : []), more].join('\n'))
 }
 
 /** Returns the sections that contain commands. */
-export function proceduresIn(parts: readonly Part[]): readonly Section[] {
+export function findCommandSections(parts: readonly MarkdownPart[]): readonly MarkdownSection[] {
   const pieces = readPieces(parts).filter(({ kind }) => /command|not understood/.test(kind))
-  return sectionsOf(parts).filter((each) => pieces.some(({ part }) => each.parts.includes(part)))
+  return splitSections(parts).filter((each) => pieces.some(({ part }) => each.parts.includes(part)))
 }
 
 /**
  * Returns the sections to choose from if a file may hold several procedures, or else an empty list.
  * Sections count as steps of one procedure only if the file is named after it, such as `backup.md`.
  */
-export function rivalsIn(path: string, name: string | undefined): readonly Section[] {
-  const all = proceduresIn(readParts(readMarkdown(path)))
+export function findCandidateSections(
+  path: string,
+  name: string | undefined,
+): readonly MarkdownSection[] {
+  const all = findCommandSections(readParts(readMarkdown(path)))
   const leaves = all.filter(({ parts }, i) => !parts.some((part) => part === all[i + 1]?.parts[0]))
-  const jobs = leaves.map(({ title }) => replacedBy(title))
+  const jobs = leaves.map(({ title }) => guessReplacedProcedure(title))
   const isMixed =
     all.slice(1).some(({ title }) => ALTERNATIVE.test(title)) ||
     (jobs.includes('backup') && jobs.includes('restore-cluster'))
@@ -102,12 +122,12 @@ export function rivalsIn(path: string, name: string | undefined): readonly Secti
 }
 
 /** @throws {WrongInput} if the file may hold several procedures and no section was chosen */
-export function requireSection({ source: { path, heading }, name }: Context): void {
-  const rivals = heading === undefined ? rivalsIn(path, name) : []
+export function requireSection({ source: { path, heading }, name }: ImportContext): void {
+  const rivals = heading === undefined ? findCandidateSections(path, name) : []
   if (rivals.length === 0) return
   const file = basename(path)
   throw new WrongInput(
-    `${pathFromHere(path)} may have several procedures: ${listOf(rivals)}\nChoose one with "${file}#TITLE". If all are steps of one procedure, write "${file}#*".`,
+    `${shortenPath(path)} may have several procedures: ${formatSectionList(rivals)}\nChoose one with "${file}#TITLE". If all are steps of one procedure, write "${file}#*".`,
   )
 }
 
@@ -116,14 +136,17 @@ export function requireSection({ source: { path, heading }, name }: Context): vo
  * Text that the built-in procedure of the same name also has is exempt.
  * @throws {WrongInput} for such a command in "Before you start" or "Procedure"
  */
-export function checkBuiltInFormat({ path, before, steps }: Procedure, context: Context): void {
-  const ours = builtInPaths(basename(path, '.md'))
+export function checkBuiltInFormat(
+  { path, before, steps }: Procedure,
+  context: ImportContext,
+): void {
+  const ours = listBuiltInPaths(basename(path, '.md'))
     .map((own) => readMarkdown(own))
     .join('\n')
   const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map((block) =>
     block.replaceAll(/\s/g, ''),
   )
-  const parts = sectionsOf(readParts(readMarkdown(path)))
+  const parts = splitSections(readParts(readMarkdown(path)))
     .filter(({ title }) => title === 'Before you start' || title === 'Procedure')
     .flatMap((section) => section.parts)
     .filter(
@@ -146,12 +169,20 @@ export function checkBuiltInFormat({ path, before, steps }: Procedure, context: 
 }
 
 /** Reports lines that are not understood, and `lines` entries that match no line. */
-function findUnaccounted(pieces: readonly Piece[], context: Context): readonly Finding[] {
+function findUnaccounted(
+  pieces: readonly Piece[],
+  context: ImportContext,
+): readonly ImportFinding[] {
   const keys = pieces.map(({ key }) => key)
   const unknown = pieces.flatMap(({ kind, line, key, reason }) => {
     if (kind !== 'not understood') return []
     const says = `not understood: ${key} (${reason})`
-    return ask(line, says, keysOf(context, 'lines', key), 'run | output | prose | skip')
+    return requireEntry(
+      line,
+      says,
+      buildProcedureKeys(context, 'lines', key),
+      'run | output | prose | skip',
+    )
   })
   return [...unknown, ...findUnused('lines', context.source.lines, keys, context)]
 }
@@ -160,19 +191,19 @@ function findUnused(
   kind: 'lines' | 'steps',
   entries: object | undefined,
   valid: readonly string[],
-  context: Context,
-): readonly Finding[] {
+  context: ImportContext,
+): readonly ImportFinding[] {
   return Object.keys(entries ?? {}).flatMap((key) => {
     if (valid.includes(key)) return []
-    const [near] = nearest(key, valid)
-    const place = context.runbook.placeOf(keysOf(context, kind, key))
+    const [near] = findSimilarNames(key, valid)
+    const place = context.runbook.placeOf(buildProcedureKeys(context, kind, key))
     const says = `${place} matches nothing here; ${near ? `did you mean "${near}"?` : 'remove it'}`
     return { line: 1, says, stops: true }
   })
 }
 
 /** Applies the project's `hosts`, `commands` and `takes` entries to a step. */
-function withEntries(draft: Draft, number: number, { source, operator }: Context): Step {
+function applyStepEntries(draft: Draft, number: number, { source, operator }: ImportContext): Step {
   const { pieces, host: named, ...step } = draft
   const isManual = step.blocks.length === 0
   const usual = named === 'unclear' ? (source.hosts ?? named) : (named ?? source.hosts)
@@ -196,10 +227,10 @@ function withEntries(draft: Draft, number: number, { source, operator }: Context
 }
 
 /** Reports an entry that does not fit the step, a missing duration, or unclear hosts. */
-function checkStep(step: Step, context: Context): readonly Finding[] {
+function checkStep(step: Step, context: ImportContext): readonly ImportFinding[] {
   const { title, line } = step
   const { hosts, takesMs } = context.source.steps?.[title] ?? {}
-  const keys = keysOf(context, 'steps', title)
+  const keys = buildProcedureKeys(context, 'steps', title)
   const isManual = step.blocks.length === 0
   if ((isManual ? hosts : takesMs) !== undefined) {
     const why = isManual
@@ -209,7 +240,7 @@ function checkStep(step: Step, context: Context): readonly Finding[] {
   }
   if (step.host === 'unclear') {
     const says = `it is unclear on which nodes "${title}" runs; name them, or "down", "survivor" or "operator"`
-    return ask(line, says, keys, { hosts: 'NODES' })
+    return requireEntry(line, says, keys, { hosts: 'NODES' })
   }
   if (!isManual || step.minutes !== undefined) return []
   const says = `the manual step "${title}" has no duration. If the step precedes the recovery, the RTO is inconclusive. Write 0 if the step needs no action`

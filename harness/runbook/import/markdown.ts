@@ -1,11 +1,11 @@
-import { nearest } from '../../lib/nearest.ts'
+import { findSimilarNames } from '../../lib/nearest.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
 /**
  * A heading, a code block, a paragraph or a list item. A Markdown library would not do: it loses line
  * numbers, and does not know the indented notes of MkDocs.
  */
-export type Part = {
+export type MarkdownPart = {
   readonly type: 'heading' | 'code' | 'paragraph' | 'bullet' | 'numbered'
   /** The number of the part's first line, from 1. A code block starts after its fence. */
   readonly line: number
@@ -18,7 +18,7 @@ export type Part = {
 }
 
 /** A heading with all that is below it, subsections included. */
-export type Section = { readonly title: string; readonly parts: readonly Part[] }
+export type MarkdownSection = { readonly title: string; readonly parts: readonly MarkdownPart[] }
 
 const FENCE = /^([>\s]*(?:(?:[-*+]|\d+[.)]) +)?)(`{3,}|~{3,})[\s{.]*([\w-]*)[^`]*$/
 const MARKER = /^\s*(?:(?<bullet>[-*+])|(?<number>\d+[.)])|!!!|\?\?\?\+?|===) +/
@@ -27,17 +27,17 @@ const BOLD_TITLE = /^(\*\*|__)(?!(?:note|warning|important|example|expected|outp
 const HIDDEN = /^---\n(?:(?:[\w-]+:|[ -]) ?[^`\n]*\n)+?---(?=\n)|(?<=^|\n)<!--[\s\S]*?-->/g
 
 /** Splits Markdown into parts, dropping empty lines and pure markup. */
-export function readParts(markdown: string): readonly Part[] {
+export function readParts(markdown: string): readonly MarkdownPart[] {
   const lines = markdown.split('\n')
   const visible = markdown.replaceAll(HIDDEN, (text) => text.replaceAll(/.+/g, '')).split('\n')
-  const parts: Part[] = []
+  const parts: MarkdownPart[] = []
   let margin = 0 // where the text of the current list item begins
   for (let i = 0; i < lines.length; i++) {
     const text = (visible[i] ?? '').replace(/^(\s*> ?)+/, '').replace(/^\t/, '    ')
     const depth = text.search(/\S/)
     if (depth === -1) continue
     const last = parts.at(-1)
-    const open = last?.type !== 'code' && last?.type !== 'heading' && endOf(last) === i
+    const open = last?.type !== 'code' && last?.type !== 'heading' && getLastLine(last) === i
     const [, before = '', fence, language = ''] = FENCE.exec(visible[i] ?? '') ?? []
     const [, hashes, title = ''] = /^ {0,3}(#{1,6}) +(.*?)[ #]*$/.exec(text) ?? []
     const [, , bold] = (!open && BOLD_TITLE.exec(text.trimEnd())) || []
@@ -89,10 +89,10 @@ export function readParts(markdown: string): readonly Part[] {
 }
 
 /** Returns the number of a part's last line. */
-const endOf = (part?: Part): number => (part ? part.line + part.lines.length - 1 : -1)
+const getLastLine = (part?: MarkdownPart): number => (part ? part.line + part.lines.length - 1 : -1)
 
 /** Returns a part's text on one line, without emphasis, links or a final colon. */
-export const titleOf = ({ lines }: Pick<Part, 'lines'>): string =>
+export const toPlainText = ({ lines }: Pick<MarkdownPart, 'lines'>): string =>
   lines
     .join(' ')
     .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1')
@@ -100,13 +100,13 @@ export const titleOf = ({ lines }: Pick<Part, 'lines'>): string =>
     .replaceAll(/^[#=\s]+|[=:\s]+$/g, '')
 
 /** Returns a section for each heading and each bold title. */
-export const sectionsOf = (parts: readonly Part[]): readonly Section[] =>
+export const splitSections = (parts: readonly MarkdownPart[]): readonly MarkdownSection[] =>
   parts.flatMap((heading, i) => {
     if (heading.type !== 'heading') return []
     const end = parts.findIndex(({ type, depth }, j) => {
       return j > i && type === 'heading' && depth <= heading.depth
     })
-    return { title: titleOf(heading), parts: parts.slice(i, end === -1 ? undefined : end) }
+    return { title: toPlainText(heading), parts: parts.slice(i, end === -1 ? undefined : end) }
   })
 
 /**
@@ -114,22 +114,28 @@ export const sectionsOf = (parts: readonly Part[]): readonly Section[] =>
  * @param reference a title, a unique part of a title, `Parent#Child`, or `*` for the whole file
  * @throws {WrongInput} with the candidate titles, if none or several match
  */
-export function findSection(path: string, parts: readonly Part[], reference = '*'): Section {
-  let chosen: Section = { title: sectionsOf(parts)[0]?.title ?? path, parts }
+export function findSection(
+  path: string,
+  parts: readonly MarkdownPart[],
+  reference = '*',
+): MarkdownSection {
+  let chosen: MarkdownSection = { title: splitSections(parts)[0]?.title ?? path, parts }
   for (const wanted of reference === '*' ? [] : reference.split(/(?<=\S)#/)) {
-    const all = sectionsOf(chosen.parts)
-    const exact = all.filter(({ title }) => title === titleOf({ lines: [wanted] }))
+    const all = splitSections(chosen.parts)
+    const exact = all.filter(({ title }) => title === toPlainText({ lines: [wanted] }))
     const found = exact.length > 0 ? exact : all.filter(({ title }) => title.includes(wanted))
     if (found.length > 1) {
       const advice = 'write the whole title, or PARENT#TITLE'
-      throw new WrongInput(`${path} has several headings "${wanted}"; ${advice}: ${listOf(found)}`)
+      throw new WrongInput(
+        `${path} has several headings "${wanted}"; ${advice}: ${formatSectionList(found)}`,
+      )
     }
     if (found[0] === undefined) {
-      const [near] = nearest(
+      const [near] = findSimilarNames(
         wanted,
         all.map(({ title }) => title),
       )
-      const advice = `${near ? `Did you mean "${near}"? ` : ''}It has: ${listOf(all) || 'none'}`
+      const advice = `${near ? `Did you mean "${near}"? ` : ''}It has: ${formatSectionList(all) || 'none'}`
       throw new WrongInput(`${path} has no heading "${wanted}". ${advice}`)
     }
     chosen = found[0]
@@ -138,5 +144,5 @@ export function findSection(path: string, parts: readonly Part[], reference = '*
 }
 
 /** Formats sections for a message: `"Restore" (line 3), "Verify" (line 9)`. */
-export const listOf = (sections: readonly Section[]): string =>
+export const formatSectionList = (sections: readonly MarkdownSection[]): string =>
   sections.map(({ title, parts }) => `"${title}" (line ${parts[0]?.line})`).join(', ')

@@ -1,26 +1,31 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { replicaOf } from '../../cluster/aws/aws.ts'
-import { addressesOf } from '../../cluster/host-names.ts'
-import { innermost, readBash, type ShellCommand, type Variable } from '../bash.ts'
-import { procedureNames } from '../built-in.ts'
+import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
+import { listSandboxAddresses } from '../../cluster/host-names.ts'
+import { readBash, type ShellCommand, unwrapCommand, type Variable } from '../bash.ts'
+import { listProcedureNames } from '../built-in.ts'
 import { ENVIRONMENT } from '../lint.ts'
 import type { Step } from '../procedure.ts'
-import { hasLogins, otherPlatformOf, PROGRAMS } from '../programs.ts'
+import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
-import { ask, type Context, type Finding, keysOf } from './findings.ts'
-import { withoutPlaceholders } from './read-lines.ts'
+import {
+  buildProcedureKeys,
+  type ImportContext,
+  type ImportFinding,
+  requireEntry,
+} from './findings.ts'
+import { replacePlaceholders } from './read-lines.ts'
 import { PLACEHOLDER } from './rules.ts'
 
 /** A command after substitution. `all` is its command line, with known variables expanded. */
-export type Call = ShellCommand & { readonly step: Step; readonly all: string }
+export type ExpandedCommand = ShellCommand & { readonly step: Step; readonly all: string }
 
 /** Parses the steps after substitution. Each is padded so that line numbers match the file. */
-export function readCalls(steps: readonly Step[], { runbook }: Context) {
+export function readCalls(steps: readonly Step[], { runbook }: ImportContext) {
   const scripts = steps.map((step) => {
     const { executed } = applySubstitutions(step.blocks.join('\n'), runbook.substitutions)
     const text = '\n'.repeat(step.line - 1) + executed
-    return { step, text, ...readBash(withoutPlaceholders(text)) }
+    return { step, text, ...readBash(replacePlaceholders(text)) }
   })
   const given = Object.entries(runbook.shell.environment)
   const variables = [
@@ -28,7 +33,7 @@ export function readCalls(steps: readonly Step[], { runbook }: Context) {
     ...scripts.flatMap(({ assigned }) => assigned),
   ]
   const calls = scripts.flatMap(({ step, commands }) =>
-    commands.flatMap(innermost).flatMap((command): readonly Call[] => {
+    commands.flatMap(unwrapCommand).flatMap((command): readonly ExpandedCommand[] => {
       const known = variables.filter(({ line }) => line <= command.line)
       const texts = known.reduceRight(expand, [[command.name, ...command.words].join(' ')])
       return texts.map((all) => ({ ...command, step, all }))
@@ -50,12 +55,15 @@ function expand(
 }
 
 /** Reports the values, variables, programs, scripts, secrets and names that the sandbox lacks. */
-export function findNeeds(steps: readonly Step[], context: Context): readonly Finding[] {
+export function findNeeds(
+  steps: readonly Step[],
+  context: ImportContext,
+): readonly ImportFinding[] {
   const { scripts, variables, calls } = readCalls(steps, context)
   const { isReal } = context.operator
   const inherited = isReal ? Object.keys(process.env) : []
   const known = [...ENVIRONMENT, ...inherited, ...variables.map(({ name }) => name)]
-  const ofScripts = scripts.flatMap(({ text, problem, used }): readonly Finding[] => {
+  const ofScripts = scripts.flatMap(({ text, problem, used }): readonly ImportFinding[] => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
     const placeholders = lines.flatMap((each, i) =>
       [...each.matchAll(PLACEHOLDER)].flatMap(([found]) =>
@@ -69,25 +77,28 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
     const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
-  if (isReal) return ofScripts.map(({ entry, ...finding }) => withWayOut(finding, entry))
+  if (isReal) return ofScripts.map(({ entry, ...finding }) => addLiveHint(finding, entry))
   const text = scripts.map((script) => script.text).join('\n')
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
-    .flatMap((call) => findProgram(call, text, context))
+    .flatMap((call) => checkProgram(call, text, context))
   // Check names only if the procedure replaces a built-in one. Others may run on a real snapshot.
-  const inSandbox = procedureNames().includes(context.name ?? '') ? calls : []
+  const inSandbox = listProcedureNames().includes(context.name ?? '') ? calls : []
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
   const ofNames = inSandbox.flatMap((call, i) => [
-    ...findSecret(call, calls.slice(0, i), context),
-    ...findBucket(call, context),
-    ...findAddress(call, context),
-    ...(hasAddress ? [] : findNode(call, context)),
+    ...checkSecret(call, calls.slice(0, i), context),
+    ...checkBucket(call, context),
+    ...checkAddress(call, context),
+    ...(hasAddress ? [] : checkUnsealHost(call, context)),
   ])
   return [...ofScripts, ...ofPrograms, ...ofNames]
 }
 
 /** Replaces a proposed entry, which applies only to the sandbox, with a hint for a live cluster. */
-function withWayOut({ says, ...finding }: Finding, entry: Finding['entry']): Finding {
+function addLiveHint(
+  { says, ...finding }: ImportFinding,
+  entry: ImportFinding['entry'],
+): ImportFinding {
   if (entry === undefined) return { says, ...finding }
   const [lacks] = says.split('. ')
   const key = entry.keys.slice(0, 2).join('.')
@@ -99,18 +110,18 @@ function askForValue(text: string, line: number, key: 'substitutions' | 'environ
   const keys = ['runbook', key, text]
   const lacks = key === 'environment' ? `$${text} is not set` : `${text} has no value`
   if (!/token|key|share/i.test(text) || /kms|aws|s3/i.test(text))
-    return ask(line, lacks, keys, 'VALUE')
+    return requireEntry(line, lacks, keys, 'VALUE')
   const name = /token/i.test(text) ? 'root-token' : 'next-key-share'
   const made = name.replace(/root|key/, 'new-$&')
   const says = `${lacks}. Use ${name} for the original cluster, or ${made} after the procedure's own "init"`
-  return ask(line, says, keys, `$(drill-secret ${name})`)
+  return requireEntry(line, says, keys, `$(drill-secret ${name})`)
 }
 
 /** Reports a program or script that the sandbox lacks. `procedure` is the text of all steps. */
-function findProgram(
-  { name, words, line, text }: Call,
+function checkProgram(
+  { name, words, line, text }: ExpandedCommand,
   procedure: string,
-  { source, operator }: Context,
+  { source, operator }: ImportContext,
 ) {
   const [script = name] = /^(bash|sh|source|\.|python3)$/.test(name) ? words.slice(0, 1) : []
   if (/[$`]|^-/.test(script) || (/^kubectl /.test(text) && name !== 'kubectl')) return []
@@ -122,19 +133,23 @@ function findProgram(
     const makes = new RegExp(`(>|\\b(tee|cp|mv|cd|install|-o)\\b.*) ?\\S*${RegExp.escape(file)}`)
     if (isBeside || makes.test(procedure) || PROGRAMS.has(file)) return []
     const says = `there is no script ${script}. Files beside the procedure are in ~/runbook`
-    return ask(line, says, ['runbook', 'substitutions', script], `~/runbook/${file}`)
+    return requireEntry(line, says, ['runbook', 'substitutions', script], `~/runbook/${file}`)
   }
-  const other = otherPlatformOf(name, operator)
+  const other = findOtherPlatform(name, operator)
   if (PROGRAMS.has(name) && other === undefined) return []
   const there = other ? `. A target with ${other} has it; choose one with --on` : ''
   const says = `the sandbox has no "${name}"${there}`
-  return ask(line, says, ['runbook', 'substitutions', text], 'COMMAND')
+  return requireEntry(line, says, ['runbook', 'substitutions', text], 'COMMAND')
 }
 
 const KV =
   /^(?:vault|bao) kv (get|put)(?: -(?:(?:mount|field|format|version) \S+|\S+))* ([\w@./-]+)(?: |$)/
 
-function findSecret({ all, line }: Call, earlier: readonly Call[], { runbook }: Context) {
+function checkSecret(
+  { all, line }: ExpandedCommand,
+  earlier: readonly ExpandedCommand[],
+  { runbook }: ImportContext,
+) {
   const [, verb, name = ''] = KV.exec(all) ?? []
   const [, mount] = / -mount[= ](\S+)/.exec(all) ?? []
   const path = mount ? `${mount}/${name}` : name
@@ -144,26 +159,27 @@ function findSecret({ all, line }: Call, earlier: readonly Call[], { runbook }: 
   if (verb !== 'get' || isWritten || Object.hasOwn(runbook.seeded, path)) return []
   const [, field = 'value'] = /-field[= ](\S+)/.exec(all) ?? []
   const says = `the sandbox has no secret ${path}. Add it if your cluster has it`
-  return ask(line, says, ['server', 'secrets', path], { [field]: 'test' })
+  return requireEntry(line, says, ['server', 'secrets', path], { [field]: 'test' })
 }
 
-function findBucket({ all, line }: Call, { runbook: { names } }: Context) {
+function checkBucket({ all, line }: ExpandedCommand, { runbook: { names } }: ImportContext) {
   const [, bucket] =
     /(?:s3:\/\/|--bucket[= ]|^aws s3 ls )([a-z\d][a-z\d.-]+)(?:[/ ]|$)/.exec(all) ?? []
-  if (bucket === undefined || [names.bucket, replicaOf(names.bucket)].includes(bucket)) return []
+  if (bucket === undefined || [names.bucket, nameReplicaBucket(names.bucket)].includes(bucket))
+    return []
   const says = `the project's bucket is ${names.bucket}, not ${bucket}. Check which one is right`
-  return ask(line, says, ['backups', 'location'], `s3://${bucket}/`)
+  return requireEntry(line, says, ['backups', 'location'], `s3://${bucket}/`)
 }
 
 const VAULT_URL =
   /(?<=_ADDR=|-address[= ]|join )https?:\/\/([\w.-]+)(:\d+)?(?![\w.:$-])|https?:\/\/([\w.-]+)(:\d+)?(?=\/v1\b)/g
 
 /** Reports Vault URLs with an unknown host, unless the platform names the nodes (Kubernetes). */
-const findAddress = ({ all, line }: Call, { runbook, operator }: Context) =>
+const checkAddress = ({ all, line }: ExpandedCommand, { runbook, operator }: ImportContext) =>
   [...all.matchAll(VAULT_URL)].flatMap(([url]) => {
     const { hostname = '' } = URL.parse(url) ?? {}
-    if (!hasLogins(operator) || addressesOf(runbook.names).includes(hostname)) return []
-    return ask(
+    if (!hasLogins(operator) || listSandboxAddresses(runbook.names).includes(hostname)) return []
+    return requireEntry(
       line,
       `${hostname} is neither in site.hosts nor site.address`,
       ['site', 'address'],
@@ -172,7 +188,7 @@ const findAddress = ({ all, line }: Call, { runbook, operator }: Context) =>
   })
 
 /** Reports an unseal command that names no node: the load balancer skips sealed nodes. */
-function findNode({ all, line, host, step }: Call, context: Context) {
+function checkUnsealHost({ all, line, host, step }: ExpandedCommand, context: ImportContext) {
   const { source, operator } = context
   const isDeclared = host ?? step.host ?? source.steps?.[step.title]?.hosts ?? source.hosts
   if (
@@ -183,5 +199,5 @@ function findNode({ all, line, host, step }: Call, context: Context) {
     return []
   const says =
     'the procedure does not say which nodes it unseals. Use "down" for all unavailable nodes'
-  return ask(line, says, keysOf(context, 'hosts'), 'down')
+  return requireEntry(line, says, buildProcedureKeys(context, 'hosts'), 'down')
 }

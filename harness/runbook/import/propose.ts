@@ -1,7 +1,7 @@
 import type { Project } from '../../project/project.ts'
 import type { Step } from '../procedure.ts'
-import { type Context, type Finding, keysOf } from './findings.ts'
-import { type Call, readCalls } from './needs.ts'
+import { buildProcedureKeys, type ImportContext, type ImportFinding } from './findings.ts'
+import { type ExpandedCommand, readCalls } from './needs.ts'
 
 /** A rule that proposes a project-file entry for matching commands. */
 type Proposal = {
@@ -92,9 +92,9 @@ export const PROPOSALS: readonly Proposal[] = [
 /** Proposes optional entries that a run probably needs and the project does not have yet. */
 export function propose(
   steps: readonly Step[],
-  context: Context,
+  context: ImportContext,
   project: Project,
-): readonly Finding[] {
+): readonly ImportFinding[] {
   const { calls } = readCalls(steps, context)
   const findings = calls.flatMap(({ all, text, line }) =>
     PROPOSALS.flatMap(({ pattern, reason, entry: [keys, value], isOpen = false }) => {
@@ -111,16 +111,19 @@ export function propose(
     }),
   )
   return [...findings, ...proposeHosts(calls, context), ...proposeLogin(calls, context)].filter(
-    ({ entry }) => entry === undefined || !isIn(project, entry.keys, entry.value),
+    ({ entry }) => entry === undefined || !isDeclaredByProject(project, entry.keys, entry.value),
   )
 }
 
-function isIn(project: Project, keys: readonly string[], value: unknown): boolean {
+function isDeclaredByProject(project: Project, keys: readonly string[], value: unknown): boolean {
   const own = keys.reduce<unknown>((parent, key) => Object(parent)[key], project)
   return keys[0] === 'runbook' ? Boolean(own) : own === value
 }
 
-const proposeHosts = (calls: readonly Call[], context: Context): readonly Finding[] =>
+const proposeHosts = (
+  calls: readonly ExpandedCommand[],
+  context: ImportContext,
+): readonly ImportFinding[] =>
   calls.flatMap(({ name, host, step, line }) => {
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
     const says = `"${name}" runs on a node, and the text names none. Use "down" for all unavailable nodes, or "survivor" for one remaining node; the drill then finds them for the operator`
@@ -128,14 +131,17 @@ const proposeHosts = (calls: readonly Call[], context: Context): readonly Findin
     // nodes.
     const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
     const value = isOpen ? 'NODES' : 'down'
-    return { line, says, entry: { keys: keysOf(context, 'hosts'), value, isOpen } }
+    return { line, says, entry: { keys: buildProcedureKeys(context, 'hosts'), value, isOpen } }
   })
 
 const NEEDS_TOKEN =
   /^(vault|bao) (?!status|version|server|login|operator (init|unseal|rekey|generate-root|raft (join|snapshot inspect)))/
 
 /** Proposes a login if a command needs a token before the procedure has obtained one. */
-function proposeLogin(calls: readonly Call[], { runbook }: Context): readonly Finding[] {
+function proposeLogin(
+  calls: readonly ExpandedCommand[],
+  { runbook }: ImportContext,
+): readonly ImportFinding[] {
   const first = calls.find(
     ({ all, text }) => NEEDS_TOKEN.test(all) || /^(vault|bao) login|_TOKEN=/.test(`${all} ${text}`),
   )

@@ -1,18 +1,18 @@
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash } from '../bash.ts'
-import { type Part, titleOf } from './markdown.ts'
+import { type MarkdownPart, toPlainText } from './markdown.ts'
 import * as rules from './rules.ts'
 
 /** The unit that the importer classifies: a shell statement, any other line, or inline code. */
 export type Piece = {
-  readonly part: Part
+  readonly part: MarkdownPart
   /** The number of the piece's first line in the file. */
   readonly line: number
   /** The text as written, without prompts. A statement may span several lines. */
   readonly text: string
   /** The key that identifies the piece under `lines` in the project file. */
   readonly key: string
-  readonly kind: rules.Kind
+  readonly kind: rules.LineKind
   /** The name of the rule that classified the piece, or `project` for an entry in `lines`. */
   readonly rule: string
   readonly reason: string
@@ -25,7 +25,10 @@ type Entries = NonNullable<UserProcedure['lines']>
 const DECLARED = { run: 'command', output: 'output', prose: 'prose', skip: 'skipped' } as const
 
 /** Classifies each line of these parts. The project's entries override the rules. */
-export function readPieces(parts: readonly Part[], entries: Entries = {}): readonly Piece[] {
+export function readPieces(
+  parts: readonly MarkdownPart[],
+  entries: Entries = {},
+): readonly Piece[] {
   const found = parts.flatMap((part, i) => {
     if (part.type === 'code') return readCode(part)
     return readText(part, isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text')
@@ -53,19 +56,28 @@ export function readPieces(parts: readonly Part[], entries: Entries = {}): reado
 export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
 
 /** Whether text clearly asks for no action of its own. All other text is a manual step. */
-function isCaption(part: Part, before: readonly Part[], next?: Part): boolean {
-  const text = titleOf(part)
+function isCaption(
+  part: MarkdownPart,
+  before: readonly MarkdownPart[],
+  next?: MarkdownPart,
+): boolean {
+  const text = toPlainText(part)
   if (part.type === 'heading') return true
   if (rules.TIME.test(text)) return false
   const heading = before.findLast(({ type }) => type === 'heading')
-  if (heading && rules.REFERENCE.test(titleOf(heading))) return true
+  if (heading && rules.REFERENCE.test(toPlainText(heading))) return true
   const leads = part.type === 'numbered' || /:\W*$/.test(part.lines.join(' '))
   if (!leads || next?.type !== 'code' || !rules.CAPTION.test(text)) return false
   const hasCommands = readCode(next).some(({ kind }) => /command|not understood/.test(kind))
   return hasCommands || rules.OUTPUT_CAPTION.test(text)
 }
 
-function decide(part: Part, line: number, text: string, place: rules.Place): Piece {
+function classifyLine(
+  part: MarkdownPart,
+  line: number,
+  text: string,
+  place: rules.LineContext,
+): Piece {
   const [key = ''] = text.trim().split('\n')
   const rule = rules.LINE_RULES.find(({ places, test }) => {
     return (places?.includes(place) ?? true) && (test?.(key) ?? true)
@@ -74,30 +86,35 @@ function decide(part: Part, line: number, text: string, place: rules.Place): Pie
   return { part, line, text, key, kind: rule.kind, rule: rule.name, reason: rule.reason }
 }
 
-function readText(part: Part, place: rules.Place): readonly Piece[] {
+function readText(part: MarkdownPart, place: rules.LineContext): readonly Piece[] {
   const text = part.lines.join('\n')
   const sentences = part.lines.map((each, i) => {
-    return decide(part, part.line + i, each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, ''), place)
+    return classifyLine(
+      part,
+      part.line + i,
+      each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, ''),
+      place,
+    )
   })
   const spans = [...text.matchAll(/(`+)([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
     const code = (match[2] ?? match[3] ?? '').replaceAll('\n', ' ').trim().replace(/^\$ /, '')
     const line = part.line + text.slice(0, match.index).split('\n').length - 1
-    return { ...decide(part, line, code, 'span'), key: `\`${code}\`` }
+    return { ...classifyLine(part, line, code, 'span'), key: `\`${code}\`` }
   })
   return [...sentences, ...spans.filter(({ kind }) => kind !== 'prose')].toSorted(
     (a, b) => a.line - b.line,
   )
 }
 
-function readCode(part: Part): readonly Piece[] {
-  const own = placeOfBlock(part)
+function readCode(part: MarkdownPart): readonly Piece[] {
+  const own = classifyBlock(part)
   const prompt = own === 'mixed' ? rules.PROMPT : undefined
   const pieces: Piece[] = []
   for (let i = 0; i < part.lines.length; i++) {
     const [first = '', ...rest] = part.lines.slice(i)
     if (first.trim() === '') continue
     const match = prompt?.exec(first)
-    const piece = decide(
+    const piece = classifyLine(
       part,
       part.line + i,
       first.slice(match?.[0].length),
@@ -105,15 +122,15 @@ function readCode(part: Part): readonly Piece[] {
     )
     const more = match ? rest.map((each) => each.replace(/^>( |$)/, '')) : rest
     const mayRun = piece.kind === 'command' || piece.kind === 'not understood'
-    const lines = mayRun ? statementOf(piece.text, more, prompt) : [piece.text]
+    const lines = mayRun ? readStatement(piece.text, more, prompt) : [piece.text]
     pieces.push({ ...piece, text: lines.join('\n'), promptHost: match?.groups?.host })
     i += lines.length - 1
   }
   return pieces
 }
 
-function placeOfBlock({ language = '', lines }: Part): rules.Place {
-  const place = rules.placeOf(language)
+function classifyBlock({ language = '', lines }: MarkdownPart): rules.LineContext {
+  const place = rules.classifyLanguage(language)
   if (place !== 'script' && place !== 'plain') return place
   // Ignore prompts after the start of a here-document, where they may be file content.
   const first = lines.find((line) => rules.PROMPT.test(line) || /<<-?\s*['"]?\w/.test(line))
@@ -123,7 +140,7 @@ function placeOfBlock({ language = '', lines }: Part): rules.Place {
 }
 
 /** Returns the lines of the statement that `first` begins, or only `first` if it is unterminated. */
-function statementOf(first: string, rest: readonly string[], prompt?: RegExp): readonly string[] {
+function readStatement(first: string, rest: readonly string[], prompt?: RegExp): readonly string[] {
   const lines = [first]
   for (const next of rest) {
     if (isComplete(lines) || prompt?.test(next)) break
@@ -133,10 +150,10 @@ function statementOf(first: string, rest: readonly string[], prompt?: RegExp): r
 }
 
 function isComplete(lines: readonly string[]): boolean {
-  const text = withoutPlaceholders(lines.join('\n'))
+  const text = replacePlaceholders(lines.join('\n'))
   return !/\\$|^[^#]*(&&|\|)\s*$/.test(lines.at(-1) ?? '') && readBash(text).problem === undefined
 }
 
 /** Replaces placeholders with `$0`, because bash would parse `<node>` as two redirections. */
-export const withoutPlaceholders = (text: string): string =>
+export const replacePlaceholders = (text: string): string =>
   text.replaceAll(rules.PLACEHOLDER, () => '$0')

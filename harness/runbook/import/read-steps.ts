@@ -1,13 +1,13 @@
 import { minutes } from '../../lib/time.ts'
-import { innermost, readBash, shellOf } from '../bash.ts'
+import { findOpenedShell, readBash, unwrapCommand } from '../bash.ts'
 import type { Step } from '../procedure.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
-import { titleOf } from './markdown.ts'
-import { isCommand, type Piece, withoutPlaceholders } from './read-lines.ts'
-import { durationIn, hostsIn, isNameOf } from './rules.ts'
+import { toPlainText } from './markdown.ts'
+import { isCommand, type Piece, replacePlaceholders } from './read-lines.ts'
+import { findNamedHosts, findStepDuration, matchesHostName } from './rules.ts'
 
-/** A step before the project's entries apply. Its `host` may be `unclear`: see `hostsIn`. */
+/** A step before the project's entries apply. Its `host` may be `unclear`: see `findNamedHosts`. */
 export type Draft = Omit<Step, 'number'> & { readonly pieces: readonly Piece[] }
 
 type Shell = Pick<Step, 'host' | 'user' | 'accountShell' | 'login'> & {
@@ -45,8 +45,8 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
       : isBlock(piece) || isBlock(first) || /numbered|paragraph/.test(piece.part.type)
 
   const drafts = splitBefore(pieces, ({ part }) => part.type === 'heading').flatMap((section) => {
-    const heading = section[0].part.type === 'heading' ? titleOf(section[0].part) : ''
-    if (!section.some(isBlock)) return manualStep(section.filter(isManual), heading)
+    const heading = section[0].part.type === 'heading' ? toPlainText(section[0].part) : ''
+    if (!section.some(isBlock)) return buildManualStep(section.filter(isManual), heading)
     return splitBefore(section, beginsStep).flatMap((group) => {
       const [{ part, text }] = group
       const above = parts.filter(({ line }) => line <= part.line)
@@ -54,13 +54,15 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
       const top = above.findLast(
         ({ type, depth }) => type !== 'code' && (depth < 2 || type === 'heading'),
       )
-      const item = top?.type === 'numbered' ? titleOf({ lines: top.lines.slice(0, 1) }) : ''
-      const hint = [lead ? titleOf(lead) : '', item, heading].map((each) => hostsIn(each, nodes))
-      const title = STEP_COMMENT.test(text) ? titleOf({ lines: [text] }) : item || heading
-      if (group.every(isComment)) return manualStep(group, title)
+      const item = top?.type === 'numbered' ? toPlainText({ lines: top.lines.slice(0, 1) }) : ''
+      const hint = [lead ? toPlainText(lead) : '', item, heading].map((each) =>
+        findNamedHosts(each, nodes),
+      )
+      const title = STEP_COMMENT.test(text) ? toPlainText({ lines: [text] }) : item || heading
+      if (group.every(isComment)) return buildManualStep(group, title)
       const lines = group.filter((each) => isCommand(each) || isComment(each))
       return [
-        ...manualStep(group.filter(isManual)),
+        ...buildManualStep(group.filter(isManual)),
         ...readCommands(lines, title, hint.find(Boolean), shells, runbook),
       ]
     })
@@ -94,13 +96,13 @@ const splitBefore = <Item>(items: readonly Item[], begins: (item: Item, first: I
  * Builds one manual step from the pieces, if any. If the step shows a configuration file, no
  * duration is inferred, because a time in that file is a setting.
  */
-function manualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
+function buildManualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
   const [first] = pieces
   if (first === undefined) return []
-  const title = heading || shorten(titleOf({ lines: [first.text] }))
+  const title = heading || shorten(toPlainText({ lines: [first.text] }))
   const text = pieces.map((piece) => piece.text).join('\n')
   const hasFile = pieces.some((piece) => piece.part.type === 'code' && isManual(piece))
-  const ms = hasFile ? undefined : durationIn(`${heading}. ${text.replaceAll('\n', ' ')}`)
+  const ms = hasFile ? undefined : findStepDuration(`${heading}. ${text.replaceAll('\n', ' ')}`)
   return [{ title, line: first.line, text, blocks: [], pieces, minutes: ms && ms / minutes(1) }]
 }
 
@@ -116,21 +118,21 @@ function readCommands(
   let named = hint
   const placed = pieces.flatMap((piece): readonly Placed[] => {
     const { promptHost, kind, text } = piece
-    if (isComment(piece) && !isScript) named = hostsIn(text, nodes) ?? named
+    if (isComment(piece) && !isScript) named = findNamedHosts(text, nodes) ?? named
     // If the prompt shows the previous host again, the operator has logged out.
     const left = shells.findIndex(({ from }) => from !== undefined && from === promptHost)
     if (left !== -1) shells.length = left
-    const prompted = nodes.find((node) => isNameOf(node, promptHost ?? ''))
+    const prompted = nodes.find((node) => matchesHostName(node, promptHost ?? ''))
     const { host, user, accountShell, login } = {
       ...shells.at(-1),
       ...(prompted && { host: prompted }),
     }
-    const executed = withoutPlaceholders(applySubstitutions(text, substitutions).executed)
+    const executed = replacePlaceholders(applySubstitutions(text, substitutions).executed)
     const { commands } = readBash(kind === 'command' ? executed : '')
     const only = isScript
       ? undefined
       : commands.find((each) => each.text === executed.replace(/ #.*/, '').trim())
-    const opened = only && shellOf(only)
+    const opened = only && findOpenedShell(only)
     const isExit = /^(exit|logout)$/.test(only?.text ?? '') && (shells.length > 0 || prompted)
     if (isExit) shells.pop()
     // `ssh <node>` stays a command, so that the user is asked for the node.
@@ -140,20 +142,20 @@ function readCommands(
       shells.push({ host, login, user: opened.user, ...by })
     }
     if (only && opened?.host) {
-      const node = nodes.find((each) => isNameOf(each, opened.host ?? '')) ?? opened.host
+      const node = nodes.find((each) => matchesHostName(each, opened.host ?? '')) ?? opened.host
       shells.push({ host: node, login: { line: piece.line, text: only.text }, from: promptHost })
     }
     if (opened?.host || isExit) named = undefined
-    const logsIn = commands.flatMap(innermost).some((each) => each.host !== undefined)
+    const logsIn = commands.flatMap(unwrapCommand).some((each) => each.host !== undefined)
     return opened || isExit
       ? [{ piece, isLogin: true }]
       : [{ piece, host, user, accountShell, login, named, logsIn }]
   })
-  return draftsOf(placed, title)
+  return groupByShell(placed, title)
 }
 
 /** Builds one step from each sequence of consecutive lines that run in the same shell. */
-function draftsOf(placed: readonly Placed[], title: string): readonly Draft[] {
+function groupByShell(placed: readonly Placed[], title: string): readonly Draft[] {
   const where = ({ host, user, named, isLogin }: Placed) => [host ?? named, user, isLogin].join()
   return splitBefore(placed, (each, start) => where(each) !== where(start)).flatMap((group) => {
     const own = group.map(({ piece }) => piece)
@@ -168,7 +170,7 @@ function draftsOf(placed: readonly Placed[], title: string): readonly Draft[] {
       title,
       line: start.piece.line,
       text: '',
-      blocks: [textOf(own)],
+      blocks: [joinPieces(own)],
       pieces: own,
       host,
       user: start.user,
@@ -180,7 +182,7 @@ function draftsOf(placed: readonly Placed[], title: string): readonly Draft[] {
 }
 
 /** Joins the pieces into a script. Omitted lines stay empty, to preserve line numbers. */
-function textOf(pieces: readonly Piece[]): string {
+function joinPieces(pieces: readonly Piece[]): string {
   let text = ''
   for (const { kind, line, text: own } of pieces) {
     const missing = line - (pieces[0]?.line ?? 1) - (text.split('\n').length - 1)

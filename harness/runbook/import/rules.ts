@@ -3,10 +3,10 @@ import { PROGRAMS } from '../programs.ts'
 
 // The heuristics that classify lines of Markdown. If no rule is certain, a line is "not understood".
 
-export type Kind = 'command' | 'output' | 'manual' | 'prose' | 'skipped' | 'not understood'
+export type LineKind = 'command' | 'output' | 'manual' | 'prose' | 'skipped' | 'not understood'
 
 /** The context in which a line appears. */
-export type Place =
+export type LineContext =
   | 'script' // a shell block without prompts
   | 'prompt' // after a prompt
   | 'plain' // a block without a language
@@ -19,12 +19,12 @@ export type Place =
 
 type Rule = {
   readonly name: string
-  readonly kind: Kind
+  readonly kind: LineKind
   readonly reason: string
   /** Markdown that triggers the rule, for the unit test. */
   readonly example: string
   /** The contexts in which the rule applies. If unset, the rule applies everywhere. */
-  readonly places?: readonly Place[]
+  readonly places?: readonly LineContext[]
   readonly test?: (text: string) => boolean
 }
 
@@ -159,7 +159,7 @@ export const PLACEHOLDER =
   /(?<!<)<\p{L}(?:[^<>\n|&;]*[\p{L}\w.])?>|\{\{ *[a-z_]+ *\}\}|(?<![%+${\w])[\w.-]*YYYY(?![\w.-]*=)[\w.-]*/gu
 
 /** Maps the language of a code block to the context of its lines that have no prompt. */
-export function placeOf(language: string): Place {
+export function classifyLanguage(language: string): LineContext {
   if (/^(sh|bash|shell|zsh|ksh)$/.test(language)) return 'script'
   if (/^(|console|terminal|te?xt|plaintext|(ba)?sh(ell)?-?session)$/.test(language)) return 'plain'
   if (/^(output|log|mermaid)$/.test(language)) return 'output'
@@ -199,7 +199,7 @@ const NO_EFFORT =
  * Adds up the durations in a manual step's text, in milliseconds. A range counts as its maximum.
  * @returns `undefined` if the text has no duration, or any time that is ambiguous or not in digits
  */
-export function durationIn(markdown: string): number | undefined {
+export function findStepDuration(markdown: string): number | undefined {
   const text = markdown.replaceAll(/`[^`]*`/g, '')
   const isUnclear =
     TIME.test(text.replaceAll(DURATION, '')) ||
@@ -218,9 +218,11 @@ const DOUBT = /\b(not|never|except|but|or|other)\b|n['’]t\b/i
  * Returns the nodes that a sentence names: "on vault-2", "on each node".
  * @returns `unclear` for nodes that only a person can find: "on the leader", "not on vault-2"
  */
-export function hostsIn(text: string, nodes: readonly string[]): string | undefined {
+export function findNamedHosts(text: string, nodes: readonly string[]): string | undefined {
   for (const [, phrase = ''] of text.matchAll(/\bon ((?:[\w-]+(?:\.[\w-]+)* ?){1,6})/gi)) {
-    const named = nodes.filter((node) => phrase.split(' ').some((word) => isNameOf(node, word)))
+    const named = nodes.filter((node) =>
+      phrase.split(' ').some((word) => matchesHostName(node, word)),
+    )
     const hosts = ALL_NODES.test(phrase.trim()) ? nodes : named
     if (hosts.length > 0 && !DOUBT.test(text)) return hosts.join(' ')
     if (hosts.length > 0 || NODE.test(phrase)) return 'unclear'
@@ -229,7 +231,7 @@ export function hostsIn(text: string, nodes: readonly string[]): string | undefi
 }
 
 /** Whether `name` is the host's full name, or the short name that a prompt shows. */
-export const isNameOf = (host: string, name: string): boolean =>
+export const matchesHostName = (host: string, name: string): boolean =>
   name === host || name === host.split('.')[0]
 
 const TITLES: Readonly<Record<string, RegExp>> = {
@@ -245,5 +247,5 @@ const TITLES: Readonly<Record<string, RegExp>> = {
 }
 
 /** Guesses from a section's title which built-in procedure the section replaces. */
-export const replacedBy = (title: string): string | undefined =>
+export const guessReplacedProcedure = (title: string): string | undefined =>
   Object.keys(TITLES).find((name) => TITLES[name]?.test(title))

@@ -9,7 +9,7 @@ export type Deployments = { readonly names: readonly string[] } & {
 }
 
 /** Creates the stub state that holds the run's applications, if there are any. */
-export const currentDeployments = (): { deployments?: Deployments | undefined } => ({})
+export const createDeploymentState = (): { deployments?: Deployments | undefined } => ({})
 
 /** `drill-app deploy|restart [NAME…]` stands in for the team's deployment tool. */
 export const drillApp: Stub<{
@@ -22,7 +22,7 @@ export const drillApp: Stub<{
     return { verb: readVerb('drill-app', verb, VERBS), names }
   },
   async run({ verb, names }, { state }) {
-    const { deployments } = state(currentDeployments)
+    const { deployments } = state(createDeploymentState)
     if (deployments === undefined) return done('this drill has no applications\n')
     const known = deployments.names
     const unknown = names.find((name) => !known.includes(name))

@@ -11,9 +11,9 @@ import {
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
-import { type Procedure, pathFromHere, type Step } from '../procedure.ts'
-import { pathBeside } from '../unchecked.ts'
-import { stubOf } from './table.ts'
+import { type Procedure, type Step, shortenPath } from '../procedure.ts'
+import { resolveScriptPath } from '../unchecked.ts'
+import { findStub } from './table.ts'
 
 /** A call that its stub does not support, in a procedure or in one of its scripts. */
 export type UnsupportedCall = {
@@ -60,7 +60,7 @@ export function describeUnsupported(
     declaration === undefined
       ? `Add a substitution to the project file ("true" skips the command):\n${substitution}`
       : `If the procedure is right, add to the project file:\n${declaration}`
-  return `${pathFromHere(path)}:${line}: ${error.message}\n${hint}`
+  return `${shortenPath(path)}:${line}: ${error.message}\n${hint}`
 }
 
 /**
@@ -72,7 +72,7 @@ function findUnsupportedCalls(
   site: SiteNames,
   stubs: readonly Stub[],
 ): readonly UnsupportedCall[] {
-  const walk = new Walk(dirname(path), site, stubs)
+  const walk = new StubCallChecker(dirname(path), site, stubs)
   for (const block of before) walk.script(block, 'operator', ({ text }) => locate(path, 1, text))
   for (const { blocks, host, line } of steps) {
     for (const block of blocks) {
@@ -123,7 +123,11 @@ function findMissingShell(
  * Locates the command that made a stub call at run time, or the step if the command is ambiguous.
  * @param words the program and its arguments
  */
-export function sourceOf(path: string, step: Step | undefined, words: readonly string[]): Source {
+export function locateStubCall(
+  path: string,
+  step: Step | undefined,
+  words: readonly string[],
+): Source {
   const program = new RegExp(`\\b${RegExp.escape(words[0] ?? '')}\\b`)
   const { commands } = readBash(step?.blocks.join('\n') ?? '')
   const calls = commands.filter(({ text }) => program.test(text))
@@ -160,7 +164,7 @@ const RUNNERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   timeout: { flag: '--foreground --preserve-status', value: '-k -s --kill-after --signal=' },
 }
 
-class Walk {
+class StubCallChecker {
   /** The unsupported calls, keyed by file, line and message to drop duplicates. */
   readonly found = new Map<string, UnsupportedCall>()
   readonly #folder: string
@@ -180,7 +184,7 @@ class Walk {
   script(
     text: string,
     host: Host,
-    sourceOf: (command: ShellCommand) => Source,
+    locateStubCall: (command: ShellCommand) => Source,
     input?: Call['input'],
   ): void {
     const { commands, functions } = readBash(text)
@@ -192,7 +196,7 @@ class Walk {
           // Inside a function, assume that the caller provides standard input.
           input: command.input ?? input ?? (name === undefined ? undefined : ('loop' as const)),
           stdin: command.stdin,
-          source: () => sourceOf(command),
+          source: () => locateStubCall(command),
         }))
     for (const name of functions) this.#functions.set(name, callsIn(name))
     for (const call of callsIn(undefined)) this.#call(call, host)
@@ -226,7 +230,7 @@ class Walk {
   }
 
   #stub(name: string, call: Call, host: Host): void {
-    const stub = stubOf(name, this.#stubs)
+    const stub = findStub(name, this.#stubs)
     const args = call.words.slice(1)
     const place = { site: this.#site, host, isVariable, lacksInput: call.input === undefined }
     try {
@@ -242,7 +246,7 @@ class Walk {
   }
 
   #nested({ command, host: target }: Nested, call: Call, from: Host): void {
-    const host = target === undefined ? from : this.#kindOf(target)
+    const host = target === undefined ? from : this.#classifyHost(target)
     // Without a command, `ssh` and `sudo -i` start a shell that reads their input.
     if (command.length === 0) this.#shell({ ...call, words: ['bash'] }, host)
     else if (typeof command !== 'string') this.#call({ ...call, words: command }, host)
@@ -254,7 +258,7 @@ class Walk {
     }
   }
 
-  #kindOf(target: string): Host {
+  #classifyHost(target: string): Host {
     if (isVariable(target)) return 'unknown'
     const isNode = this.#site.hosts.some((host) => host.split('.')[0] === target.split('.')[0])
     if (target === this.#site.balancerHost) return 'balancer'
@@ -288,7 +292,7 @@ class Walk {
   }
 
   #file(written: string, { input }: Call, host: Host): void {
-    const path = pathBeside(this.#folder, written)
+    const path = resolveScriptPath(this.#folder, written)
     if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return
     const text = readFileSync(path, 'utf8')
     if (text.includes('\0') || /^#!(?!.*\b(ba|da)?sh\b)/.test(text)) return

@@ -3,20 +3,20 @@ import { done, failed, type Stub, Unsupported } from '../../cluster/stubs/stub.t
 import { Secret } from '../../lib/secret.ts'
 import { DRILL_SECRETS } from '../substitutions.ts'
 
-type Held = { readonly rootToken: Secret | undefined; readonly keys: readonly Secret[] }
+type OperatorSecrets = { readonly rootToken: Secret | undefined; readonly keys: readonly Secret[] }
 
 /**
  * The secrets that an operator would have during a procedure: the original cluster's root token and
  * key shares (the "safe"), and whatever the procedure has printed. No server is asked for keys.
  */
 export class Keyring {
-  readonly #safe: Held
+  readonly #safe: OperatorSecrets
   readonly #screen: () => string
   /** The number of shares that each `next-…` name has returned so far. */
   readonly #given = new Map<string, number>()
 
   /** @param screen all that the procedure has printed so far */
-  constructor(safe: Held, screen: () => string) {
+  constructor(safe: OperatorSecrets, screen: () => string) {
     this.#safe = safe
     this.#screen = screen
   }
@@ -30,7 +30,9 @@ export class Keyring {
       )
       return [...this.#screen().matchAll(pattern)].at(-1)?.[1]
     }
-    const { rootToken, keys } = name.includes('new-') ? printedSecrets(this.#screen()) : this.#safe
+    const { rootToken, keys } = name.includes('new-')
+      ? findPrintedSecrets(this.#screen())
+      : this.#safe
     if (name.endsWith('root-token')) return rootToken?.reveal()
     if (!name.startsWith('next-')) return keys[Number(/\d+$/.exec(name)) - 1]?.reveal()
     // Hand out the shares round-robin, so that consecutive calls get different shares.
@@ -49,7 +51,7 @@ const SHARES = new RegExp(
 const ROOT_TOKEN = /(?:Root Token: +|"root_token": *")([\w.-]+)|^((?:hv)?s\.[\w-]{20,})\r?$/gm
 
 /** Returns the last root token and the last set of key shares in a procedure's output. */
-export function printedSecrets(output: string): Held {
+export function findPrintedSecrets(output: string): OperatorSecrets {
   const [, labelled, token = labelled] = [...output.matchAll(ROOT_TOKEN)].at(-1) ?? []
   const keys = output.match(SHARES)?.at(-1)?.match(SHARE) ?? []
   return {
@@ -59,7 +61,7 @@ export function printedSecrets(output: string): Held {
 }
 
 /** Creates the stub state that holds the keyring of the running procedure. */
-export const currentKeyring = (): { keyring?: Keyring } => ({})
+export const createKeyringState = (): { keyring?: Keyring } => ({})
 
 /** How long to wait for the previous command's output, which arrives on another connection. */
 const OUTPUT_DELAY_MS = 200
@@ -75,7 +77,7 @@ export const drillSecret: Stub<readonly [name: string, label?: string | undefine
   async run([name, label], { state }) {
     const isFromScreen = name === 'printed' || name.includes('new-')
     if (isFromScreen) await sleep(OUTPUT_DELAY_MS)
-    const value = state(currentKeyring).keyring?.find(name, label)
+    const value = state(createKeyringState).keyring?.find(name, label)
     if (value !== undefined) return done(`${value}\n`)
     const why = isFromScreen ? 'the procedure has not printed it' : 'the cluster has no such share'
     return failed(`drill-secret: a person would not have ${label ?? name}: ${why}`, 1)

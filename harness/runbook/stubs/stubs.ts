@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { regionOf } from '../../cluster/regions.ts'
+import { getHostRegion } from '../../cluster/regions.ts'
 import { BIN, type Login, type OpenProcess, type Shell } from '../../cluster/shell.ts'
 import {
   type Context,
@@ -11,12 +11,12 @@ import {
   Unsupported,
 } from '../../cluster/stubs/stub.ts'
 import { maskSecrets } from '../../lib/secret.ts'
-import { isBug, messageOf } from '../../lib/until.ts'
+import { getErrorMessage, isBug } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { openProcess, Terminal } from '../terminal.ts'
-import { currentDeployments, type Deployments } from './applications.ts'
-import { currentKeyring, Keyring } from './keys.ts'
-import { installedFiles, stubOf } from './table.ts'
+import { createDeploymentState, type Deployments } from './applications.ts'
+import { createKeyringState, Keyring } from './keys.ts'
+import { buildStubFiles, findStub } from './table.ts'
 
 /** A request from `bin/relay`. `input` is Latin-1, and is sent only after the stub asks for it. */
 type Request = {
@@ -51,7 +51,7 @@ export class Stubs {
   readonly #relays = new Map<string, OpenProcess>()
   /** The terminals that report failures inside `ssh HOST 'a; b'`, by the boot ID of their host. */
   readonly #reporters = new Map<string, Promise<Terminal>>()
-  #typing: () => Terminal | undefined = () => undefined
+  #getActiveTerminal: () => Terminal | undefined = () => undefined
   readonly #listeners = new Set<Listener>()
   readonly #states = new Map<unknown, unknown>()
 
@@ -59,8 +59,8 @@ export class Stubs {
     this.#cluster = cluster
     this.#events = events
     this.#tools = tools
-    this.#state(currentDeployments).deployments = deployments
-    this.#state(currentKeyring).keyring = new Keyring(cluster.need('admin'), () => '')
+    this.#state(createDeploymentState).deployments = deployments
+    this.#state(createKeyringState).keyring = new Keyring(cluster.need('admin'), () => '')
   }
 
   /**
@@ -70,7 +70,7 @@ export class Stubs {
   async install(shell: Shell, host = 'operator'): Promise<void> {
     const key = await shell.bootId()
     if (this.#relays.has(key)) return
-    await shell.put(installedFiles(this.#cluster.target.operator.stubs, this.#cluster.paths))
+    await shell.put(buildStubFiles(this.#cluster.target.operator.stubs, this.#cluster.paths))
     const relay = await openProcess(shell, [`${BIN}/relay`])
     const lines = createInterface({ input: relay.output })
     await new Promise<void>((resolve, reject) => {
@@ -95,8 +95,8 @@ export class Stubs {
    * @param typing returns the terminal in which a block is running
    */
   watch(screen: () => string, typing: () => Terminal | undefined): void {
-    this.#typing = typing
-    this.#state(currentKeyring).keyring = new Keyring(this.#cluster.need('admin'), screen)
+    this.#getActiveTerminal = typing
+    this.#state(createKeyringState).keyring = new Keyring(this.#cluster.need('admin'), screen)
   }
 
   /** Closes the remote terminals, which kills failed `ssh` commands that wait for the harness. */
@@ -125,11 +125,12 @@ export class Stubs {
     shell: Shell,
     host: string,
   ): Promise<Response | { readonly needsInput: true | 'line' }> {
-    const stub = stubOf(tool, this.#cluster.target.operator.stubs)
+    const stub = findStub(tool, this.#cluster.target.operator.stubs)
     if (stub?.run === undefined) {
       return this.#tools[tool]?.(args).then(done) ?? failed(`${tool}: command not found`, 127)
     }
-    const kind = host === 'operator' ? host : host === regionOf(host).balancer ? 'balancer' : 'node'
+    const kind =
+      host === 'operator' ? host : host === getHostRegion(host).balancer ? 'balancer' : 'node'
     const place: Place = { site: this.#cluster.names, host: kind, isVariable: () => false }
     const call = stub.parse(args, place, tool)
     const needsInput = input === undefined && stub.readsInput?.(call)
@@ -149,13 +150,13 @@ export class Stubs {
   }
 
   async #withRules(script: string, shell: Shell, calls?: string): Promise<string> {
-    const caller = this.#typing()
+    const caller = this.#getActiveTerminal()
     if (!caller || !calls) return script
     const key = await shell.bootId()
     const reporter =
       this.#reporters.get(key) ?? Terminal.open((command) => openProcess(shell, command))
     this.#reporters.set(key, reporter)
-    return (await reporter).strictCommand(script, caller, calls)
+    return (await reporter).buildStrictCommand(script, caller, calls)
   }
 
   /** The part of a stub's context that is the same for all callers. */
@@ -175,7 +176,7 @@ export class Stubs {
 
   /** Turns an error into a failed command. Platform errors and bugs are also recorded as events. */
   #fail({ tool, args }: Request, error: unknown): Response {
-    const why = maskSecrets(messageOf(error), this.#cluster.secrets)
+    const why = maskSecrets(getErrorMessage(error), this.#cluster.secrets)
     if (error instanceof Unsupported) {
       for (const listener of this.#listeners) listener([tool, ...args], error)
       return failed(`vault-drill: ${why}`, 64)

@@ -13,11 +13,11 @@ import { su, sudo } from './sudo.ts'
 const COMMON: readonly Stub[] = [aws, drillApp, drillSecret, route53, snapshot, su, sudo]
 
 /** Finds the stub for a program name. The target's stubs override the common stubs. */
-export const stubOf = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>
+export const findStub = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>
   [...ofTarget, ...COMMON].find(({ names }) => names.includes(name))
 
 /** Maps each program in `bin/` to the names under which it is installed. */
-function programsOf(stubs: readonly Stub[]): Readonly<Record<string, readonly string[]>> {
+function mapProgramNames(stubs: readonly Stub[]): Readonly<Record<string, readonly string[]>> {
   const relayed = stubs.flatMap((stub) => (stub.run ? stub.names : []))
   return {
     relay: [
@@ -38,18 +38,20 @@ const PACKAGED = [
 ].map((name) => `/usr/bin/${name}`)
 
 /** Returns the stub files to install on a host. The Vault CLI goes to the site's path, if set. */
-export function installedFiles(ofTarget: readonly Stub[], { program }: SitePaths): readonly File[] {
-  const stubs = Object.entries(programsOf([...ofTarget, ...COMMON])).flatMap(([file, names]) => {
-    const content = contentOf(file)
-    return names.map((name) => ({ path: `${BIN}/${name}`, content, mode: 0o755 }))
-  })
+export function buildStubFiles(ofTarget: readonly Stub[], { program }: SitePaths): readonly File[] {
+  const stubs = Object.entries(mapProgramNames([...ofTarget, ...COMMON])).flatMap(
+    ([file, names]) => {
+      const content = readStubProgram(file)
+      return names.map((name) => ({ path: `${BIN}/${name}`, content, mode: 0o755 }))
+    },
+  )
   const packaged = [...PACKAGED, '/usr/sbin/service'].flatMap((path) =>
     stubs
       .filter((stub) => stub.path === `${BIN}/${basename(path)}`)
       .map((stub) => ({ ...stub, path })),
   )
   const clis = (program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]).map(
-    (path) => ({ path, content: contentOf('vault'), mode: 0o755 }),
+    (path) => ({ path, content: readStubProgram('vault'), mode: 0o755 }),
   )
   // !fqdn: the host's own name does not resolve. !use_pty: sudo's terminal would outlive the shell.
   const sudoers = `Defaults !fqdn, !use_pty, secure_path="${PATH}"\n`
@@ -62,5 +64,5 @@ export function installedFiles(ofTarget: readonly Stub[], { program }: SitePaths
   ]
 }
 
-const contentOf = (program: string): Buffer =>
+const readStubProgram = (program: string): Buffer =>
   readFileSync(join(import.meta.dirname, '../bin', program))

@@ -4,20 +4,20 @@ import type { Capabilities } from '../../cluster/cluster.ts'
 import { probeAws } from '../../cluster/probe-aws.ts'
 import type { Container } from '../engine/containers.ts'
 import { AWS_LINK } from './layout.ts'
-import { toxicOf } from './links.ts'
+import { nameToxic } from './links.ts'
 import type { DockerStack } from './stack.ts'
 
 const LINK = 'aws'
 
 /** Builds the capability that breaks a host's link to LocalStack, through the host's Toxiproxy. */
-export const awsLinkOf = (cluster: DockerStack): Capabilities['awsLink'] => ({
+export const buildDockerAwsLink = (cluster: DockerStack): Capabilities['awsLink'] => ({
   async prepare(host) {
     await cluster.tools(host)
   },
   block(host, how, id) {
     if (how === 'refused') return cluster.links(host).setEnabled(LINK, false)
     return cluster.links(host).addToxic(LINK, {
-      name: toxicOf(id),
+      name: nameToxic(id),
       type: how === 'timeout' ? 'timeout' : 'reset_peer',
       stream: 'upstream',
       attributes: { timeout: 0 },
@@ -26,7 +26,7 @@ export const awsLinkOf = (cluster: DockerStack): Capabilities['awsLink'] => ({
   unblock: (host, how, id) =>
     how === 'refused'
       ? cluster.links(host).setEnabled(LINK, true)
-      : cluster.links(host).removeToxic(LINK, toxicOf(id)),
+      : cluster.links(host).removeToxic(LINK, nameToxic(id)),
   async failWith(hosts, error, id) {
     const ip = await startErrorServer(cluster, error, id)
     for (const host of hosts) await cluster.links(host).setUpstream(LINK, `${ip}:${AWS_PORT}`)
@@ -35,12 +35,12 @@ export const awsLinkOf = (cluster: DockerStack): Capabilities['awsLink'] => ({
     const links = cluster.data.namespaces.flatMap((netns) => netns.links)
     const { upstream = '' } = links.find(({ name }) => name === LINK) ?? {} // the same for all hosts
     for (const host of hosts) await cluster.links(host).setUpstream(LINK, upstream)
-    await errorServer(cluster, id).remove()
+    await getErrorServer(cluster, id).remove()
   },
   probe: async (host) => probeAws(await cluster.tools(host), AWS_LINK),
 })
 
-const errorServer = (cluster: DockerStack, id: number): Container =>
+const getErrorServer = (cluster: DockerStack, id: number): Container =>
   cluster.container(`aws-error-${id}`)
 
 /** Starts a server that responds to every call with the error. Returns its IP address. */
@@ -51,7 +51,7 @@ async function startErrorServer(
 ): Promise<string> {
   const { images, network } = cluster.data
   const container = await cluster.create({
-    name: errorServer(cluster, id).name,
+    name: getErrorServer(cluster, id).name,
     image: images.haproxy,
     command: ['-W', '-db', '-f', '/etc/haproxy/haproxy.cfg'],
     files: [

@@ -1,5 +1,5 @@
 import type { NetworkNames } from '../../verdict/record/plan.ts'
-import { linkIpOf } from './layout.ts'
+import { getLinkIp } from './layout.ts'
 
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'
 /** Certificate and key. Used only if the load balancer terminates TLS. */
@@ -21,11 +21,15 @@ kill -USR2 1`
  * The state file keeps the servers' health across a reload. Without it, HAProxy routes to any node
  * until the first health check, and some requests fail.
  */
-export function balancerConfig(ip: string, nodes: readonly string[], names: NetworkNames): string {
+export function buildBalancerConfig(
+  ip: string,
+  nodes: readonly string[],
+  names: NetworkNames,
+): string {
   const { tls, publicTls, port, publicPort } = names
   const toNodes = tls ? ` ${publicTls ? 'check-ssl' : 'ssl'} verify none` : ''
   const servers = nodes.map(
-    (node, i) => `    server ${node} ${linkIpOf(i)}:${port}${tls ? ` check-sni ${node}` : ''}`,
+    (node, i) => `    server ${node} ${getLinkIp(i)}:${port}${tls ? ` check-sni ${node}` : ''}`,
   )
   return `global
     log stdout format raw local0 notice

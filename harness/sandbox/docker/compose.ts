@@ -1,22 +1,22 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
-import { AWS_PORT, localStackSettings } from '../../cluster/aws/aws.ts'
+import { AWS_PORT, buildLocalStackEnvironment } from '../../cluster/aws/aws.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { createAuthority } from '../../lib/certificates.ts'
 import { type File, HOME } from '../../lib/files.ts'
-import { addressOf, nodeAddressOf } from '../../project/network.ts'
+import { formatNodeAddress, formatPublicAddress } from '../../project/network.ts'
 import { BACKUP_KEY, type NodeCount, type SiteNames } from '../../verdict/record/plan.ts'
 import type { ContainerSpec } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
 import { DockerCluster } from './docker-cluster.ts'
-import { layoutOf } from './layout.ts'
+import { layOutHosts } from './layout.ts'
 import { CLI } from './stack.ts'
 import {
-  balancerSpec,
-  netnsSpec,
-  plannedCluster,
-  randomAddresses,
+  buildBalancerSpec,
+  buildInitialClusterData,
+  buildNetnsSpec,
+  pickRandomSubnet,
   type StartOptions,
 } from './start.ts'
 
@@ -42,8 +42,8 @@ export async function writeCompose(
     cluster: { names, nodes: names.hosts.length as NodeCount },
   }
   const { images } = options
-  const network = { name: 'default', address: randomAddresses() }
-  const namespaces = layoutOf({
+  const network = { name: 'default', address: pickRandomSubnet() }
+  const namespaces = layOutHosts({
     address: network.address,
     aws: `localstack:${AWS_PORT}`,
     gateway: undefined,
@@ -53,14 +53,14 @@ export async function writeCompose(
   const authority = await createAuthority()
   const cluster = new DockerCluster(
     engine.docker,
-    plannedCluster(options, network, namespaces, authority),
+    buildInitialClusterData(options, network, namespaces, authority),
   )
-  const service: ToService = (spec) => serviceOf(spec, folder)
+  const service: ToService = (spec) => toComposeService(spec, folder)
   const services: Services = {
-    localstack: { image: images.localstack.reference, environment: localStackSettings({}) },
+    localstack: { image: images.localstack.reference, environment: buildLocalStackEnvironment({}) },
   }
   for (const netns of namespaces) {
-    const spec = netnsSpec(engine, options, network.name, netns)
+    const spec = buildNetnsSpec(engine, options, network.name, netns)
     const links = netns.links.map((link) => ({ ...link, enabled: true }))
     services[`${netns.name}-netns`] = service({
       ...spec,
@@ -68,7 +68,7 @@ export async function writeCompose(
       files: [{ path: LINKS, content: JSON.stringify(links, null, 2) }],
     })
   }
-  Object.assign(services, await hostServicesOf(cluster, service))
+  Object.assign(services, await buildHostServices(cluster, service))
   const volumes = Object.values(services).flatMap((each) => each.volumes ?? [])
   const file = {
     services,
@@ -84,7 +84,7 @@ export async function writeCompose(
 }
 
 /** Builds the services for the nodes, the load balancer, the operator's host and their set-up. */
-async function hostServicesOf(cluster: DockerCluster, service: ToService): Promise<Services> {
+async function buildHostServices(cluster: DockerCluster, service: ToService): Promise<Services> {
   const { names, product } = cluster
   const { images } = cluster.data
   const services: Services = {}
@@ -96,14 +96,14 @@ async function hostServicesOf(cluster: DockerCluster, service: ToService): Promi
     cap_add: CAPABILITIES,
     volumes: [`command-line:${dirname(images.server.entrypoint[0] ?? '')}`],
   }
-  const host = cluster.operatorSpec({ 'command-line': CLI })
+  const host = cluster.buildOperatorSpec({ 'command-line': CLI })
   const hostRuns = (script: File) => ({
     ...service({
       ...host,
       entrypoint: ['bash', script.path],
       env: {
         ...host.env,
-        VAULT_ADDR: addressOf(names),
+        VAULT_ADDR: formatPublicAddress(names),
         VAULT_CACERT: names.paths.ca,
       },
       volumes: { ...host.volumes, home: HOME },
@@ -113,15 +113,15 @@ async function hostServicesOf(cluster: DockerCluster, service: ToService): Promi
   })
   services.account = hostRuns({ path: '/opt/account.sh', content: ACCOUNT })
   for (const node of cluster.nodes) {
-    const spec = await cluster.serverSpec(node)
+    const spec = await cluster.buildServerSpec(node)
     // Compose creates a folder only as a mount point.
     const volumes = { ...spec.volumes, [cluster.volume(node, 'data')]: names.paths.data }
     services[node] = { ...service({ ...spec, volumes }), depends_on: after('account') }
   }
-  services.balancer = service(await balancerSpec(cluster))
+  services.balancer = service(await buildBalancerSpec(cluster))
   const script = {
     path: '/opt/set-up.sh',
-    content: setUp(names, products[product].auditBy === 'api'),
+    content: buildSetUpScript(names, products[product].auditBy === 'api'),
   }
   services.operator = { ...hostRuns(script), depends_on: after('command-line') }
   return services
@@ -135,7 +135,7 @@ type Services = Record<string, Service>
 type ToService = (spec: Omit<ContainerSpec, 'labels'>) => Service
 
 /** Converts a container spec to a Compose service, and writes its files below `folder`. */
-function serviceOf(spec: Omit<ContainerSpec, 'labels'>, folder: string): Service {
+function toComposeService(spec: Omit<ContainerSpec, 'labels'>, folder: string): Service {
   const { network, volumes = {}, files = [], publish } = spec
   const filesFolder = `files/${shortName(spec.name)}`
   for (const { path, content, mode = 0o644 } of files) {
@@ -183,15 +183,15 @@ for alias in $VAULT_KMS_ALIAS ${BACKUP_KEY}; do
 done
 `
 
-const setUp = (
+const buildSetUpScript = (
   names: SiteNames,
   needsAudit: boolean,
-): string => `export VAULT_ADDR=${nodeAddressOf(names.hosts[0] ?? '', names)}
+): string => `export VAULT_ADDR=${formatNodeAddress(names.hosts[0] ?? '', names)}
 if [ ! -s ~/.vault-token ]; then
   until vault operator init -format=json > ~/recovery-keys.json; do sleep 1; done
   jq -rj .root_token ~/recovery-keys.json > ~/.vault-token
   for node in ${names.hosts.slice(1).join(' ')}; do
-    until vault operator raft join -address=${nodeAddressOf('$node', names)} \\
+    until vault operator raft join -address=${formatNodeAddress('$node', names)} \\
       -leader-ca-cert=@$VAULT_CACERT $VAULT_ADDR; do sleep 1; done
   done
 ${needsAudit ? '  vault audit enable file file_path=$VAULT_AUDIT_LOG\n' : ''}  vault secrets enable -path=secret kv-v2

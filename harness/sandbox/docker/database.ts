@@ -28,7 +28,7 @@ export async function startDatabase(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const database = cluster.container('database')
-  await cluster.create({ name: database.name, image: cluster.imageOf('database') })
+  await cluster.create({ name: database.name, image: cluster.requireImage('database') })
   await database.start()
   const sql = (user: string, statements: string, name = 'postgres') =>
     database.script(

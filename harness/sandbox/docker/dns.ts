@@ -1,6 +1,6 @@
 import { Resolver } from 'node:dns/promises'
 import { createZone, readZone } from '../../cluster/aws/aws.ts'
-import { balancerNameOf, FIRST_REGION, SECOND_REGION, zoneOf } from '../../cluster/regions.ts'
+import { FIRST_REGION, getBalancerName, getDnsZone, SECOND_REGION } from '../../cluster/regions.ts'
 import { until } from '../../lib/until.ts'
 import type { DockerStack } from './stack.ts'
 
@@ -15,14 +15,14 @@ export async function startDns(
   const { network, dns, awsUrl } = cluster.data
   const container = await cluster.create({
     name: cluster.container('dns').name,
-    image: cluster.imageOf('dns'),
+    image: cluster.requireImage('dns'),
     network: { name: network, ...(dns && { ip: dns }) },
   })
   const record = (name: string, host: string) => ({ name, ttl: TTL, address: cluster.ip(host) })
-  const zone = createZone(awsUrl, zoneOf(cluster.names), [
+  const zone = createZone(awsUrl, getDnsZone(cluster.names), [
     record(cluster.names.hostname, FIRST_REGION.balancer),
     ...[FIRST_REGION, SECOND_REGION].map((region) =>
-      record(balancerNameOf(region, cluster.names), region.balancer),
+      record(getBalancerName(region, cluster.names), region.balancer),
     ),
   ])
   await Promise.all([zone, container.start()])
@@ -45,7 +45,7 @@ export async function serveZone(cluster: DockerStack): Promise<void> {
 }
 
 /** Returns the region that the public host name resolves to. */
-export async function servingRegion(cluster: DockerStack): Promise<DockerStack> {
+export async function findServingRegion(cluster: DockerStack): Promise<DockerStack> {
   const { dns, namespaces } = cluster.data
   if (dns === undefined) return cluster
   const resolver = new Resolver({ timeout: 2000 })

@@ -1,5 +1,5 @@
 import { SERVICE_UID } from '../../cluster/disks.ts'
-import { nodeIs, restartNode } from '../../cluster/form-cluster.ts'
+import { restartNode, waitForNodeHealth } from '../../cluster/form-cluster.ts'
 import { minutes } from '../../lib/time.ts'
 import { fillCluster } from '../synthetic/fill.ts'
 import type { DockerCluster } from './docker-cluster.ts'
@@ -24,7 +24,7 @@ export async function fillFirstNode(
   const restartWith = async (content: string) => {
     await server.put([{ path, content, owner: SERVICE_UID }])
     await restartNode(cluster, node, { withinMs: minutes(2), everyMs: 250, signal })
-    await nodeIs(cluster, node, 'leader', signal)
+    await waitForNodeHealth(cluster, node, 'leader', signal)
   }
   await restartWith(withLongTimeouts(own))
   await fill()

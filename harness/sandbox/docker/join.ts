@@ -1,7 +1,7 @@
-import { nodeIs, unsealJoined } from '../../cluster/form-cluster.ts'
+import { unsealJoined, waitForNodeHealth } from '../../cluster/form-cluster.ts'
 import type { Initialized } from '../../cluster/vault/api.ts'
 import { NotYet, until } from '../../lib/until.ts'
-import { nodeAddressOf } from '../../project/network.ts'
+import { formatNodeAddress } from '../../project/network.ts'
 import type { DockerStack } from './stack.ts'
 
 /** Joins a running, empty node to the first node. Waits until it is a standby that knows the leader. */
@@ -17,7 +17,7 @@ export async function joinLeader(
   // transfer.
   const isRestarted = !isShamir && cluster.loadMs === 0
   const body = {
-    leader_api_addr: nodeAddressOf(cluster.nodes[0] ?? '', cluster.names),
+    leader_api_addr: formatNodeAddress(cluster.nodes[0] ?? '', cluster.names),
     leader_ca_cert: cluster.data.authority.ca,
   }
   await until(
@@ -33,7 +33,7 @@ export async function joinLeader(
   )
   if (isShamir) await unsealJoined(cluster, node, keys, signal)
   if (isRestarted) await cluster.server(node).restart()
-  await nodeIs(cluster, node, 'standby', signal)
+  await waitForNodeHealth(cluster, node, 'standby', signal)
   await until(
     `${node} knows the leader`,
     async () => {

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { replicaOf } from '../../cluster/aws/aws.ts'
-import { environmentOf, networkEnvironmentOf } from '../../cluster/cluster.ts'
-import { balancerNameOf, SECOND_REGION, zoneOf } from '../../cluster/regions.ts'
-import { addressOf, nodeAddressOf, nodeIdOf } from '../../project/network.ts'
+import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
+import { buildNetworkEnvironment, buildSiteEnvironment } from '../../cluster/cluster.ts'
+import { getBalancerName, getDnsZone, SECOND_REGION } from '../../cluster/regions.ts'
+import { formatNodeAddress, formatPublicAddress, getNodeId } from '../../project/network.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../../verdict/record/plan.ts'
-import { layoutOf } from './layout.ts'
+import { layOutHosts } from './layout.ts'
 
 const ACME = {
   ...DEFAULT_NAMES,
@@ -25,8 +25,8 @@ const ACME = {
 
 const APEX = { ...ACME, hostname: 'acme.io', publicPort: 8443 }
 const environment = (names: SiteNames) => ({
-  ...environmentOf(names),
-  ...networkEnvironmentOf(names),
+  ...buildSiteEnvironment(names),
+  ...buildNetworkEnvironment(names),
 })
 
 test.each<[string, SiteNames, Record<string, string>]>([
@@ -43,13 +43,18 @@ test.each<[string, SiteNames, Record<string, string>]>([
     use_region us-west-2; echo $balancer $(url_of $balancer) $bucket
     use_region us-east-1; echo $public_name $zone $seal_key $bucket $nodes
     for node in $nodes west-1; do raft_id $node; done`
-  const west = balancerNameOf(SECOND_REGION, names)
+  const west = getBalancerName(SECOND_REGION, names)
   const options = { env: { PATH: process.env.PATH, ...env }, encoding: 'utf8' } as const
   expect(execFileSync('bash', ['-c', script], options).trim().split(/\s/)).toEqual([
-    ...[names.balancerHost, addressOf(names), nodeAddressOf('a', names), `${names.clusterPort}`],
-    ...[west, addressOf({ ...names, hostname: west }), replicaOf(names.bucket)],
-    ...[names.hostname, zoneOf(names), names.kmsAlias, names.bucket, ...names.hosts],
-    ...[...names.hosts, 'west-1'].map((host) => nodeIdOf(host, names)),
+    ...[
+      names.balancerHost,
+      formatPublicAddress(names),
+      formatNodeAddress('a', names),
+      `${names.clusterPort}`,
+    ],
+    ...[west, formatPublicAddress({ ...names, hostname: west }), nameReplicaBucket(names.bucket)],
+    ...[names.hostname, getDnsZone(names), names.kmsAlias, names.bucket, ...names.hosts],
+    ...[...names.hosts, 'west-1'].map((host) => getNodeId(host, names)),
   ])
 })
 
@@ -58,7 +63,13 @@ test.each([false, true])(
   (hasSecondRegion) => {
     const names = [ACME.hostname, ...ACME.hosts, 'kv-a', 'kv-b']
     const address = (n: number) => `10.228.0.${n % 256}`
-    const all = layoutOf({ address, aws: 'aws', gateway: undefined, names: ACME, hasSecondRegion })
+    const all = layOutHosts({
+      address,
+      aws: 'aws',
+      gateway: undefined,
+      names: ACME,
+      hasSecondRegion,
+    })
     const leaking = all.filter(
       ({ dns, hosts }) =>
         !dns && !names.every((name) => hosts.some((line) => line.startsWith(`${name}:`))),

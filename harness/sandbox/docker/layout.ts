@@ -1,12 +1,12 @@
 import { AWS_PORT } from '../../cluster/aws/aws.ts'
 import {
   FIRST_REGION,
-  nodesIn,
+  getHostRegion,
+  listRegionNodes,
   type Region,
-  regionOf,
   SECOND_REGION,
 } from '../../cluster/regions.ts'
-import { aliasesOf } from '../../project/network.ts'
+import { listHostAliases } from '../../project/network.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
 import type { Link } from './links.ts'
 
@@ -38,7 +38,7 @@ const SECOND_AWS_LINK = '127.0.2.3'
 const BALANCER_LINK = '127.0.1.100'
 
 /** Returns the loopback address of the link to a node. `index` counts from 0. */
-export const linkIpOf = (index: number): string => `127.0.1.${index + 1}`
+export const getLinkIp = (index: number): string => `127.0.1.${index + 1}`
 
 type LayoutOptions = {
   /** The n-th address of the stack's network. */
@@ -55,13 +55,13 @@ type LayoutOptions = {
 const FIRST_ADDRESS = 1000
 
 /** Returns the layout of each host, beginning with the node that is started first. */
-export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
+export function layOutHosts(options: LayoutOptions): readonly NetnsLayout[] {
   const network = new Network(options)
-  const hostsOf = (region: Region) => [
-    ...nodesIn(region, options.names).map((node) => network.node(node)),
+  const layOutRegion = (region: Region) => [
+    ...listRegionNodes(region, options.names).map((node) => network.node(node)),
     network.balancer(region),
   ]
-  return [...network.regions.flatMap(hostsOf), network.operator()]
+  return [...network.regions.flatMap(layOutRegion), network.operator()]
 }
 
 /** Assigns the addresses of a stack, and describes each kind of host. */
@@ -73,13 +73,13 @@ class Network {
   constructor(options: LayoutOptions) {
     this.#options = options
     this.regions = options.hasSecondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
-    this.#allNodes = this.regions.flatMap((region) => nodesIn(region, options.names))
+    this.#allNodes = this.regions.flatMap((region) => listRegionNodes(region, options.names))
   }
 
   node(name: string): NetnsLayout {
     const { port, clusterPort } = this.#options.names
-    const region = regionOf(name)
-    const others = nodesIn(region, this.#options.names).filter((other) => other !== name)
+    const region = getHostRegion(name)
+    const others = listRegionNodes(region, this.#options.names).filter((other) => other !== name)
     return {
       ...this.#host(name, port),
       hosts: [
@@ -103,7 +103,7 @@ class Network {
   }
 
   balancer(region: Region): NetnsLayout {
-    const nodes = nodesIn(region, this.#options.names)
+    const nodes = listRegionNodes(region, this.#options.names)
     return {
       ...this.#host(region.balancer, this.#options.names.publicPort),
       hosts: [
@@ -121,14 +121,14 @@ class Network {
     return {
       ...this.#host('operator', names.port),
       hosts: [
-        ...this.#allNodes.flatMap((node, i) => this.#buildHostEntries(node, linkIpOf(i))),
+        ...this.#allNodes.flatMap((node, i) => this.#buildHostEntries(node, getLinkIp(i))),
         ...this.#publicName(BALANCER_LINK),
         ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
         `aws:${AWS_LINK}`,
         `pushgateway:${GATEWAY_LINK}`,
       ],
       links: [
-        ...this.#allNodes.map((node, i) => this.#toNode(node, linkIpOf(i))),
+        ...this.#allNodes.map((node, i) => this.#toNode(node, getLinkIp(i))),
         ...(gateway === undefined ? [] : [{ ...toGateway, upstream: gateway }]),
         {
           name: 'balancer',
@@ -153,7 +153,7 @@ class Network {
   }
 
   #linkIp(node: string): string {
-    return linkIpOf(nodesIn(regionOf(node), this.#options.names).indexOf(node))
+    return getLinkIp(listRegionNodes(getHostRegion(node), this.#options.names).indexOf(node))
   }
 
   #toNode(node: string, ip: string): Link {
@@ -171,7 +171,7 @@ class Network {
 
   /** Maps every alias of a node in /etc/hosts, so that none resolves to the user's real cluster. */
   #buildHostEntries(node: string, ip: string): readonly string[] {
-    return aliasesOf(node, this.#options.names).map((alias) => `${alias}:${ip}`)
+    return listHostAliases(node, this.#options.names).map((alias) => `${alias}:${ip}`)
   }
 
   /** Maps the public name in /etc/hosts. With two regions, the DNS server resolves it instead. */

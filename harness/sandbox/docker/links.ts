@@ -19,7 +19,7 @@ export type Toxic = {
 }
 
 /** Names a toxic after its fault's ID, because several faults may add toxics to one link. */
-export const toxicOf = (id: number): string => `drill-${id}`
+export const nameToxic = (id: number): string => `drill-${id}`
 
 type LinkState = Link & { readonly enabled: boolean; readonly toxics: readonly Toxic[] }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Container, createContainer } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
-import { labelsOf } from '../engine/sweep.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 import { resolveImages } from '../images/images.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -17,7 +17,7 @@ beforeAll(async () => {
     name: `drill-rules-${process.pid}`,
     image: monitoring,
     entrypoint: ['sleep', 'infinity'],
-    labels: labelsOf(`rules-${process.pid}`),
+    labels: buildRunLabels(`rules-${process.pid}`),
     network: { name: 'none' },
     files: [
       ...files.map((name) => ({

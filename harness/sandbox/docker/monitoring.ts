@@ -2,15 +2,15 @@ import { globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
   type Alert,
-  askPrometheus,
   type MonitoringUrls,
+  queryPrometheus,
   reportSuccess,
 } from '../../cluster/monitoring.ts'
-import { hidesMetrics, metricsListenerOf } from '../../cluster/vault/user-config.ts'
+import { findMetricsListener, hidesMetrics } from '../../cluster/vault/user-config.ts'
 import { type File, HOME } from '../../lib/files.ts'
 import { parseMs } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
-import { schemeOf } from '../../project/network.ts'
+import { chooseScheme } from '../../project/network.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
 import type { ContainerSpec } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -32,9 +32,9 @@ export async function startMonitoring(
 ): Promise<NonNullable<DockerClusterData['monitoring']>> {
   const { options, images, namespaces, authority } = cluster.data
   const userAlerts = options.alerts
-  const image = cluster.imageOf('monitoring')
-  const configuration = (path: string) => configurationOf(cluster, path)
-  const start = starterOf(engine, cluster, signal)
+  const image = cluster.requireImage('monitoring')
+  const configuration = (path: string) => renderMonitoringFile(cluster, path)
+  const start = createServiceStarter(engine, cluster, signal)
   const resend = options.monitoring === 'quick' ? '6s' : '1m'
   const [prometheus, pushgateway] = await Promise.all([
     start('prometheus', 9090, '/-/ready', {
@@ -88,31 +88,35 @@ export async function startMonitoring(
 }
 
 /** Reads a file of `runbook/`, and fills in this cluster's addresses and backup schedule. */
-function configurationOf(cluster: DockerStack, path: string): File {
+function renderMonitoringFile(cluster: DockerStack, path: string): File {
   const { options, clientsToken } = cluster.data
   const name = (service: string) => cluster.container(service).name
   // Some configurations require a token for metrics.
   const access = hidesMetrics(options.config)
     ? `authorization: { credentials: ${clientsToken.reveal()} }`
     : ''
-  const hasTls = metricsListenerOf(options.config)?.hasTls ?? cluster.names.tls
+  const hasTls = findMetricsListener(options.config)?.hasTls ?? cluster.names.tls
   const text = readFileSync(join(ROOT, path), 'utf8')
     .replace(
       /targets: \['vault-1.*/,
-      `targets: ${JSON.stringify(targetsOf(cluster))}\n        labels: ${JSON.stringify(options.alerts?.labels ?? {})}`,
+      `targets: ${JSON.stringify(listScrapeTargets(cluster))}\n        labels: ${JSON.stringify(options.alerts?.labels ?? {})}`,
     )
-    .replace('scheme: https', `scheme: ${schemeOf(hasTls)}\n    ${access}`)
+    .replace('scheme: https', `scheme: ${chooseScheme(hasTls)}\n    ${access}`)
     .replace(/(?<=_timestamp > \()\d+/, (usual) => `${cluster.names.backupEveryMinutes ?? usual}`)
     .replace('alertmanager:9093', `${name('alertmanager')}:9093`)
     .replace('pushgateway:9091', `${name('pushgateway')}:9091`)
     .replace('https://events.pagerduty.com', `http://${name('receiver')}:8080/pagerduty`)
     .replace('https://hooks.slack.com', `http://${name('receiver')}:8080/slack`)
-  const content = options.monitoring === 'quick' ? tenTimesFaster(text) : text
+  const content = options.monitoring === 'quick' ? shortenIntervals(text) : text
   return { path: `/etc/monitoring/${basename(path)}`, content }
 }
 
 /** Returns a function that starts a service, polls `path` until it is ready, and returns its URL. */
-function starterOf({ isLocal }: Engine, cluster: DockerStack, signal: AbortSignal | undefined) {
+function createServiceStarter(
+  { isLocal }: Engine,
+  cluster: DockerStack,
+  signal: AbortSignal | undefined,
+) {
   return async (service: string, port: number, path: string, spec: Spec) => {
     const publish = isLocal ? [] : [port]
     const container = await cluster.create({
@@ -132,8 +136,8 @@ function starterOf({ isLocal }: Engine, cluster: DockerStack, signal: AbortSigna
   }
 }
 
-const targetsOf = ({ nodes, names, data }: DockerStack): readonly string[] =>
-  nodes.map((node) => `${node}:${metricsListenerOf(data.options.config)?.port ?? names.port}`)
+const listScrapeTargets = ({ nodes, names, data }: DockerStack): readonly string[] =>
+  nodes.map((node) => `${node}:${findMetricsListener(data.options.config)?.port ?? names.port}`)
 
 /**
  * Waits until no alert is pending or firing. With the user's rules, a timeout is no error: the
@@ -145,14 +149,14 @@ async function waitForNoAlerts(
   signal: AbortSignal | undefined,
 ): Promise<readonly string[]> {
   const { nodes, data } = cluster
-  const instances = targetsOf(cluster).join('|')
+  const instances = listScrapeTargets(cluster).join('|')
   const hasUserRules = data.options.alerts !== undefined
   // If metrics require a token, some releases serve them only on the leader.
   const wanted = hidesMetrics(data.options.config) ? 1 : nodes.length
   await until(
     'Prometheus scrapes the nodes',
     async () => {
-      const [up = 0] = await askPrometheus(urls, `count(up{instance=~"${instances}"} == 1)`)
+      const [up = 0] = await queryPrometheus(urls, `count(up{instance=~"${instances}"} == 1)`)
       if (up < wanted) throw new NotYet(`${up} targets are up`)
     },
     { withinMs: 60_000, everyMs: 250, signal },
@@ -160,7 +164,7 @@ async function waitForNoAlerts(
   const noAlerts = until(
     'no alert is pending or firing',
     async () => {
-      const names = await pendingAlerts(urls)
+      const names = await listPendingAlerts(urls)
       if (names.length > 0) throw new NotYet(names.join(', '))
       return names
     },
@@ -169,18 +173,18 @@ async function waitForNoAlerts(
   return noAlerts.catch((error) => {
     signal?.throwIfAborted()
     if (!hasUserRules) throw error
-    return pendingAlerts(urls)
+    return listPendingAlerts(urls)
   })
 }
 
 /** Lists the alerts that are pending or firing, or will be at the next evaluation. */
-async function pendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
+async function listPendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
   type Rule = { readonly name: string; readonly query: string; readonly state: string }
   const response = await fetch(`${urls.prometheus}/api/v1/rules?type=alert`)
   const { data } = (await response.json()) as { data: { groups: { rules: readonly Rule[] }[] } }
   const names = data.groups.flatMap(({ rules }) =>
     rules.map(async ({ name, query, state }) => {
-      const isTrue = state !== 'inactive' || (await askPrometheus(urls, query)).length > 0
+      const isTrue = state !== 'inactive' || (await queryPrometheus(urls, query)).length > 0
       return isTrue ? [name] : []
     }),
   )
@@ -188,7 +192,7 @@ async function pendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
 }
 
 /** Divides each `for`, interval and `group_wait` by ten. PromQL expressions are unchanged. */
-const tenTimesFaster = (yaml: string): string =>
+const shortenIntervals = (yaml: string): string =>
   yaml.replace(
     /\b(for|group_wait|\w+_interval): (\d+[smh])\b/g,
     (_, key: string, time: string) => `${key}: ${parseMs(time) / 10}ms`,
@@ -224,7 +228,7 @@ export async function receiveAlerts(
   onAlert: (alert: Alert) => void,
 ): Promise<void> {
   const firing = new Set<string>()
-  for await (const line of cluster.container('receiver').newLines()) {
+  for await (const line of cluster.container('receiver').followLog()) {
     const { receiver } = JSON.parse(line) as { receiver: string }
     // alertmanager.yml puts the title and the procedure into PagerDuty and Slack notifications.
     const [, status, name = ''] = /(firing|resolved): ([^"\\]+)/.exec(line) ?? []

@@ -13,8 +13,8 @@ import {
   NO_HEALTH_CHECK,
   toMounts,
 } from '../engine/containers.ts'
-import { OF_APPLICATION } from '../engine/external-changes.ts'
-import { labelsOf } from '../engine/sweep.ts'
+import { APPLICATION_LABEL } from '../engine/external-changes.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 import type { ImageRef } from '../images/images.ts'
 import { PROGRAMS, provideProgram } from '../images/programs.ts'
 
@@ -34,21 +34,24 @@ type Access = {
   readonly dns?: string | undefined
 }
 
-export function applicationsOf(stack: Stack, access: Access): Capabilities['applications'] {
+export function buildApplicationsCapability(
+  stack: Stack,
+  access: Access,
+): Capabilities['applications'] {
   const { url, balancerIps, dns } = access
   const hosts = dns === undefined ? { [new URL(url).hostname]: balancerIps[0] } : {}
-  const createPod = (spec: PodSpec) => createPodIn(stack, { ...access, hosts }, spec)
+  const createPod = (spec: PodSpec) => createConfinedPod(stack, { ...access, hosts }, spec)
   return { network: stack.data.network, url, hosts, createPod }
 }
 
-async function createPodIn(
+async function createConfinedPod(
   stack: Stack,
   access: Access & { readonly hosts: Readonly<Record<string, string>> },
   spec: PodSpec,
 ): Promise<Pod> {
   const { docker, data } = stack
   const prefix = `drill-${data.run}-app-${spec.name}`
-  const labels = labelsOf(data.run)
+  const labels = buildRunLabels(data.run)
   const volumes = Object.keys(spec.volumes).map((name) => `${prefix}-${name}`)
   for (const Name of volumes) await docker.createVolume({ Name, Labels: { ...labels } })
   // An application may mount a volume read-only, so the namespace container writes the files.
@@ -72,13 +75,13 @@ async function createPodIn(
     capabilities: ['NET_ADMIN'],
     volumes: { ...PROGRAMS, ...Object.fromEntries(filled.map((each) => [each.volume, each.root])) },
     files,
-    folders: openFolders(roots, files),
+    folders: listWritableFolders(roots, files),
   })
   const containers = new Map<string, Container>()
   await netns.start()
-  await netns.script(firewallOf(access), 60_000)
+  await netns.script(buildFirewallScript(access), 60_000)
   for (const each of spec.containers) {
-    containers.set(each.name, await createMember(stack, netns, each))
+    containers.set(each.name, await createPodContainer(stack, netns, each))
   }
   return {
     containers,
@@ -90,7 +93,7 @@ async function createPodIn(
 }
 
 /** Lists the volumes' folders, parents first. All are world-writable: the image's UID is unknown. */
-function openFolders(roots: readonly string[], files: readonly File[]): readonly Folder[] {
+function listWritableFolders(roots: readonly string[], files: readonly File[]): readonly Folder[] {
   const paths = new Set(roots)
   for (const { path } of files) {
     for (let at = dirname(path); !paths.has(at); at = dirname(at)) paths.add(at)
@@ -102,7 +105,7 @@ function openFolders(roots: readonly string[], files: readonly File[]): readonly
  * Builds iptables rules that allow only the load balancers and DNS. Deleting the default route
  * would not be enough, because this host and LocalStack are in the same subnet.
  */
-function firewallOf({ url, balancerIps, dns }: Access): string {
+function buildFirewallScript({ url, balancerIps, dns }: Access): string {
   const { port, protocol } = new URL(url)
   const toBalancer = `-p tcp --dport ${port || (protocol === 'https:' ? 443 : 80)}`
   const allowed = [
@@ -125,7 +128,7 @@ const SERVER_ENTRYPOINT = [
 ]
 
 /** Creates a container of the pod. Unlike `createContainer`, keeps the image's user and entrypoint. */
-async function createMember(
+async function createPodContainer(
   { docker, data }: Stack,
   netns: Container,
   spec: PodContainerSpec,
@@ -150,7 +153,7 @@ async function createMember(
     ...(user && { User: user }),
     ...(workingDir && { WorkingDir: workingDir }),
     Env: Object.entries(spec.env).map(([name, value]) => `${name}=${value}`),
-    Labels: { ...labelsOf(data.run), [OF_APPLICATION]: 'true' },
+    Labels: { ...buildRunLabels(data.run), [APPLICATION_LABEL]: 'true' },
     Healthcheck: NO_HEALTH_CHECK,
     HostConfig: {
       NetworkMode: `container:${netns.name}`,

@@ -1,5 +1,5 @@
 import { emptyBucket } from '../../cluster/aws/aws.ts'
-import { nodeServes } from '../../cluster/form-cluster.ts'
+import { waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { seconds } from '../../lib/time.ts'
 import type { DockerStack } from './stack.ts'
 
@@ -14,7 +14,7 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
   const hasExpiredLeases = options.synthetic?.leaseTtlMs !== undefined
   if (hasMoreState || hasExpiredLeases || cluster.wasChanged) return false
   try {
-    if (!(await cluster.hasUserConfig())) return false
+    if (!(await cluster.hasOriginalConfig())) return false
     for (const node of cluster.nodes) {
       if ((await cluster.server(node).memoryLimit()) !== undefined) return false
     }
@@ -24,7 +24,7 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
       const wait = { withinMs: seconds(20) }
-      await Promise.all(cluster.nodes.map((node) => nodeServes(cluster, node, wait)))
+      await Promise.all(cluster.nodes.map((node) => waitUntilNodeServes(cluster, node, wait)))
     }
     await Promise.all(cluster.nodes.map((node) => cluster.server(node).resetFailed()))
     await cluster.container('operator').remove()

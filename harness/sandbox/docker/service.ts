@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import type { RestartDecision } from '../../cluster/cluster.ts'
 import { seconds } from '../../lib/time.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import type { ServicePolicy } from '../../verdict/record/plan.ts'
 import { Container, ignore } from '../engine/containers.ts'
 import { timeInContainers } from '../engine/engine.ts'
@@ -14,8 +14,8 @@ type Result = 'success' | 'exit-code' | 'signal' | 'oom-kill' | 'start-limit-hit
 /** A unit's `ActiveState` and `Result`. The state is `activating` while a restart is pending. */
 export type UnitStatus = { readonly state: ActiveState; readonly result: Result }
 
-/** A journal line. `isOfSystemd` marks lines from the service manager, not the unit's process. */
-export type LogLine = { readonly at: Date; readonly text: string; readonly isOfSystemd?: true }
+/** A journal line. `isFromSystemd` marks lines from the service manager, not the unit's process. */
+export type LogLine = { readonly at: Date; readonly text: string; readonly isFromSystemd?: true }
 
 type Exit = Pick<Dockerode.ContainerInspectInfo['State'], 'ExitCode' | 'OOMKilled' | 'StartedAt'>
 
@@ -120,7 +120,7 @@ export class Service extends Container {
     await this.#noticeExit()
     const { State } = await this.raw.inspect()
     if (State.Running) return { state: 'active', result: 'success' }
-    const result = resultOf(State)
+    const result = classifyExit(State)
     if (this.#restartTimer !== undefined) return { state: 'activating', result }
     if (this.#override?.startedAt === State.StartedAt) return this.#override.status
     return { state: result === 'success' ? 'inactive' : 'failed', result }
@@ -152,7 +152,7 @@ export class Service extends Container {
       return true
     }
     // systemd keeps the result of an earlier failure.
-    const before = resultOf((await this.raw.inspect()).State)
+    const before = classifyExit((await this.raw.inspect()).State)
     const result = before === 'success' ? 'start-limit-hit' : before
     await this.#settle({ state: 'failed', result })
     this.#log(`${this.#unit}: Start request repeated too quickly.`)
@@ -174,7 +174,7 @@ export class Service extends Container {
     const exit = (await this.raw.inspect().catch(ignore(404)))?.State
     if (exit === undefined || exit.Running || supervised !== this.#supervised) return
     this.#supervised = undefined
-    const result = resultOf(exit)
+    const result = classifyExit(exit)
     if (result !== 'success') {
       this.#log(`${this.#unit}: Main process exited, ${describeExit(exit)}`)
       this.#log(`${this.#unit}: Failed with result '${result}'.`)
@@ -194,12 +194,12 @@ export class Service extends Container {
     this.#log(`${this.#unit}: Scheduled restart job, restart counter is at ${++this.#restarts}.`)
     // The start fails while the cluster is being removed. No caller awaits it, so log the error.
     await this.#startIfAllowed().catch((error) => {
-      this.#log(`Failed to start ${this.#unit}: ${messageOf(error)}`)
+      this.#log(`Failed to start ${this.#unit}: ${getErrorMessage(error)}`)
     })
   }
 
   #log(text: string): void {
-    this.#journal.push({ at: new Date(timeInContainers()), text, isOfSystemd: true })
+    this.#journal.push({ at: new Date(timeInContainers()), text, isFromSystemd: true })
   }
 
   /** Follows Docker's events about the container, until it is removed. */
@@ -262,7 +262,7 @@ export class StartLimit {
 /** The exits that systemd counts as clean: status 0, SIGHUP, SIGINT, SIGPIPE and SIGTERM. */
 const CLEAN_EXIT_CODES = [0, 129, 130, 141, 143]
 
-function resultOf({ ExitCode, OOMKilled }: Exit): Result {
+function classifyExit({ ExitCode, OOMKilled }: Exit): Result {
   if (CLEAN_EXIT_CODES.includes(ExitCode)) return 'success'
   if (OOMKilled) return 'oom-kill'
   return ExitCode > 128 ? 'signal' : 'exit-code'

@@ -2,35 +2,39 @@ import { AWS_PORT } from '../../cluster/aws/aws.ts'
 import type { Shape } from '../../cluster/capabilities.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { AWS_LINK, linkIpOf, OWN_LINK } from './layout.ts'
-import { type Toxic, toxicOf } from './links.ts'
+import { AWS_LINK, getLinkIp, OWN_LINK } from './layout.ts'
+import { nameToxic, type Toxic } from './links.ts'
 import type { DockerStack } from './stack.ts'
 
 /** Builds the capability that slows down a host's links with Toxiproxy toxics. */
-export const shapingOf = (cluster: DockerStack): Capabilities['shaping'] => ({
+export const buildShaping = (cluster: DockerStack): Capabilities['shaping'] => ({
   async prepare(host, to) {
-    await linksTo(cluster, host, to)
+    await listLinks(cluster, host, to)
     await cluster.tools(host)
   },
   async add(host, to, id, shape) {
-    const toxic: Toxic = { ...effectOf(shape), name: toxicOf(id), stream: 'downstream' }
-    for (const link of await linksTo(cluster, host, to))
+    const toxic: Toxic = { ...toToxicSettings(shape), name: nameToxic(id), stream: 'downstream' }
+    for (const link of await listLinks(cluster, host, to))
       await cluster.links(host).addToxic(link, toxic)
   },
   async remove(host, to, id) {
-    for (const link of await linksTo(cluster, host, to))
-      await cluster.links(host).removeToxic(link, toxicOf(id))
+    for (const link of await listLinks(cluster, host, to))
+      await cluster.links(host).removeToxic(link, nameToxic(id))
   },
   responseMs: (host, to) => measureResponseMs(cluster, host, to),
 })
 
-const effectOf = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
+const toToxicSettings = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
   'kbPerSecond' in shape
     ? { type: 'bandwidth', attributes: { rate: shape.kbPerSecond } }
     : { type: 'latency', attributes: { latency: shape.latencyMs, jitter: shape.jitterMs } }
 
 /** Lists a host's link to AWS if `to` is `aws`, and otherwise its links to other hosts. */
-async function linksTo(cluster: DockerStack, host: string, to: string): Promise<readonly string[]> {
+async function listLinks(
+  cluster: DockerStack,
+  host: string,
+  to: string,
+): Promise<readonly string[]> {
   const names = Object.keys(await cluster.links(host).all())
   const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
   if (links.length === 0) throw new WrongInput(`${host} has no link to ${to}`)
@@ -44,7 +48,7 @@ async function linksTo(cluster: DockerStack, host: string, to: string): Promise<
  */
 async function measureResponseMs(cluster: DockerStack, host: string, to: string): Promise<number> {
   const { port, tls } = cluster.names
-  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : [[linkIpOf(i), port]]))
+  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : [[getLinkIp(i), port]]))
   const get = (path: string, connection: string) =>
     `GET ${path} HTTP/1.1\r\nHost: drill\r\nConnection: ${connection}\r\n\r\n`
   // Pipelining gets at least as many bytes as a TLS handshake, in a single round trip.

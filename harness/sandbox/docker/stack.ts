@@ -1,33 +1,33 @@
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { REGION } from '../../cluster/aws/aws.ts'
-import { instanceRoleOf } from '../../cluster/aws/instance-role.ts'
+import { buildInstanceRole } from '../../cluster/aws/instance-role.ts'
 import { limitBandwidth } from '../../cluster/bandwidth.ts'
 import {
+  buildNetworkEnvironment,
+  buildSiteEnvironment,
   Cluster,
-  environmentOf,
-  networkEnvironmentOf,
   type RestartDecision,
   type SandboxData,
 } from '../../cluster/cluster.ts'
-import { disksOf, SERVICE_UID, serviceFoldersOf } from '../../cluster/disks.ts'
+import { listNodeDisks, listServiceFolders, SERVICE_UID } from '../../cluster/disks.ts'
 import {
-  balancerNameOf,
   FIRST_REGION,
-  nodesIn,
+  getBalancerName,
+  getHostRegion,
+  listRegionNodes,
   type Region,
-  regionOf,
   SECOND_REGION,
 } from '../../cluster/regions.ts'
-import { autoUnsealFor, transitFilesOf, transitSecretsOf } from '../../cluster/transit.ts'
-import { auditFilesOf, serverConfig } from '../../cluster/vault/config.ts'
+import { chooseAutoUnseal, listTransitFiles, listTransitSecrets } from '../../cluster/transit.ts'
+import { buildServerConfig, listAuditFiles } from '../../cluster/vault/config.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
-import { messageOf } from '../../lib/until.ts'
-import { aliasesOf, nodeAddressOf } from '../../project/network.ts'
+import { getErrorMessage } from '../../lib/until.ts'
+import { formatNodeAddress, listHostAliases } from '../../project/network.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 import {
@@ -35,14 +35,14 @@ import {
   type ContainerSpec,
   createContainer,
   ignore,
-  isOfDocker,
+  isDockerError,
 } from '../engine/containers.ts'
 import { connectEngine, timeInContainers } from '../engine/engine.ts'
 import { watchExternalChanges } from '../engine/external-changes.ts'
-import { labelsOf } from '../engine/sweep.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 import { type ImageRef, resolveImages } from '../images/images.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../images/programs.ts'
-import { diskOfNode } from '../synthetic/capacity.ts'
+import { loadKmsPlugin, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../images/programs.ts'
+import { estimateNodeDiskBytes } from '../synthetic/capacity.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import type { NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
@@ -84,7 +84,7 @@ export const DATABASE_ADMIN = ['dba', 'drill'] as const
 /** Services by container name, so that all `DockerStack` objects of a cluster share their state. */
 const SERVERS = new Map<string, Service>()
 
-const ROLE = instanceRoleOf('aws')
+const ROLE = buildInstanceRole('aws')
 
 /**
  * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
@@ -97,7 +97,7 @@ export abstract class DockerStack extends Cluster {
   readonly nodes: readonly string[]
   readonly secrets: Secret[]
   readonly now = timeInContainers
-  readonly isPlatformError = isOfDocker
+  readonly isPlatformError = isDockerError
   /**
    * The image ID of the version that `install` put on each node. The value becomes `undefined` when
    * the host is replaced, because a new host has the original version.
@@ -113,9 +113,9 @@ export abstract class DockerStack extends Cluster {
     this.docker = docker
     this.data = data
     this.region = region
-    this.nodes = nodesIn(region, this.names)
+    this.nodes = listRegionNodes(region, this.names)
     const { rootToken, clientsToken, keys, authority, transit } = data
-    this.secrets = [rootToken, clientsToken, ...keys, authority.key, ...transitSecretsOf(transit)]
+    this.secrets = [rootToken, clientsToken, ...keys, authority.key, ...listTransitSecrets(transit)]
   }
 
   /** The same stack, seen from its second region. */
@@ -124,7 +124,7 @@ export abstract class DockerStack extends Cluster {
   /** Nodes of all regions. */
   get allNodes(): readonly string[] {
     const regions = this.data.options.secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
-    return regions.flatMap((region) => nodesIn(region, this.names))
+    return regions.flatMap((region) => listRegionNodes(region, this.names))
   }
 
   // --- containers ----------------------------------------------------------------------------
@@ -190,7 +190,7 @@ export abstract class DockerStack extends Cluster {
     const disks = this.#listDisks(this.#resolveHost(netns))
     const spec =
       Object.keys(disks).length > 0
-        ? this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()), ...disks }, netns)
+        ? this.buildOperatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()), ...disks }, netns)
         : { image: this.data.images.toolbox, network: { of: this.netns(netns).name } }
     await this.create({
       ...spec,
@@ -205,12 +205,12 @@ export abstract class DockerStack extends Cluster {
   /** Creates the volume for the sockets of the `ssh` stub, and returns its mount. */
   async #sshSockets(): Promise<Readonly<Record<string, string>>> {
     const Name = this.volume('ssh', 'sockets')
-    await this.docker.createVolume({ Name, Labels: labelsOf(this.data.run) })
+    await this.docker.createVolume({ Name, Labels: buildRunLabels(this.data.run) })
     return { [Name]: '/run/drill-ssh' }
   }
 
   /** Returns a node's tools container, with the Vault CLI installed. */
-  async shellOn(node: string): Promise<Container> {
+  async provideNodeShell(node: string): Promise<Container> {
     const shell = await this.tools(node)
     const { images, product } = this.data
     if (!(await shell.has(`${CLI}/${products[product].program}`))) {
@@ -223,29 +223,29 @@ export abstract class DockerStack extends Cluster {
    * Returns the container that the `docker exec` stub enters, because the server's own image may
    * lack a shell. It has the node's disks and the Vault CLI, but none of the host's other files.
    */
-  async insideOf(node: string): Promise<Container> {
+  async provideExecContainer(node: string): Promise<Container> {
     const container = this.container(`${node}-inside`)
     if ((await container.state())?.running) return container
     await container.remove()
     const volumes = { ...PROGRAMS, ...(await this.#sshSockets()), ...this.#listDisks(node) }
-    await this.create({ ...this.operatorSpec(volumes, node), name: container.name })
+    await this.create({ ...this.buildOperatorSpec(volumes, node), name: container.name })
     await this.#link(container, this.data.images.server)
     await container.start()
     return container
   }
 
-  removeInside = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
+  removeExecContainer = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
 
   /** Creates a container with this run's labels, by default in the cluster's network. */
   create = (
     spec: Omit<ContainerSpec, 'labels' | 'network'> & Partial<Pick<ContainerSpec, 'network'>>,
   ): Promise<Container> => {
     const network = { name: this.data.network }
-    return createContainer(this.docker, { network, ...spec, labels: labelsOf(this.data.run) })
+    return createContainer(this.docker, { network, ...spec, labels: buildRunLabels(this.data.run) })
   }
 
   /** Returns the image of an optional component. @throws if this cluster lacks it */
-  imageOf(part: 'monitoring' | 'dns' | 'database'): ImageRef {
+  requireImage(part: 'monitoring' | 'dns' | 'database'): ImageRef {
     const image = this.data.images[part]
     if (image === undefined) throw new Error(`this cluster was started without a ${part} image`)
     return image
@@ -255,9 +255,9 @@ export abstract class DockerStack extends Cluster {
 
   /** The volumes of a node or a load balancer, and their mount points. Other hosts have none. */
   #listDisks(host: string): Readonly<Record<string, string>> {
-    if (host === regionOf(host).balancer)
+    if (host === getHostRegion(host).balancer)
       return { [this.volume(host, 'config')]: dirname(BALANCER_CONFIG) }
-    const disks = this.allNodes.includes(host) ? [...disksOf(this.paths)] : []
+    const disks = this.allNodes.includes(host) ? [...listNodeDisks(this.paths)] : []
     return Object.fromEntries(disks.map(([folder, what]) => [this.volume(host, what), folder]))
   }
 
@@ -275,7 +275,7 @@ export abstract class DockerStack extends Cluster {
     await Promise.all([
       server.remove(),
       this.container(`${node}-tools`).remove(),
-      this.removeInside(node),
+      this.removeExecContainer(node),
     ])
     for (const volume of Object.keys(this.#listDisks(node))) {
       await this.docker.getVolume(volume).remove({ force: true }).catch(ignore(404))
@@ -310,9 +310,9 @@ export abstract class DockerStack extends Cluster {
   }
 
   /** Whether all servers have their original configuration. Procedures can change it. */
-  async hasUserConfig(): Promise<boolean> {
+  async hasOriginalConfig(): Promise<boolean> {
     const { product, version } = this.data
-    const plugin = await kmsPluginOf(product, version)
+    const plugin = await loadKmsPlugin(product, version)
     const lines = (text: string) => text.split(/\n\s*/).join('\n').trim()
     const same = this.nodes.map(async (node) => {
       const now = String(await this.server(node).read(this.paths.config))
@@ -335,23 +335,25 @@ export abstract class DockerStack extends Cluster {
   /** Creates a node's disks and its server, without starting it. */
   async createServer(node: string): Promise<void> {
     const { options } = this.data
-    const syntheticMiB = options.synthetic ? Math.ceil(diskOfNode(options.synthetic) / 2 ** 20) : 0
+    const syntheticMiB = options.synthetic
+      ? Math.ceil(estimateNodeDiskBytes(options.synthetic) / 2 ** 20)
+      : 0
     const sizes: Record<string, number | undefined> = {
       data: options.dataMiB && options.dataMiB + syntheticMiB,
       audit: options.auditMiB,
     }
-    for (const what of disksOf(this.paths).values()) {
+    for (const what of listNodeDisks(this.paths).values()) {
       const mib = sizes[what]
       await this.docker.createVolume({
         Name: this.volume(node, what),
-        Labels: labelsOf(this.data.run),
+        Labels: buildRunLabels(this.data.run),
         ...(mib && { DriverOpts: { type: 'tmpfs', device: 'tmpfs', o: `size=${mib}m` } }),
       })
     }
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
     // A tmpfs volume keeps its data only while a running container mounts it.
     if (options.dataMiB || options.auditMiB) await this.tools(node)
-    const spec = await this.serverSpec(node)
+    const spec = await this.buildServerSpec(node)
     await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
   }
 
@@ -364,8 +366,8 @@ export abstract class DockerStack extends Cluster {
   }
 
   /** Issues a certificate, and returns the node's TLS files. Parts with the same path are joined. */
-  async tlsFilesOf(node: string, lifetimeMs?: number): Promise<readonly File[]> {
-    const [cert, key] = await this.certificateFor(node, '', lifetimeMs)
+  async issueTlsFiles(node: string, lifetimeMs?: number): Promise<readonly File[]> {
+    const [cert, key] = await this.issueCertificateFiles(node, '', lifetimeMs)
     const parts = [
       { path: this.paths.cert, content: cert.content },
       { path: this.paths.key, content: key.content },
@@ -380,20 +382,20 @@ export abstract class DockerStack extends Cluster {
   }
 
   /** Issues `cert.pem` and `key.pem` in `folder` for a node, valid for 30 days by default. */
-  async certificateFor(
+  async issueCertificateFiles(
     node: string,
     folder: string,
     lifetimeMs?: number,
   ): Promise<readonly [File, File]> {
     const { cert, key } = await issueCertificate(this.data.authority, {
       names: [
-        ...aliasesOf(node, this.names),
+        ...listHostAliases(node, this.names),
         'balancer',
-        balancerNameOf(regionOf(node), this.names),
+        getBalancerName(getHostRegion(node), this.names),
         this.names.hostname,
         'localhost',
       ],
-      ips: [this.ip(node), this.ip(regionOf(node).balancer), '127.0.0.1'],
+      ips: [this.ip(node), this.ip(getHostRegion(node).balancer), '127.0.0.1'],
       ...(lifetimeMs && { lifetimeMs }),
     })
     return [
@@ -402,10 +404,10 @@ export abstract class DockerStack extends Cluster {
     ]
   }
 
-  async serverSpec(node: string): Promise<ContainerSpec> {
+  async buildServerSpec(node: string): Promise<ContainerSpec> {
     const { product, version, images, transit, awsUrl } = this.data
-    const plugin = await kmsPluginOf(product, version)
-    const token = transit && (await readStoredToken(awsUrl, regionOf(node).name))
+    const plugin = await loadKmsPlugin(product, version)
+    const token = transit && (await readStoredToken(awsUrl, getHostRegion(node).name))
     const config = this.#serverConfig(node, plugin, token)
     const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
     return {
@@ -414,28 +416,30 @@ export abstract class DockerStack extends Cluster {
       command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
       // Without AWS_REGION, a seal stanza that lacks `region` would query the instance metadata.
-      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: regionOf(node).name, ...ROLE.server },
-      labels: labelsOf(this.data.run),
+      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: getHostRegion(node).name, ...ROLE.server },
+      labels: buildRunLabels(this.data.run),
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
       volumes: this.#listDisks(node),
-      folders: serviceFoldersOf(this.paths),
+      folders: listServiceFolders(this.paths),
       files: [
         { path: this.paths.config, content: config, owner: SERVICE_UID },
         ...(plugin === undefined ? [] : [plugin]),
-        ...transitFilesOf(transit),
-        ...(await this.tlsFilesOf(node)).filter(({ path }) => hasCaFile || path !== this.paths.ca),
+        ...listTransitFiles(transit),
+        ...(await this.issueTlsFiles(node)).filter(
+          ({ path }) => hasCaFile || path !== this.paths.ca,
+        ),
       ],
     }
   }
 
   #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
     const { run, product, version, options, sealKeyId, transit } = this.data
-    const region = regionOf(node).name
+    const region = getHostRegion(node).name
     // The first region uses the key's alias, so that the key can be replaced. The second uses its
     // ID.
     const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
-    return serverConfig({
+    return buildServerConfig({
       product,
       clusterName: `drill-${run}`,
       node,
@@ -443,17 +447,17 @@ export abstract class DockerStack extends Cluster {
       paths: this.paths,
       version,
       network: this.names,
-      peers: this.allNodes.filter((each) => regionOf(each).name === region),
+      peers: this.allNodes.filter((each) => getHostRegion(each).name === region),
       audit: this.auditFiles,
       options,
-      seal: autoUnsealFor(options, kms, transit && { address: transit.address, token }),
+      seal: chooseAutoUnseal(options, kms, transit && { address: transit.address, token }),
       plugin: plugin?.content,
     })
   }
 
   /** Audit devices: name → file on each node. */
   get auditFiles(): Readonly<Record<string, string>> {
-    return auditFilesOf(this.paths, this.data.options)
+    return listAuditFiles(this.paths, this.data.options)
   }
 
   /** Returns a host's IP address in the stack's network. */
@@ -472,11 +476,11 @@ export abstract class DockerStack extends Cluster {
     await container.remove()
     await createContainer(
       this.docker,
-      this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()) }),
+      this.buildOperatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()) }),
     )
     await this.#link(container, this.data.images.server)
     // Snapshots are test-restored on this host, so it needs the KMS plugin too.
-    const plugin = await kmsPluginOf(this.product, this.data.version)
+    const plugin = await loadKmsPlugin(this.product, this.data.version)
     if (plugin !== undefined) await container.put([plugin])
     await container.start()
     // A procedure must never reach the real AWS, or anything else outside the stack.
@@ -491,33 +495,33 @@ export abstract class DockerStack extends Cluster {
    * Builds the container spec for the operator's host, or for another host's tools.
    * @param netns the host whose network namespace the container joins
    */
-  operatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
+  buildOperatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
     const { images, product, authority, options, transit } = this.data
     const program = products[product].program
     return {
       name: this.container('operator').name,
       image: images.operator,
-      labels: labelsOf(this.data.run),
+      labels: buildRunLabels(this.data.run),
       network: { of: this.netns(netns).name },
       env: {
         ...ROLE.cli,
-        ...environmentOf(this.names),
+        ...buildSiteEnvironment(this.names),
         BUCKET: this.names.bucket,
         VAULT_SEAL: options.seal ?? 'awskms',
         ...(transit && { VAULT_TRANSIT_ADDR: transit.address }),
-        ...networkEnvironmentOf(this.names),
+        ...buildNetworkEnvironment(this.names),
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
         }),
         ...(netns !== 'operator' && {
-          VAULT_ADDR: nodeAddressOf('127.0.0.1', this.names),
+          VAULT_ADDR: formatNodeAddress('127.0.0.1', this.names),
           ...(this.#hasCaFile && { VAULT_CACERT: this.paths.ca }),
         }),
       },
       volumes,
       files: [
         ROLE.file,
-        ...(netns === 'operator' ? transitFilesOf(transit) : []),
+        ...(netns === 'operator' ? listTransitFiles(transit) : []),
         // A node already has the CA file on one of its volumes.
         ...(netns === 'operator' && this.#hasCaFile
           ? [{ path: this.paths.ca, content: authority.ca }]
@@ -557,7 +561,7 @@ export abstract class DockerStack extends Cluster {
   async logs(): Promise<Readonly<Record<string, string>>> {
     const all = [...this.allNodes, 'balancer'].map(async (name) => {
       const container = this.container(this.#resolveHost(name))
-      const log = await container.logs().catch((error) => `no log: ${messageOf(error)}\n`)
+      const log = await container.logs().catch((error) => `no log: ${getErrorMessage(error)}\n`)
       return [name, this.#getOldLog(name) + log] as const
     })
     return Object.fromEntries(await Promise.all(all))
@@ -591,7 +595,7 @@ export abstract class DockerStack extends Cluster {
     return [...(await Promise.all(changes)).flat(), ...(await super.findLeftovers())]
   }
 
-  async runningOn(node: string): Promise<{ readonly version: string; readonly image: string }> {
+  async readRelease(node: string): Promise<{ readonly version: string; readonly image: string }> {
     const [{ version }, state] = await Promise.all([
       this.vault(node).call<{ version: string }>('GET', 'sys/seal-status'),
       this.server(node).state(),

@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto'
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { AWS_PORT, localStackSettings, prepareAccount } from '../../cluster/aws/aws.ts'
-import { namesOf, type SandboxData } from '../../cluster/cluster.ts'
-import { clusterServes, firstLeader } from '../../cluster/form-cluster.ts'
+import { AWS_PORT, buildLocalStackEnvironment, prepareAccount } from '../../cluster/aws/aws.ts'
+import { resolveSiteNames, type SandboxData } from '../../cluster/cluster.ts'
+import { initializeLeader, waitUntilClusterServes } from '../../cluster/form-cluster.ts'
 import { prepareVault } from '../../cluster/prepare-vault.ts'
 import { type Authority, createAuthority } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
@@ -17,14 +17,19 @@ import {
 } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
 import { joinNetwork } from '../engine/own-container.ts'
-import { labelsOf } from '../engine/sweep.ts'
-import { BALANCER_CERTIFICATE, BALANCER_CONFIG, balancerConfig, terminatesTls } from './balancer.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
+import {
+  BALANCER_CERTIFICATE,
+  BALANCER_CONFIG,
+  buildBalancerConfig,
+  terminatesTls,
+} from './balancer.ts'
 import { startDatabase } from './database.ts'
 import { startDns } from './dns.ts'
 import { DockerCluster } from './docker-cluster.ts'
 import { fillFirstNode } from './fill.ts'
 import { joinLeader } from './join.ts'
-import { GATEWAY_PORT, layoutOf, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
+import { GATEWAY_PORT, layOutHosts, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
 import { Links } from './links.ts'
 import { startMonitoring } from './monitoring.ts'
 import type { DockerClusterData } from './stack.ts'
@@ -61,7 +66,7 @@ export async function startCluster(engine: Engine, options: StartOptions): Promi
   if (options.cluster.secondRegion) {
     await Promise.all([startDns(cluster, signal), startBalancer(cluster.secondRegion)])
   }
-  await clusterServes(cluster, signal)
+  await waitUntilClusterServes(cluster, signal)
   if (options.cluster.database) await startDatabase(cluster, signal)
   if (options.cluster.monitoring === undefined) return cluster
   const monitoring = await startMonitoring(engine, cluster, signal)
@@ -77,11 +82,11 @@ async function startStack(engine: Engine, options: StartOptions) {
   const { secondRegion = false, monitoring } = options.cluster
   const network = await createNetwork(engine.docker, run)
   const aws = startAws(options, network.own)
-  const namespaces = layoutOf({
+  const namespaces = layOutHosts({
     address: network.address,
     aws: `drill-${run}-aws:${AWS_PORT}`,
     gateway: monitoring && `drill-${run}-pushgateway:${GATEWAY_PORT}`,
-    names: namesOf(options.cluster),
+    names: resolveSiteNames(options.cluster),
     hasSecondRegion: secondRegion,
   })
   const addresses: Record<string, { host: string; port: number }> = {}
@@ -97,7 +102,7 @@ async function startStack(engine: Engine, options: StartOptions) {
   ])
   await storeTransitSecrets(account.awsUrl, transit, options.cluster)
   const empty = new DockerCluster(engine.docker, {
-    ...plannedCluster(options, network, namespaces, authority),
+    ...buildInitialClusterData(options, network, namespaces, authority),
     ...account,
     transit,
     addresses, // `startOthers` adds the remaining hosts
@@ -119,7 +124,7 @@ async function formCluster(
   // Avoids an unhandled rejection, which would hide an error of the first node.
   others.catch(() => {})
   await cluster.provideNode(first)
-  const initialized = await firstLeader(cluster, first, signal)
+  const initialized = await initializeLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
   const { product, version, options } = cluster.data
   const wanted = { product, version, audit: cluster.auditFiles, policies: options.policies }
@@ -145,7 +150,7 @@ type Network = {
 }
 
 /** Builds a cluster's data before anything starts. Addresses, tokens and keys are still empty. */
-export const plannedCluster = (
+export const buildInitialClusterData = (
   { run, product, version, cluster, images }: StartOptions,
   network: Network,
   namespaces: readonly NetnsLayout[],
@@ -172,7 +177,7 @@ export const plannedCluster = (
  * Picks a random /20 subnet, and returns a function for its n-th address. Avoids ranges that must
  * stay reachable: Google Cloud instances are below 10.228, and most Kubernetes pods in 10.244.
  */
-export function randomAddresses(): (n: number) => string {
+export function pickRandomSubnet(): (n: number) => string {
   const [second, third] = [randomInt(228, 244), randomInt(0, 16) * 16]
   return (n) => `10.${second}.${third + (n >> 8)}.${n & 255}`
 }
@@ -181,12 +186,12 @@ export function randomAddresses(): (n: number) => string {
 export async function createNetwork(docker: Dockerode, run: string): Promise<Network> {
   const name = `drill-${run}`
   for (let attempt = 1; ; attempt++) {
-    const address = randomAddresses()
+    const address = pickRandomSubnet()
     const Config = [{ Subnet: `${address(0)}/20`, Gateway: address(1) }]
     try {
       await docker.createNetwork({
         Name: name,
-        Labels: { ...labelsOf(run) },
+        Labels: { ...buildRunLabels(run) },
         IPAM: { Driver: 'default', Config },
       })
       return { name, address, own: await joinNetwork(docker, name) }
@@ -221,10 +226,10 @@ export async function startAws(
     .withName(`drill-${run}-aws`)
     .withAutoCleanup(false) // `sweep` replaces testcontainers' reaper
     .withNetworkMode(`drill-${run}`)
-    .withLabels({ ...labelsOf(run) })
+    .withLabels({ ...buildRunLabels(run) })
     .withHealthCheck({ test: NO_HEALTH_CHECK.Test } as never)
     .withExposedPorts(...(own === undefined ? [AWS_PORT] : []))
-    .withEnvironment(localStackSettings(cluster))
+    .withEnvironment(buildLocalStackEnvironment(cluster))
     .withWaitStrategy(Wait.forLogMessage('Ready.'))
     .withStartupTimeout(90_000)
     .start()
@@ -232,10 +237,13 @@ export async function startAws(
     own === undefined
       ? `http://127.0.0.1:${container.getMappedPort(AWS_PORT)}`
       : `http://${container.getIpAddress(`drill-${run}`)}:${AWS_PORT}`
-  return { awsUrl, sealKeyId: await prepareAccount(awsUrl, namesOf(cluster), cluster.secondRegion) }
+  return {
+    awsUrl,
+    sealKeyId: await prepareAccount(awsUrl, resolveSiteNames(cluster), cluster.secondRegion),
+  }
 }
 
-export const netnsSpec = (
+export const buildNetnsSpec = (
   engine: Engine,
   { run, images }: StartOptions,
   network: string,
@@ -247,7 +255,7 @@ export const netnsSpec = (
   // GOMAXPROCS=1, because idle Go threads spin and take CPU time from the servers.
   env: { LOG_LEVEL: 'warn', GOMAXPROCS: '1' },
   hostname: name,
-  labels: labelsOf(run),
+  labels: buildRunLabels(run),
   network: { name: network, ip },
   hosts,
   // Toxiproxy dials upstream serially. After a partition heals, it would wait up to 8 s for the SYN
@@ -265,7 +273,10 @@ async function createNetns(
   netns: NetnsLayout,
 ): Promise<DockerClusterData['addresses']> {
   const { name, port, links } = netns
-  const container = await createContainer(engine.docker, netnsSpec(engine, options, network, netns))
+  const container = await createContainer(
+    engine.docker,
+    buildNetnsSpec(engine, options, network, netns),
+  )
   await container.start()
   const [api, toxiproxy] = await Promise.all([
     container.endpoint(port),
@@ -278,19 +289,21 @@ async function createNetns(
 async function startBalancer(cluster: DockerCluster) {
   // The configuration is on a volume, so that the load balancer's tools container can edit it.
   const Name = cluster.volume(cluster.region.balancer, 'config')
-  await cluster.docker.createVolume({ Name, Labels: labelsOf(cluster.data.run) })
+  await cluster.docker.createVolume({ Name, Labels: buildRunLabels(cluster.data.run) })
   const volumes = { [Name]: dirname(BALANCER_CONFIG) }
-  await cluster.create({ ...(await balancerSpec(cluster)), volumes })
+  await cluster.create({ ...(await buildBalancerSpec(cluster)), volumes })
   await cluster.balancer.start()
 }
 
-export async function balancerSpec(cluster: DockerCluster): Promise<Omit<ContainerSpec, 'labels'>> {
+export async function buildBalancerSpec(
+  cluster: DockerCluster,
+): Promise<Omit<ContainerSpec, 'labels'>> {
   const { nodes, names, data } = cluster
   const files: File[] = [
-    { path: BALANCER_CONFIG, content: balancerConfig(cluster.ip('balancer'), nodes, names) },
+    { path: BALANCER_CONFIG, content: buildBalancerConfig(cluster.ip('balancer'), nodes, names) },
   ]
   if (terminatesTls(names)) {
-    const parts = await cluster.certificateFor(cluster.region.balancer, '')
+    const parts = await cluster.issueCertificateFiles(cluster.region.balancer, '')
     files.push({ path: BALANCER_CERTIFICATE, content: parts.map((each) => each.content).join('') })
   }
   return {

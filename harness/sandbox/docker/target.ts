@@ -1,8 +1,8 @@
 import { REGION } from '../../cluster/aws/aws.ts'
-import { namesOf } from '../../cluster/cluster.ts'
+import { resolveSiteNames } from '../../cluster/cluster.ts'
 import type { SandboxTarget } from '../../cluster/target.ts'
-import { ANY_TRANSIT_ADDRESS, autoUnsealFor } from '../../cluster/transit.ts'
-import { auditFilesOf, sandboxOf } from '../../cluster/vault/config.ts'
+import { ANY_TRANSIT_ADDRESS, chooseAutoUnseal } from '../../cluster/transit.ts'
+import { buildNodeOverrides, listAuditFiles } from '../../cluster/vault/config.ts'
 import { readUserConfig } from '../../cluster/vault/user-config.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { Secret } from '../../lib/secret.ts'
@@ -36,17 +36,17 @@ export const DOCKER: SandboxTarget = {
   ],
   operator: { platform: 'systemd', stubs: STUBS },
   dropsStandbyWithinMs: 3000, // two health checks of HAProxy that time out, and their intervals
-  filesOf: ({ server, alerts }) => ({
+  listServerFiles: ({ server, alerts }) => ({
     config: server.config,
     alerts: alerts?.rules,
     labels: alerts?.labels,
   }),
   read: ({ config }) => ({ config: config ? readFile(config, readUserConfig) : undefined }),
   completesConfig: false,
-  sandboxOf(release, options, plugin) {
-    const names = namesOf(options)
+  buildOverrides(release, options, plugin) {
+    const names = resolveSiteNames(options)
     const transit = { address: ANY_TRANSIT_ADDRESS, token: new Secret('') }
-    return sandboxOf({
+    return buildNodeOverrides({
       ...release,
       clusterName: '',
       network: names,
@@ -54,14 +54,14 @@ export const DOCKER: SandboxTarget = {
       peers: names.hosts,
       node: '<host>',
       ip: '<ip>',
-      seal: autoUnsealFor(options, { keyId: names.kmsAlias, region: REGION }, transit),
+      seal: chooseAutoUnseal(options, { keyId: names.kmsAlias, region: REGION }, transit),
       plugin,
-      audit: auditFilesOf(names.paths, options),
+      audit: listAuditFiles(names.paths, options),
       options,
     })
   },
-  namesOf: (site) => site,
-  nodesOf: (_, options) => namesOf(options).hosts,
+  adaptNames: (site) => site,
+  listNodeNames: (_, options) => resolveSiteNames(options).hosts,
   lacks: () => undefined,
   obstacle: ({ isLocal }, { secondRegion }) =>
     secondRegion && !isLocal

@@ -4,7 +4,7 @@
  */
 
 import type Dockerode from 'dockerode'
-import { REGION, secretsClient } from '../../cluster/aws/aws.ts'
+import { createSecretsClient, REGION } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { unseal } from '../../cluster/form-cluster.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
@@ -18,7 +18,7 @@ import { NotYet, until } from '../../lib/until.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { Container, createContainer, ignore } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
-import { labelsOf } from '../engine/sweep.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 import type { ImageRef } from '../images/images.ts'
 
 const PORT = 8200
@@ -56,7 +56,7 @@ export async function startTransit(options: Options): Promise<TransitData | unde
   const { run, cluster, images, signal } = options
   if (cluster.seal !== 'transit') return undefined
   const { docker, isLocal } = await connectEngine()
-  const [labels, network] = [labelsOf(run), `drill-${run}`]
+  const [labels, network] = [buildRunLabels(run), `drill-${run}`]
   // A separate container holds the address, so that connections to a killed server are refused.
   const netns = await createContainer(docker, {
     name: `${serverName(run)}-netns`,
@@ -85,7 +85,7 @@ export async function startTransit(options: Options): Promise<TransitData | unde
   })
   await server.start()
   const endpoint = { ...(await netns.endpoint(PORT)), ca: authority.ca, servername: 'transit' }
-  const api = apiOf(endpoint)
+  const api = createTransitApi(endpoint)
   await until('the unsealing server responds', () => health(api), { withinMs: 60_000, signal })
   const { rootToken, keys } = await initialize(api, 'shamir', signal)
   await unsealServer(api, keys, signal)
@@ -93,7 +93,7 @@ export async function startTransit(options: Options): Promise<TransitData | unde
   return { address: `https://${ip}:${PORT}`, endpoint, rootToken, keys, ...tokens }
 }
 
-const apiOf = (endpoint: Endpoint): VaultApi =>
+const createTransitApi = (endpoint: Endpoint): VaultApi =>
   new VaultApi('the unsealing server', new HttpClient(endpoint, { keepAlive: false }))
 
 function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSignal): Promise<void> {
@@ -119,7 +119,7 @@ export async function storeTransitSecrets(
     [ACCESS_SECRET]: JSON.stringify({ shares, token: transit.issuerToken.reveal() }),
   }
   for (const { name } of secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]) {
-    using aws = await secretsClient(awsUrl, name)
+    using aws = await createSecretsClient(awsUrl, name)
     for (const [Name, SecretString] of Object.entries(secrets)) {
       await aws.send(new CreateSecretCommand({ Name, SecretString }))
     }
@@ -129,22 +129,22 @@ export async function storeTransitSecrets(
 /** Reads the seal token for a new host from Secrets Manager. A procedure may have rotated it. */
 export async function readStoredToken(awsUrl: string, region = REGION): Promise<Secret> {
   const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
-  using aws = await secretsClient(awsUrl, region)
+  using aws = await createSecretsClient(awsUrl, region)
   const { SecretString } = await aws.send(new GetSecretValueCommand({ SecretId: TOKEN_SECRET }))
   return new Secret(SecretString?.trim() ?? '')
 }
 
-/** Builds the `transit` capability. @param tokenOf reads a node's seal token on this target */
-export function transitOf(
+/** Builds the `transit` capability. @param getToken reads a node's seal token on this target */
+export function buildTransitCapability(
   { docker, data }: { readonly docker: Dockerode; readonly data: { readonly run: string } },
   { endpoint, rootToken, keys }: TransitData,
-  tokenOf: Capabilities['transit']['tokenOf'],
+  getToken: Capabilities['transit']['getToken'],
 ): Capabilities['transit'] {
   const server = new Container(docker, serverName(data.run))
-  const api = apiOf(endpoint).withToken(rootToken)
+  const api = createTransitApi(endpoint).withToken(rootToken)
   return {
     api,
-    tokenOf,
+    getToken,
     async kill() {
       await server.kill('SIGKILL').catch(ignore(409)) // it has already exited
     },

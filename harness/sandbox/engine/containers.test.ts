@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { isOfDocker, unframe } from './containers.ts'
+import { demultiplex, isDockerError } from './containers.ts'
 
 const piece = (text: string, stream: 1 | 2 = 1): Buffer => {
   const header = Buffer.from([stream, 0, 0, 0, 0, 0, 0, 0])
@@ -8,7 +8,7 @@ const piece = (text: string, stream: 1 | 2 = 1): Buffer => {
   return Buffer.concat([header, Buffer.from(text)])
 }
 
-const joined = async (chunks: readonly Buffer[]) => (await buffer(unframe(chunks))).toString()
+const joined = async (chunks: readonly Buffer[]) => (await buffer(demultiplex(chunks))).toString()
 
 test('a log of 100,000 lines is read', async () => {
   const lines = Buffer.concat(Array.from({ length: 100_000 }, () => piece('a\n')))
@@ -27,5 +27,5 @@ test.each([
   ['a server waits for its disk', 'PID 4632 is zombie and can not be killed', false],
 ])('whether it is a failure of Docker that %s', (_, message, isIt) => {
   const refused = Object.assign(new Error(message), { statusCode: 500 })
-  expect(isOfDocker(new Error('it does not stop', { cause: refused }))).toBe(isIt)
+  expect(isDockerError(new Error('it does not stop', { cause: refused }))).toBe(isIt)
 })

@@ -17,7 +17,7 @@ const UNLIMITED_BYTES = 2 ** 50
  * ends in its length. The client library does this recursively, and overflows the stack on a log of
  * some thousand lines.
  */
-export async function* unframe(
+export async function* demultiplex(
   chunks: AsyncIterable<Buffer | string> | Iterable<Buffer>,
 ): AsyncGenerator<Buffer> {
   let rest = Buffer.alloc(0)
@@ -191,7 +191,7 @@ export class Container {
 
   /**
    * Runs a command in the container. `output` has stdout and stderr; use `latin1` for binary data.
-   * @throws {ExecTooSlow} after `withinMs`; the command may still be running
+   * @throws {ExecTimeoutError} after `withinMs`; the command may still be running
    */
   async exec(
     command: readonly string[],
@@ -207,12 +207,12 @@ export class Container {
     })
     const stream = await exec.start({ hijack: input !== undefined, stdin: input !== undefined })
     const timer = setTimeout(
-      () => stream.destroy(new ExecTooSlow(this.name, command, withinMs)),
+      () => stream.destroy(new ExecTimeoutError(this.name, command, withinMs)),
       withinMs,
     )
     try {
       if (input !== undefined) stream.end(input)
-      const output = (await buffer(unframe(stream))).toString(encoding)
+      const output = (await buffer(demultiplex(stream))).toString(encoding)
       const { ExitCode } = await exec.inspect()
       return { exitCode: ExitCode ?? -1, output }
     } finally {
@@ -222,16 +222,16 @@ export class Container {
 
   /** Starts a process in the container with stdin open. `output` has stdout and stderr. */
   async open(command: readonly string[], options: OpenOptions) {
-    const exec = await this.raw.exec(attached(command, options))
+    const exec = await this.raw.exec(buildExecOptions(command, options))
     const stream = await exec.start({ hijack: true, stdin: true })
-    const output = Readable.from(unframe(stream)).setEncoding('utf8')
+    const output = Readable.from(demultiplex(stream)).setEncoding('utf8')
     output.on('error', () => {}) // the caller listens for `close`
     return { stream, output }
   }
 
   /** Starts a process in the container, with a pseudo-terminal. */
   async openTty(command: readonly string[], options: OpenOptions) {
-    const exec = await this.raw.exec({ ...attached(command, options), Tty: true })
+    const exec = await this.raw.exec({ ...buildExecOptions(command, options), Tty: true })
     const stream = await exec.start({ hijack: true, stdin: true, Tty: true })
     return { stream, resize: (w: number, h: number) => void exec.resize({ w, h }) }
   }
@@ -299,15 +299,15 @@ export class Container {
 
   async #readLog(options: Omit<Dockerode.ContainerLogsOptions, 'follow'>): Promise<string> {
     const framed = await this.raw.logs({ stdout: true, stderr: true, ...options })
-    return (await buffer(unframe([framed]))).toString('utf8')
+    return (await buffer(demultiplex([framed]))).toString('utf8')
   }
 
   /** Yields each line that the container logs from now on. */
-  async *newLines(): AsyncGenerator<string> {
+  async *followLog(): AsyncGenerator<string> {
     const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail: 0 })
     const decoder = new TextDecoder()
     let rest = ''
-    for await (const piece of unframe(stream)) {
+    for await (const piece of demultiplex(stream)) {
       const lines = `${rest}${decoder.decode(piece, { stream: true })}`.split('\n')
       rest = lines.pop() ?? ''
       yield* lines
@@ -330,7 +330,7 @@ export class Container {
   [Symbol.asyncDispose] = (): Promise<void> => this.remove()
 }
 
-const attached = (command: readonly string[], { env, cwd }: OpenOptions) => ({
+const buildExecOptions = (command: readonly string[], { env, cwd }: OpenOptions) => ({
   Cmd: [...command],
   Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
   WorkingDir: cwd,
@@ -426,19 +426,19 @@ export const ignore =
  * Whether this error or one of its causes is a Docker failure or an exec timeout. Neither says
  * anything about the cluster.
  */
-export function isOfDocker(error: unknown): boolean {
+export function isDockerError(error: unknown): boolean {
   if (!(error instanceof Error) || CANNOT_BE_KILLED.test(error.message)) return false
   const { statusCode = 0, address = '' } = error as { statusCode?: number; address?: string }
   const isDocker =
-    error instanceof ExecTooSlow || statusCode >= 500 || address.endsWith('docker.sock')
-  return isDocker || isOfDocker(error.cause)
+    error instanceof ExecTimeoutError || statusCode >= 500 || address.endsWith('docker.sock')
+  return isDocker || isDockerError(error.cause)
 }
 
 /** Docker's error for a server that is blocked on disk I/O: status 500, but no Docker failure. */
 const CANNOT_BE_KILLED = /can ?not be killed|did not receive an exit event/
 
-export class ExecTooSlow extends Error {
-  override readonly name = 'ExecTooSlow'
+export class ExecTimeoutError extends Error {
+  override readonly name = 'ExecTimeoutError'
   constructor(container: string, command: readonly string[], withinMs: number) {
     const text = command.join(' ').slice(0, 120)
     super(`"${text}" in ${container} did not end within ${formatMs(withinMs)}`)

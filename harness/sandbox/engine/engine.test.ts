@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { connectEngine, hostOfContext } from './engine.ts'
+import { connectEngine, readContextHost } from './engine.ts'
 
 test.for([
   ['colima', 'unix:///home/me/.colima/default/docker.sock'],
@@ -22,7 +22,7 @@ test.for([
   mkdirSync(context, { recursive: true })
   const meta = { Endpoints: { docker: { Host: 'unix:///home/me/.colima/default/docker.sock' } } }
   writeFileSync(join(context, 'meta.json'), JSON.stringify(meta))
-  expect(hostOfContext()).toBe(host)
+  expect(readContextHost()).toBe(host)
 })
 
 test.for([

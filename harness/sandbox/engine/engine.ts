@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import Dockerode from 'dockerode'
 import { formatMs, minutes } from '../../lib/time.ts'
 import { rememberRequests } from './external-changes.ts'
-import { ownContainer } from './own-container.ts'
+import { inspectOwnContainer } from './own-container.ts'
 
 export type Engine = {
   readonly docker: Dockerode
@@ -69,7 +69,7 @@ export async function connectEngine(): Promise<Engine> {
   if (Number(ApiVersion.split('.')[1]) < OLDEST_API) {
     throw new EngineMissing(`Docker ${Version} is too old: install version 20.10 or newer`)
   }
-  const skew = skewOf(Date.parse(info.SystemTime), from)
+  const skew = measureSkew(Date.parse(info.SystemTime), from)
   if (Math.abs(skew) > MAX_SKEW_MS) {
     throw new EngineMissing(
       `the clock of the Docker host is off by ${formatMs(Math.abs(skew))}: restart Docker`,
@@ -79,7 +79,8 @@ export async function connectEngine(): Promise<Engine> {
   const isRootless = /\brootless\b/.test(String(info.SecurityOptions))
   return {
     docker,
-    isLocal: (!isRootless && isOnThisHost(info)) || (await ownContainer(docker)) !== undefined,
+    isLocal:
+      (!isRootless && isOnThisHost(info)) || (await inspectOwnContainer(docker)) !== undefined,
     isRootless,
     version: Version,
     os: info.OperatingSystem,
@@ -91,7 +92,7 @@ export async function connectEngine(): Promise<Engine> {
 }
 
 /** Returns how far the engine's time lies outside of `from`…now, in ms. 0 if it sent no time. */
-const skewOf = (theirs: number, from: number): number =>
+const measureSkew = (theirs: number, from: number): number =>
   theirs - Math.min(Math.max(theirs, from), Date.now()) || 0
 
 function createClient(): Dockerode {
@@ -101,7 +102,7 @@ function createClient(): Dockerode {
     join(homedir(), '.docker/run/docker.sock'),
   ]
   const socket = sockets.find((path) => existsSync(path))
-  const host = process.env.DOCKER_HOST || hostOfContext() || (socket && `unix://${socket}`)
+  const host = process.env.DOCKER_HOST || readContextHost() || (socket && `unix://${socket}`)
   // Makes testcontainers use the same engine. Its own search order could find a different one.
   if (host) process.env.DOCKER_HOST = host
   try {
@@ -112,7 +113,7 @@ function createClient(): Dockerode {
 }
 
 /** Returns the host of the current Docker context. Colima, OrbStack and rootless Docker set one. */
-export function hostOfContext(): string | undefined {
+export function readContextHost(): string | undefined {
   const folder = process.env.DOCKER_CONFIG || join(homedir(), '.docker')
   const read = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'))
   try {
@@ -169,7 +170,7 @@ function isOnThisHost(info: { readonly OperatingSystem: string }): boolean {
  * because macOS reports reclaimable memory as used. On Linux, this process's cgroup limit applies
  * only if Docker runs in the same container, as on CI runners in Kubernetes.
  */
-export function memoryFor({ memoryBytes }: Engine): number {
+export function getAvailableMemory({ memoryBytes }: Engine): number {
   if (process.platform !== 'linux') return memoryBytes - 2 ** 30 // for the VM's own system
   const limit = existsSync(BRIDGE) ? process.constrainedMemory() : 0
   return Math.min(freemem(), memoryBytes, limit || memoryBytes)

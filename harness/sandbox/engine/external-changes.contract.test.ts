@@ -6,17 +6,17 @@ import { resolveImages } from '../images/images.ts'
 import { Container, createContainer } from './containers.ts'
 import { connectEngine } from './engine.ts'
 import { watchExternalChanges } from './external-changes.ts'
-import { labelsOf, removeRun } from './sweep.ts'
+import { buildRunLabels, removeRun } from './sweep.ts'
 
 const run = `changes-test-${process.pid}`
 const { docker } = await connectEngine()
 const { toolbox } = await resolveImages(await connectEngine(), ['toolbox'])
-await docker.createNetwork({ Name: `drill-${run}`, Labels: { ...labelsOf(run) } })
+await docker.createNetwork({ Name: `drill-${run}`, Labels: { ...buildRunLabels(run) } })
 const node = await createContainer(docker, {
   name: `drill-${run}-vault-1`,
   image: toolbox,
   entrypoint: ['bash', '-c', 'trap exit TERM; while sleep 0.1; do :; done'],
-  labels: labelsOf(run),
+  labels: buildRunLabels(run),
   network: { name: `drill-${run}` },
 })
 afterAll(() => removeRun(docker, run))
@@ -79,7 +79,7 @@ test('a health check of an image is not an external change', async () => {
   await using checked = await createContainer(docker, {
     name: `${name}-checked`,
     image: { reference: name, entrypoint: ['sleep', '60'] },
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name },
   })
   await checked.start()

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { ignore } from './containers.ts'
 import { RUN } from './sweep.ts'
 
@@ -33,7 +33,7 @@ const ACTS: Readonly<Record<string, string>> = {
 }
 
 /** The label of a container that may exit in any way, and that Docker may restart. */
-export const OF_APPLICATION = 'vault-drill.application'
+export const APPLICATION_LABEL = 'vault-drill.application'
 
 const SIGKILL = 9
 
@@ -66,7 +66,7 @@ export function rememberRequests(docker: Dockerode): void {
 }
 
 /** Whether this client caused the event. Consumes the match, so that a repeat counts as external. */
-function isOurs(docker: Dockerode, { Action, Actor }: DockerEvent): boolean {
+function consumeExpectedEvent(docker: Dockerode, { Action, Actor }: DockerEvent): boolean {
   const expected = expectedBy.get(docker) ?? []
   const now = performance.now()
   const open = expected.filter(({ until }) => until > now)
@@ -113,14 +113,16 @@ export async function watchExternalChanges(
   /** Containers with a memory limit. Any other OOM kill means that the host ran out of memory. */
   const limited = new Set<string>()
 
-  const actOf = async (event: DockerEvent): Promise<string | undefined> =>
-    event.Type === 'network' ? actOnNetwork(docker, run, event) : actOnContainer(event)
+  const describeChange = async (event: DockerEvent): Promise<string | undefined> =>
+    event.Type === 'network'
+      ? describeNetworkChange(docker, run, event)
+      : describeContainerChange(event)
 
-  const actOnContainer = (event: DockerEvent): string | undefined => {
+  const describeContainerChange = (event: DockerEvent): string | undefined => {
     const { ID, Attributes } = event.Actor
     const [action = '', command = ''] = event.Action.split(/: (.*)/s)
     if (Attributes[RUN] !== run) return undefined
-    if (Attributes[OF_APPLICATION] && (action === 'start' || action === 'die')) return undefined
+    if (Attributes[APPLICATION_LABEL] && (action === 'start' || action === 'die')) return undefined
     const name = (Attributes.name ?? '').replace(`drill-${run}-`, '')
     const sent = signals.get(ID) ?? []
     if (action === 'kill') signals.set(ID, [...sent, Number(Attributes.signal)])
@@ -137,14 +139,14 @@ export async function watchExternalChanges(
       return signal > 0 && !isKnown ? `killed ${name}` : undefined
     }
     const act = ACTS[action]
-    if (act === undefined || isOurs(docker, event)) return undefined
+    if (act === undefined || consumeExpectedEvent(docker, event)) return undefined
     return `${act} ${name}${command && `: ${command.trim().slice(0, 80)}`}`
   }
 
   let isWatching = true
   const follow = async () => {
     for await (const line of createInterface({ input: stream })) {
-      const act = await actOf(JSON.parse(line))
+      const act = await describeChange(JSON.parse(line))
       if (act !== undefined && isWatching) report(`another process ${act}`)
     }
   }
@@ -154,7 +156,7 @@ export async function watchExternalChanges(
   }
   follow().then(
     () => lost('Docker sends no more events'),
-    (error) => lost(messageOf(error)),
+    (error) => lost(getErrorMessage(error)),
   )
   return () => {
     isWatching = false
@@ -166,7 +168,7 @@ export async function watchExternalChanges(
  * Describes an external network disconnect. Docker also emits `disconnect` when a container exits
  * (since version 23, before `die`), but such a container still lists the network.
  */
-async function actOnNetwork(
+async function describeNetworkChange(
   docker: Dockerode,
   run: string,
   { Action, Actor }: DockerEvent,

@@ -5,7 +5,7 @@ import { ignore } from './containers.ts'
 /** vault-drill may run in a container. To reach other containers, it joins their network. */
 
 /** Returns the ID of this process's container, from the source path of the `/etc/hostname` mount. */
-function ownId(): string | undefined {
+function readOwnContainerId(): string | undefined {
   try {
     const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
     return /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(mounts)?.[1]
@@ -15,10 +15,10 @@ function ownId(): string | undefined {
 }
 
 /** Inspects this process's container. Returns `undefined` if the process uses the host network. */
-export async function ownContainer(
+export async function inspectOwnContainer(
   docker: Dockerode,
 ): Promise<Dockerode.ContainerInspectInfo | undefined> {
-  const id = ownId()
+  const id = readOwnContainerId()
   // A 404 means that the container belongs to another engine.
   const own = id && (await docker.getContainer(id).inspect().catch(ignore(404)))
   return own && own.HostConfig.NetworkMode !== 'host' ? own : undefined
@@ -26,11 +26,11 @@ export async function ownContainer(
 
 /** Connects this process's container, if there is one, to a network. Returns its address there. */
 export async function joinNetwork(docker: Dockerode, name: string): Promise<string | undefined> {
-  const own = await ownContainer(docker)
+  const own = await inspectOwnContainer(docker)
   if (own === undefined) return undefined
-  const addressIn = ({ NetworkSettings }: Dockerode.ContainerInspectInfo) =>
+  const getAddress = ({ NetworkSettings }: Dockerode.ContainerInspectInfo) =>
     NetworkSettings.Networks[name]?.IPAddress
-  if (addressIn(own)) return addressIn(own)
+  if (getAddress(own)) return getAddress(own)
   await docker.getNetwork(name).connect({ Container: own.Id })
-  return addressIn(await docker.getContainer(own.Id).inspect())
+  return getAddress(await docker.getContainer(own.Id).inspect())
 }

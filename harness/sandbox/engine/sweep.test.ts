@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { isAbandoned, labelsOf } from './sweep.ts'
+import { buildRunLabels, isAbandoned } from './sweep.ts'
 
 const OWNER = 'vault-drill.owner'
 const old = { 'vault-drill.expires': '2026-01-18T02:00:00.000Z' }
-const living = labelsOf('a')
+const living = buildRunLabels('a')
 /** Not even root can read this file. */
 const hidden = { 'vault-drill.kept-by': '/dev/null/cluster.json' }
 

@@ -19,7 +19,7 @@ const LIFETIME_MS = 12 * 3_600_000
 /** The state file of `up`. The cluster that it names is never swept. */
 export const SANDBOX = join(STATE, 'sandbox/cluster.json')
 
-export const labelsOf = (run: string): Readonly<Record<string, string>> => ({
+export const buildRunLabels = (run: string): Readonly<Record<string, string>> => ({
   [RUN]: run,
   [OWNER]: processId(),
   [KEPT_BY]: SANDBOX, // any cluster can become the sandbox
@@ -52,7 +52,7 @@ async function remove(
     const containers = wanted(await docker.listContainers({ all: true, filters }))
     await Promise.all(containers.map(({ Id }) => new Container(docker, Id).remove()))
     const networks = wanted(await docker.listNetworks({ filters }))
-    for (const { Id } of networks) await disconnectGuests(docker.getNetwork(Id))
+    for (const { Id } of networks) await disconnectContainers(docker.getNetwork(Id))
     const volumes = wanted((await docker.listVolumes({ filters })).Volumes)
     await Promise.all([
       ...networks.map(({ Id }) => docker.getNetwork(Id).remove().catch(ignore(403, 404))),
@@ -70,7 +70,7 @@ async function remove(
  * Disconnects all remaining containers, so that the network can be removed. The container of this
  * process, or of a user's test, may have joined it.
  */
-async function disconnectGuests(network: Dockerode.Network): Promise<void> {
+async function disconnectContainers(network: Dockerode.Network): Promise<void> {
   const { Containers = {} } = (await network.inspect().catch(ignore(404))) ?? {}
   for (const Container of Object.keys(Containers)) {
     // The container may be gone already. After any other error, the next pass retries.
@@ -84,8 +84,8 @@ async function disconnectGuests(network: Dockerode.Network): Promise<void> {
  */
 export function isAbandoned(labels: Labels): boolean {
   const [place, pid, started] = (labels[OWNER] ?? '').split('|')
-  if (place !== thisPlace()) return Date.parse(labels[EXPIRES] ?? '') < Date.now()
-  return startOf(Number(pid)) !== started && !isKept(labels)
+  if (place !== identifyPidNamespace()) return Date.parse(labels[EXPIRES] ?? '') < Date.now()
+  return readStartTime(Number(pid)) !== started && !isKept(labels)
 }
 
 function isKept({ [KEPT_BY]: file = '', [RUN]: run = '', [EXPIRES]: end = '' }: Labels): boolean {
@@ -100,10 +100,10 @@ function isKept({ [KEPT_BY]: file = '', [RUN]: run = '', [EXPIRES]: end = '' }: 
 }
 
 /** When this process started. On Linux, it counts clock ticks since boot. */
-export const STARTED = startOf(process.pid)
-const processId = (): string => [thisPlace(), process.pid, STARTED].join('|')
+export const STARTED = readStartTime(process.pid)
+const processId = (): string => [identifyPidNamespace(), process.pid, STARTED].join('|')
 
-function thisPlace(): string {
+function identifyPidNamespace(): string {
   // A Mac's host name changes with its network. No other host uses its Docker.
   if (process.platform === 'darwin') return 'macOS'
   try {
@@ -115,7 +115,7 @@ function thisPlace(): string {
 }
 
 /** Returns the start time of a process, if it exists. The time tells reused PIDs apart. */
-function startOf(pid: number): string | undefined {
+function readStartTime(pid: number): string | undefined {
   try {
     if (process.platform === 'darwin') {
       const env = { LC_ALL: 'C', TZ: 'UTC' }

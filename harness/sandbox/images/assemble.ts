@@ -5,7 +5,12 @@ import { text } from 'node:stream/consumers'
 import { allOrNone } from '../../lib/all-or-none.ts'
 import { lockBuild } from '../../lib/packages/build-lock.ts'
 import { collect } from '../../lib/packages/packages.ts'
-import { baseOf, composeFolder, type ImageName, tagOf } from '../../lib/packages/recipe.ts'
+import {
+  buildImageTag,
+  composeFolder,
+  findBaseImage,
+  type ImageName,
+} from '../../lib/packages/recipe.ts'
 import { say } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
 import { formatMs } from '../../lib/time.ts'
@@ -31,7 +36,7 @@ export async function assemble(
   { docker, arch }: Engine,
   { name, version, signal, getBase }: Assembly,
 ): Promise<string> {
-  const tag = tagOf(name, version)
+  const tag = buildImageTag(name, version)
   const sayWait = () => {
     // Waiting for the base is normal, because the images of one run share it.
     if (name !== 'base') say(`${name}: waiting for another build of this image`)
@@ -50,7 +55,7 @@ export async function assemble(
     await cp(join(composeFolder, name), context, { recursive: true })
     const [base] = await allOrNone(signal, [
       async (stop) => {
-        const below = baseOf(name)
+        const below = findBaseImage(name)
         return below && (await getBase(below, stop)).reference
       },
       async (stop) => collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
@@ -64,7 +69,7 @@ export async function assemble(
     const progress = await docker.buildImage(files, {
       t: tag,
       labels: { 'vault-drill.component': name },
-      buildargs: { ...proxies(), ...(base !== undefined && { BASE: base }) },
+      buildargs: { ...readProxySettings(), ...(base !== undefined && { BASE: base }) },
       // Lets a build reach what this host reaches, including a local proxy. On macOS, "host" is
       // Docker's VM, and company policies can forbid it.
       networkmode:
@@ -75,7 +80,7 @@ export async function assemble(
       forcerm: true,
       abortSignal: signal,
     })
-    await untilDone(progress)
+    await waitForProgressEnd(progress)
     say(`${name}: assembled in ${formatMs(performance.now() - startMs)}`)
     return tag
   } finally {
@@ -85,7 +90,7 @@ export async function assemble(
 }
 
 /** Returns proxy settings. Docker passes them to each build step and stores them in no image. */
-function proxies(): Readonly<Record<string, string>> {
+function readProxySettings(): Readonly<Record<string, string>> {
   const names = ['http_proxy', 'https_proxy', 'no_proxy']
   const settings = names.map((name) => {
     const value = process.env[name] ?? process.env[name.toUpperCase()]
@@ -103,7 +108,7 @@ function proxies(): Readonly<Record<string, string>> {
  * Waits for the end of a pull, push or build. Docker reports errors inside the stream.
  * @throws {Error} with the last lines of output
  */
-export async function untilDone(progress: NodeJS.ReadableStream): Promise<void> {
+export async function waitForProgressEnd(progress: NodeJS.ReadableStream): Promise<void> {
   const lines = (await text(progress)).split('\n').filter((line) => line.trim() !== '')
   const messages = lines.map((line) => JSON.parse(line) as { error?: string; stream?: string })
   const error = messages.find((message) => message.error !== undefined)?.error

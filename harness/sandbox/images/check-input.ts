@@ -1,10 +1,10 @@
 import { dirname } from 'node:path'
-import { serverConfig } from '../../cluster/vault/config.ts'
-import { listenersOf } from '../../cluster/vault/user-config.ts'
+import { buildServerConfig } from '../../cluster/vault/config.ts'
+import { listListeners } from '../../cluster/vault/user-config.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
-import { readHcl, scalarsIn, textOf } from '../../lib/hcl.ts'
-import { messageOf, NotYet, until } from '../../lib/until.ts'
+import { listScalars, readHcl, unquoteHcl } from '../../lib/hcl.ts'
+import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
 import {
   type ClusterOptions,
   DEFAULT_NAMES,
@@ -13,7 +13,7 @@ import {
 } from '../../verdict/record/plan.ts'
 import { type Container, createContainer } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
-import { labelsOf } from '../engine/sweep.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 import { type Image, type ImageRef, restrictPrivileges } from './images.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
@@ -44,8 +44,8 @@ export async function checkServerInput(
   { config, policies = {}, isComplete = true }: ServerInput,
   signal?: AbortSignal,
 ): Promise<Refusal | undefined> {
-  const { port, clusterPort, hasTls: tls } = (config && listenersOf(config)[0]) ?? USUAL_LISTENER
-  const content = serverConfig({
+  const { port, clusterPort, hasTls: tls } = (config && listListeners(config)[0]) ?? USUAL_LISTENER
+  const content = buildServerConfig({
     product,
     version: image.version,
     clusterName: 'check',
@@ -69,7 +69,7 @@ export async function checkServerInput(
   )
   await server.start()
   const address = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`
-  const says = config && (await refusalOfConfig(server, image, address, signal))
+  const says = config && (await findInitError(server, image, address, signal))
   if (says !== undefined) return { says }
   for (const name of Object.keys(policies)) {
     const command = [...image.entrypoint, 'policy', 'fmt', `/policies/${name}.hcl`]
@@ -80,7 +80,7 @@ export async function checkServerInput(
 }
 
 /** Starts one server with an unchanged configuration. Returns why the server rejects it. */
-export async function refusalOf(
+export async function findStartupError(
   engine: Engine,
   image: ImageRef,
   config: string,
@@ -92,7 +92,7 @@ export async function refusalOf(
     const log = await server.logs()
     if (log.includes('server started!')) return undefined
     if (isRunning) throw new NotYet('it is still starting')
-    return exitMessage(log)
+    return parseExitMessage(log)
   }
   return await until('a server starts or exits', probe, { withinMs: 30_000, everyMs: 200 })
 }
@@ -113,18 +113,18 @@ async function createServer(
     ...restrictPrivileges(image),
     command: ['server', `-config=${path}`],
     env,
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: 'none' },
-    files: [{ path, content: config }, ...(await filesFor(config)), ...files],
+    files: [{ path, content: config }, ...(await generateReferencedFiles(config)), ...files],
   })
 }
 
 /** Generates the folders and certificates that a configuration refers to. */
-async function filesFor(config: string): Promise<readonly File[]> {
+async function generateReferencedFiles(config: string): Promise<readonly File[]> {
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, { names: ['localhost'], ips: [] })
-  return scalarsIn(readHcl(config)).flatMap(({ name, value }) => {
-    const path = textOf(String(value))
+  return listScalars(readHcl(config)).flatMap(({ name, value }) => {
+    const path = unquoteHcl(String(value))
     if (!path.startsWith('/')) return []
     if (name.endsWith('key_file')) return [{ path, content: key.reveal() }]
     if (/(cert|ca)_file$/.test(name)) return [{ path, content: cert }]
@@ -145,7 +145,7 @@ export async function checkRules(
     image,
     entrypoint: ['promtool'],
     command: ['check', 'rules', '/rules.yml'],
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: 'none' },
     files: [{ path: '/rules.yml', content: rules }],
   })
@@ -156,7 +156,7 @@ export async function checkRules(
 }
 
 /** Initializes the server and returns its error, if any. Some bad Raft settings fail only then. */
-const refusalOfConfig = (
+const findInitError = (
   server: Container,
   { entrypoint }: ImageRef,
   address: string,
@@ -172,8 +172,8 @@ const refusalOfConfig = (
         `-address=${address}`,
       ]
       const command = [...entrypoint, 'operator', 'init', ...options]
-      const init = await server.exec(command, { withinMs: 30_000 }).catch(messageOf)
-      if (!(await server.state())?.running) return exitMessage(await server.logs())
+      const init = await server.exec(command, { withinMs: 30_000 }).catch(getErrorMessage)
+      if (!(await server.state())?.running) return parseExitMessage(await server.logs())
       if (typeof init === 'string') throw new NotYet(init)
       if (init.exitCode === 0) return undefined
       // When the server exits, the command is killed and prints nothing.
@@ -188,7 +188,7 @@ const refusalOfConfig = (
  * Extracts from a server's log why it exited. Skips JSON lines and lines with a timestamp.
  * @throws {NotYet} when Docker does not have the log yet
  */
-function exitMessage(log: string): string {
+function parseExitMessage(log: string): string {
   const lines = log.split('\n').filter((line) => !/^(\s*$|\{|\d{4}-)/.test(line))
   const errors = lines.filter((line) => /error/i.test(line))
   const says = errors.length > 0 ? errors : lines.slice(-1)

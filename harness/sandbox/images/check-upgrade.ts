@@ -3,11 +3,11 @@ import { readUserConfig } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import type { Engine } from '../engine/engine.ts'
-import { checkServerInput, refusalOf } from './check-input.ts'
+import { checkServerInput, findStartupError } from './check-input.ts'
 import type { Image } from './images.ts'
 
 /** Hints for the errors that the upgrade guides describe. */
-const WAYS_OUT: readonly (readonly [RegExp, string])[] = [
+const UPGRADE_HINTS: readonly (readonly [RegExp, string])[] = [
   [/may not be executable/, 'before the upgrade, disable it and enable it again with mode=0600'],
   [/not found in the catalog/, 'register its plugin before the upgrade, or stop using it'],
   [/removed builtin|pending removal/, 'before the upgrade, replace it, and disable it'],
@@ -17,13 +17,13 @@ const WAYS_OUT: readonly (readonly [RegExp, string])[] = [
 ]
 
 /** Appends the hint for an error, if there is one. */
-export const withWayOut = (obstacle: string): string => {
-  const way = WAYS_OUT.find(([pattern]) => pattern.test(obstacle))?.[1]
+export const appendUpgradeHint = (obstacle: string): string => {
+  const way = UPGRADE_HINTS.find(([pattern]) => pattern.test(obstacle))?.[1]
   return way === undefined ? obstacle : `${obstacle} (${way})`
 }
 
 /** Formats a release: `HashiCorp Vault 2.0.1`. */
-export const titleOf = ({ name, version }: Image): string =>
+export const formatImageRelease = ({ name, version }: Image): string =>
   `${name === 'vault' || name === 'openbao' ? products[name].title : name} ${version}`
 
 /** The release before the upgrade. `image` is unset if it is not available. */
@@ -41,30 +41,30 @@ export async function explainRefusal(
 ): Promise<string | undefined> {
   const input = { config: readUserConfig(userConfig, 'your configuration'), isComplete: false }
   const refusal =
-    (await obstacleIn(engine, old, newer, userConfig)) ??
+    (await findUpgradeObstacle(engine, old, newer, userConfig)) ??
     // An error about this host can hide other errors, so also try a copy adapted to this host.
     (await checkServerInput(engine, newer.name as Product, newer, input))?.says
-  return refusal && withWayOut(markForeign(refusal))
+  return refusal && appendUpgradeHint(markForeign(refusal))
 }
 
 /** Errors about resources that only the user's hosts have, such as addresses or a KMS. */
-const OF_HOST =
+const HOST_ERRORS =
   /cannot assign|lock memory|no such (file|host)|lookup |dial tcp|service_registration|wrap(ping|per) key|credentials|kms_?key/i
 
 /** Mistakes in the file itself. They count also when both releases refuse it. */
-const OF_FILE = /disable_mlock must|already set/
+const FILE_ERRORS = /disable_mlock must|already set/
 
 /** Returns the newer release's error for a configuration, unless the upgrade is not its cause. */
-export async function obstacleIn(
+export async function findUpgradeObstacle(
   engine: Engine,
   { image }: OldRelease,
   newer: Image,
   config: string,
 ): Promise<string | undefined> {
-  const after = await refusalOf(engine, newer, config)
+  const after = await findStartupError(engine, newer, config)
   if (after === undefined) return undefined
-  const before = image && (await refusalOf(engine, image, config))
+  const before = image && (await findStartupError(engine, image, config))
   const isNew = image !== undefined && before === undefined
-  const isOther = after !== before && !OF_HOST.test(after)
-  return isNew || isOther || OF_FILE.test(after) ? after : undefined
+  const isOther = after !== before && !HOST_ERRORS.test(after)
+  return isNew || isOther || FILE_ERRORS.test(after) ? after : undefined
 }

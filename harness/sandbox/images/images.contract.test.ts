@@ -17,7 +17,7 @@ import { runProgram } from '../../lib/command.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import { connectEngine, type Engine } from '../engine/engine.ts'
-import { untilDone } from './assemble.ts'
+import { waitForProgressEnd } from './assemble.ts'
 import { resolveImages } from './images.ts'
 
 /**
@@ -55,7 +55,7 @@ beforeAll(async () => {
     const repo = `127.0.0.1:${port}/mirror/${path}`
     await engine.docker.getImage(own[name].id).tag({ repo, tag })
     const published = engine.docker.getImage(`${repo}:${tag}`)
-    await untilDone(await published.push({ authconfig: login }))
+    await waitForProgressEnd(await published.push({ authconfig: login }))
     await published.remove()
   }
 })

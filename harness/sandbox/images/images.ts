@@ -1,12 +1,18 @@
 import { products } from '../../cluster/vault/products.ts'
 import { allOrNone } from '../../lib/all-or-none.ts'
-import { type ImageName, imageNames, pinned, tagOf, versionOf } from '../../lib/packages/recipe.ts'
+import {
+  buildImageTag,
+  getPinned,
+  type ImageName,
+  imageNames,
+  resolveImageVersion,
+} from '../../lib/packages/recipe.ts'
 import { say } from '../../lib/say.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { ignore } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
-import { assemble, untilDone } from './assemble.ts'
+import { assemble, waitForProgressEnd } from './assemble.ts'
 
 export type { ImageName } from '../../lib/packages/recipe.ts'
 
@@ -59,7 +65,7 @@ const entrypoints: Readonly<Partial<Record<ImageName, readonly string[]>>> = {
 }
 
 /** @param version from the tag of an image, so it may also be `v2.5.3`, `prod` or a checksum */
-const entrypointOf = (name: ImageName, version: string): readonly string[] | undefined =>
+const findEntrypoint = (name: ImageName, version: string): readonly string[] | undefined =>
   name === 'openbao' && /^v?2\.[0-5]\b/.test(version) ? ['/bin/bao'] : entrypoints[name]
 
 /**
@@ -89,11 +95,11 @@ async function resolveImage(
   name: ImageName,
   { offline, signal, version: wanted }: Required<ImageOptions>,
 ): Promise<Image> {
-  const present = await localImage(engine, name, wanted)
+  const present = await findLocalImage(engine, name, wanted)
   if (present !== undefined) return present
-  const version = releaseOf(name, wanted)
-  const chosen = settingOf(name, wanted)
-  const reference = chosen?.reference ?? publicReference(name, version)
+  const version = resolveRelease(name, wanted)
+  const chosen = readImageOverride(name, wanted)
+  const reference = chosen?.reference ?? getPublicReference(name, version)
   const tried: string[] = []
   let missing = name
   const sources: [string, () => Promise<string>][] = []
@@ -119,7 +125,7 @@ async function resolveImage(
         tried.push(...error.tried)
         missing = error.missing
       } else {
-        const why = messageOf(error)
+        const why = getErrorMessage(error)
         const isLimited = /too ?many ?requests|rate limit/i.test(why)
         const problem = `${source}: ${why}${isLimited ? LOG_IN : ''}`
         tried.push(problem)
@@ -138,17 +144,17 @@ const LOG_IN = '; run "docker login", which allows more pulls'
  * Returns the image that a run would use, if it needs neither a pull nor a build.
  * @param wanted a server release; defaults to the pinned one
  */
-export async function localImage(
+export async function findLocalImage(
   engine: Engine,
   name: ImageName,
   wanted?: string,
 ): Promise<Image | undefined> {
-  const version = releaseOf(name, wanted)
-  const chosen = settingOf(name, wanted)
+  const version = resolveRelease(name, wanted)
+  const chosen = readImageOverride(name, wanted)
   if (chosen !== undefined) return inspect(engine, name, chosen.reference, version)
-  const published = publicReference(name, version)
+  const published = getPublicReference(name, version)
   return (
-    (await inspect(engine, name, tagOf(name, version), version)) ??
+    (await inspect(engine, name, buildImageTag(name, version), version)) ??
     (published === undefined ? undefined : inspect(engine, name, published, version))
   )
 }
@@ -162,19 +168,25 @@ async function inspect(
   const found = await docker.getImage(reference).inspect().catch(ignore(404))
   if (found === undefined) return undefined
   const own = [found.Config.Entrypoint ?? [], found.Config.Cmd ?? []].flat()
-  return { name, reference, id: found.Id, version, entrypoint: entrypointOf(name, version) ?? own }
+  return {
+    name,
+    reference,
+    id: found.Id,
+    version,
+    entrypoint: findEntrypoint(name, version) ?? own,
+  }
 }
 
 /** Returns the release that a run uses: `wanted`, the tag of the user's image, or the pinned one. */
-export const releaseOf = (name: ImageName, wanted?: string): string =>
-  settingOf(name, wanted)?.release ?? versionOf(name, wanted)
+export const resolveRelease = (name: ImageName, wanted?: string): string =>
+  readImageOverride(name, wanted)?.release ?? resolveImageVersion(name, wanted)
 
 /** Reads `DRILL_IMAGE_<NAME>`. Ignores it if its tag differs from the `wanted` release. */
-function settingOf(name: ImageName, wanted: string | undefined) {
+function readImageOverride(name: ImageName, wanted: string | undefined) {
   const reference = process.env[`DRILL_IMAGE_${name.toUpperCase()}`]
   if (!reference) return undefined
   const release = /:([\w.-]+)$/.exec(reference)?.[1] ?? 'latest'
-  const isWanted = wanted === undefined || versionOf(name, wanted) === release
+  const isWanted = wanted === undefined || resolveImageVersion(name, wanted) === release
   return isWanted ? { reference, release } : undefined
 }
 
@@ -191,8 +203,11 @@ function checkSettings(): void {
  * Returns the reference of the pinned public image; `undefined` when there is none. A mirror serves the
  * images of all registries under its own host name.
  */
-export function publicReference(name: ImageName, version = versionOf(name)): string | undefined {
-  const repository = pinned(`${name.toUpperCase()}_IMAGE`)
+export function getPublicReference(
+  name: ImageName,
+  version = resolveImageVersion(name),
+): string | undefined {
+  const repository = getPinned(`${name.toUpperCase()}_IMAGE`)
   if (repository === 'none') return undefined
   const [registry = '', ...path] = repository.split('/')
   // Docker Hub images have no registry prefix, as "docker login" and testcontainers expect.
@@ -226,7 +241,7 @@ async function pull({ docker }: Engine, reference: string, signal: AbortSignal):
   const registry = /[.:]/.test(first) ? first : 'https://index.docker.io/v1/'
   // The lookup fails if Docker Desktop's credential helper was removed. Most images need no login.
   const authconfig = await getAuthConfig(registry).catch(() => undefined)
-  await untilDone(await docker.pull(reference, { authconfig, abortSignal: signal }))
+  await waitForProgressEnd(await docker.pull(reference, { authconfig, abortSignal: signal }))
   return reference
 }
 

@@ -5,7 +5,7 @@ import { compareVersions } from '../../cluster/vault/products.ts'
 import type { File } from '../../lib/files.ts'
 import { Container, createContainer, ignore } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
-import { labelsOf } from '../engine/sweep.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 import { type ImageRef, resolveImages } from './images.ts'
 
 /**
@@ -43,7 +43,7 @@ export async function provideProgram(
   if (await viewer.has(path)) return { id, path }
   // Docker fills a new volume with the image's files at the mount point.
   const name = `drill-${run}-program-${id.slice(7, 19)}`
-  const labels = labelsOf(run)
+  const labels = buildRunLabels(run)
   await docker.createVolume({ Name: name, Labels: { ...labels } })
   const common = { name, labels, network: { name: 'none' } }
   const filler = await createContainer(docker, {
@@ -85,7 +85,7 @@ export async function provideSystem(
   if (await viewer.has(path)) return path
   await using copier = await createContainer(docker, {
     name: `drill-${run}-system-${id}`,
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: 'none' },
     image,
     volumes: WRITABLE,
@@ -106,7 +106,7 @@ let plugin: Promise<File> | undefined
  * Returns the AWS KMS seal plugin, or `undefined` if the built-in seal is used. OpenBao supports
  * the plugin since 2.6 and requires it since 2.7. The file is read from its image and cached.
  */
-export async function kmsPluginOf(product: string, version: string): Promise<File | undefined> {
+export async function loadKmsPlugin(product: string, version: string): Promise<File | undefined> {
   if (!needsKmsPlugin(product, version)) return undefined
   const read = async (): Promise<File> => {
     const engine = await connectEngine()

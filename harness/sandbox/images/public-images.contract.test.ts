@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import tar from 'tar-stream'
 import { expect, onTestFinished, test } from 'vitest'
-import { type ImageName, versionOf } from '../../lib/packages/recipe.ts'
+import { type ImageName, resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { connectEngine } from '../engine/engine.ts'
-import { untilDone } from './assemble.ts'
+import { waitForProgressEnd } from './assemble.ts'
 import { resolveImages } from './images.ts'
 
 /**
@@ -50,10 +50,10 @@ test('a run works with images like the public ones', async () => {
     const files = tar.pack()
     files.entry({ name: 'Dockerfile' }, `FROM ${own[name].reference} AS own\n${SHAPES[name]}\n`)
     files.finalize()
-    const t = `vault-drill/as-public-${name}:${versionOf(name)}`
+    const t = `vault-drill/as-public-${name}:${resolveImageVersion(name)}`
     const labels = { 'vault-drill.component': name }
     const options = { t, labels, networkmode: 'host' }
-    await untilDone(
+    await waitForProgressEnd(
       await engine.docker.buildImage(files as unknown as NodeJS.ReadableStream, options),
     )
     env[`DRILL_IMAGE_${name.toUpperCase()}`] = t

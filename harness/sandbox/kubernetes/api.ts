@@ -1,17 +1,17 @@
 import { type Endpoint, HttpClient, type HttpResponse } from '../../lib/http.ts'
 
 /** The API server's endpoint, and a bearer token for it. */
-export type Access = { readonly endpoint: Endpoint; readonly token: string }
+export type KubernetesAccess = { readonly endpoint: Endpoint; readonly token: string }
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
 /** A client of the Kubernetes API. A call costs less than 1% of a `kubectl` process. */
 export class KubernetesApi {
-  readonly #access: () => Promise<Access>
+  readonly #access: () => Promise<KubernetesAccess>
   #connection: Promise<{ readonly http: HttpClient; readonly token: string }> | undefined
 
   /** @param access called again after a failure, as a rebuilt cluster has a new CA and token */
-  constructor(access: () => Promise<Access>) {
+  constructor(access: () => Promise<KubernetesAccess>) {
     this.#access = access
   }
 

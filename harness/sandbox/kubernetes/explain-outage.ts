@@ -1,6 +1,6 @@
 import type { Health } from '../../cluster/vault/health.ts'
 
-type Seen = {
+type OutageObservation = {
   readonly healths: ReadonlyMap<string, Health | undefined>
   /** Pods that Kubernetes cannot schedule. */
   readonly waiting: readonly string[]
@@ -14,7 +14,7 @@ type Seen = {
 }
 
 /** Explains why clients cannot reach the leader and what to change, if the cause is a known one. */
-export function explainOutage(seen: Seen): string | undefined {
+export function explainOutage(seen: OutageObservation): string | undefined {
   const { healths, waiting, service, leadsTo, publishesNotReady, hasHttpProbe } = seen
   if (waiting.length > 1) {
     return `Kubernetes cannot schedule ${waiting.join(', ')}. With server.ha.disruptionBudget.enabled=true and maxUnavailable=1, only one pod is evicted at a time`

@@ -1,14 +1,14 @@
 import { Cluster, type SandboxData, type Server } from '../../cluster/cluster.ts'
-import { transitSecretsOf } from '../../cluster/transit.ts'
+import { listTransitSecrets } from '../../cluster/transit.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { minutes, seconds } from '../../lib/time.ts'
-import { messageOf, NotYet, until } from '../../lib/until.ts'
+import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 import type { KubernetesApi } from './api.ts'
 import { explainOutage } from './explain-outage.ts'
-import { nodesOf } from './nodes.ts'
-import { actsOfOthers, type Pod, type PodEvent } from './others.ts'
+import { listPodNames } from './nodes.ts'
+import { findExternalPodChanges, type Pod, type PodEvent } from './others.ts'
 import { KUBERNETES } from './target.ts'
 
 export type KubernetesClusterData = SandboxData & {
@@ -35,26 +35,26 @@ export abstract class KubernetesCluster extends Cluster {
 
   constructor(data: KubernetesClusterData) {
     super()
-    this.nodes = nodesOf(data.product, data.options)
+    this.nodes = listPodNames(data.product, data.options)
     this.namespace = data.namespace
     const { rootToken, clientsToken, keys, transit } = data
-    this.secrets = [rootToken, clientsToken, ...keys, ...transitSecretsOf(transit)]
+    this.secrets = [rootToken, clientsToken, ...keys, ...listTransitSecrets(transit)]
   }
 
   /** Sends a signal to a node's server. The API server cannot do that. */
   protected abstract signal(node: string, name: string): Promise<void>
 
   /** Returns the API path of objects in Vault's namespace, such as `pods/vault-0`. */
-  pathOf = (path: string): string => `/api/v1/namespaces/${this.namespace}/${path}`
+  getApiPath = (path: string): string => `/api/v1/namespaces/${this.namespace}/${path}`
 
   /** Gets an object in Vault's namespace, such as `pods/vault-0`, if it exists. */
   get<T>(path: string): Promise<T | undefined> {
-    return this.kubernetes.get<T>(this.pathOf(path))
+    return this.kubernetes.get<T>(this.getApiPath(path))
   }
 
   /** Deletes an object in Vault's namespace, without a grace period or waiting for finalizers. */
   async forceDelete(path: string): Promise<void> {
-    await this.kubernetes.call('DELETE', this.pathOf(`${path}?gracePeriodSeconds=0`))
+    await this.kubernetes.call('DELETE', this.getApiPath(`${path}?gracePeriodSeconds=0`))
   }
 
   endpoint(name: string): Endpoint {
@@ -71,7 +71,7 @@ export abstract class KubernetesCluster extends Cluster {
   #pods = () => Promise.all(this.nodes.map((node) => this.pod(node)))
 
   /** Returns the worker host of a node's pod. @throws if the pod is not scheduled */
-  async workerOf(node: string): Promise<string> {
+  async findWorker(node: string): Promise<string> {
     const worker = (await this.pod(node))?.spec.nodeName
     if (worker === undefined) throw new Error(`${node} is not scheduled on a host`)
     return worker
@@ -114,7 +114,7 @@ export abstract class KubernetesCluster extends Cluster {
   /** Deletes a pod and waits until it is gone. The StatefulSet then creates a new one. */
   async #deletePod(node: string): Promise<void> {
     this.touched.add(node)
-    const old = await this.kubernetes.call<Pod>('DELETE', this.pathOf(`pods/${node}`))
+    const old = await this.kubernetes.call<Pod>('DELETE', this.getApiPath(`pods/${node}`))
     if (old === undefined) return
     const isGone = async () => {
       const now = await this.pod(node)
@@ -125,7 +125,7 @@ export abstract class KubernetesCluster extends Cluster {
 
   /** Reads a pod's log. Returns '' if the pod or container is missing, or its host is off. */
   async #readLog(node: string, query: string): Promise<string> {
-    const log = this.kubernetes.text(this.pathOf(`pods/${node}/log?${query}`))
+    const log = this.kubernetes.text(this.getApiPath(`pods/${node}/log?${query}`))
     return (await log.catch(() => undefined)) ?? ''
   }
 
@@ -136,9 +136,9 @@ export abstract class KubernetesCluster extends Cluster {
     return events.findLast(({ message }) => !/^Error: \w+$/.test(message))?.message ?? ''
   }
 
-  #events = (query = '') => this.kubernetes.list<Event>(this.pathOf(`events?${query}`))
+  #events = (query = '') => this.kubernetes.list<Event>(this.getApiPath(`events?${query}`))
 
-  override async reasonOfOutage(): Promise<string | undefined> {
+  override async diagnoseOutage(): Promise<string | undefined> {
     type Slices = {
       readonly items: readonly {
         readonly endpoints:
@@ -174,12 +174,15 @@ export abstract class KubernetesCluster extends Cluster {
   }
 
   async logs(): Promise<Readonly<Record<string, string>>> {
-    const orWhy = (log: Promise<string>) => log.catch((error) => `no log: ${messageOf(error)}\n`)
+    const orWhy = (log: Promise<string>) =>
+      log.catch((error) => `no log: ${getErrorMessage(error)}\n`)
     const all = this.nodes.map(async (node) => {
       const logs = [this.#readLog(node, 'previous=true'), orWhy(this.server(node).logs())]
       return [node, (await Promise.all(logs)).join('')] as const
     })
-    const kubernetes = orWhy(this.#events().then((events) => events.map(lineOf).sort().join('')))
+    const kubernetes = orWhy(
+      this.#events().then((events) => events.map(formatPodEvent).sort().join('')),
+    )
     return { ...Object.fromEntries(await Promise.all(all)), kubernetes: await kubernetes }
   }
 
@@ -225,7 +228,7 @@ export abstract class KubernetesCluster extends Cluster {
     const why = 'memory or disk ran out: use --parallel 1, or a larger host'
     const doubts = [
       ...ended.map((node) => `${node} was killed because ${why}`),
-      ...actsOfOthers(seen).map((act) => `another process ${act}`),
+      ...findExternalPodChanges(seen).map((act) => `another process ${act}`),
     ].map((text) => ({ type: 'doubt', kind: 'interference', text }) as const)
     return [...doubts, ...(await super.findLeftovers())]
   }
@@ -239,5 +242,5 @@ type Event = PodEvent & {
   readonly message: string
 }
 
-const lineOf = ({ metadata, involvedObject, message }: Event): string =>
+const formatPodEvent = ({ metadata, involvedObject, message }: Event): string =>
   `${metadata.creationTimestamp} ${involvedObject.name} ${message}\n`

@@ -1,5 +1,7 @@
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
 
 /** Lists the pod names of the StatefulSet. */
-export const nodesOf = (product: Product, { nodes = 3 }: ClusterOptions = {}): readonly string[] =>
-  Array.from({ length: nodes }, (_, i) => `${product}-${i}`)
+export const listPodNames = (
+  product: Product,
+  { nodes = 3 }: ClusterOptions = {},
+): readonly string[] => Array.from({ length: nodes }, (_, i) => `${product}-${i}`)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { actsOfOthers, type Pod } from './others.ts'
+import { findExternalPodChanges, type Pod } from './others.ts'
 
 type Change = {
   readonly uid?: string
@@ -26,7 +26,9 @@ const killed = { restarts: 1 }
 const deleted = { uid: 'new' }
 const event = (reason: string) => ({ reason, involvedObject: { name: 'vault-1' } })
 
-test.each<[string, Change, Partial<Parameters<typeof actsOfOthers>[0]>, readonly string[]]>([
+test.each<
+  [string, Change, Partial<Parameters<typeof findExternalPodChanges>[0]>, readonly string[]]
+>([
   ['nothing when nothing has changed', {}, {}, []],
   ['a server that was killed', killed, {}, ['killed vault-1']],
   ['no pod that was deleted', deleted, {}, []],
@@ -50,5 +52,5 @@ test.each<[string, Change, Partial<Parameters<typeof actsOfOthers>[0]>, readonly
 ])('finds %s', (_, change, more, expected) => {
   const seen = { before: [pod(0), pod(1)], after: [pod(0), pod(1, change)] }
   const usual = { events: [], touched: new Set<string>() }
-  expect(actsOfOthers({ ...seen, ...usual, ...more })).toEqual(expected)
+  expect(findExternalPodChanges({ ...seen, ...usual, ...more })).toEqual(expected)
 })

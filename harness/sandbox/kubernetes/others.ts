@@ -34,7 +34,7 @@ export type PodEvent = {
   readonly involvedObject: { readonly name: string }
 }
 
-type Seen = {
+type PodObservation = {
   readonly before: readonly (Pod | undefined)[]
   /** The pods at the end of the run, in the order of `before`. */
   readonly after: readonly (Pod | undefined)[]
@@ -47,7 +47,12 @@ type Seen = {
  * Finds external changes to pods, such as "killed vault-2". Reports only clear cases, so that a
  * server's own crash is never excused as interference.
  */
-export function actsOfOthers({ before, after, events, touched }: Seen): readonly string[] {
+export function findExternalPodChanges({
+  before,
+  after,
+  events,
+  touched,
+}: PodObservation): readonly string[] {
   // With some values two pods share a host, and a host failure kills both.
   const workers = before
     .filter((pod) => touched.has(pod?.metadata.name ?? ''))

@@ -4,22 +4,25 @@ import type { ServerFiles, Servers } from '../../cluster/target.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { seconds } from '../../lib/time.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { Product } from '../../verdict/record/plan.ts'
-import { adaptValues, builtInValues, isAddress } from './values.ts'
+import { adaptValues, builtInValues, isRepositoryUrl } from './values.ts'
 
 /**
  * Reads the user's Helm values, which hold the configuration of the servers, and checks their chart.
  * @throws {WrongInput} for values or a chart that the drill cannot use
  */
-export function readValues({ values, chart }: ServerFiles, product: string | undefined): Servers {
+export function readHelmFiles(
+  { values, chart }: ServerFiles,
+  product: string | undefined,
+): Servers {
   if (/^https?:\/\/[^/]*@/.test(chart ?? '')) {
     throw new WrongInput(
       'the address in targets.kubernetes.chart has a password, which each run would record. Download the chart with "helm pull --untar", and name its folder instead',
     )
   }
-  if (chart !== undefined && !isAddress(chart)) checkChart(chart, product)
+  if (chart !== undefined && !isRepositoryUrl(chart)) checkChart(chart, product)
   const adapted = values ? readFile(values, adaptValues) : undefined
   const caveats = [
     ...(chart === undefined ? [BUILT_IN_CHART] : []),
@@ -65,12 +68,12 @@ export async function checkRepository(
   { chart: address }: ServerFiles,
   wanted: readonly { readonly product: Product }[],
 ): Promise<void> {
-  if (address === undefined || !isAddress(address)) return
+  if (address === undefined || !isRepositoryUrl(address)) return
   const index = `${address.replace(/\/$/, '')}/index.yaml`
   const text = await fetch(index, { signal: AbortSignal.timeout(seconds(30)) })
     .then((response) => response.text())
     .catch((error) => {
-      throw new WrongInput(`${index} is unreachable: ${messageOf(error.cause ?? error)}`)
+      throw new WrongInput(`${index} is unreachable: ${getErrorMessage(error.cause ?? error)}`)
     })
   const missing = wanted.find(({ product }) => !new RegExp(`^ *"?${product}"?:`, 'm').test(text))
   if (missing === undefined) return

@@ -1,8 +1,8 @@
 import type { SandboxTarget } from '../../cluster/target.ts'
 import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../verdict/record/plan.ts'
-import { podSandboxOf } from './local/install-vault.ts'
-import { nodesOf } from './nodes.ts'
-import { checkRepository, readValues } from './read-files.ts'
+import { buildPodSandbox } from './local/install-vault.ts'
+import { listPodNames } from './nodes.ts'
+import { checkRepository, readHelmFiles } from './read-files.ts'
 
 /** A Helm release in a disposable Kubernetes with three worker machines. */
 export const KUBERNETES: SandboxTarget = {
@@ -29,17 +29,17 @@ export const KUBERNETES: SandboxTarget = {
   ],
   operator: { platform: 'kubernetes', stubs: [] },
   maxNodes: 3,
-  filesOf: ({ targets: { kubernetes } }) => ({
+  listServerFiles: ({ targets: { kubernetes } }) => ({
     values: kubernetes.values,
     chart: kubernetes.chart,
   }),
-  read: readValues,
+  read: readHelmFiles,
   checkOnline: checkRepository,
   completesConfig: true,
-  sandboxOf: podSandboxOf,
+  buildOverrides: buildPodSandbox,
   // Paths and node IDs come from the Helm values, not from the site settings.
-  namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [], service: OFFICIAL_SERVICE }),
-  nodesOf,
+  adaptNames: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [], service: OFFICIAL_SERVICE }),
+  listNodeNames: listPodNames,
   lacks({ nodes = 3, settings, secondAudit }) {
     if (nodes > 3) return `${nodes} nodes`
     return settings || secondAudit ? 'a server configuration of its own' : undefined

@@ -1,5 +1,5 @@
-import { findingsInConfig, kmsFinding } from '../../cluster/vault/config-findings.ts'
-import type { Finding } from '../../project/init.ts'
+import { detectConfigSettings, detectKmsAlias } from '../../cluster/vault/config-findings.ts'
+import type { ImpliedSetting } from '../../project/init.ts'
 import { isStandalone, readValues } from './values.ts'
 
 /**
@@ -7,12 +7,12 @@ import { isStandalone, readValues } from './values.ts'
  * They are not validated. If a key occurs twice, the first result is the more reliable.
  * @throws {WrongInput} for a text that is not YAML
  */
-export function findingsInValues(text: string): readonly Finding[] {
+export function inferSettingsFromValues(text: string): readonly ImpliedSetting[] {
   const user = readValues(text)
   const { image, ha, standalone, ingress, route, extraEnvironmentVars } = user.server ?? {}
   const finding = (key: string, from: string, value?: string | number) =>
     value ? [{ key, value, from: `server.${from}` }] : []
-  const urlOf = (host?: string) => host && `https://${host}`
+  const toHttpsUrl = (host?: string) => host && `https://${host}`
   const product = /openbao/.exec(image?.repository) ?? /vault/.exec(image?.repository)
   const version = /^v?(\d+\.\d+\.\d+)/.exec(image?.tag)?.[1] ?? image?.tag
   const keyId = extraEnvironmentVars?.VAULT_AWSKMS_SEAL_KEY_ID
@@ -26,10 +26,10 @@ export function findingsInValues(text: string): readonly Finding[] {
     ...finding(
       'site.address',
       'ingress.hosts',
-      ingress?.enabled && urlOf(ingress.hosts?.[0]?.host),
+      ingress?.enabled && toHttpsUrl(ingress.hosts?.[0]?.host),
     ),
-    ...finding('site.address', 'route.host', route?.enabled && urlOf(route.host)),
-    ...(keyId ? [kmsFinding(String(keyId), 'VAULT_AWSKMS_SEAL_KEY_ID')] : []),
-    ...findingsInConfig(typeof config === 'string' ? config : JSON.stringify(config)),
+    ...finding('site.address', 'route.host', route?.enabled && toHttpsUrl(route.host)),
+    ...(keyId ? [detectKmsAlias(String(keyId), 'VAULT_AWSKMS_SEAL_KEY_ID')] : []),
+    ...detectConfigSettings(typeof config === 'string' ? config : JSON.stringify(config)),
   ]
 }

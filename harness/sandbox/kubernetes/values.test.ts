@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse, parseDocument, stringify } from 'yaml'
 import { explainNoJoin } from '../../cluster/vault/user-config.ts'
-import { configOf } from './local/install-vault.ts'
+import { buildPodConfig } from './local/install-vault.ts'
 import { adaptValues, builtInValues, KEPT } from './values.ts'
 
 const PRODUCTION = `
@@ -47,7 +47,7 @@ const withConfig = (config: unknown, server = {}, raft = {}) =>
     server: { ...server, ha: { enabled: true, raft: { enabled: true, config, ...raft } } },
   })
 const configFor = (text: string) =>
-  configOf({ product: 'vault', version: '2.0.1' }, { config: adapt(text).config }, {})
+  buildPodConfig({ product: 'vault', version: '2.0.1' }, { config: adapt(text).config }, {})
 const SMALLEST = 'ha: { enabled: true, raft: { enabled: true } }'
 
 describe('the values of a chart', () => {

@@ -3,17 +3,17 @@ import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
 import { z } from 'zod'
 import { block, scalar } from '../../cluster/vault/adapt-config.ts'
 import {
-  autoUnsealOf,
   BadConfig,
-  listenersOf,
+  findAutoUnseal,
+  findSettings,
+  findSettingValue,
+  findStorageBlock,
+  listListeners,
   readUserConfig,
-  settingsAt,
-  storageOf,
-  valueAt,
 } from '../../cluster/vault/user-config.ts'
 import { checkShape, Scalar } from '../../lib/check-shape.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { plainValueOf } from '../../lib/yaml.ts'
+import { convertYaml } from '../../lib/yaml.ts'
 import type { KubernetesOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
 
 /**
@@ -103,7 +103,7 @@ const NEEDED = {
 
 const REGISTRATION = 'service_registration "kubernetes"'
 /** The hint for collecting all values in one file. Argo CD creates no Helm release to query. */
-const HELM_GOT =
+const ALL_VALUES_HINT =
   'helm get values vault -n vault > all.yaml (with Argo CD: your files in one, with a line --- between them)'
 /** The default server configuration of the official charts. */
 const DEFAULT_CONFIG = `ui = true
@@ -132,10 +132,10 @@ const unlessEmpty = (schema: z.ZodType) =>
     schema.optional(),
   )
 
-const mapOf = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
+const buildMapSchema = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
 
 /** Charts iterate over a list and a map in the same way. */
-const itemsOf = (fields: z.ZodRawShape) =>
+const buildItemsSchema = (fields: z.ZodRawShape) =>
   unlessEmpty(
     z.preprocess(
       (items) => (items instanceof Object ? Object.values(items) : items),
@@ -145,22 +145,22 @@ const itemsOf = (fields: z.ZodRawShape) =>
 
 /** Only the fields that we read. Helm validates the rest. */
 const Values = z.object({
-  server: mapOf({
-    image: mapOf({ tag: Scalar }),
-    volumeMounts: itemsOf({ mountPath: Scalar }),
-    extraVolumes: itemsOf({ name: Scalar, path: Scalar }),
-    extraSecretEnvironmentVars: itemsOf({ envName: Scalar }),
-    extraEnvironmentVars: mapOf({ VAULT_SEAL_TYPE: Scalar, BAO_SEAL_TYPE: Scalar }),
-    readinessProbe: mapOf({ port: Scalar }),
-    livenessProbe: mapOf({ port: Scalar }),
-    dataStorage: mapOf({ enabled: Scalar }),
-    standalone: mapOf({ enabled: Scalar }),
-    ha: mapOf({ enabled: Scalar, raft: mapOf({ enabled: Scalar }) }),
+  server: buildMapSchema({
+    image: buildMapSchema({ tag: Scalar }),
+    volumeMounts: buildItemsSchema({ mountPath: Scalar }),
+    extraVolumes: buildItemsSchema({ name: Scalar, path: Scalar }),
+    extraSecretEnvironmentVars: buildItemsSchema({ envName: Scalar }),
+    extraEnvironmentVars: buildMapSchema({ VAULT_SEAL_TYPE: Scalar, BAO_SEAL_TYPE: Scalar }),
+    readinessProbe: buildMapSchema({ port: Scalar }),
+    livenessProbe: buildMapSchema({ port: Scalar }),
+    dataStorage: buildMapSchema({ enabled: Scalar }),
+    standalone: buildMapSchema({ enabled: Scalar }),
+    ha: buildMapSchema({ enabled: Scalar, raft: buildMapSchema({ enabled: Scalar }) }),
   }),
 })
 
 /** Whether a chart comes from a repository, and not from a folder. */
-export const isAddress = (chart = ''): boolean => /^https?:\/\//.test(chart)
+export const isRepositoryUrl = (chart = ''): boolean => /^https?:\/\//.test(chart)
 
 /**
  * Parses the values of the Vault chart from YAML, which may have several documents.
@@ -173,7 +173,7 @@ export function readValues(text: string): Yaml {
     const [says] = error.message.split(':\n')
     throw new WrongInput(`${says}. Is it a template? Name the file that was rendered from it`)
   }
-  const documents: readonly Yaml[] = written.map((each) => plainValueOf(each, text) ?? {})
+  const documents: readonly Yaml[] = written.map((each) => convertYaml(each, text) ?? {})
   const plain = documents.filter(({ kind }) => kind === undefined)
   const user = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
   checkShape(Values, user)
@@ -214,14 +214,14 @@ export function adaptValues(
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
   const isAlone = isStandalone(user)
   checkNeeded(get, isAlone)
-  const config = configIn(user, text, file)
-  const nodes = nodesIn(user)
+  const config = parseServerConfig(user, text, file)
+  const nodes = countSandboxNodes(user)
   const values = sandboxValues()
   const differences = [
-    ...replacedBySandbox(get, nodes, isAlone),
-    ...leftOutOf(user, get),
+    ...listReplacedSettings(get, nodes, isAlone),
+    ...listDroppedSettings(user, get),
     ...copyKept(get, values),
-    ...removeMisfits(get, values, config, nodes),
+    ...removeUnsuitable(get, values, config, nodes),
     ...adaptScheduling(get, values),
   ]
   const replaced = differences
@@ -229,7 +229,7 @@ export function adaptValues(
     .filter((path) => !INITIAL.includes(path) || (isAlone && path === REPLICAS))
   const written = INITIAL.filter((path) => get(path)).map((path) => [path, String(get(path))])
   const hcl = get(isAlone ? STANDALONE_CONFIG : CONFIG)
-  if (typeof hcl === 'string') written.push([CONFIG, digestOf(hcl)])
+  if (typeof hcl === 'string') written.push([CONFIG, hashConfig(hcl)])
   // Only a standalone server can lack service registration here. HA without it was rejected above.
   const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
   const additions = added.map(
@@ -250,13 +250,13 @@ export const isStandalone = ({ server }: Yaml): boolean =>
   Boolean(server?.standalone?.config)
 
 /** The sandbox has three hosts, so any larger cluster gets three nodes. */
-const nodesIn = (user: Yaml): 1 | 3 =>
+const countSandboxNodes = (user: Yaml): 1 | 3 =>
   isStandalone(user) || String(user.server.ha.replicas) === '1' ? 1 : 3
 
 const isRegistered = (config: UserConfig): boolean =>
-  settingsAt(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
+  findSettings(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
 
-export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex')
+export const hashConfig = (text: string): string => createHash('sha256').update(text).digest('hex')
 
 /** The user's value at a path, such as `server.ha.enabled`. */
 type Get = (path: string) => Yaml
@@ -285,14 +285,14 @@ function checkNeeded(get: Get, isAlone: boolean): void {
     const hint =
       get(path) === false
         ? 'To test your other values, set it to true in a copy of the file'
-        : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${HELM_GOT}`
+        : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${ALL_VALUES_HINT}`
     throw new WrongInput(
       `${path} is not true: the drill needs integrated storage on disks, in server.ha.raft or in ${STANDALONE_CONFIG}. ${hint}`,
     )
   }
 }
 
-function replacedBySandbox(get: Get, nodes: number, isAlone: boolean): readonly Difference[] {
+function listReplacedSettings(get: Get, nodes: number, isAlone: boolean): readonly Difference[] {
   const added = isAlone ? [...ADDED, ...FOR_STANDALONE] : ADDED
   const fixed = Object.entries<unknown>({ ...SANDBOX_VALUES, [REPLICAS]: nodes }).flatMap(
     ([path, used]) => {
@@ -314,9 +314,9 @@ function replacedBySandbox(get: Get, nodes: number, isAlone: boolean): readonly 
 }
 
 /** Lists the settings that are dropped: they need the user's cluster, or the chart ignores them. */
-function leftOutOf(user: Yaml, get: Get): readonly Difference[] {
+function listDroppedSettings(user: Yaml, get: Get): readonly Difference[] {
   const handled = [...KEPT, ...UNUSED, ...ALWAYS_REPLACED, TAG, ...Object.keys(SANDBOX_VALUES)]
-  const foreign = settingsIn(user)
+  const foreign = listEnabledSettings(user)
     .filter((path) => !handled.includes(path))
     .map((path) => difference(path, 'outside-service', HIDDEN))
   // Raft settings in server.ha.config are a frequent mistake, which the charts silently ignore.
@@ -326,7 +326,7 @@ function leftOutOf(user: Yaml, get: Get): readonly Difference[] {
 
 /** Copies `KEPT` into `values`, except settings that need a user's volume, such as a probe script. */
 function copyKept(get: Get, values: Document): readonly Difference[] {
-  const folders = foldersOf(get('server'))
+  const folders = listMountPoints(get('server'))
   const leftOut: Difference[] = []
   for (const path of KEPT.filter((each) => get(each) !== undefined)) {
     const needsVolume = !isOff(get(path)) && folders.some((each) => show(get(path)).includes(each))
@@ -338,7 +338,7 @@ function copyKept(get: Get, values: Document): readonly Difference[] {
 }
 
 /** Removes the settings from `values` that depend on the user's replica count or listener port. */
-function removeMisfits(
+function removeUnsuitable(
   get: Get,
   values: Document,
   config: UserConfig,
@@ -348,7 +348,7 @@ function removeMisfits(
   const budget = 'server.ha.disruptionBudget.maxUnavailable'
   const isForOthers = Number(get(REPLICAS) ?? 3) !== nodes && (get(budget) ?? '') !== ''
   // The sandbox listens on port 8200. A probe of the user's own port would never succeed.
-  const [{ port: clientPort } = { port: 8200 }] = listenersOf(config)
+  const [{ port: clientPort } = { port: 8200 }] = listListeners(config)
   const ports = ['server.readinessProbe.port', 'server.livenessProbe.port'].filter(
     (port) => clientPort !== 8200 && String(get(port)) === String(clientPort),
   )
@@ -423,7 +423,7 @@ function merge(a: Yaml, b: Yaml): Yaml {
 /** Parses embedded YAML. Ignores errors, because the text may configure some other program. */
 function readText(text: string): Yaml {
   try {
-    return plainValueOf(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
+    return convertYaml(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
   } catch {
     return undefined
   }
@@ -433,12 +433,12 @@ function readText(text: string): Yaml {
  * Parses and checks the server configuration in the values. Line numbers refer to the values file
  * if the configuration is a block scalar. Helm templates, mostly in `retry_join`, become `{{}}`.
  */
-function configIn(user: Yaml, text: string, file: string): UserConfig {
+function parseServerConfig(user: Yaml, text: string, file: string): UserConfig {
   const { server, global } = user
   const isAlone = isStandalone(user)
   const raft = isAlone ? server.standalone.config : server.ha.raft.config || DEFAULT_CONFIG
   const hcl: string = typeof raft === 'string' ? raft : JSON.stringify(raft)
-  const offset = offsetOf(hcl, text)
+  const offset = findLineOffset(hcl, text)
   const key = isAlone ? STANDALONE_CONFIG : CONFIG
   const place = raft === DEFAULT_CONFIG ? `the chart's default of ${key}` : key
   const refuse = (line: number | undefined, problem: string): never => {
@@ -460,7 +460,7 @@ function configIn(user: Yaml, text: string, file: string): UserConfig {
   if (!isAlone && !isRegistered(config)) {
     refuse(undefined, `it has no ${REGISTRATION} {}, so no Service can find the leader; add it`)
   }
-  const [listener] = listenersOf(config)
+  const [listener] = listListeners(config)
   const tlsDisable = String(global?.tlsDisable ?? true)
   if (listener?.hasTls === (tlsDisable === 'true')) {
     refuse(
@@ -468,18 +468,18 @@ function configIn(user: Yaml, text: string, file: string): UserConfig {
       `the listener has ${listener.hasTls ? '' : 'no '}TLS, but global.tlsDisable is ${tlsDisable}; correct one of them`,
     )
   }
-  const [nodeId] = settingsAt(storageOf(config), 'node_id')
+  const [nodeId] = findSettings(findStorageBlock(config), 'node_id')
   const isFixed = nodeId !== undefined && !/HOSTNAME|POD_IP/.test(nodeId.value ?? '')
-  if (isFixed && nodesIn(user) > 1 && String(server.ha.raft.setNodeId) !== 'true') {
+  if (isFixed && countSandboxNodes(user) > 1 && String(server.ha.raft.setNodeId) !== 'true') {
     refuse(nodeId?.line, 'all pods get this node_id; remove it, and set server.ha.raft.setNodeId')
   }
   return withSealVariables(config, server)
 }
 
 /** Returns the number of lines before `part` in `text`, ignoring indentation. */
-function offsetOf(part: string, text: string): number | undefined {
-  const linesOf = (each: string) => each.split('\n').map((line) => line.trim())
-  const [wanted, lines] = [linesOf(part.trimEnd()), linesOf(text)]
+function findLineOffset(part: string, text: string): number | undefined {
+  const splitTrimmedLines = (each: string) => each.split('\n').map((line) => line.trim())
+  const [wanted, lines] = [splitTrimmedLines(part.trimEnd()), splitTrimmedLines(text)]
   const at = lines.findLastIndex((_, i) => wanted.every((line, j) => lines[i + j] === line))
   return at < 0 ? undefined : at
 }
@@ -491,10 +491,10 @@ function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
   const secrets: readonly Yaml[] = Object.values(server.extraSecretEnvironmentVars || {})
   const names = [...Object.keys(others), ...secrets.map(({ envName }) => envName)]
   const keyName = names.find((name) => /^(VAULT|BAO)_AWSKMS_SEAL_KEY_ID$/.test(name))
-  const written = autoUnsealOf(config)
+  const written = findAutoUnseal(config)
   const seal = written ?? (type === undefined ? undefined : block('seal', [String(type)], []))
   if (seal === undefined) return config
-  const hasKey = keyName === undefined || valueAt(seal, 'kms_key_id') !== undefined
+  const hasKey = keyName === undefined || findSettingValue(seal, 'kms_key_id') !== undefined
   const settings = [
     ...(seal.settings ?? []),
     ...(hasKey ? [] : [scalar('kms_key_id', `$${keyName}`)]),
@@ -506,20 +506,22 @@ function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
 type Mounts = readonly { readonly [name: string]: string }[] | null
 
 /** Lists the mount points of the user's volumes, which do not exist here. */
-const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mounts>>) => [
+const listMountPoints = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mounts>>) => [
   ...Object.values(volumeMounts ?? []).map(({ mountPath }) => String(mountPath)),
   ...Object.values(extraVolumes ?? []).map(({ path = '/userconfig', name }) => `${path}/${name}`),
 ]
 
 /** Lists the paths of all enabled settings, such as `server.ingress`. */
-function settingsIn(value: unknown, path = ''): readonly string[] {
+function listEnabledSettings(value: unknown, path = ''): readonly string[] {
   if (isOff(value)) return []
   const start = path === '' ? '' : `${path}.`
   const isGroup = [...KEPT, CONFIG, ...Object.keys(SANDBOX_VALUES)].some((name) =>
     name.startsWith(start),
   )
   if (!isGroup || typeof value !== 'object') return [path]
-  return Object.entries(value ?? {}).flatMap(([name, each]) => settingsIn(each, `${start}${name}`))
+  return Object.entries(value ?? {}).flatMap(([name, each]) =>
+    listEnabledSettings(each, `${start}${name}`),
+  )
 }
 
 /** Whether a value is empty or disabled, like the chart defaults that values files often repeat. */

@@ -6,10 +6,10 @@ import { minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { KubernetesCluster } from './kubernetes-cluster.ts'
 
-type Place = { readonly namespace: string; readonly name: string }
+type NamespacedName = { readonly namespace: string; readonly name: string }
 type Named = { readonly metadata: { readonly name: string; readonly uid: string } }
 
-export function namespaceOf(cluster: KubernetesCluster): Capabilities['namespace'] {
+export function buildNamespaceCapability(cluster: KubernetesCluster): Capabilities['namespace'] {
   const { kubernetes, namespace } = cluster
   const path = `/api/v1/namespaces/${namespace}`
   const findRemains = async () => {
@@ -32,10 +32,15 @@ export function namespaceOf(cluster: KubernetesCluster): Capabilities['namespace
   }
 }
 
-export const workloadsOf = (cluster: KubernetesCluster): Capabilities['workloads'] => ({
+export const buildWorkloadsCapability = (
+  cluster: KubernetesCluster,
+): Capabilities['workloads'] => ({
   namespace: cluster.namespace,
   async cronJobs() {
-    type CronJob = { readonly metadata: Place; readonly spec: { readonly schedule: string } }
+    type CronJob = {
+      readonly metadata: NamespacedName
+      readonly spec: { readonly schedule: string }
+    }
     const all = await cluster.kubernetes.list<CronJob>('/apis/batch/v1/cronjobs')
     return all.map(({ metadata: { namespace, name }, spec: { schedule } }) => {
       return { namespace, name, schedule }
@@ -50,8 +55,9 @@ export const workloadsOf = (cluster: KubernetesCluster): Capabilities['workloads
     await create('/api/v1/namespaces', namespace)
     await create(`/api/v1/namespaces/${namespace}/serviceaccounts`, name)
   },
-  uidOf: async (account) => (await cluster.kubernetes.get<Named>(pathOf(account)))?.metadata.uid,
-  tokenOf: (account) => issueToken(cluster, account),
+  findAccountUid: async (account) =>
+    (await cluster.kubernetes.get<Named>(getAccountPath(account)))?.metadata.uid,
+  getToken: (account) => issueToken(cluster, account),
   async reviewer() {
     type Pod = { readonly spec: { readonly serviceAccountName: string } }
     type Roots = { readonly data: { readonly 'ca.crt': string } }
@@ -62,9 +68,9 @@ export const workloadsOf = (cluster: KubernetesCluster): Capabilities['workloads
   },
 })
 
-type Account = Parameters<Capabilities['workloads']['tokenOf']>[0]
+type Account = Parameters<Capabilities['workloads']['getToken']>[0]
 
-const pathOf = ({ namespace, name }: Account): string =>
+const getAccountPath = ({ namespace, name }: Account): string =>
   `/api/v1/namespaces/${namespace}/serviceaccounts/${name}`
 
 const batchPath = (namespace: string, path: string): string =>
@@ -73,7 +79,11 @@ const batchPath = (namespace: string, path: string): string =>
 async function issueToken(cluster: KubernetesCluster, account: Account): Promise<Secret> {
   type Issued = { readonly status: { readonly token: string } }
   const body = { spec: { expirationSeconds: 86_400 } }
-  const issued = await cluster.kubernetes.call<Issued>('POST', `${pathOf(account)}/token`, body)
+  const issued = await cluster.kubernetes.call<Issued>(
+    'POST',
+    `${getAccountPath(account)}/token`,
+    body,
+  )
   if (!issued) throw new Error(`there is no ServiceAccount ${account.namespace}/${account.name}`)
   const token = new Secret(issued.status.token)
   cluster.secrets.push(token)
@@ -82,7 +92,7 @@ async function issueToken(cluster: KubernetesCluster, account: Account): Promise
 
 async function runCronJob(
   cluster: KubernetesCluster,
-  { namespace, name }: Place,
+  { namespace, name }: NamespacedName,
   signal: AbortSignal,
 ) {
   type CronJob = {

@@ -9,8 +9,8 @@ import { pipeline } from 'node:stream/promises'
 import { setFlagsFromString } from 'node:v8'
 import { createGzip, gunzipSync } from 'node:zlib'
 import tar from 'tar-stream'
-import { sealedValuesOf } from '../../cluster/snapshot/snapshot.ts'
-import { bytesAt, fieldsOf, varint } from '../../lib/protobuf.ts'
+import { splitSealedValues } from '../../cluster/snapshot/snapshot.ts'
+import { decodeBytes, decodeFields, encodeVarint } from '../../lib/protobuf.ts'
 
 /** A storage entry: its key, and its value in plain text. */
 export type Entry = readonly [key: string, value: Buffer]
@@ -47,8 +47,8 @@ export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Op
   for await (const entry of extract) files[entry.header.name] = await buffer(entry)
   const state = files['state.bin'] ?? Buffer.alloc(0)
   const stored = new Map<string, Buffer | undefined>()
-  for (let entry = bytesAt(state, 0); entry; entry = bytesAt(state, entry.end)) {
-    stored.set(String(fieldsOf(entry.bytes, 1)[0]), fieldsOf(entry.bytes, 2)[0])
+  for (let entry = decodeBytes(state, 0); entry; entry = decodeBytes(state, entry.end)) {
+    stored.set(String(decodeFields(entry.bytes, 1)[0]), decodeFields(entry.bytes, 2)[0])
   }
   const get = (name: string) => {
     const value = stored.get(name)
@@ -57,7 +57,7 @@ export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Op
   }
   const open = (secret: Buffer, name: string) =>
     decrypt(secret, get(name).subarray(HEADER_BYTES), name)
-  const [blob = Buffer.alloc(0)] = sealedValuesOf(get('core/hsm/barrier-unseal-keys'))
+  const [blob = Buffer.alloc(0)] = splitSealedValues(get('core/hsm/barrier-unseal-keys'))
   const [rootKey] = JSON.parse(String(await unwrap(blob)))
   const keyring = JSON.parse(String(open(Buffer.from(rootKey, 'base64'), 'core/keyring')))
   const { Term: term, Value } = keyring.Keys.at(-1)
@@ -89,7 +89,7 @@ export async function extendSnapshot(
   const sum = crypto.createHash('sha256')
   let bytes = 0
   function* state() {
-    for (const chunk of chunksOf(opened, entries)) {
+    for (const chunk of encodeStateChunks(opened, entries)) {
       sum.update(chunk)
       bytes += chunk.length
       yield chunk
@@ -123,7 +123,10 @@ export async function extendSnapshot(
 const CHUNK_BYTES = 2 ** 20
 
 /** Yields `state.bin`: length-prefixed protobuf messages with key (field 1) and value (field 2). */
-function* chunksOf({ files, key, term }: Opened, entries: Iterable<Entry>): Generator<Buffer> {
+function* encodeStateChunks(
+  { files, key, term }: Opened,
+  entries: Iterable<Entry>,
+): Generator<Buffer> {
   yield files['state.bin']
   const header = [0, 0, 0, term, FORMAT]
   const nonce = crypto.randomBytes(NONCE_BYTES)
@@ -136,11 +139,11 @@ function* chunksOf({ files, key, term }: Opened, entries: Iterable<Entry>): Gene
     const text = cipher.update(value)
     cipher.final()
     const valueBytes = HEADER_BYTES + NONCE_BYTES + text.length + TAG_BYTES
-    const beforeKey = [0x0a, ...varint(aad.length)]
-    const beforeValue = [0x12, ...varint(valueBytes)]
+    const beforeKey = [0x0a, ...encodeVarint(aad.length)]
+    const beforeValue = [0x12, ...encodeVarint(valueBytes)]
     const length = beforeKey.length + aad.length + beforeValue.length + valueBytes
     parts.push(
-      Buffer.from([...varint(length), ...beforeKey]),
+      Buffer.from([...encodeVarint(length), ...beforeKey]),
       aad,
       Buffer.from([...beforeValue, ...header, ...nonce]),
       text,

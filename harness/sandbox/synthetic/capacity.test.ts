@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { scaleAmounts, syntheticData } from '../../verdict/record/amounts.ts'
-import { checkCapacity, largestSize } from './capacity.ts'
+import { checkCapacity, findLargestSize } from './capacity.ts'
 
 const synthetic = syntheticData({ bytes: 10e9 })
 
@@ -9,7 +9,7 @@ test.each([
   ['disk', { memory: 1e12, disk: 20e9 }, /may need [\d.]+ GB of disk \(20 GB is free\)\. About/],
 ])('data is refused with the numbers when the %s is too small', (_, free, message) => {
   expect(() => checkCapacity({ synthetic }, free)).toThrow(message)
-  const largest = largestSize(synthetic, {}, free)
+  const largest = findLargestSize(synthetic, {}, free)
   const checkAt = (bytes: number) => () =>
     checkCapacity({ synthetic: scaleAmounts(synthetic, bytes) }, free)
   expect(checkAt(largest)).not.toThrow()
@@ -19,7 +19,7 @@ test.each([
 test('five nodes, and a second region, hold less', () => {
   const free = { memory: 16e9, disk: 1e12 }
   const [three, five, twice] = [{}, { nodes: 5 as const }, { secondRegion: true }].map((options) =>
-    largestSize(synthetic, options, free),
+    findLargestSize(synthetic, options, free),
   )
   expect(five).toBeLessThan(three as number)
   expect(twice).toBeLessThan(five as number)

@@ -5,12 +5,12 @@ import { count } from '../../lib/count.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import {
   type Amounts,
+  countStorageEntries,
   describeAmounts,
-  entriesOf,
   scaleAmounts,
 } from '../../verdict/record/amounts.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
-import { type Engine, memoryFor } from '../engine/engine.ts'
+import { type Engine, getAvailableMemory } from '../engine/engine.ts'
 
 /** In bytes. */
 export type Resources = { readonly memory: number; readonly disk: number }
@@ -20,30 +20,33 @@ const MB = 1e6
 const ENTRIES_AT_ONCE = 50_000
 
 /** Estimates a node's data file, in bytes. BoltDB fills its pages only halfway. */
-const dataFileOf = (amounts: Amounts): number => 2.2 * amounts.bytes + 200 * entriesOf(amounts)
+const estimateDataFileBytes = (amounts: Amounts): number =>
+  2.2 * amounts.bytes + 200 * countStorageEntries(amounts)
 
 /** Estimates a node's peak disk use in bytes: during a restore, two data files and the upload. */
-export const diskOfNode = (amounts: Amounts): number => 2 * dataFileOf(amounts) + amounts.bytes
+export const estimateNodeDiskBytes = (amounts: Amounts): number =>
+  2 * estimateDataFileBytes(amounts) + amounts.bytes
 
-const serversOf = ({ nodes = 3, secondRegion }: ClusterOptions) => nodes * (secondRegion ? 2 : 1)
+const countServers = ({ nodes = 3, secondRegion }: ClusterOptions) => nodes * (secondRegion ? 2 : 1)
 
 /** Estimates a cluster's peak memory and disk use. docs/performance.md has the measurements. */
-export function resourcesFor(amounts: Amounts, options: ClusterOptions): Resources {
+export function estimateResources(amounts: Amounts, options: ClusterOptions): Resources {
   const { bytes, secrets, leases, entities } = amounts
-  const nodes = serversOf(options)
+  const nodes = countServers(options)
   const inTransaction = Math.min(bytes, (bytes / Math.max(1, secrets + leases)) * ENTRIES_AT_ONCE)
   const heap = 250 * MB + 4 * inTransaction + 6000 * entities + 4000 * leases
   const backupBytes = 7 * bytes // two in S3, and the copies that procedures make
   // The data file is memory-mapped. If it does not fit into memory, a run measures the host's disk.
-  const fileBytes = options.dataMiB === undefined ? dataFileOf(amounts) : diskOfNode(amounts)
+  const fileBytes =
+    options.dataMiB === undefined ? estimateDataFileBytes(amounts) : estimateNodeDiskBytes(amounts)
   return {
     memory: 750 * MB + nodes * (heap + fileBytes),
-    disk: nodes * diskOfNode(amounts) + backupBytes,
+    disk: nodes * estimateNodeDiskBytes(amounts) + backupBytes,
   }
 }
 
 /** Measures free memory and disk. If Docker's disk is in a VM, uses the temporary folder's disk. */
-export function resourcesOf(engine: Engine): Resources {
+export function measureFreeResources(engine: Engine): Resources {
   const free = [engine.dataFolder, tmpdir()].flatMap((folder) => {
     try {
       const { bavail, bsize } = statfsSync(folder)
@@ -52,18 +55,21 @@ export function resourcesOf(engine: Engine): Resources {
       return []
     }
   })
-  return { memory: memoryFor(engine), disk: free[0] ?? Number.POSITIVE_INFINITY }
+  return { memory: getAvailableMemory(engine), disk: free[0] ?? Number.POSITIVE_INFINITY }
 }
 
 /** Returns how many clusters with these needs fit at the same time. */
-export function howManyFit(needed: Resources, { memory, disk }: Resources): number {
+export function countFittingClusters(needed: Resources, { memory, disk }: Resources): number {
   return Math.floor(Math.min(memory / needed.memory, disk / needed.disk))
 }
 
 /** Scales `shape` down until it fits. Returns bytes with two significant digits, or 0 below 1 MB. */
-export function largestSize(shape: Amounts, options: ClusterOptions, free: Resources): number {
+export function findLargestSize(shape: Amounts, options: ClusterOptions, free: Resources): number {
   let bytes = shape.bytes
-  while (bytes >= MB && howManyFit(resourcesFor(scaleAmounts(shape, bytes), options), free) < 1) {
+  while (
+    bytes >= MB &&
+    countFittingClusters(estimateResources(scaleAmounts(shape, bytes), options), free) < 1
+  ) {
     const unit = 10 ** (Math.floor(Math.log10(bytes - 1)) - 1)
     bytes = Math.floor((bytes - 1) / unit) * unit
   }
@@ -72,23 +78,23 @@ export function largestSize(shape: Amounts, options: ClusterOptions, free: Resou
 
 /** @throws {WrongInput} with the numbers, if the synthetic data of a cluster does not fit this host */
 export function checkCapacity(options: ClusterOptions, free: Resources): void {
-  const why = whyTooLarge(options, free)
+  const why = explainTooLarge(options, free)
   if (why !== undefined) throw new WrongInput(why)
 }
 
 /** Returns a message with a hint if the cluster's synthetic data does not fit this host. */
-export function whyTooLarge(options: ClusterOptions, free: Resources): string | undefined {
+export function explainTooLarge(options: ClusterOptions, free: Resources): string | undefined {
   const { synthetic: amounts } = options
   if (amounts === undefined) return undefined
-  const needed = resourcesFor(amounts, options)
-  if (howManyFit(needed, free) >= 1) return undefined
+  const needed = estimateResources(amounts, options)
+  if (countFittingClusters(needed, free) >= 1) return undefined
   const lacks = (['memory', 'disk'] as const)
     .filter((what) => needed[what] > free[what])
     .map((what) => `${formatBytes(needed[what])} of ${what} (${formatBytes(free[what])} is free)`)
-  const largest = largestSize(amounts, options, free)
+  const largest = findLargestSize(amounts, options, free)
   const hint =
     largest === 0
       ? 'Use a larger host'
       : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: ./drill scale`
-  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(serversOf(options), 'node')} may need ${lacks.join(' and ')}. ${hint}`
+  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(countServers(options), 'node')} may need ${lacks.join(' and ')}. ${hint}`
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../../project/project.ts'
-import { amountsOf } from './count.ts'
+import { resolveAmounts } from './count.ts'
 
 const SNAPSHOT = join(import.meta.dirname, '../../../fixtures/snapshots/vault-awskms.snap')
 
@@ -14,7 +14,7 @@ async function amountsFor(data: string) {
     join(folder, 'vault-drill.yaml'),
     `objectives: { rto: 1h, rpo: 1h }\ndata: ${data}\n`,
   )
-  return amountsOf(loadProject(folder))
+  return resolveAmounts(loadProject(folder))
 }
 
 test('a snapshot is counted without a key, and stated amounts replace its own', async () => {

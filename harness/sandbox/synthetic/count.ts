@@ -10,9 +10,9 @@ import { type Amounts, syntheticData } from '../../verdict/record/amounts.ts'
  * override the amounts counted in the snapshot `data.like`.
  * @throws {WrongInput} with file and line, if `data.like` is not a valid snapshot
  */
-export async function amountsOf({ data, placeOf }: Project): Promise<Amounts | undefined> {
+export async function resolveAmounts({ data, placeOf }: Project): Promise<Amounts | undefined> {
   const { like, ...stated } = data ?? {}
-  const snapshot = like === undefined ? undefined : await readOne(like)
+  const snapshot = like === undefined ? undefined : await readFirstSnapshot(like)
   if (typeof snapshot === 'string') {
     throw new WrongInput(
       `${placeOf(['data', 'like'])}: ${like} is ${snapshot}. Name a Raft snapshot, or state the amounts`,
@@ -23,7 +23,7 @@ export async function amountsOf({ data, placeOf }: Project): Promise<Amounts | u
 }
 
 /** Returns the first snapshot in a file, or a description of the file if it has no valid one. */
-const readOne = (path: string): Promise<Snapshot | string> =>
+const readFirstSnapshot = (path: string): Promise<Snapshot | string> =>
   inNewFolder(async (folder) => {
     let problem = 'an empty archive'
     for await (const { content, is } of unpack(path, createReadStream(path), folder)) {

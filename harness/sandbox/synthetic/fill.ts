@@ -6,12 +6,19 @@ import { products } from '../../cluster/vault/products.ts'
 import { formatBytes } from '../../lib/bytes.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { hours, minutes, seconds } from '../../lib/time.ts'
-import { lastSeen, messageOf, NeverHappened, NotYet, until, type Wait } from '../../lib/until.ts'
-import { type Amounts, timeToLoad, valueBytesOf } from '../../verdict/record/amounts.ts'
+import {
+  describeLastSeen,
+  getErrorMessage,
+  NotYet,
+  until,
+  type Wait,
+  WaitTimeoutError,
+} from '../../lib/until.ts'
+import { type Amounts, computeValueBytes, estimateLoadMs } from '../../verdict/record/amounts.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { type Entry, extendSnapshot, openSnapshot, type Storage } from './barrier.ts'
 import * as kinds from './kinds.ts'
-import { type SealData, unwrapOf } from './seals.ts'
+import { createUnwrap, type SealData } from './seals.ts'
 
 const SNAPSHOT = '/v1/sys/storage/raft/snapshot'
 /** A secret that is written after the snapshot is saved. Once it is gone, the restore is complete. */
@@ -31,30 +38,32 @@ export async function fillCluster(
   const { synthetic: amounts } = options
   if (amounts === undefined) return
   const root = leader.withToken(rootToken)
-  const withinMs = minutes(1) + timeToLoad(amounts)
+  const withinMs = minutes(1) + estimateLoadMs(amounts)
   const refuse = (cause: unknown): never => {
     signal?.throwIfAborted()
     const release = `${products[product].title} ${version}`
     throw new Error(
-      `${release} cannot be filled with synthetic data: ${messageOf(cause)}. Its storage format may be unknown to vault-drill: use another release, or remove "data" from the project file`,
+      `${release} cannot be filled with synthetic data: ${getErrorMessage(cause)}. Its storage format may be unknown to vault-drill: use another release, or remove "data" from the project file`,
       { cause },
     )
   }
-  const entriesIn = await prepareEntries(root, amounts)
+  const generateEntries = await prepareEntries(root, amounts)
   const small = await root.http.send({
     method: 'GET',
     path: SNAPSHOT,
-    headers: headersOf(rootToken),
+    headers: buildTokenHeader(rootToken),
     withinMs,
     signal,
   })
   await root.call('POST', MARKER, { body: { data: {} } })
-  const opened = await openSnapshot(small.body, unwrapOf(data)).catch(refuse)
+  const opened = await openSnapshot(small.body, createUnwrap(data)).catch(refuse)
   await inNewFolder(async (folder) => {
-    const large = await extendSnapshot(opened, entriesIn(opened), folder, signal).catch((error) => {
-      if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error
-      return refuse(error)
-    })
+    const large = await extendSnapshot(opened, generateEntries(opened), folder, signal).catch(
+      (error) => {
+        if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error
+        return refuse(error)
+      },
+    )
     await upload(root, rootToken, large, { withinMs, signal })
   })
   await until('the synthetic data is loaded', () => checkGone(root, MARKER), {
@@ -62,7 +71,7 @@ export async function fillCluster(
     everyMs: 250,
     signal,
   })
-  const problem = await findUnreadable(root, amounts, { ...PATIENCE, signal })
+  const problem = await findUnreadable(root, amounts, { ...READ_WAIT, signal })
   if (problem !== undefined) refuse(problem)
 }
 
@@ -78,16 +87,23 @@ async function prepareEntries(root: VaultApi, amounts: Amounts) {
     'auth/token/create-orphan',
     { body: { policies: ['default'], ttl: `${Math.ceil(leaseTtlMs / 1000)}s` } },
   )
-  const idOf = (path: string) => mounts[path]?.uuid ?? ''
+  const getMountId = (path: string) => mounts[path]?.uuid ?? ''
   return function* (storage: Storage): Generator<Entry> {
-    const valueBytes = valueBytesOf(amounts)
-    yield* kinds.secretEntries(storage, idOf('secret/'), { count: secrets, valueBytes })
-    yield* kinds.entityEntries(idOf('identity/'), methods['token/']?.accessor ?? '', entities)
-    yield* kinds.leaseEntries(storage, auth.accessor, leases)
+    const valueBytes = computeValueBytes(amounts)
+    yield* kinds.generateSecretEntries(storage, getMountId('secret/'), {
+      count: secrets,
+      valueBytes,
+    })
+    yield* kinds.generateEntityEntries(
+      getMountId('identity/'),
+      methods['token/']?.accessor ?? '',
+      entities,
+    )
+    yield* kinds.generateLeaseEntries(storage, auth.accessor, leases)
   }
 }
 
-const headersOf = (token: Secret) => ({ 'X-Vault-Token': token.reveal() })
+const buildTokenHeader = (token: Secret) => ({ 'X-Vault-Token': token.reveal() })
 
 async function upload(
   { http }: VaultApi,
@@ -96,13 +112,13 @@ async function upload(
   wait: { readonly withinMs: number; readonly signal: AbortSignal | undefined },
 ): Promise<void> {
   try {
-    const request = { method: 'POST', path: `${SNAPSHOT}-force`, headers: headersOf(token) }
+    const request = { method: 'POST', path: `${SNAPSHOT}-force`, headers: buildTokenHeader(token) }
     const { status, body } = await http.send({ ...request, body: content, ...wait })
     if (status > 299) throw new Error(String(body).trim())
   } catch (cause) {
     wait.signal?.throwIfAborted()
     throw new Error(
-      `the upload of ${formatBytes(bytes)} of synthetic data has failed: ${messageOf(cause)}. If it took too long or was too large, raise http_read_timeout, max_request_duration or max_request_size in the listener of server.config`,
+      `the upload of ${formatBytes(bytes)} of synthetic data has failed: ${getErrorMessage(cause)}. If it took too long or was too large, raise http_read_timeout, max_request_duration or max_request_size in the listener of server.config`,
       { cause },
     )
   } finally {
@@ -133,7 +149,7 @@ export async function checkSyntheticData(
   const problem = await findUnreadable(
     root,
     amounts,
-    { ...PATIENCE, signal },
+    { ...READ_WAIT, signal },
     amounts.leaseTtlMs === undefined,
   )
   events.check({ id: 'synthetic-data', title }, 'yes', problem)
@@ -143,7 +159,7 @@ export async function checkSyntheticData(
 const SAMPLE = 8
 
 /** A leader that loads leases in the background may respond late. */
-const PATIENCE = { withinMs: seconds(10), everyMs: 500 }
+const READ_WAIT = { withinMs: seconds(10), everyMs: 500 }
 
 /** Describes the first sampled item that cannot be read. @param wait applies to each item */
 export async function findUnreadable(
@@ -152,7 +168,7 @@ export async function findUnreadable(
   wait: Wait,
   hasLeases = true,
 ): Promise<string | undefined> {
-  const secrets = { count: amounts.secrets, valueBytes: valueBytesOf(amounts) }
+  const secrets = { count: amounts.secrets, valueBytes: computeValueBytes(amounts) }
   const readers = [
     ['secret', amounts.secrets, (i: number) => kinds.readSecret(api, i, secrets)],
     ['lease', hasLeases ? amounts.leases : 0, (i: number) => kinds.readLease(api, i)],
@@ -166,8 +182,8 @@ export async function findUnreadable(
       try {
         await until('it is read', () => read(i), wait)
       } catch (error) {
-        if (!(error instanceof NeverHappened)) throw error
-        return `${kind} ${i + 1} of ${count} cannot be read: ${lastSeen(error)}`
+        if (!(error instanceof WaitTimeoutError)) throw error
+        return `${kind} ${i + 1} of ${count} cannot be read: ${describeLastSeen(error)}`
       }
     }
   }

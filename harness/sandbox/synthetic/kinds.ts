@@ -5,7 +5,7 @@
 
 import * as crypto from 'node:crypto'
 import { listKeys, type VaultApi } from '../../cluster/vault/api.ts'
-import { field, integer } from '../../lib/protobuf.ts'
+import { encodeField, encodeInteger } from '../../lib/protobuf.ts'
 import { type Entry, NONCE_BYTES, type Storage } from './barrier.ts'
 
 /** The folder below `secret/`, and the prefix of token accessors and entity names. */
@@ -20,7 +20,7 @@ type Secrets = {
 
 const digits = (number: number, length: number): string => String(number).padStart(length, '0')
 
-const placeOf = (i: number, { perFolder = 1000 }: Secrets) =>
+const buildSecretPath = (i: number, { perFolder = 1000 }: Secrets) =>
   [SYNTHETIC, digits(Math.floor(i / perFolder), 5), digits(i, 8)] as const
 
 /**
@@ -28,7 +28,7 @@ const placeOf = (i: number, { perFolder = 1000 }: Secrets) =>
  * derived from its folder, and stores each version under a salted hash.
  * @param mountId the mount's UUID; an earlier write must have created its key and salt
  */
-export function* secretEntries(
+export function* generateSecretEntries(
   { keys, read }: Storage,
   mountId: string,
   secrets: Secrets,
@@ -42,32 +42,41 @@ export function* secretEntries(
   const base = policy.replace('/policy/metadata', '')
   const mountKey = Buffer.from(JSON.parse(String(read(policy))).keys[1].key, 'base64')
   const cipherBelow = (...folders: readonly string[]) =>
-    segmentCipher(mountKey, [base.split('/')[2], 'metadata', ...folders].join('/'))
+    createSegmentCipher(mountKey, [base.split('/')[2], 'metadata', ...folders].join('/'))
   const now = timestamp()
-  const versions = field(2, integer(1, 1), field(2, field(1, now)))
-  const metadata = Buffer.concat([versions, integer(3, 1), field(5, now), field(6, now)])
+  const versions = encodeField(2, encodeInteger(1, 1), encodeField(2, encodeField(1, now)))
+  const metadata = Buffer.concat([
+    versions,
+    encodeInteger(3, 1),
+    encodeField(5, now),
+    encodeField(6, now),
+  ])
 
   const top = `${base}/metadata/${cipherBelow()(SYNTHETIC)}`
   const hideFolder = cipherBelow(SYNTHETIC)
   const folders = Array.from({ length: Math.ceil(count / perFolder) }, (_, n) => {
-    const [, name] = placeOf(n * perFolder, secrets)
+    const [, name] = buildSecretPath(n * perFolder, secrets)
     return [hideFolder(name), name, n * perFolder] as const
   })
   for (const [hidden, name, first] of folders.sort(byKey)) {
     const hide = cipherBelow(SYNTHETIC, name)
     const length = Math.min(perFolder, count - first)
     const inside = Array.from({ length }, (_, n): Entry => {
-      const place = placeOf(first + n, secrets)
-      const value = Buffer.concat([field(1, place.join('/')), metadata])
+      const place = buildSecretPath(first + n, secrets)
+      const value = Buffer.concat([encodeField(1, place.join('/')), metadata])
       return [`${top}/${hidden}/${hide(place[2])}`, value]
     })
     yield* inside.sort(byKey)
   }
 
   const salt = String(read(`${base}/salt`))
-  const version = Buffer.concat([field(1, `{"value":"${'x'.repeat(valueBytes)}"}`), field(2, now)])
-  const deriveId = (i: number) => crypto.hash('sha256', `${salt}${placeOf(i, secrets).join('/')}|1`)
-  for (const i of inOrderOf(count, deriveId)) {
+  const version = Buffer.concat([
+    encodeField(1, `{"value":"${'x'.repeat(valueBytes)}"}`),
+    encodeField(2, now),
+  ])
+  const deriveId = (i: number) =>
+    crypto.hash('sha256', `${salt}${buildSecretPath(i, secrets).join('/')}|1`)
+  for (const i of sortByHash(count, deriveId)) {
     const id = deriveId(i)
     yield [`${base}/versions/${id.slice(0, 3)}/${id.slice(3)}`, version]
   }
@@ -75,7 +84,7 @@ export function* secretEntries(
 
 /** @throws unless secret number `i` has its value, and its folder lists it */
 export async function readSecret(api: VaultApi, i: number, secrets: Secrets): Promise<void> {
-  const [top, folder, name] = placeOf(i, secrets)
+  const [top, folder, name] = buildSecretPath(i, secrets)
   type Response = { readonly data: { readonly data: { readonly value: string } } }
   const { data } = await api.call<Response>('GET', `secret/data/${top}/${folder}/${name}`)
   if (data.data.value !== 'x'.repeat(secrets.valueBytes)) throw new Error('it has another value')
@@ -84,7 +93,7 @@ export async function readSecret(api: VaultApi, i: number, secrets: Secrets): Pr
 }
 
 /** Returns a convergent cipher, whose nonce is an HMAC of the text. @param context the folder */
-function segmentCipher(mountKey: Buffer, context: string): (segment: string) => string {
+function createSegmentCipher(mountKey: Buffer, context: string): (segment: string) => string {
   const derived = Buffer.from(crypto.hkdfSync('sha256', mountKey, '', context, 64))
   const key = crypto.createSecretKey(derived.subarray(0, 32))
   const nonceKey = crypto.createSecretKey(derived.subarray(32))
@@ -113,14 +122,14 @@ function base62(text: string): string {
   return String.fromCharCode(...codes.reverse()).replace(/^0+/, '')
 }
 
-const accessorOf = (i: number): string => `${SYNTHETIC}${digits(i, 15)}`
+const formatAccessor = (i: number): string => `${SYNTHETIC}${digits(i, 15)}`
 
 /**
  * Yields clones of one token. Each has its own ID, accessor and lease, so it can expire or be
  * revoked.
  * @param accessor identifies the template, an orphan token in the root namespace
  */
-export function* leaseEntries(
+export function* generateLeaseEntries(
   { keys, read }: Storage,
   accessor: string,
   count: number,
@@ -139,34 +148,34 @@ export function* leaseEntries(
   const prefix = id.slice(0, id.indexOf('.') + 1)
   const deriveId = (i: number) =>
     `${prefix}${crypto.hash('sha256', `${seed}${i}`)}`.slice(0, id.length)
-  const copierOf = (key: string) => {
+  const createCopier = (key: string) => {
     const model = text(key)
     return (i: number, hashed = hmac(deriveId(i))) => {
       const copy = model
         .replaceAll(id, deriveId(i))
-        .replaceAll(accessor, accessorOf(i))
+        .replaceAll(accessor, formatAccessor(i))
         .replaceAll(salted, `h${hashed}`)
       return Buffer.from(copy, 'latin1')
     }
   }
-  const byId = inOrderOf(count, (i) => hmac(deriveId(i)))
+  const byId = sortByHash(count, (i) => hmac(deriveId(i)))
   for (const folder of [leases, 'sys/token/id']) {
-    const copy = copierOf(`${folder}/${salted}`)
+    const copy = createCopier(`${folder}/${salted}`)
     for (const i of byId) {
       const hashed = hmac(deriveId(i))
       yield [`${folder}/h${hashed}`, copy(i, hashed)]
     }
   }
-  const copy = copierOf(`sys/token/accessor/${hashAccessor(accessor)}`)
-  for (const i of inOrderOf(count, (each) => hashAccessor(accessorOf(each)))) {
-    yield [`sys/token/accessor/${hashAccessor(accessorOf(i))}`, copy(i)]
+  const copy = createCopier(`sys/token/accessor/${hashAccessor(accessor)}`)
+  for (const i of sortByHash(count, (each) => hashAccessor(formatAccessor(each)))) {
+    yield [`sys/token/accessor/${hashAccessor(formatAccessor(i))}`, copy(i)]
   }
 }
 
 /** @throws unless token number `i` exists, and has a lease */
 export async function readLease(api: VaultApi, i: number): Promise<void> {
   type Response = { readonly data: { readonly accessor: string; readonly expire_time: unknown } }
-  const body = { accessor: accessorOf(i) }
+  const body = { accessor: formatAccessor(i) }
   const { data } = await api.call<Response>('POST', 'auth/token/lookup-accessor', { body })
   if (data.accessor !== body.accessor || !data.expire_time) throw new Error('it has no lease')
 }
@@ -174,62 +183,72 @@ export async function readLease(api: VaultApi, i: number): Promise<void> {
 const deriveUuid = (name: string): string =>
   crypto.hash('md5', name).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 
-const entityNameOf = (i: number): string => `${SYNTHETIC}-${i}`
+const formatEntityName = (i: number): string => `${SYNTHETIC}-${i}`
 
 /**
  * Yields entities in the identity store's 256 buckets, chosen by the first byte of the ID's MD5.
  * @param mountId the UUID of `identity/`
  * @param accessor identifies the auth method of the aliases
  */
-export function* entityEntries(mountId: string, accessor: string, count: number): Generator<Entry> {
+export function* generateEntityEntries(
+  mountId: string,
+  accessor: string,
+  count: number,
+): Generator<Entry> {
   const buckets = Map.groupBy(
     Array.from({ length: count }).keys(),
-    (i) => crypto.hash('md5', deriveUuid(entityNameOf(i)), 'buffer')[0],
+    (i) => crypto.hash('md5', deriveUuid(formatEntityName(i)), 'buffer')[0],
   )
   const now = timestamp()
   const namespace = 'root'
   for (const [number, members] of buckets) {
     const bucket = `packer/buckets/${number}`
     const items = members.map((i) => {
-      const name = entityNameOf(i)
+      const name = formatEntityName(i)
       const id = deriveUuid(name)
-      const alias = field(
+      const alias = encodeField(
         1,
-        field(1, deriveUuid(`alias of ${name}`)),
-        field(2, id),
-        field(4, accessor),
-        field(7, name),
-        field(8, now),
-        field(9, now),
-        field(11, namespace),
+        encodeField(1, deriveUuid(`alias of ${name}`)),
+        encodeField(2, id),
+        encodeField(4, accessor),
+        encodeField(7, name),
+        encodeField(8, now),
+        encodeField(9, now),
+        encodeField(11, namespace),
       )
-      const entity = [alias, field(2, id), field(3, name), field(5, now), field(6, now)]
-      const message = field(2, ...entity, field(9, bucket), field(12, namespace))
-      const type = field(1, 'type.googleapis.com/identity.Entity')
-      return field(2, field(1, id), field(2, type, message))
+      const entity = [
+        alias,
+        encodeField(2, id),
+        encodeField(3, name),
+        encodeField(5, now),
+        encodeField(6, now),
+      ]
+      const message = encodeField(2, ...entity, encodeField(9, bucket), encodeField(12, namespace))
+      const type = encodeField(1, 'type.googleapis.com/identity.Entity')
+      return encodeField(2, encodeField(1, id), encodeField(2, type, message))
     })
-    yield [`logical/${mountId}/${bucket}`, Buffer.concat([field(1, bucket), ...items])]
+    yield [`logical/${mountId}/${bucket}`, Buffer.concat([encodeField(1, bucket), ...items])]
   }
 }
 
 /** @throws unless entity number `i` exists, and has its alias */
 export async function readEntity(api: VaultApi, i: number): Promise<void> {
-  const name = entityNameOf(i)
+  const name = formatEntityName(i)
   type Response = { readonly data: { readonly aliases: readonly { readonly name: string }[] } }
   const { data } = await api.call<Response>('GET', `identity/entity/name/${name}`)
   if (data.aliases[0]?.name !== name) throw new Error('it has no alias')
 }
 
-const timestamp = (): Buffer => integer(1, Math.floor(Date.now() / 1000))
+const timestamp = (): Buffer => encodeInteger(1, Math.floor(Date.now() / 1000))
 
 const byKey = ([a]: readonly [string, ...unknown[]], [b]: readonly [string, ...unknown[]]) =>
   a < b ? -1 : 1
 
 /** Sorts the numbers below `count` by the first 24 bits of their hashes. */
-function inOrderOf(count: number, hashToHex: (i: number) => string): Float64Array {
-  const rankOf = (i: number) => Number.parseInt(hashToHex(i).slice(0, 6), 16) * count + i
+function sortByHash(count: number, hashToHex: (i: number) => string): Float64Array {
+  const computeRank = (i: number) => Number.parseInt(hashToHex(i).slice(0, 6), 16) * count + i
   return new Float64Array(count)
-    .map((_, i) => rankOf(i))
+    .map((_, i) => computeRank(i))
     .sort()
     .map((rank) => rank % count)
 }

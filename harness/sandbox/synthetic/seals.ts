@@ -1,17 +1,17 @@
-import { kmsClient } from '../../cluster/aws/aws.ts'
+import { createKmsClient } from '../../cluster/aws/aws.ts'
 import type { SandboxData } from '../../cluster/cluster.ts'
 import type { TransitData } from '../../cluster/transit.ts'
 import { VaultApi } from '../../cluster/vault/api.ts'
 import { TRANSIT } from '../../cluster/vault/transit.ts'
 import { HttpClient } from '../../lib/http.ts'
-import { fieldsOf } from '../../lib/protobuf.ts'
+import { decodeFields } from '../../lib/protobuf.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { decrypt, type Unwrap } from './barrier.ts'
 
 export type SealData = Pick<SandboxData, 'options' | 'awsUrl' | 'transit' | 'keys'>
 
 /** Returns a function that decrypts with the sandbox's seal. */
-export function unwrapOf({ options, awsUrl, transit, keys }: SealData): Unwrap {
+export function createUnwrap({ options, awsUrl, transit, keys }: SealData): Unwrap {
   if (options.seal === 'shamir') return withShares(keys)
   return options.seal === 'transit' && transit ? withTransit(transit) : withKms(awsUrl)
 }
@@ -19,15 +19,15 @@ export function unwrapOf({ options, awsUrl, transit, keys }: SealData): Unwrap {
 /** Protobuf field numbers of `BlobInfo` and its `KeyInfo`. */
 const BLOB = { ciphertext: 1, nonce: 2, keyInfo: 5, wrappedKey: 5 }
 
-const partOf = (message: Buffer, number: number): Buffer =>
-  fieldsOf(message, number)[0] ?? Buffer.alloc(0)
+const readBytesField = (message: Buffer, number: number): Buffer =>
+  decodeFields(message, number)[0] ?? Buffer.alloc(0)
 
 /** Decrypts with a Shamir seal. @param shares at least as many as the threshold */
 export const withShares =
   (shares: readonly Secret[]): Unwrap =>
   async (blob) => {
     const parts = shares.map((share) => Buffer.from(share.reveal(), 'base64'))
-    return decrypt(combine(parts), partOf(blob, BLOB.ciphertext))
+    return decrypt(combine(parts), readBytesField(blob, BLOB.ciphertext))
   }
 
 /** Decrypts with a KMS seal, which uses envelope encryption: KMS decrypts only the data key. */
@@ -35,10 +35,10 @@ const withKms =
   (awsUrl: string): Unwrap =>
   async (blob) => {
     const { DecryptCommand } = await import('@aws-sdk/client-kms')
-    using kms = await kmsClient(awsUrl)
-    const CiphertextBlob = partOf(partOf(blob, BLOB.keyInfo), BLOB.wrappedKey)
+    using kms = await createKmsClient(awsUrl)
+    const CiphertextBlob = readBytesField(readBytesField(blob, BLOB.keyInfo), BLOB.wrappedKey)
     const { Plaintext = new Uint8Array() } = await kms.send(new DecryptCommand({ CiphertextBlob }))
-    const encrypted = [partOf(blob, BLOB.nonce), partOf(blob, BLOB.ciphertext)]
+    const encrypted = [readBytesField(blob, BLOB.nonce), readBytesField(blob, BLOB.ciphertext)]
     return decrypt(Plaintext, Buffer.concat(encrypted))
   }
 
@@ -49,7 +49,7 @@ const withTransit =
     const { data } = await new VaultApi('the unsealing server', http, token).call<{
       data: { plaintext: string }
     }>('POST', `${TRANSIT.mount}/decrypt/${TRANSIT.key}`, {
-      body: { ciphertext: String(partOf(blob, BLOB.ciphertext)) },
+      body: { ciphertext: String(readBytesField(blob, BLOB.ciphertext)) },
     })
     return Buffer.from(data.plaintext, 'base64')
   }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Objective } from '../record/objectives.ts'
-import { describeObjective, nameOfObjective } from './describe-objective.ts'
+import { describeObjective, formatObjectiveName } from './describe-objective.ts'
 
 const recovery = { kind: 'recovery', withinMs: 5000, includesManualSteps: false }
 
@@ -20,5 +20,5 @@ test.each([
   [{ kind: 'snapshot-age' }, 'Snapshot age'],
   [{ kind: 'expected-data' }, 'Data'],
 ])('%j reads: %s', (objective, text) => {
-  expect(nameOfObjective(describeObjective(objective as Objective))).toBe(text)
+  expect(formatObjectiveName(describeObjective(objective as Objective))).toBe(text)
 })

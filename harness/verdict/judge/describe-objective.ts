@@ -6,7 +6,7 @@ type Description = Pick<ObjectiveResult, 'label' | 'target' | 'limit'>
 
 /** Returns an objective's label and target for the table of results, such as `RTO` and `30 min`. */
 export function describeObjective(objective: Objective): Description {
-  const label = labelOf(objective)
+  const label = getObjectiveLabel(objective)
   if (objective.kind === 'errors') {
     const limit = objective.atMost
     return { label, target: `${Number((100 * limit).toPrecision(6))} %`, limit }
@@ -25,7 +25,7 @@ export function describeObjective(objective: Objective): Description {
 }
 
 /** Returns a text such as `RTO (target 30 min)`. */
-export const nameOfObjective = ({ label, target }: Description): string =>
+export const formatObjectiveName = ({ label, target }: Description): string =>
   target === undefined ? label : `${label} (target ${target})`
 
 const MEASURES = {
@@ -36,10 +36,10 @@ const MEASURES = {
   retention: 'Retention',
 }
 
-function labelOf(objective: Objective): string {
+function getObjectiveLabel(objective: Objective): string {
   switch (objective.kind) {
     case 'recovery':
-      return labelOfRecovery(objective)
+      return getRecoveryLabel(objective)
     case 'repair':
       return 'Repair time'
     case 'application':
@@ -79,7 +79,7 @@ function labelOf(objective: Objective): string {
   }
 }
 
-function labelOfRecovery({ from, includesManualSteps, isFailover }: ObjectiveOf<'recovery'>) {
+function getRecoveryLabel({ from, includesManualSteps, isFailover }: ObjectiveOf<'recovery'>) {
   if (isFailover) return 'Failover'
   if (from === 'alert') return 'RTO after the alert'
   return includesManualSteps ? 'RTO' : 'Automated RTO'

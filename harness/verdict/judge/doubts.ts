@@ -1,4 +1,4 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Objection } from './judgement.ts'
@@ -35,7 +35,7 @@ export function findClockJump(
   consequence: string,
 ): readonly Doubt[] {
   const clocks = ofType(events, 'clock').map(({ at, utc }) => Date.parse(utc) - at)
-  const driftMs = maxOf(clocks) - minOf(clocks)
+  const driftMs = findMax(clocks) - findMin(clocks)
   if (driftMs <= atMostMs) return []
   const because = `the host's clock jumped by ${formatMs(driftMs)} during the run, so ${consequence}`
   return [{ reason: 'clock-set', because, about: 'met' }]

@@ -2,7 +2,7 @@ import type { RunRecord } from '../record/read-record.ts'
 import type { EventOf } from '../record/record.ts'
 import type { Timeline } from '../record/verdict.ts'
 import type { Objection } from './judgement.ts'
-import { ofType, startOf } from './timeline.ts'
+import { findPhaseStart, ofType } from './timeline.ts'
 
 /** Why a scenario did not run to its end. */
 export type Ending = Objection & {
@@ -60,6 +60,6 @@ export function findFailure(record: RunRecord, timeline: Timeline): Ending | und
     const because = `the run failed before any fault was injected: ${message}`
     return { result: 'error', reason: 'bad-start', kind, because }
   }
-  if (startOf(timeline, 'end') !== undefined) return undefined
+  if (findPhaseStart(timeline, 'end') !== undefined) return undefined
   return { result: 'error', reason: 'no-end', because: 'the process that ran the scenario died' }
 }

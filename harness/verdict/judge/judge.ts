@@ -52,7 +52,7 @@ export function buildVerdict(
     title,
     source,
     product,
-    version: versionsOf(events) || plan.version,
+    version: describeServerVersions(events) || plan.version,
     images: distinct(ofType(events, 'server').flatMap(({ image }) => image ?? [])),
     seed: '',
     started: times[0] ?? '',
@@ -164,7 +164,7 @@ const isRecoveryMissed = ({ reason }: Objection): boolean =>
   reason === 'slow-recovery' || reason === 'no-recovery'
 
 /** Returns the servers' version, such as `2.0.1`, or `1.21.4 → 2.0.1` after an upgrade. */
-function versionsOf(events: RunRecord['events']): string {
+function describeServerVersions(events: RunRecord['events']): string {
   const nodes = [...Map.groupBy(ofType(events, 'server'), ({ node }) => node).values()]
   const [before, after] = [0, -1].map((i) => {
     return [...new Set(nodes.map((servers) => servers.at(i)?.version))].join(', ')

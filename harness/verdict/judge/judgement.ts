@@ -36,7 +36,7 @@ export const describeMeasurement = ({ measured, detail }: Judgement): string =>
   detail === undefined ? measured : `${measured} (${detail})`
 
 /** Returns a text such as `kill vault-1, vault-2`. */
-export const faultName = ({ kind, nodes }: Pick<FaultOnTimeline, 'kind' | 'nodes'>): string =>
+export const formatFaultName = ({ kind, nodes }: Pick<FaultOnTimeline, 'kind' | 'nodes'>): string =>
   `${kind} ${nodes.join(', ')}`
 
 /** Why a run does not pass: a code for programs, and a sentence for the user. */
@@ -71,7 +71,7 @@ export const notTested = (because: string, measured = 'unknown'): Judgement => (
 const RANKS = { missed: 2, inconclusive: 1, met: 0 } as const
 
 /** Returns the worst judgement. Among equal results, the highest value wins. */
-export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
+export function pickWorst(judgements: readonly Judgement[]): Judgement | undefined {
   return [...judgements].sort((a, b) => {
     return RANKS[b.result] - RANKS[a.result] || (b.value ?? 0) - (a.value ?? 0)
   })[0]

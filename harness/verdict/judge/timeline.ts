@@ -1,4 +1,4 @@
-import { minOf } from '../../lib/extremes.ts'
+import { findMin } from '../../lib/extremes.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Event, EventOf, Lane, Operation, Phase } from '../record/record.ts'
 import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
@@ -15,12 +15,12 @@ export function buildTimeline(
   { events, history }: RunRecord,
   requests: readonly ServiceRequest[] = [],
 ): Timeline {
-  const phases = phasesOf(events)
+  const phases = listPhases(events)
   return {
     phases,
-    watched: watchedOf(phases, requests),
-    faults: faultsOf(events),
-    leaders: leadersOf(history),
+    watched: findWatchedSpan(phases, requests),
+    faults: listInjectedFaults(events),
+    leaders: listLeaderTerms(history),
     outages: [],
     steps: ofType(events, 'step').map(({ manualMs = 0, ...step }) => {
       const { procedure, origin, number, title, from, to, outcome, asked, by, lacksDuration } = step
@@ -32,8 +32,8 @@ export function buildTimeline(
     alerts: ofType(events, 'alert').map(({ name, status, receiver, at }) => {
       return { name, status, receiver, at }
     }),
-    regions: regionsOf(history),
-    service: servicePerSecond(requests, faultsOf(events)[0]?.issued ?? 0),
+    regions: listRegionShares(history),
+    service: countResponsesPerSecond(requests, listInjectedFaults(events)[0]?.issued ?? 0),
   }
 }
 
@@ -50,20 +50,22 @@ export const findChecks = (
     (check) => check.kind === kind && (outcome === undefined || check.outcome === outcome),
   )
 
-function phasesOf(events: readonly Event[]): Timeline['phases'] {
+function listPhases(events: readonly Event[]): Timeline['phases'] {
   const end = events.at(-1)?.at ?? 0
   const starts = ofType(events, 'phase')
   return starts.map(({ name, at }, i) => ({ name, from: at, to: starts[i + 1]?.at ?? end }))
 }
 
-export const startOf = ({ phases }: Pick<Timeline, 'phases'>, phase: Phase): number | undefined =>
-  phases.find(({ name }) => name === phase)?.from
+export const findPhaseStart = (
+  { phases }: Pick<Timeline, 'phases'>,
+  phase: Phase,
+): number | undefined => phases.find(({ name }) => name === phase)?.from
 
-function watchedOf(
+function findWatchedSpan(
   phases: Timeline['phases'],
   requests: readonly ServiceRequest[],
 ): Timeline['watched'] {
-  const from = startOf({ phases }, 'steady') ?? 0
+  const from = findPhaseStart({ phases }, 'steady') ?? 0
   return { from, to: requests.at(-1)?.at ?? phases.at(-1)?.to ?? from }
 }
 
@@ -100,7 +102,7 @@ export function listServiceRequests(
 export const isService = ({ lane }: Operation): boolean => isServiceLane(lane)
 
 /** Computes each region's share of the requests per second, and merges equal seconds. */
-function regionsOf(history: readonly Operation[]): Timeline['regions'] {
+function listRegionShares(history: readonly Operation[]): Timeline['regions'] {
   const spans: { text: string; from: number; to: number }[] = []
   const asked = history.filter((each) => each.region !== undefined && isService(each))
   for (const [second, requests] of Map.groupBy(asked, ({ call }) => Math.floor(call / 1000))) {
@@ -120,7 +122,7 @@ const isServiceLane = (lane: Lane): lane is ServiceLane =>
   (SERVICE_LANES as readonly Lane[]).includes(lane)
 
 /** Lists the faults in order, each with its witness and the time of its healing. */
-export function faultsOf(events: readonly Event[]): readonly FaultOnTimeline[] {
+export function listInjectedFaults(events: readonly Event[]): readonly FaultOnTimeline[] {
   const witnessed = ofType(events, 'witnessed')
   const healed = ofType(events, 'healed')
   return ofType(events, 'fault')
@@ -144,7 +146,7 @@ function isLeftToServiceManager(
 ): boolean {
   if (isFinal || !endsWithRestart) return false
   const ends = [...findChecks(events, 'repair'), ...ofType(events, 'healed')]
-  const endedAt = minOf(ends.filter((each) => each.fault === fault).map(({ at }) => at))
+  const endedAt = findMin(ends.filter((each) => each.fault === fault).map(({ at }) => at))
   const decisions = ofType(events, 'service-manager').filter(
     ({ at }) => at >= issued && at <= endedAt,
   )
@@ -160,7 +162,7 @@ function isLeftToServiceManager(
   })
 }
 
-function leadersOf(history: readonly Operation[]): Timeline['leaders'] {
+function listLeaderTerms(history: readonly Operation[]): Timeline['leaders'] {
   const leaders: { node: string; from: number; to: number }[] = []
   const leading = new Map<string, { node: string; from: number; to: number }>()
   for (const { lane, key, value, call, end = call } of history) {
@@ -178,7 +180,10 @@ function leadersOf(history: readonly Operation[]): Timeline['leaders'] {
 }
 
 /** Counts responses per second. Buckets align with the fault, so no failure appears before it. */
-function servicePerSecond(requests: readonly ServiceRequest[], fault: number): Timeline['service'] {
+function countResponsesPerSecond(
+  requests: readonly ServiceRequest[],
+  fault: number,
+): Timeline['service'] {
   const seconds = new Map<number, { at: number; good: number; bad: number }>()
   for (const { end, isGood } of requests) {
     const start = fault + 1000 * Math.floor((end - fault) / 1000)

@@ -46,4 +46,4 @@ export function countLost({ acknowledged, lost, unread }: WritesFound): string {
 }
 
 /** Returns when a request completed, or when it was sent if it never completed. */
-export const endOf = ({ call, end = call }: Operation): number => end
+export const getEndTime = ({ call, end = call }: Operation): number => end

@@ -18,10 +18,10 @@ import { createHostlessCluster } from '../../../tests/support/hostless-cluster.t
 import { findKind } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { HEADER, HOST } from '../../../tests/support/write-run.ts'
-import { oneLine } from '../../backup/probes.ts'
-import { failuresIn } from '../../backup/server-log.ts'
+import { formatVaultErrors } from '../../backup/probes.ts'
+import { parseSetupFailures } from '../../backup/server-log.ts'
 import { KINDS } from '../../cli/kinds.ts'
-import { kindOf } from '../../cluster/snapshot/file-kinds.ts'
+import { detectFileKind } from '../../cluster/snapshot/file-kinds.ts'
 import { VaultError } from '../../cluster/vault/api.ts'
 import { DRILL } from '../../drill/kind.ts'
 import type { Plan } from '../../drill/record/plan.ts'
@@ -31,14 +31,14 @@ import { Recorder } from '../../drill/traffic/recorder.ts'
 import { CommandFailed } from '../../lib/command.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { HttpClient } from '../../lib/http.ts'
-import { NeverHappened } from '../../lib/until.ts'
+import { WaitTimeoutError } from '../../lib/until.ts'
 import { LIVE_DRILL } from '../../live/kinds.ts'
 import { loadProject } from '../../project/project.ts'
 import { readRun } from '../../report/read-run.ts'
 import { writeReport } from '../../report/report.ts'
 import type { RunKind } from '../../report/run-kind.ts'
 import { Operator } from '../../runbook/operator.ts'
-import { runbookOf } from '../../runbook/user-runbook.ts'
+import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { filterEvent, filterOperation, filterPlan, saveLog } from './allow-list.ts'
 import type { EventLog } from './event-log.ts'
 import { type AnyPlan, DEFAULT_NAMES } from './plan.ts'
@@ -110,7 +110,7 @@ const runProcedure =
       JSON.stringify({ objectives: { rto: '1h', rpo: '1h' }, runbook: settings }),
     )
     const host = createHostlessCluster().createProcedureHost(events)
-    const runbook = runbookOf(loadProject(join(cwd, 'vault-drill.yaml')))
+    const runbook = resolveRunbook(loadProject(join(cwd, 'vault-drill.yaml')))
     return new Operator(host, events).run(join(cwd, 'check.md'), { runbook })
   }
 
@@ -141,12 +141,15 @@ describe.for([
 
   test.for<[string, Error]>([
     ["a server's error", REFUSAL],
-    ['a wrapped error', new NeverHappened('a leader', 1, REFUSAL)],
-    ["a probe's error", new Error(oneLine(REFUSAL))],
+    ['a wrapped error', new WaitTimeoutError('a leader', 1, REFUSAL)],
+    ["a probe's error", new Error(formatVaultErrors(REFUSAL))],
     ["a program's output", new CommandFailed('ssh', [], 'exit 1', CANARY)],
     ["a program's last line", new Error(new CommandFailed('ssh', [], 'exit 1', CANARY).reason)],
-    ['a line of a log', new Error(failuresIn(`post-unseal setup failed: error="${CANARY}"`)[0])],
-    ['the start of a file', new Error(kindOf(Buffer.from(CANARY), 'a.snap').is)],
+    [
+      'a line of a log',
+      new Error(parseSetupFailures(`post-unseal setup failed: error="${CANARY}"`)[0]),
+    ],
+    ['the start of a file', new Error(detectFileKind(Buffer.from(CANARY), 'a.snap').is)],
     ['the data in an error of the runtime', new SyntaxError(`"${CANARY}" is not valid JSON`)],
     ['a text that imitates the end of a quotation', new Error(markForeign(`\u2069${CANARY}`))],
     ['a quotation without its end', new Error(markForeign(CANARY).slice(0, -1))],

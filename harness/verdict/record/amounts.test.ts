@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { parseBandwidth, parseBytes } from '../../lib/bytes.ts'
-import { describeAmounts, scaleAmounts, syntheticData, valueBytesOf } from './amounts.ts'
+import { computeValueBytes, describeAmounts, scaleAmounts, syntheticData } from './amounts.ts'
 
 test.each([
   ['only bytes are secrets of 4 kB', { bytes: 500e6 }, 4096],
@@ -9,7 +9,7 @@ test.each([
 ])('%s', (_, stated, valueBytes) => {
   const amounts = syntheticData(stated)
   expect(amounts).toMatchObject(stated)
-  expect(valueBytesOf(amounts) / valueBytes).toBeCloseTo(1, 1)
+  expect(computeValueBytes(amounts) / valueBytes).toBeCloseTo(1, 1)
 })
 
 test.each([
@@ -22,7 +22,7 @@ test.each([
   for (const [name, amount] of Object.entries(stated)) {
     expect(amounts[name as 'bytes'], name).toBeGreaterThanOrEqual(amount)
   }
-  if (amounts.secrets > 0) expect(valueBytesOf(amounts)).toSatisfy((n) => n > 0 && n < 2 ** 20)
+  if (amounts.secrets > 0) expect(computeValueBytes(amounts)).toSatisfy((n) => n > 0 && n < 2 ** 20)
 })
 
 test('another size has the same shape', () => {

@@ -21,7 +21,7 @@ export type Amounts = z.infer<typeof Amounts>
 type SomeAmounts = { readonly [Name in keyof Amounts]?: Amounts[Name] | undefined }
 
 /** Snapshot bytes per item, excluding a secret's value. fill.contract.test.ts verifies them. */
-const BYTES_OF = { secret: 615, lease: 2030, entity: 330 }
+const ITEM_BYTES = { secret: 615, lease: 2030, entity: 330 }
 
 /** Lengths of a secret's value. Raft refuses an entry above 1 MiB. */
 const VALUE_BYTES = { min: 16, ofSmall: 200, ofFiller: 4096, max: 500_000 }
@@ -33,26 +33,27 @@ const VALUE_BYTES = { min: 16, ofSmall: 200, ofFiller: 4096, max: 500_000 }
  */
 export function syntheticData({ leaseTtlMs, ...stated }: SomeAmounts): Amounts {
   const { leases = 0, entities = 0 } = stated
-  const ofOthers = leases * BYTES_OF.lease + entities * BYTES_OF.entity
+  const ofOthers = leases * ITEM_BYTES.lease + entities * ITEM_BYTES.entity
   const rest = Math.max(0, (stated.bytes ?? 0) - ofOthers)
-  const secretsWith = (valueBytes: number) => Math.ceil(rest / (BYTES_OF.secret + valueBytes))
+  const secretsWith = (valueBytes: number) => Math.ceil(rest / (ITEM_BYTES.secret + valueBytes))
   const secrets = Math.max(
     stated.secrets ?? secretsWith(VALUE_BYTES.ofFiller),
     secretsWith(VALUE_BYTES.max),
   )
   const least = stated.bytes === undefined ? VALUE_BYTES.ofSmall : VALUE_BYTES.min
-  const bytes = ofOthers + Math.max(rest, secrets * (BYTES_OF.secret + least))
+  const bytes = ofOthers + Math.max(rest, secrets * (ITEM_BYTES.secret + least))
   return { bytes, secrets, leases, entities, ...(leaseTtlMs !== undefined && { leaseTtlMs }) }
 }
 
 /** Returns the length of each secret's value. */
-export function valueBytesOf({ bytes, secrets, leases, entities }: Amounts): number {
-  const ofSecrets = bytes - leases * BYTES_OF.lease - entities * BYTES_OF.entity
-  return Math.round(ofSecrets / Math.max(1, secrets)) - BYTES_OF.secret
+export function computeValueBytes({ bytes, secrets, leases, entities }: Amounts): number {
+  const ofSecrets = bytes - leases * ITEM_BYTES.lease - entities * ITEM_BYTES.entity
+  return Math.round(ofSecrets / Math.max(1, secrets)) - ITEM_BYTES.secret
 }
 
 /** Counts storage entries. Entities are left out, because they share 256 buckets. */
-export const entriesOf = ({ secrets, leases }: Amounts): number => 2 * secrets + 3 * leases
+export const countStorageEntries = ({ secrets, leases }: Amounts): number =>
+  2 * secrets + 3 * leases
 
 /** Scales all amounts proportionally to a snapshot of `bytes`. */
 export function scaleAmounts(shape: Amounts, bytes: number): Amounts {
@@ -70,10 +71,10 @@ export function scaleAmounts(shape: Amounts, bytes: number): Amounts {
  * Returns the milliseconds to add to a timeout so that a node can receive and load this much data.
  * The margin is generous: several times what two cores need.
  */
-export const timeToLoad = (amounts: Amounts | undefined): number =>
+export const estimateLoadMs = (amounts: Amounts | undefined): number =>
   amounts === undefined
     ? 0
-    : Math.round(amounts.bytes / 5000 + entriesOf(amounts) / 20 + amounts.entities / 2)
+    : Math.round(amounts.bytes / 5000 + countStorageEntries(amounts) / 20 + amounts.entities / 2)
 
 /** The factors that slow a recovery. `bandwidth` is in bits per second. */
 export type Size = {

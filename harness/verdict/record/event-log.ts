@@ -3,7 +3,7 @@ import { JsonLines } from '../../lib/json-lines.ts'
 import type { Clock } from '../../lib/time.ts'
 import { filterEvent, isRestrictedFolder } from './allow-list.ts'
 import type { RecordKind } from './read-record.ts'
-import { type CheckTitle, checkOf, type Event, type EventBody } from './record.ts'
+import { type CheckTitle, type Event, type EventBody, normalizeCheckTitle } from './record.ts'
 
 /** Appends the events of a run to `events.jsonl`, and passes each one to a listener. */
 export class EventLog {
@@ -43,7 +43,14 @@ export class EventLog {
   /** Records whether something is as expected. `found` is missing when it is. */
   check(about: CheckTitle, expected: string, found = expected): void {
     const outcome = found === expected ? 'met' : 'missed'
-    this.add({ type: 'check', kind: 'fact', ...checkOf(about), expected, outcome, saw: found })
+    this.add({
+      type: 'check',
+      kind: 'fact',
+      ...normalizeCheckTitle(about),
+      expected,
+      outcome,
+      saw: found,
+    })
   }
 
   /** Records that something could not be checked. The verdict names it, and can still pass. */

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream'
 import { createGunzip, type ZlibOptions } from 'node:zlib'
 import { z } from 'zod'
 import { formatBytes } from '../../lib/bytes.ts'
-import { messageOf } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
 /** Version of the files of a run. Raise it when a field is removed or changes its meaning. */
@@ -136,7 +136,7 @@ const isDeeperThan = (depth: number, value: unknown): boolean =>
 
 function unreadable(path: string, cause: unknown): WrongInput {
   const isMissing = (cause as NodeJS.ErrnoException).code === 'ENOENT'
-  const problem = isMissing ? 'is missing' : `cannot be read: ${messageOf(cause)}`
+  const problem = isMissing ? 'is missing' : `cannot be read: ${getErrorMessage(cause)}`
   return new WrongInput(`${path} ${problem}`, { cause })
 }
 

@@ -375,5 +375,5 @@ export const hashPlan = (folder: string): string =>
 /** The title of a check, with an id where code has to find the check. */
 export type CheckTitle = string | { readonly id: string; readonly title: string }
 
-export const checkOf = (about: CheckTitle): Pick<EventOf<'check'>, 'id' | 'title'> =>
+export const normalizeCheckTitle = (about: CheckTitle): Pick<EventOf<'check'>, 'id' | 'title'> =>
   typeof about === 'string' ? { title: about } : about

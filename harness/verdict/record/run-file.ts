@@ -16,8 +16,8 @@ import { FORMAT, Format, list, PathBelow, readJson, validate } from './files.ts'
 import { type BegunPlan, Product } from './plan.ts'
 import { type RecordKind, readPlan } from './read-record.ts'
 import { RunHeader, Shard } from './run-header.ts'
-import { findMissing, type Part } from './shards.ts'
-import { filesOf } from './signature.ts'
+import { findMissing, type RunPart } from './shards.ts'
+import { listRegularFiles } from './signature.ts'
 import { StoredVerdict } from './verdict.ts'
 
 const AttemptEntry = z.strictObject({
@@ -100,16 +100,16 @@ export const readAttempts = <Kind extends RecordKind>(
     })
 
 /** Returns a key that identifies the call of `./drill run` that planned an attempt. */
-export const callOf = ({ plan }: Attempt): string => {
+export const getCallKey = ({ plan }: Attempt): string => {
   const { id, options, seed, shard } = plan.run
   return JSON.stringify([id, options, seed, shard])
 }
 
 /** Groups attempts by scenario, in the planned order. Each group has its oldest attempt first. */
-export function byScenario(
+export function groupByScenario(
   attempts: readonly Attempt[],
 ): readonly (readonly [Attempt, ...Attempt[]])[] {
-  const place = (each: Attempt) => `${callOf(each)} ${String(each.plan.run.number).padStart(6)}`
+  const place = (each: Attempt) => `${getCallKey(each)} ${String(each.plan.run.number).padStart(6)}`
   const started = ({ outcome }: Attempt) => outcome?.started ?? 'not yet'
   const inOrder = attempts.toSorted(
     (a, b) => place(a).localeCompare(place(b)) || started(a).localeCompare(started(b)),
@@ -118,13 +118,13 @@ export function byScenario(
 }
 
 /** A scenario in the state `again-alone` is retried while no other scenario runs. */
-export type State = 'open' | 'again-alone' | 'done'
+export type ScenarioState = 'open' | 'again-alone' | 'done'
 
 /**
  * Returns whether a scenario needs another attempt. A result is final, except that a scenario is
  * retried once if a busy host made it inconclusive.
  */
-export function stateOf(attempts: readonly Attempt[]): State {
+export function getScenarioState(attempts: readonly Attempt[]): ScenarioState {
   const complete = attempts.flatMap(({ outcome }) =>
     outcome?.wasInterrupted === false ? [outcome] : [],
   )
@@ -136,12 +136,12 @@ export function stateOf(attempts: readonly Attempt[]): State {
  * Builds the contents of `run.json` from the attempts of one run, or of several merged runs.
  * @param isOver whether the process has ended normally, even if it did not run all scenarios
  */
-export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunFile {
-  const scenarios = byScenario(attempts)
+export function buildRunFile(attempts: readonly Attempt[], isOver: boolean): RunFile {
+  const scenarios = groupByScenario(attempts)
   const [first] = scenarios
   if (first === undefined) throw new WrongInput('the run has no scenario')
   const { id, suite, seed, code, inputs, host } = first[0].plan.run
-  const parts = partsOf(attempts)
+  const parts = listRunParts(attempts)
   const { leftOut, ...missing } = findMissing(parts)
   const ofParts = parts.flatMap(({ header }) => header.notApplicable ?? [])
   const notApplicable = [...Map.groupBy(ofParts, ({ why }) => why)].map(([why, same]) => {
@@ -149,7 +149,7 @@ export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunF
   })
   const started = parts.map((part) => part.started).sort()[0] as string
   const ends = attempts.flatMap(({ outcome }) => outcome?.ended || [])
-  const entries = scenarios.flatMap(entryOf)
+  const entries = scenarios.flatMap(buildScenarioEntry)
   return {
     format: FORMAT,
     id,
@@ -160,29 +160,29 @@ export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunF
     code,
     inputs,
     host,
-    ...(parts.length > 1 && joined(parts, started)),
+    ...(parts.length > 1 && mergeHeaders(parts, started)),
     ...(missing.shards.length + missing.scenarios.length > 0 && { missing }),
     started,
     ...(isOver && {
       ended: ends.sort().at(-1) ?? started,
-      exitCode: exitCodeOf(entries, scenarios.length),
+      exitCode: chooseExitCode(entries, scenarios.length),
     }),
-    products: productsOf(attempts),
+    products: listRunReleases(attempts),
     asked: scenarios.map(([{ plan }]) => plan.name),
     scenarios: entries,
   }
 }
 
 /** Lists the calls of `./drill run` that made these attempts. */
-export const partsOf = (attempts: readonly Attempt[]): readonly Part[] =>
-  [...Map.groupBy(byScenario(attempts).flat(), callOf).values()].map((same) => {
+export const listRunParts = (attempts: readonly Attempt[]): readonly RunPart[] =>
+  [...Map.groupBy(groupByScenario(attempts).flat(), getCallKey).values()].map((same) => {
     const header = (same[0] as Attempt).plan.run
     const starts = same.flatMap(({ outcome }) => outcome?.started || [])
     const planned = same.map(({ plan }) => plan.name)
-    return { header, planned, started: starts.sort()[0] ?? timeOf(header.id) }
+    return { header, planned, started: starts.sort()[0] ?? parseRunTime(header.id) }
   })
 
-function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
+function buildScenarioEntry(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
   const ended = attempts.flatMap(({ folder, outcome }): readonly AttemptEntry[] => {
     if (outcome === undefined) return []
     const { result, reasons } = outcome
@@ -196,11 +196,11 @@ function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
 }
 
 /** Combines the headers of several merged runs. */
-function joined(parts: readonly Part[], started: string) {
+function mergeHeaders(parts: readonly RunPart[], started: string) {
   const calls = parts.map(({ header }) => header)
   const suite = [...new Set(calls.flatMap(({ suite }) => suite ?? []))].sort().join(', ')
   return {
-    id: runId(suite || 'run', new Date(started)),
+    id: buildRunId(suite || 'run', new Date(started)),
     ...(suite && { suite }),
     seed: [...new Set(calls.map(({ seed }) => seed))].join(', '),
     code: {
@@ -212,7 +212,7 @@ function joined(parts: readonly Part[], started: string) {
 }
 
 /** Lists the releases that ran. Until a server has reported its version, the planned one counts. */
-function productsOf(all: readonly Attempt[]): RunFile['products'] {
+function listRunReleases(all: readonly Attempt[]): RunFile['products'] {
   const attempts = all.filter(({ kind }) => !kind.hasNoServer)
   const seen = attempts.flatMap(({ outcome }) => outcome ?? [])
   const planned = attempts
@@ -230,7 +230,7 @@ function productsOf(all: readonly Attempt[]): RunFile['products'] {
 }
 
 /** Returns 0 (passed), 1 (failed), 2 (inconclusive), 10 (harness or host error) or 64 (bad input). */
-export function exitCodeOf(
+export function chooseExitCode(
   results: readonly Pick<AttemptEntry, 'result' | 'isInputWrong'>[],
   asked: number,
 ): number {
@@ -246,15 +246,15 @@ export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   const planOf = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
   // The host may have been upgraded before the run was resumed.
   const headerOf = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
-  const gaps = byScenario(attempts).flatMap((all) =>
+  const gaps = groupByScenario(attempts).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
       const { folder } = each
       if (planOf(each) !== planOf(all[0])) return `${folder} has another plan than ${all[0].folder}`
-      if (stateOf(all.slice(0, i + 1)) !== 'done') return []
+      if (getScenarioState(all.slice(0, i + 1)) !== 'done') return []
       return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
     }),
   )
-  const calls = [...Map.groupBy(attempts, callOf).values()]
+  const calls = [...Map.groupBy(attempts, getCallKey).values()]
   for (const same of calls) {
     const [first] = same as [Attempt, ...Attempt[]]
     const { id, of } = first.plan.run
@@ -270,11 +270,11 @@ export function findGaps(attempts: readonly Attempt[]): readonly string[] {
 }
 
 /** Returns an ID such as `20260118T020000Z-nightly`. */
-export const runId = (name: string, started: Date): string =>
+export const buildRunId = (name: string, started: Date): string =>
   `${started.toISOString().replace(/[-:]|\.\d+/g, '')}-${name.replaceAll(/[^\w.-]+/g, '-')}`
 
 /** Returns the time in the ID of a run, as ISO 8601. */
-const timeOf = (id: string): string =>
+const parseRunTime = (id: string): string =>
   validate(
     id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z'),
     z.iso.datetime(),
@@ -285,7 +285,7 @@ const timeOf = (id: string): string =>
 export function readRunFile(folder: string): RunFile {
   const path = join(folder, 'run.json')
   if (!existsSync(path)) throw new WrongInput(`${folder} is not a run: it has no run.json`)
-  filesOf(folder) // throws for symbolic links, which could lead out of the folder
+  listRegularFiles(folder) // throws for symbolic links, which could lead out of the folder
   return readJson(path, RunFile)
 }
 
@@ -307,7 +307,7 @@ export function mergeRuns(
   const attempts = runs.flatMap(({ rename, attempts }) =>
     attempts.map((each) => ({ ...each, folder: rename(each.folder) })),
   )
-  const calls = runs.flatMap((run) => [...new Set(run.attempts.map(callOf))])
+  const calls = runs.flatMap((run) => [...new Set(run.attempts.map(getCallKey))])
   if (new Set(calls).size < calls.length) throw new WrongInput('one run is named twice')
   const gaps = findGaps(attempts)
   if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
@@ -321,7 +321,7 @@ export function mergeRuns(
   // If any shard was killed, the merged run is unfinished.
   const isOver = runs.every(({ file }) => file.ended !== undefined)
   writeJson(join(to, 'run.json'), {
-    ...describeRun(attempts, isOver),
+    ...buildRunFile(attempts, isOver),
     ...(leaks.length > 0 && { leaks }),
   })
 }

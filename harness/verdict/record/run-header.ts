@@ -68,7 +68,7 @@ export const RunHeader = z.strictObject({
 export type RunHeader = z.infer<typeof RunHeader>
 
 /** Makes the `settings` of a header from options. Those that are not set are dropped. */
-export const settingsOf = (
+export const buildHeaderSettings = (
   options: Readonly<Record<string, string | number | boolean | undefined>>,
 ): RunHeader['settings'] =>
   Object.fromEntries(

@@ -3,7 +3,7 @@ import { constants, gunzipSync } from 'node:zlib'
 import { hasCredential, type Secret } from '../../lib/secret.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { MAX_TEXT_BYTES, readInPieces } from './files.ts'
-import { filesOf } from './signature.ts'
+import { listRegularFiles } from './signature.ts'
 
 /**
  * Returns the files of a run that contain a secret: as it is, or in base64 or hex. Packed files
@@ -14,13 +14,13 @@ export const findSecrets = (
   folder: string,
   secrets: readonly Secret[],
 ): Promise<readonly string[]> =>
-  findFiles(folder, finderOf(secrets.flatMap((secret) => formsOf(secret.reveal()))))
+  findFiles(folder, buildWordMatcher(secrets.flatMap((secret) => listEncodings(secret.reveal()))))
 
 /**
  * Searches for many words at once. A long run has hundreds of secrets and 100 MB of files, so one
  * search for each word would take a minute.
  */
-function finderOf(words: readonly string[]): (text: string) => boolean {
+function buildWordMatcher(words: readonly string[]): (text: string) => boolean {
   // Index the words by their first three characters, using six bits of each.
   const byStart: (string[] | undefined)[] = new Array(1 << 18)
   const append = (start: number, letter: number) => ((start << 6) | (letter & 63)) & 0x3ffff
@@ -42,7 +42,7 @@ export const findTokens = (folder: string): Promise<readonly string[]> =>
   findFiles(folder, hasCredential)
 
 /** Lists the encodings to search for. For a multi-line key, the longest line is enough. */
-function formsOf(secret: string): readonly string[] {
+function listEncodings(secret: string): readonly string[] {
   const value = secret.split('\n').sort((a, b) => b.length - a.length)[0] ?? ''
   if (value.length < 8) return []
   const bytes = Buffer.from(value)
@@ -63,7 +63,7 @@ async function findFiles(
   isMatch: (text: string) => boolean,
 ): Promise<readonly string[]> {
   const found: string[] = []
-  for (const file of filesOf(folder)) {
+  for (const file of listRegularFiles(folder)) {
     for await (const lines of readUnpacked(join(folder, file))) {
       if (!isMatch(unpackInline(lines))) continue
       found.push(file)

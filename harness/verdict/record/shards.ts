@@ -3,7 +3,7 @@ import { formatMs, hours } from '../../lib/time.ts'
 import type { RunHeader } from './run-header.ts'
 
 /** One call of `./drill run`: a shard, or a whole suite. A merged run has several. */
-export type Part = {
+export type RunPart = {
   readonly header: RunHeader
   /** Names of the scenarios that have a plan. */
   readonly planned: readonly string[]
@@ -19,16 +19,16 @@ const SHARED = ['suite', 'selection', 'settings', 'inputs', 'userScenarios'] as 
 /** Long enough for a queued or retried CI job, but too short for a shard of the previous night. */
 const MAX_APART_MS = hours(12)
 
-const shardOf = ({ header }: Part): Shard => header.shard ?? { index: 1, count: 1 }
+const getShard = ({ header }: RunPart): Shard => header.shard ?? { index: 1, count: 1 }
 
 export const formatShard = ({ index, count }: Shard): string => `${index}/${count}`
 
 /** Groups the shards that belong to one run. Shards that disagree end up in different groups. */
-function groupShards(parts: readonly Part[]): readonly (readonly [Part, ...Part[]])[] {
+function groupShards(parts: readonly RunPart[]): readonly (readonly [RunPart, ...RunPart[]])[] {
   const groups = Map.groupBy(parts, (part) =>
-    JSON.stringify([shardOf(part).count, ...SHARED.map((field) => part.header[field])]),
+    JSON.stringify([getShard(part).count, ...SHARED.map((field) => part.header[field])]),
   )
-  return [...groups.values()] as [Part, ...Part[]][]
+  return [...groups.values()] as [RunPart, ...RunPart[]][]
 }
 
 /**
@@ -36,21 +36,21 @@ function groupShards(parts: readonly Part[]): readonly (readonly [Part, ...Part[
  * @returns the absent `shards`, the `scenarios` that no shard planned, and the scenarios that one
  *   host had `leftOut` and no other host ran with the same servers and settings
  */
-export function findMissing(parts: readonly Part[]) {
+export function findMissing(parts: readonly RunPart[]) {
   const groups = groupShards(parts)
   const shards = groups.flatMap((group) => {
-    const { count } = shardOf(group[0])
+    const { count } = getShard(group[0])
     return Array.from({ length: count }, (_, i) => ({ index: i + 1, count })).filter(
-      ({ index }) => !group.some((part) => shardOf(part).index === index),
+      ({ index }) => !group.some((part) => getShard(part).index === index),
     )
   })
   const scenarios = groups.flatMap((group) => {
     const known = group.flatMap(({ planned, header }) => [...planned, ...(header.leftOut ?? [])])
     return group[0].header.selection.scenarios.filter((name) => !known.includes(name))
   })
-  const setupOf = ({ header }: Part) => [header.selection.servers, header.settings]
+  const getSetup = ({ header }: RunPart) => [header.selection.servers, header.settings]
   const leftOut = parts.flatMap((part) => {
-    const alike = parts.filter((other) => isDeepStrictEqual(setupOf(other), setupOf(part)))
+    const alike = parts.filter((other) => isDeepStrictEqual(getSetup(other), getSetup(part)))
     const ran = alike.flatMap(({ planned }) => planned)
     return (part.header.leftOut ?? []).filter((name) => !ran.includes(name))
   })
@@ -58,21 +58,23 @@ export function findMissing(parts: readonly Part[]) {
 }
 
 /** Says why these parts are not of one run, one sentence each. Empty when they fit together. */
-export function findDisagreements(parts: readonly Part[]): readonly string[] {
+export function findDisagreements(parts: readonly RunPart[]): readonly string[] {
   const whole = groupShards(parts).filter(
-    (group) => new Set(group.map((part) => shardOf(part).index)).size === shardOf(group[0]).count,
+    (group) => new Set(group.map((part) => getShard(part).index)).size === getShard(group[0]).count,
   )
-  const isInWhole = (part: Part) => whole.some((group) => group.includes(part))
+  const isInWhole = (part: RunPart) => whole.some((group) => group.includes(part))
   return parts.flatMap((a, i) =>
     parts.slice(i + 1).flatMap((b) => {
       // Two complete runs of a suite may differ, for example in the product.
       const areSiblings = a.header.suite === b.header.suite && !(isInWhole(a) && isInWhole(b))
-      return compare(a, b, areSiblings).map((what) => `${nameOf(a)} and ${nameOf(b)} ${what}`)
+      return compare(a, b, areSiblings).map(
+        (what) => `${describeRunPart(a)} and ${describeRunPart(b)} ${what}`,
+      )
     }),
   )
 }
 
-function compare(a: Part, b: Part, areSiblings: boolean): readonly string[] {
+function compare(a: RunPart, b: RunPart, areSiblings: boolean): readonly string[] {
   const [first, second] = [a.header, b.header]
   const apartMs = Math.abs(Date.parse(a.started) - Date.parse(b.started))
   const fields = SHARED.filter((field) => !isDeepStrictEqual(first[field], second[field]))
@@ -96,5 +98,5 @@ function compare(a: Part, b: Part, areSiblings: boolean): readonly string[] {
   ].filter((text) => text !== false)
 }
 
-const nameOf = ({ header: { id, shard } }: Part): string =>
+const describeRunPart = ({ header: { id, shard } }: RunPart): string =>
   shard === undefined ? id : `${id} (shard ${formatShard(shard)})`

@@ -25,7 +25,7 @@ export const roles = ['operator', 'approver'] as const
 export type Role = (typeof roles)[number]
 
 export const signatureFile = (role: Role): string => `${LIST}.${role}.sig`
-const namespaceOf = (role: Role): string => `vault-drill-${role}`
+const getSignatureNamespace = (role: Role): string => `vault-drill-${role}`
 
 /** Returns whether a run is signed. Nothing may be written to the folder of a signed run. */
 export const isSigned = (folder: string, role: Role = 'operator'): boolean =>
@@ -44,18 +44,18 @@ export function signList(folder: string, role: Role, key: string): string {
     writeFileSync(list, lines.join(''))
   }
   // ssh-keygen may ask for a passphrase at the terminal, or for a touch of a hardware key.
-  const { status } = sshKeygen(['sign', '-q', '-f', key, '-n', namespaceOf(role), list])
+  const { status } = sshKeygen(['sign', '-q', '-f', key, '-n', getSignatureNamespace(role), list])
   if (status !== 0) throw new WrongInput(`ssh-keygen could not sign with ${key}`)
   renameSync(`${list}.sig`, join(folder, signatureFile(role)))
   if (hasOneKey(folder)) {
     rmSync(join(folder, signatureFile(role)))
     throw new WrongInput(`${key} has signed as operator; the approver needs a key of their own`)
   }
-  return hashOfList(folder)
+  return hashChecksumFile(folder)
 }
 
 /** Returns the SHA-256 of `SHA256SUMS`. If it is kept in a CI log, it reveals later changes. */
-export const hashOfList = (folder: string): string => hashFile(join(folder, LIST))
+export const hashChecksumFile = (folder: string): string => hashFile(join(folder, LIST))
 
 /**
  * Lists the changes made after signing, without checking who signed. If a signature is broken, only
@@ -84,7 +84,7 @@ export function findChanges(folder: string): readonly string[] {
 /** Hashes all files except `SHA256SUMS` and its signatures. */
 function hashFiles(folder: string): ReadonlyMap<string, string> {
   const own = new Set([LIST, ...roles.map(signatureFile)])
-  const files = filesOf(folder).filter((file) => !own.has(file))
+  const files = listRegularFiles(folder).filter((file) => !own.has(file))
   return new Map(files.map((file) => [file, hashFile(join(folder, file))]))
 }
 
@@ -109,7 +109,7 @@ const HASH_CHUNK_BYTES = 2 ** 16
  * Lists the files below a folder, without the metadata files that macOS adds.
  * @throws {WrongInput} for a link, a pipe or a device; no link is followed
  */
-export function filesOf(folder: string): readonly string[] {
+export function listRegularFiles(folder: string): readonly string[] {
   const [folders, files]: [string[], string[]] = [[''], []]
   for (const parent of folders) {
     for (const entry of readdirSync(join(folder, parent), { withFileTypes: true })) {
@@ -118,7 +118,7 @@ export function filesOf(folder: string): readonly string[] {
         throw new WrongInput(`${folder}: ${JSON.stringify(path)} is a link or has an unusual name`)
       }
       if (entry.isDirectory()) folders.push(path)
-      else if (!OF_MACOS.test(entry.name)) files.push(path)
+      else if (!MACOS_METADATA.test(entry.name)) files.push(path)
     }
   }
   return files.sort()
@@ -127,14 +127,14 @@ export function filesOf(folder: string): readonly string[] {
 /** Characters that `sha256sum` would escape. U+FFFD stands for bytes that are not UTF-8. */
 const UNUSUAL = /[\n\r\\\ufffd]/
 
-const OF_MACOS = /^(\.DS_Store|\._.*)$/
+const MACOS_METADATA = /^(\.DS_Store|\._.*)$/
 
 /** Describes each signature that does not match the current `SHA256SUMS`. */
 const findBrokenSignatures = (folder: string): readonly string[] =>
   roles
     .filter((role) => isSigned(folder, role))
     .filter((role) => {
-      const isValid = sshKeygen(['check-novalidate', ...signatureOf(folder, role)], folder)
+      const isValid = sshKeygen(['check-novalidate', ...listSignatureOptions(folder, role)], folder)
       const text = readText(join(folder, signatureFile(role)), 1e5)
       return isValid.status !== 0 || !ARMOR.test(text)
     })
@@ -155,8 +155,8 @@ export function checkSigner(
   person: string,
   signers: string,
 ): string | undefined {
-  const identity = identityOf(person)
-  const signature = signatureOf(folder, role)
+  const identity = requireEmail(person)
+  const signature = listSignatureOptions(folder, role)
   const verified = sshKeygen(['verify', '-f', signers, '-I', identity, ...signature], folder)
   if (verified.status === 0) return undefined
   const known = sshKeygen(['find-principals', '-f', signers, ...signature], folder)
@@ -170,8 +170,8 @@ export function checkSigner(
  * Returns the email address in `Ada Lovelace <ada@example.com>`.
  * @throws {WrongInput} if there is no address
  */
-export function identityOf(person: string): string {
-  const address = addressOf(person)
+export function requireEmail(person: string): string {
+  const address = parseEmail(person)
   if (address !== undefined) return address
   throw new WrongInput(
     `"${person}" has no address. Write it as in the list of signers: "Ada Lovelace <ada@example.com>"`,
@@ -179,12 +179,12 @@ export function identityOf(person: string): string {
 }
 
 /** Returns a person's email address, or `undefined` if there is none. */
-export const addressOf = (person: string): string | undefined =>
+export const parseEmail = (person: string): string | undefined =>
   /^(?:[^<>]*<)?([^\s<>@]+@[^\s<>]+)>?$/.exec(person)?.[1]
 
-const signatureOf = (folder: string, role: Role): readonly string[] => [
+const listSignatureOptions = (folder: string, role: Role): readonly string[] => [
   '-n',
-  namespaceOf(role),
+  getSignatureNamespace(role),
   '-s',
   join(folder, signatureFile(role)),
 ]
@@ -193,7 +193,7 @@ const signatureOf = (folder: string, role: Role): readonly string[] => [
  * Reads the public key from a signature. The key and its length follow "SSHSIG" and a version of
  * four bytes.
  */
-function keyOf(folder: string, role: Role): string {
+function readSigningKey(folder: string, role: Role): string {
   const text = readText(join(folder, signatureFile(role)), 1e5)
   const bytes = Buffer.from(text.replaceAll(/^-.*$/gm, ''), 'base64')
   return bytes.toString('base64', 14, 14 + bytes.readUInt32BE(10))
@@ -202,7 +202,7 @@ function keyOf(folder: string, role: Role): string {
 /** Returns whether one key has signed in both roles, which breaks the four-eyes rule. */
 const hasOneKey = (folder: string): boolean =>
   roles.every((role) => isSigned(folder, role)) &&
-  keyOf(folder, 'operator') === keyOf(folder, 'approver')
+  readSigningKey(folder, 'operator') === readSigningKey(folder, 'approver')
 
 /** Runs `ssh-keygen -Y`. Its input is the `SHA256SUMS` of `folder`, or else the terminal. */
 function sshKeygen(args: readonly string[], folder?: string) {
@@ -219,7 +219,7 @@ function sshKeygen(args: readonly string[], folder?: string) {
 }
 
 /** Returns the name in `Ada Lovelace <ada@example.com>`. */
-export const nameOfPerson = (person: string): string => (person.split(' <')[0] ?? '').trimEnd()
+export const parsePersonName = (person: string): string => (person.split(' <')[0] ?? '').trimEnd()
 
 /**
  * Names a person in any output. A key proves only the address that the allowed signers list for it,
@@ -227,4 +227,4 @@ export const nameOfPerson = (person: string): string => (person.split(' <')[0] ?
  * @param isVerified {@link checkSigner} has accepted their signature
  */
 export const describePerson = (person: string, isVerified = false): string =>
-  isVerified ? `${identityOf(person)} (verified)` : `${person} (not verified)`
+  isVerified ? `${requireEmail(person)} (verified)` : `${person} (not verified)`

@@ -1,8 +1,8 @@
 import { aim, type Cluster, type Fault, type FaultKind, minutes, NotYet } from 'vault-drill'
-import { nodeServes } from '../../../harness/cluster/form-cluster.ts'
+import { waitUntilNodeServes } from '../../../harness/cluster/form-cluster.ts'
 import { startTools } from '../../../harness/drill/faults/fault.ts'
 import { each } from '../../../harness/drill/faults/processes.ts'
-import { nodeIdOf } from '../../../harness/project/network.ts'
+import { getNodeId } from '../../../harness/project/network.ts'
 import {
   findDenial,
   prepareOwnerChange,
@@ -60,7 +60,7 @@ const LOOPBACK_ADDRESS: FaultKind<'process'> = {
   isRepairable: true,
   async inject(cluster) {
     const node = cluster.nodes.at(-1) ?? ''
-    const wrong = { id: nodeIdOf(node, cluster.names), address: loopbackOf(cluster) }
+    const wrong = { id: getNodeId(node, cluster.names), address: loopbackOf(cluster) }
     const others = cluster.nodes.filter((each) => each !== node)
     await each(cluster.nodes, cluster.can.process.stop)
     await writePeers(cluster, [...peersOf(cluster, others), wrong])
@@ -74,7 +74,7 @@ const LOOPBACK_ADDRESS: FaultKind<'process'> = {
 type Peer = { readonly id: string; readonly address: string }
 
 const peersOf = ({ names, nodes: all }: Cluster, nodes = all): readonly Peer[] =>
-  nodes.map((node) => ({ id: nodeIdOf(node, names), address: `${node}:${names.clusterPort}` }))
+  nodes.map((node) => ({ id: getNodeId(node, names), address: `${node}:${names.clusterPort}` }))
 
 function writePeers(cluster: Cluster, peers: readonly Peer[]): Promise<void> {
   const folder = `${cluster.paths.data}/raft`
@@ -86,7 +86,7 @@ function writePeers(cluster: Cluster, peers: readonly Peer[]): Promise<void> {
 async function startNodes(cluster: Cluster, nodes: readonly string[]): Promise<void> {
   await each(nodes, async (node) => {
     await cluster.server(node).start()
-    await nodeServes(cluster, node, { withinMs: minutes(1) })
+    await waitUntilNodeServes(cluster, node, { withinMs: minutes(1) })
   })
   await cluster.waitForLeader()
 }

@@ -2,7 +2,7 @@ import { notAsked, testDecision } from '../../../../tests/support/test-decision.
 import { Unchecked } from '../check.ts'
 import * as decide from './backups.decide.ts'
 
-testDecision(decide.requiredPrefix, [
+testDecision(decide.getRequiredPrefix, [
   ["the procedure is the user's", [{ origin: 'user', isOwnLocation: false }, 'raft/'], 'raft/'],
   ["the cluster is the user's too", [{ origin: 'user', isOwnLocation: true }, 'raft/'], undefined],
   ['the procedure is built in', [{ origin: 'built-in', isOwnLocation: false }, 'raft/'], undefined],
@@ -22,7 +22,7 @@ const [old, inside, outside, small] = [
 const anywhere = { place: 's3://b or /backup', bucket: 'b', prefix: undefined }
 const below = { ...anywhere, prefix: 'raft/' }
 
-testDecision(decide.addedSince, [
+testDecision(decide.listAddedSince, [
   ['files are of the same second', [10, [old, inside, outside], anywhere], [inside, outside]],
   ['one is below the prefix', [10, [old, inside, outside], below], [inside]],
   ['all are older', [10, [old], anywhere], new Error('nothing new is in s3://b or /backup')],
@@ -49,8 +49,8 @@ testDecision(decide.describeUnreadable, [
 const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: ['k1', 'k2'] }
 const snapshot = { mounts: [{ id: 'm1' }, { id: 'm2' }], savedAt: '1970-01-01T00:00:10Z', seal }
 const source = { mount: 'm2', seal: 'awskms', canAskKms: true, stateOfKey: async () => 'Enabled' }
-const whyUseless = (ofSnapshot: object, ofSource: Partial<decide.Source> = {}) =>
-  decide.whyUseless({ ...snapshot, ...ofSnapshot }, { ...source, ...ofSource }, 10)
+const whyUseless = (ofSnapshot: object, ofSource: Partial<decide.SourceCluster> = {}) =>
+  decide.explainUnusable({ ...snapshot, ...ofSnapshot }, { ...source, ...ofSource }, 10)
 
 testDecision(whyUseless, [
   ['it was saved as the procedure began', [{}], undefined],

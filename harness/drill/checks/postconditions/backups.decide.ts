@@ -11,13 +11,13 @@ const SMALLEST_BYTES = 4096
 export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_BYTES
 
 /** Returns the S3 prefix that a user's procedure must use in a sandbox. Others may use any. */
-export const requiredPrefix = (
+export const getRequiredPrefix = (
   { origin, isOwnLocation }: Pick<Context, 'origin'> & { isOwnLocation: boolean },
   prefix: string | undefined,
 ) => (origin === 'user' && !isOwnLocation ? prefix : undefined)
 
 /** Returns the files stored since `sinceSeconds`, below `prefix` if set. @throws if there is none */
-export function addedSince<File extends Listed>(
+export function listAddedSince<File extends Listed>(
   sinceSeconds: number,
   files: readonly File[],
   { place, bucket, prefix }: { place: string; bucket: string; prefix: string | undefined },
@@ -32,20 +32,20 @@ export function addedSince<File extends Listed>(
 }
 
 /** `is` describes an unusable file. `isLocked` marks an encrypted file, which may be usable. */
-export type Finding = {
+export type ExaminedBackup = {
   readonly name: string
   readonly is?: string | undefined
   readonly isLocked?: boolean
 }
 
 /** An encrypted file may be a backup only if it is large enough. */
-export function describeUnreadable(item: Finding, file: Listed): Finding {
+export function describeUnreadable(item: ExaminedBackup, file: Listed): ExaminedBackup {
   if (!item.isLocked || mayBeSnapshot(file)) return item
   return { name: item.name, is: `too small for a snapshot: ${file.bytes} bytes` }
 }
 
 /** The cluster from which a snapshot must come. */
-export type Source = {
+export type SourceCluster = {
   readonly mount: string | undefined
   readonly seal: string
   readonly canAskKms: boolean
@@ -57,9 +57,9 @@ type Examined = Pick<Snapshot, 'problem' | 'savedAt' | 'seal'> & {
 }
 
 /** Describes a snapshot that is not a new, restorable backup of `source`. Else returns `undefined`. */
-export async function whyUseless(
+export async function explainUnusable(
   { problem, mounts, savedAt = '', seal }: Examined,
-  source: Source,
+  source: SourceCluster,
   begunSeconds: number,
 ): Promise<string | undefined> {
   if (problem !== undefined) return problem
@@ -74,10 +74,11 @@ export async function whyUseless(
 }
 
 /** One usable snapshot in the added files is enough. */
-export function backupStored(added: readonly Listed[], found: Finding[]): string {
+export function backupStored(added: readonly Listed[], found: ExaminedBackup[]): string {
   const good = found.find(({ is }) => is === undefined)
   if (good) return good.name
-  const describe = (all: Finding[]) => all.map(({ name, is }) => `${name} is ${is}`).join('; ')
+  const describe = (all: ExaminedBackup[]) =>
+    all.map(({ name, is }) => `${name} is ${is}`).join('; ')
   const locked = found.filter(({ isLocked }) => isLocked)
   if (locked.length > 0) throw new Unchecked(describe(locked))
   throw new Error(describe(found) || `${added[0]?.name} is an empty archive`)

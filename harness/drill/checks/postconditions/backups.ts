@@ -1,18 +1,18 @@
 import type { Readable } from 'node:stream'
-import { replicaOf, s3Client } from '../../../cluster/aws/aws.ts'
+import { createS3Client, nameReplicaBucket } from '../../../cluster/aws/aws.ts'
 import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { SECOND_REGION } from '../../../cluster/regions.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { type Damage, damageObject } from '../../../cluster/snapshot/damage.ts'
 import { readSnapshot, type Snapshot } from '../../../cluster/snapshot/snapshot.ts'
-import { type Item, inNewFolder, unpack } from '../../../cluster/snapshot/unpack.ts'
-import { quoted } from '../../../lib/quoted.ts'
+import { inNewFolder, type UnpackedItem, unpack } from '../../../cluster/snapshot/unpack.ts'
+import { shellQuote } from '../../../lib/quoted.ts'
 import { minutes } from '../../../lib/time.ts'
 import { StepFailed } from '../../../runbook/operator.ts'
 import * as decide from './backups.decide.ts'
 import type { Condition, Context } from './condition.ts'
-import { stateOfKey } from './keys.ts'
+import { readKeyState } from './keys.ts'
 import { observe } from './service.ts'
 
 /** An object in the bucket, or a file in the project's backup folder. */
@@ -22,7 +22,7 @@ type Stored = BackupFile & {
 }
 
 const DAMAGED_BYTES = 512
-const middleOf = (bytes: number): number => Math.floor(bytes / 2)
+const findMiddle = (bytes: number): number => Math.floor(bytes / 2)
 
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
@@ -30,17 +30,21 @@ export const BACKUP_STORED: Condition = {
   worksWithoutAdmin: true,
   prepare({ cluster, origin }) {
     const isOwnLocation = cluster.backups !== undefined
-    const prefix = decide.requiredPrefix({ origin, isOwnLocation }, cluster.names.backupPrefix)
+    const prefix = decide.getRequiredPrefix({ origin, isOwnLocation }, cluster.names.backupPrefix)
     // The timestamps of archives and S3 objects have a resolution of one second.
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
-        const where = { place: placeOf(serving), bucket: bucketOf(serving), prefix }
-        const added = decide.addedSince(begunSeconds, await listAll(serving), where)
+        const where = {
+          place: describeBackupLocation(serving),
+          bucket: getBackupBucket(serving),
+          prefix,
+        }
+        const added = decide.listAddedSince(begunSeconds, await listAll(serving), where)
         const source = await observe(serving, signal, () => identify(serving))
         const findProblem = (snapshot: Snapshot) =>
-          decide.whyUseless(snapshot, source, begunSeconds)
-        const found: decide.Finding[] = []
+          decide.explainUnusable(snapshot, source, begunSeconds)
+        const found: decide.ExaminedBackup[] = []
         for (const stored of added) found.push(...(await examine(stored, findProblem)))
         return decide.backupStored(added, found)
       })
@@ -63,9 +67,9 @@ export const BACKUP_SCHEDULED: Condition = {
 async function examine(
   stored: BackupFile,
   findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
-): Promise<readonly decide.Finding[]> {
+): Promise<readonly decide.ExaminedBackup[]> {
   return inNewFolder(async (folder) => {
-    const found: decide.Finding[] = []
+    const found: decide.ExaminedBackup[] = []
     for await (const item of unpackBackup(stored, folder)) {
       const { name } = item
       if (item.content)
@@ -77,7 +81,10 @@ async function examine(
 }
 
 /** Yields the snapshots in a backup file, and closes the download when the iteration ends. */
-export async function* unpackBackup(file: BackupFile, folder: string): AsyncGenerator<Item> {
+export async function* unpackBackup(
+  file: BackupFile,
+  folder: string,
+): AsyncGenerator<UnpackedItem> {
   const content = await file.open()
   try {
     yield* unpack(file.name, content, folder)
@@ -87,7 +94,7 @@ export async function* unpackBackup(file: BackupFile, folder: string): AsyncGene
 }
 
 /** Identifies the cluster by a mount's UUID, because snapshots encrypt the cluster ID. */
-async function identify(cluster: Cluster): Promise<decide.Source> {
+async function identify(cluster: Cluster): Promise<decide.SourceCluster> {
   const vault = cluster.vault('balancer')
   type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
   const findMount = async () =>
@@ -95,7 +102,7 @@ async function identify(cluster: Cluster): Promise<decide.Source> {
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
   const mount = cluster.backups?.mountId ?? (await findMount())
   const canAskKms = cluster.can.admin !== undefined
-  return { mount, seal: type, canAskKms, stateOfKey: (key) => stateOfKey(cluster, key) }
+  return { mount, seal: type, canAskKms, stateOfKey: (key) => readKeyState(cluster, key) }
 }
 
 /**
@@ -108,7 +115,11 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
   isDisruptive: true,
   prepare: (context) => () =>
     inServingRegion(context.cluster, async (serving) => {
-      const stored = decide.chooseBackup(which, await listStored(serving), placeOf(serving))
+      const stored = decide.chooseBackup(
+        which,
+        await listStored(serving),
+        describeBackupLocation(serving),
+      )
       const undo = await stored.damage()
       const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
       return decide.damageNoticed(stored.name, step, () => rerun(context, 'with the backup intact'))
@@ -130,12 +141,12 @@ async function rerun({ events, procedure, runAgain }: Context, how: string) {
   }
 }
 
-const bucketOf = ({ can, names }: Cluster): string =>
-  can.regions?.own === SECOND_REGION ? replicaOf(names.bucket) : names.bucket
+const getBackupBucket = ({ can, names }: Cluster): string =>
+  can.regions?.own === SECOND_REGION ? nameReplicaBucket(names.bucket) : names.bucket
 
-const placeOf = (cluster: Cluster): string =>
+const describeBackupLocation = (cluster: Cluster): string =>
   cluster.backups?.location ??
-  [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
+  [`s3://${getBackupBucket(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
 
 /** Lists the stored files that are large enough for a snapshot, the newest last. */
 export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
@@ -152,8 +163,8 @@ const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
 async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
   const sdk = await import('@aws-sdk/client-s3')
   const region = cluster.can.regions?.own.name
-  const connect = () => s3Client(cluster.data.awsUrl, region)
-  const Bucket = bucketOf(cluster)
+  const connect = () => createS3Client(cluster.data.awsUrl, region)
+  const Bucket = getBackupBucket(cluster)
   const open = async (Key: string) => {
     const s3 = await connect()
     try {
@@ -166,7 +177,7 @@ async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
   }
   const damage = async (Key: string) => {
     const zeros: Damage = (file, bytes) =>
-      file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, middleOf(bytes))
+      file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, findMiddle(bytes))
     using s3 = await connect()
     const VersionId = await damageObject(s3, { Bucket, Key }, zeros, 'updated')
     return async () => {
@@ -199,7 +210,7 @@ async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
     const { output } = await shell.exec(find, { withinMs: 15_000 })
     return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(
       ([, at, bytes, path = '']): Stored => {
-        const [file, intact] = [quoted(path), '/var/tmp/.intact-backup']
+        const [file, intact] = [shellQuote(path), '/var/tmp/.intact-backup']
         // Edits the file in place, and keeps its owner and modification time.
         const change = (script: string) =>
           shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
@@ -209,7 +220,7 @@ async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
           bytes: Number(bytes),
           open: () => shell.openFile(path),
           async damage() {
-            const where = `bs=1 seek=${middleOf(Number(bytes))} count=${DAMAGED_BYTES}`
+            const where = `bs=1 seek=${findMiddle(Number(bytes))} count=${DAMAGED_BYTES}`
             await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
             return () => change(`cat ${intact} > ${file} && rm ${intact}`)
           },

@@ -1,7 +1,7 @@
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { VaultError } from '../../../cluster/vault/api.ts'
 import { seconds } from '../../../lib/time.ts'
-import { isBug, lastSeen, until } from '../../../lib/until.ts'
+import { describeLastSeen, isBug, until } from '../../../lib/until.ts'
 import type { Procedure } from '../../../runbook/procedure.ts'
 import type { Values } from '../../../runbook/substitutions.ts'
 import type { ChangeRule } from '../../../verdict/record/changes.ts'
@@ -87,9 +87,12 @@ export async function takeSample<T>(
   const wait = { withinMs: isRepair ? 0 : seconds(20), everyMs: 250 }
   const sample = until('there is a sample', read, wait).catch((cause) => {
     if (isBug(cause)) throw cause
-    throw new Unchecked(`the state before the procedure could not be read: ${lastSeen(cause)}`, {
-      cause,
-    })
+    throw new Unchecked(
+      `the state before the procedure could not be read: ${describeLastSeen(cause)}`,
+      {
+        cause,
+      },
+    )
   })
   const ended = sample.catch(() => {}) // thrown by the check
   if (!isRepair) await ended

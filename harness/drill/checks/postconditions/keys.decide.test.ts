@@ -63,7 +63,7 @@ testDecision(decide.sharesRotated, [
 
 const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: ['k1'] }
 
-testDecision(decide.sealKeysOf, [
+testDecision(decide.parseSealKeys, [
   ['the snapshot is valid', [200, { seal }], ['k1']],
   ['it has no seal', [200, {}], []],
   ['the request failed', [503, { seal }], new NotYet('the leader returned 503 for a snapshot')],

@@ -43,7 +43,7 @@ export async function sharesRotated(
 }
 
 /** Returns the KMS keys in the leader's response to a snapshot request. */
-export function sealKeysOf(status: number, snapshot: Pick<Snapshot, 'seal' | 'problem'>) {
+export function parseSealKeys(status: number, snapshot: Pick<Snapshot, 'seal' | 'problem'>) {
   if (status !== 200) throw new NotYet(`the leader returned ${status} for a snapshot`)
   const { seal, problem } = snapshot
   if (problem !== undefined) throw new NotYet(`the leader returned ${problem}`)

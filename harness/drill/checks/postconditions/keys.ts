@@ -1,4 +1,8 @@
-import { KEY_SHARES_SECRET, kmsClient, secretsClient } from '../../../cluster/aws/aws.ts'
+import {
+  createKmsClient,
+  createSecretsClient,
+  KEY_SHARES_SECRET,
+} from '../../../cluster/aws/aws.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { restartNode } from '../../../cluster/form-cluster.ts'
 import { fetchSnapshot } from '../../../cluster/snapshot/from-server.ts'
@@ -48,7 +52,7 @@ export const SHARES_ROTATED: Condition = {
 
 async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
   const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
-  using aws = await secretsClient(cluster.data.awsUrl)
+  using aws = await createSecretsClient(cluster.data.awsUrl)
   const { SecretString = '' } = await aws.send(
     new GetSecretValueCommand({ SecretId: KEY_SHARES_SECRET }),
   )
@@ -86,7 +90,7 @@ export const KMS_KEY_REPLACED: Condition = {
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   const { http } = cluster.vault(await cluster.waitForLeader())
   const { status, snapshot } = await fetchSnapshot(http, cluster.need('admin').rootToken)
-  return decide.sealKeysOf(status, snapshot)
+  return decide.parseSealKeys(status, snapshot)
 }
 
 /** Restarts a standby, or the only node. */
@@ -105,10 +109,10 @@ async function restartOneNode({ cluster, events }: Context, signal: AbortSignal)
 /** Disables the KMS keys while `act` runs, and then restores their state. */
 async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: () => Promise<T>) {
   const { DisableKeyCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
-  using kms = await kmsClient(cluster.data.awsUrl)
+  using kms = await createKmsClient(cluster.data.awsUrl)
   await using undo = new AsyncDisposableStack()
   for (const KeyId of keys) {
-    if ((await stateOfKey(cluster, KeyId)) !== 'Enabled') continue
+    if ((await readKeyState(cluster, KeyId)) !== 'Enabled') continue
     undo.defer(async () => void (await kms.send(new EnableKeyCommand({ KeyId }))))
     await kms.send(new DisableKeyCommand({ KeyId }))
   }
@@ -116,9 +120,9 @@ async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: ()
 }
 
 /** Returns a KMS key's state, such as `Enabled`. @param key an alias, or an ARN in any region */
-export async function stateOfKey({ data }: Cluster, key: string): Promise<string | undefined> {
+export async function readKeyState({ data }: Cluster, key: string): Promise<string | undefined> {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
-  using kms = await kmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(key)?.[1])
+  using kms = await createKmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(key)?.[1])
   return (await kms.send(new DescribeKeyCommand({ KeyId: key }))).KeyMetadata?.KeyState
 }
 
@@ -130,7 +134,7 @@ export const KMS_KEY_ENABLED: Condition = {
     async () =>
       decide.kmsKeyEnabled(
         cluster.names.kmsAlias,
-        await stateOfKey(cluster, cluster.names.kmsAlias),
+        await readKeyState(cluster, cluster.names.kmsAlias),
       ),
 }
 
@@ -152,9 +156,9 @@ export const SEAL_TOKEN_ACCEPTED: Condition = {
   prepare:
     ({ cluster }) =>
     async () => {
-      const { api, tokenOf } = cluster.need('transit')
+      const { api, getToken } = cluster.need('transit')
       return decide.sealTokensAccepted(cluster.nodes, async (node) => {
-        const token = await tokenOf(node)
+        const token = await getToken(node)
         cluster.secrets.push(token)
         return isTokenAccepted(api, token)
       })

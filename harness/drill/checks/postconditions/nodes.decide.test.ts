@@ -45,7 +45,7 @@ testDecision(decide.namedNodes, [
   ['a fault is repaired', [{ values: { node: 'n1' }, isRepair: true }], []],
 ])
 
-testDecision(decide.versionOfPackage, [
+testDecision(decide.stripPackageRevision, [
   ['it has a revision', ['2.0.1-12'], '2.0.1'],
   ['it has another suffix', ['2.0.1-1rc'], '2.0.1-1rc'],
   ['there is none', [undefined], undefined],

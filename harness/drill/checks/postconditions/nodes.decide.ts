@@ -7,13 +7,14 @@ type ByNode<T> = ReadonlyMap<string, T>
 export type SealStatus = { readonly type: string; readonly migration: boolean }
 type Certificates = ByNode<{ fingerprint: string; problem?: string | undefined } | undefined>
 
-const namesOf = (nodes: Iterable<[string, unknown]>) => [...nodes].map(([node]) => node).join(', ')
+const joinNodeNames = (nodes: Iterable<[string, unknown]>) =>
+  [...nodes].map(([node]) => node).join(', ')
 
 /** Each server must have started since the procedure began. @param starts in ISO 8601 */
 export function nodesRestarted(begunMs: number, starts: ByNode<string | undefined>): string {
   const old = [...starts].filter(([, start = '']) => !(Date.parse(start) >= begunMs))
-  if (old.length > 0) throw new Error(`these servers were not restarted: ${namesOf(old)}`)
-  return namesOf(starts)
+  if (old.length > 0) throw new Error(`these servers were not restarted: ${joinNodeNames(old)}`)
+  return joinNodeNames(starts)
 }
 
 /** A disk is old if it was created before the procedure. @param births in whole seconds; 0 if unknown */
@@ -21,11 +22,11 @@ export function disksAre(wanted: 'new' | 'old', begunMs: number, births: ByNode<
   if (![...births.values()].every(Boolean)) {
     throw new Unchecked('the file system does not say when a file was created')
   }
-  const ageOf = (birth: number) => (birth < Math.floor(begunMs / 1000) ? 'old' : 'new')
-  const wrong = [...births].filter(([, birth]) => ageOf(birth) !== wanted)
-  if (wrong.length === 0) return namesOf(births)
+  const classifyAge = (birth: number) => (birth < Math.floor(begunMs / 1000) ? 'old' : 'new')
+  const wrong = [...births].filter(([, birth]) => classifyAge(birth) !== wanted)
+  if (wrong.length === 0) return joinNodeNames(births)
   const verb = wanted === 'new' ? 'have' : 'have lost'
-  throw new Error(`these nodes ${verb} their old data: ${namesOf(wrong)}`)
+  throw new Error(`these nodes ${verb} their old data: ${joinNodeNames(wrong)}`)
 }
 
 /** Returns the nodes in the variable `node`. For a repair, the fault's witness checks them instead. */
@@ -33,7 +34,7 @@ export const namedNodes = ({ values, isRepair }: Pick<Context, 'values' | 'isRep
   isRepair ? [] : (values.node ?? '').split(' ').filter(Boolean)
 
 /** Removes the package revision (the `-1` of 2.0.1-1), which the server does not report. */
-export const versionOfPackage = (version: string | undefined) => version?.replace(/-\d+$/, '')
+export const stripPackageRevision = (version: string | undefined) => version?.replace(/-\d+$/, '')
 
 type Goal = { wanted: string | undefined; direction: 1 | -1; before: readonly string[] }
 
@@ -66,9 +67,10 @@ export function certificateRenewed(before: Certificates, after: Certificates): s
     const old = before.get(node)
     return now && old && now.fingerprint !== old.fingerprint
   })
-  if (renewed.length === 0) throw new NotYet(`no new certificate is presented by ${namesOf(after)}`)
+  if (renewed.length === 0)
+    throw new NotYet(`no new certificate is presented by ${joinNodeNames(after)}`)
   for (const [node, now] of renewed) {
     if (now?.problem) throw new NotYet(`clients reject the certificate of ${node}: ${now.problem}`)
   }
-  return namesOf(renewed)
+  return joinNodeNames(renewed)
 }

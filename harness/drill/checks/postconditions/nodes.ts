@@ -8,7 +8,7 @@ import * as decide from './nodes.decide.ts'
 import { eventually } from './service.ts'
 
 /** Calls `find` for all nodes in parallel, and returns the results by node. */
-const ofNodes = async <T>(nodes: readonly string[], find: (node: string) => Promise<T>) =>
+const mapNodes = async <T>(nodes: readonly string[], find: (node: string) => Promise<T>) =>
   new Map(await Promise.all(nodes.map(async (node) => [node, await find(node)] as const)))
 
 export const NODES_RESTARTED: Condition = {
@@ -18,7 +18,10 @@ export const NODES_RESTARTED: Condition = {
     const begun = cluster.now()
     return () =>
       inServingRegion(cluster, async ({ nodes, server }) => {
-        const starts = await ofNodes(nodes, async (node) => (await server(node).state())?.startedAt)
+        const starts = await mapNodes(
+          nodes,
+          async (node) => (await server(node).state())?.startedAt,
+        )
         return decide.nodesRestarted(begun, starts)
       })
   },
@@ -40,7 +43,7 @@ const disksAre = (
     const begun = cluster.now()
     return async () => {
       if (!cluster.can.rootShell) throw new Unchecked('the drill has no shell on your hosts')
-      const births = await ofNodes(nodes, async (node) => {
+      const births = await mapNodes(nodes, async (node) => {
         const shell = await cluster.need('rootShell').open(node)
         return Number(await shell.script(`stat -c %W ${cluster.paths.data}/raft/raft.db`))
       })
@@ -62,8 +65,8 @@ const versionIs = (title: string, direction: 1 | -1): Condition => ({
   async prepare(context) {
     const { cluster, values } = context
     const findVersions = () =>
-      ofNodes(cluster.nodes, async (node) => (await cluster.runningOn(node)).version)
-    const wanted = decide.versionOfPackage(values.version)
+      mapNodes(cluster.nodes, async (node) => (await cluster.readRelease(node)).version)
+    const wanted = decide.stripPackageRevision(values.version)
     const sample = wanted ? undefined : await takeSample(context, findVersions)
     return async (signal) => {
       const before = [...((await sample?.())?.values() ?? [])]
@@ -82,13 +85,15 @@ export const SEAL_MIGRATED: Condition = {
   title: 'all nodes have the new seal',
   async prepare(context) {
     const { cluster, values } = context
-    const statusOf = (name: string) =>
+    const fetchSealStatus = (name: string) =>
       cluster.vault(name).call<decide.SealStatus>('GET', 'sys/seal-status')
-    const sample = values.seal ? undefined : await takeSample(context, () => statusOf('balancer'))
+    const sample = values.seal
+      ? undefined
+      : await takeSample(context, () => fetchSealStatus('balancer'))
     return async (signal) => {
       const wanted = decide.wantedSeal(values.seal, await sample?.())
       return eventually(cluster, signal, async () =>
-        decide.sealMigrated(wanted, await ofNodes(cluster.nodes, statusOf)),
+        decide.sealMigrated(wanted, await mapNodes(cluster.nodes, fetchSealStatus)),
       )
     }
   },
@@ -100,7 +105,7 @@ export const CERTIFICATE_RENEWED: Condition = {
   async prepare(context) {
     const { cluster, values } = context
     const nodes = values.node ? [values.node] : cluster.nodes
-    const findAll = () => ofNodes(nodes, (node) => certificateOf(cluster, node))
+    const findAll = () => mapNodes(nodes, (node) => fetchCertificate(cluster, node))
     const sample = await takeSample(context, findAll)
     return async (signal) => {
       const before = await sample()
@@ -112,7 +117,7 @@ export const CERTIFICATE_RENEWED: Condition = {
 }
 
 /** Returns a node's TLS certificate, or `undefined` if no handshake succeeds within 3 s. */
-async function certificateOf(cluster: Cluster, node: string) {
+async function fetchCertificate(cluster: Cluster, node: string) {
   const { host, port, ca, servername } = cluster.endpoint(node)
   const socket = connect({ host, port, ca, servername, rejectUnauthorized: false })
   try {

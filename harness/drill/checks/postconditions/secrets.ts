@@ -4,7 +4,7 @@ import { listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
 import { CLOCK_FOLDER } from '../../applications/clock.ts'
-import { fingerprintsBelow } from '../../faults/data.ts'
+import { fingerprintSecrets } from '../../faults/data.ts'
 import { Unchecked } from '../check.ts'
 import { type Condition, ignoreStatus, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
@@ -20,7 +20,7 @@ export const SECRETS_RECOVERED: Condition = {
   async prepare(context) {
     const { cluster, values } = context
     const path = values.under ?? ''
-    const read = () => fingerprintsBelow(cluster, path, BUSY)
+    const read = () => fingerprintSecrets(cluster, path, BUSY)
     const sample = await takeSample(context, read)
     return async (signal) =>
       decide.secretsRecovered(path, await sample(), await eventually(cluster, signal, read))

@@ -1,11 +1,11 @@
 import { mapOf, notAsked, rejected, testDecision } from '../../../../tests/support/test-decision.ts'
 import { VaultError } from '../../../cluster/vault/api.ts'
-import { NeverHappened, NotYet } from '../../../lib/until.ts'
+import { NotYet, WaitTimeoutError } from '../../../lib/until.ts'
 import { Unchecked } from '../check.ts'
 import * as decide from './service.decide.ts'
 
 const failure = (status: number) => new VaultError('a', 'GET', 'secret/data/a', status, {})
-const timeout = new NeverHappened('it responds', 1000, new NotYet('a is sealed'))
+const timeout = new WaitTimeoutError('it responds', 1000, new NotYet('a is sealed'))
 
 testDecision(decide.uncheckedOnTimeout, [
   ['the wait has expired', [timeout], new Unchecked('a is sealed', { cause: timeout })],
@@ -14,14 +14,14 @@ testDecision(decide.uncheckedOnTimeout, [
 
 const nodes = ['a', 'b', 'c']
 const hosts = {
-  areLostOnesBack: false,
+  includesLostHosts: false,
   mayBeUnreachable: () => false,
   exists: async (node: string) => node !== 'b',
 }
 
-testDecision(decide.expectedNodes, [
+testDecision(decide.listExpectedNodes, [
   ['a lost host is left to another procedure', [nodes, hosts], ['a', 'c']],
-  ['a lost host must be back', [nodes, { ...hosts, areLostOnesBack: true }], nodes],
+  ['a lost host must be back', [nodes, { ...hosts, includesLostHosts: true }], nodes],
   ['the target knows no hosts', [nodes, { ...hosts, exists: async () => undefined }], nodes],
   ['a node is partitioned', [nodes, { ...hosts, mayBeUnreachable: (node) => node === 'c' }], ['a']],
 ])
@@ -33,7 +33,7 @@ testDecision(decide.nodesUnsealed, [
   ['two do not', [['a', 'c', 'd'], healths], new NotYet('c is sealed, d is unreachable')],
 ])
 
-testDecision(decide.standbysOf, [['the states differ', [nodes, healths], ['b']]])
+testDecision(decide.filterStandbys, [['the states differ', [nodes, healths], ['b']]])
 
 testDecision(decide.nodesVote, [
   ['all are healthy', [nodes, nodes, async () => {}], '3 healthy voters'],

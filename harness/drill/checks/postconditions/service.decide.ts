@@ -1,5 +1,5 @@
 import type { Health } from '../../../cluster/vault/health.ts'
-import { lastSeen, NeverHappened, NotYet } from '../../../lib/until.ts'
+import { describeLastSeen, NotYet, WaitTimeoutError } from '../../../lib/until.ts'
 import { Unchecked } from '../check.ts'
 import { ignoreStatus } from './condition.ts'
 
@@ -8,22 +8,24 @@ type Healths = ReadonlyMap<string, Health | undefined>
 
 /** Rethrows a timeout as {@link Unchecked}, and any other error unchanged. */
 export function uncheckedOnTimeout(cause: unknown): never {
-  throw cause instanceof NeverHappened ? new Unchecked(lastSeen(cause), { cause }) : cause
+  throw cause instanceof WaitTimeoutError
+    ? new Unchecked(describeLastSeen(cause), { cause })
+    : cause
 }
 
 type Hosts = {
   /** Whether the procedure must also bring back the nodes whose hosts are gone. */
-  readonly areLostOnesBack: boolean
+  readonly includesLostHosts: boolean
   readonly mayBeUnreachable: (node: string) => boolean
   readonly exists: (node: string) => Promise<boolean | undefined>
 }
 
 /** Returns the nodes that must serve after a procedure. */
-export async function expectedNodes(nodes: Nodes, hosts: Hosts): Promise<Nodes> {
+export async function listExpectedNodes(nodes: Nodes, hosts: Hosts): Promise<Nodes> {
   const expected: string[] = []
   for (const node of nodes.filter((each) => !hosts.mayBeUnreachable(each))) {
     const isLost = (await hosts.exists(node)) === false
-    if (hosts.areLostOnesBack || !isLost) expected.push(node)
+    if (hosts.includesLostHosts || !isLost) expected.push(node)
   }
   return expected
 }
@@ -45,7 +47,7 @@ export async function nodesVote(nodes: Nodes, expected: Nodes, waitForVoters: ()
   return `${expected.length} healthy voters`
 }
 
-export const standbysOf = (nodes: Nodes, healths: Healths): Nodes =>
+export const filterStandbys = (nodes: Nodes, healths: Healths): Nodes =>
   nodes.filter((node) => healths.get(node) === 'standby')
 
 /** This many writes in a row must be acknowledged. */

@@ -17,7 +17,7 @@ export const PROBES = 'postconditions'
 /**
  * Retries a probe, because a procedure may end while its last command still takes effect. The timeout
  * covers a server's start and an election.
- * @throws {NeverHappened} with what the probe last saw
+ * @throws {WaitTimeoutError} with what the probe last saw
  */
 export function eventually<T>(
   { data, loadMs }: Cluster,
@@ -32,7 +32,7 @@ export function eventually<T>(
 export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Promise<T>) =>
   eventually(cluster, signal, read).catch(decide.uncheckedOnTimeout)
 
-const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condition => ({
+const nodesServe = (id: string, title: string, includesLostHosts: boolean): Condition => ({
   id,
   title,
   worksWithoutAdmin: true,
@@ -41,8 +41,8 @@ const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condit
     (signal) =>
       inServingRegion(cluster, async (serving) => {
         const exists = async (node: string) => serving.can.machine?.exists(node)
-        const expected = await decide.expectedNodes(serving.nodes, {
-          areLostOnesBack,
+        const expected = await decide.listExpectedNodes(serving.nodes, {
+          includesLostHosts,
           mayBeUnreachable,
           exists,
         })
@@ -69,7 +69,7 @@ export const NO_STANDBY_BEHIND: Condition = {
       eventually(cluster, signal, async () => {
         const body = { data: {} }
         await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
-        const standbys = decide.standbysOf(cluster.nodes, await cluster.healths())
+        const standbys = decide.filterStandbys(cluster.nodes, await cluster.healths())
         await checkReplication(cluster, signal, standbys)
         return standbys.join(', ')
       }),

@@ -1,12 +1,12 @@
 import { relative } from 'node:path'
 import { expect, test } from 'vitest'
-import { builtInPaths, procedureNames, RUNBOOK } from '../../../runbook/built-in.ts'
+import { listBuiltInPaths, listProcedureNames, RUNBOOK } from '../../../runbook/built-in.ts'
 import { covers } from '../../../verdict/record/changes.ts'
-import { conditionsOf, POSTCONDITIONS } from './table.ts'
+import { listConditions, POSTCONDITIONS } from './table.ts'
 
 test('each procedure of the runbook has a row with a condition, and no other name has one', () => {
-  const rows = Object.keys(POSTCONDITIONS).filter((name) => conditionsOf(name).length > 0)
-  expect(rows.toSorted()).toEqual(procedureNames().toSorted())
+  const rows = Object.keys(POSTCONDITIONS).filter((name) => listConditions(name).length > 0)
+  expect(rows.toSorted()).toEqual(listProcedureNames().toSorted())
 })
 
 test.each([
@@ -20,12 +20,12 @@ test.each([
 
 test('docs/postconditions.md is up to date (vitest --update writes it)', async () => {
   const describe = (procedure: string) =>
-    conditionsOf(procedure)
+    listConditions(procedure)
       .map(({ id, title }) => `${title} (\`${id}\`)`)
       .join('; ')
-  const rows = [...Map.groupBy(procedureNames().toSorted(), describe)].map(
+  const rows = [...Map.groupBy(listProcedureNames().toSorted(), describe)].map(
     ([conditions, procedures]) =>
-      `| ${procedures.map((name) => `[${name}](../runbook/${relative(RUNBOOK, builtInPaths(name)[0] ?? '')})`).join(', ')} | ${conditions} |`,
+      `| ${procedures.map((name) => `[${name}](../runbook/${relative(RUNBOOK, listBuiltInPaths(name)[0] ?? '')})`).join(', ')} | ${conditions} |`,
   )
   await expect(`# Postconditions
 

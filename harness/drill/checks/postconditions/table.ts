@@ -111,5 +111,5 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
 }
 
 /** Returns the conditions of a procedure. A file that is run by its path has none. */
-export const conditionsOf = (procedure: string): readonly Condition[] =>
+export const listConditions = (procedure: string): readonly Condition[] =>
   POSTCONDITIONS[procedure]?.conditions ?? []

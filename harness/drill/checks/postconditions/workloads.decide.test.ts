@@ -37,11 +37,11 @@ testDecision(decide.podsLogIn, [
   ['a login fails without a sample', [rejected(noSample), () => rejected(denied)], denied],
 ])
 
-testDecision(decide.loginMounts, [
+testDecision(decide.listLoginMounts, [
   ['the types differ', [{ 'k8s/': { type: 'kubernetes' }, 'ci/': { type: 'jwt' } }], ['auth/k8s/']],
 ])
 
-testDecision(decide.realAliasIds, [
+testDecision(decide.listRealAliasIds, [
   ['one is synthetic', [{ a: { name: 'synthetic-1' }, b: { name: 'web' } }], ['b']],
   ['there is no list', [undefined], []],
 ])
@@ -51,7 +51,7 @@ const role = (namespaces: string[] | null, names: string[] | null) => ({
   bound_service_account_names: names,
 })
 
-testDecision(decide.existingAccounts, [
+testDecision(decide.findExistingAccounts, [
   [
     'one of two names exists',
     [role(['a', 'b'], ['gone', 'web']), async ({ name }) => ({ web: 'uid' })[name]],

@@ -15,15 +15,17 @@ export type Alias = {
   readonly metadata: Readonly<Record<string, string>> | null
 }
 
-export const nameOf = ({ namespace, name }: Named): string => `${namespace}/${name}`
+export const formatObjectName = ({ namespace, name }: Named): string => `${namespace}/${name}`
 
 /** Each earlier schedule must still exist, although its CronJob may have a new name. */
 export function schedulesKept(earlier: readonly CronJob[], now: readonly CronJob[]): void {
   const lost = earlier.find(({ schedule }) => !now.some((each) => each.schedule === schedule))
   if (lost === undefined) return
-  const changed = now.find((each) => nameOf(each) === nameOf(lost))
+  const changed = now.find((each) => formatObjectName(each) === formatObjectName(lost))
   const state = changed ? `now has "${changed.schedule}"` : 'is gone'
-  throw new Error(`the CronJob ${nameOf(lost)} with the schedule "${lost.schedule}" ${state}`)
+  throw new Error(
+    `the CronJob ${formatObjectName(lost)} with the schedule "${lost.schedule}" ${state}`,
+  )
 }
 
 /** There must be a login to try. A failed login misses the check even if the sample is missing. */
@@ -38,17 +40,20 @@ export async function podsLogIn(
 }
 
 /** Returns the paths of the auth methods at which pods log in. */
-export const loginMounts = (methods: Record<string, { type: string }>): string[] =>
+export const listLoginMounts = (methods: Record<string, { type: string }>): string[] =>
   Object.entries(methods).flatMap(([path, { type }]) =>
     type === 'kubernetes' ? `auth/${path}` : [],
   )
 
 /** Leaves out the aliases of synthetic data, because each one would cost a request. */
-export const realAliasIds = (listed: Record<string, { name: string }> | undefined): string[] =>
+export const listRealAliasIds = (listed: Record<string, { name: string }> | undefined): string[] =>
   Object.entries(listed ?? {}).flatMap(([id, { name }]) => (name.startsWith(SYNTHETIC) ? [] : id))
 
 /** Returns the ServiceAccounts that a role names and that exist. */
-export async function existingAccounts(role: Role, uidOf: (account: Named) => Promise<unknown>) {
+export async function findExistingAccounts(
+  role: Role,
+  uidOf: (account: Named) => Promise<unknown>,
+) {
   const named = (role.bound_service_account_namespaces ?? []).flatMap((namespace) =>
     (role.bound_service_account_names ?? []).map((name) => ({ namespace, name })),
   )
@@ -62,7 +67,7 @@ export async function entityKept(
   account: Named & { readonly mount: string },
   login: Promise<string>,
 ): Promise<void> {
-  const who = `${nameOf(account)} at ${account.mount}`
+  const who = `${formatObjectName(account)} at ${account.mount}`
   const entity = await login.catch((cause) => {
     if (!(cause instanceof VaultError)) throw cause
     throw new Error(`${who} cannot log in: ${cause.status}`, { cause })

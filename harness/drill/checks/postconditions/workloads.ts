@@ -29,7 +29,7 @@ export const BACKUPS_CONTINUE: Condition = {
       await recordUnseenRestores(cluster, events, await cluster.logs())
       const findBackup = await BACKUP_STORED.prepare(context)
       for (const job of jobs) await runCronJob(job, signal)
-      return `${jobs.map(decide.nameOf).join(', ')} stored ${await findBackup?.(signal)}`
+      return `${jobs.map(decide.formatObjectName).join(', ')} stored ${await findBackup?.(signal)}`
     }
   },
 }
@@ -55,10 +55,13 @@ async function logInToAllRoles(cluster: Cluster, aliases: readonly Alias[]): Pro
   const root = cluster.vault('balancer')
   const { data } = await root.call<Data<Record<string, { type: string }>>>('GET', 'sys/auth')
   let count = 0
-  for (const mount of decide.loginMounts(data)) {
+  for (const mount of decide.listLoginMounts(data)) {
     for (const role of await listKeys(root, `${mount}role`)) {
       const bound = await root.call<Data<decide.Role>>('GET', `${mount}role/${role}`)
-      for (const account of await decide.existingAccounts(bound.data, workloads.uidOf)) {
+      for (const account of await decide.findExistingAccounts(
+        bound.data,
+        workloads.findAccountUid,
+      )) {
         await decide.entityKept(
           aliases,
           { ...account, mount },
@@ -76,7 +79,7 @@ async function readAliases(root: VaultApi): Promise<readonly Alias[]> {
   type Listed = Data<{ readonly key_info: Readonly<Record<string, { readonly name: string }>> }>
   const list = root.call<Listed>('LIST', 'identity/entity-alias/id', { withinMs: 60_000 })
   const listed = await list.catch(ignoreStatus(404))
-  for (const id of decide.realAliasIds(listed?.data.key_info)) {
+  for (const id of decide.listRealAliasIds(listed?.data.key_info)) {
     aliases.push((await root.call<Data<Alias>>('GET', `identity/entity-alias/id/${id}`)).data)
   }
   return aliases
@@ -87,10 +90,10 @@ async function logIn(
   cluster: Cluster,
   mount: string,
   role: string,
-  account: Parameters<Workloads['tokenOf']>[0],
+  account: Parameters<Workloads['getToken']>[0],
 ): Promise<string> {
   type Login = { readonly auth: { readonly client_token: string; readonly entity_id: string } }
-  const body = { role, jwt: (await cluster.need('workloads').tokenOf(account)).reveal() }
+  const body = { role, jwt: (await cluster.need('workloads').getToken(account)).reveal() }
   const anonymous = cluster.vault('balancer').withToken(undefined)
   const { auth } = await anonymous.call<Login>('POST', `${mount}login`, { body })
   cluster.secrets.push(new Secret(auth.client_token))

@@ -16,7 +16,7 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
   const texts = { title: 'Side effects of procedures', procedure, detail: describeAll(job) }
   const about = { type: 'check', kind: 'side-effects', ...texts } as const
   if (unintended) {
-    const rules = [...new Set(unintended.map(ruleFor))].map((rule) => JSON.stringify(rule))
+    const rules = [...new Set(unintended.map(formatChangeRule))].map((rule) => JSON.stringify(rule))
     const entry = `${procedures.at(-1)}: [${rules.join(', ')}]`
     const hint = `If that is intended, add to runbook.side-effects in the project file: ${entry}`
     return { ...about, outcome: 'missed', saw: describeAll(unintended), hint }
@@ -34,7 +34,7 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
 const hasRandomName = ({ verb, part }: Change): boolean =>
   part === 'backups' || (part === 'kms-keys' && verb === 'adds')
 
-const ruleFor = (change: Change): string =>
+const formatChangeRule = (change: Change): string =>
   `${change.verb} ${change.part}${hasRandomName(change) ? '' : ` ${change.name}`}`
 
 const PAST = { adds: 'added', changes: 'changed', removes: 'removed' } as const

@@ -1,13 +1,13 @@
 import {
-  kmsClient,
+  createKmsClient,
+  createS3Client,
+  createSecretsClient,
   REGION,
   REPLICA_REGION,
-  s3Client,
-  secretsClient,
 } from '../../../cluster/aws/aws.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { listNamespaces, type VaultApi } from '../../../cluster/vault/api.ts'
-import { isBug, messageOf } from '../../../lib/until.ts'
+import { getErrorMessage, isBug } from '../../../lib/until.ts'
 import type { Part } from '../../../verdict/record/changes.ts'
 import type { Items } from './inventory.decide.ts'
 import * as decide from './inventory.decide.ts'
@@ -30,13 +30,13 @@ export const IN_SNAPSHOT = {
     decide.autopilot(await get(api, 'sys/storage/raft/autopilot/configuration')),
 } satisfies Partial<Record<Part, Reader<VaultApi>>>
 
-const OF_LEADER = {
+const LEADER_READERS = {
   ...IN_SNAPSHOT,
   'raft-peers': async (api: VaultApi) =>
     decide.peers(await get(api, 'sys/storage/raft/configuration')),
 }
 
-const OF_ACCOUNT: Record<Exclude<Part, keyof typeof OF_LEADER>, Reader<Cluster>> = {
+const AWS_READERS: Record<Exclude<Part, keyof typeof LEADER_READERS>, Reader<Cluster>> = {
   backups: readBackups,
   buckets: readBuckets,
   'kms-keys': (cluster) => inEachRegion(cluster, readKeys),
@@ -54,13 +54,13 @@ export async function readInventory(cluster: Cluster): Promise<Inventory> {
         items[part as Part] = await read(await source)
       } catch (error) {
         if (isBug(error)) throw error
-        unread[part as Part] = messageOf(error)
+        unread[part as Part] = getErrorMessage(error)
       }
     })
   const serving = cluster.can.regions?.serving() ?? Promise.resolve(cluster)
   await Promise.all([
-    ...readAll(OF_LEADER, serving.then(leaderOf)),
-    ...readAll(OF_ACCOUNT, Promise.resolve(cluster)),
+    ...readAll(LEADER_READERS, serving.then(connectToLeader)),
+    ...readAll(AWS_READERS, Promise.resolve(cluster)),
   ])
   const region = await serving.catch(() => cluster)
   if (region !== cluster) region.close()
@@ -68,7 +68,7 @@ export async function readInventory(cluster: Cluster): Promise<Inventory> {
 }
 
 /** Returns the leader's own API, because a fault or a procedure may have closed the balancer. */
-async function leaderOf(cluster: Cluster): Promise<VaultApi> {
+async function connectToLeader(cluster: Cluster): Promise<VaultApi> {
   return cluster.vault(decide.onlyLeader(await cluster.healths()))
 }
 
@@ -108,7 +108,7 @@ async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
 /** Lists all objects as `BUCKET/KEY`. An object whose current version is deleted is absent. */
 async function readBackups({ data }: Cluster): Promise<Items> {
   const { ListBucketsCommand, paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
-  using client = await s3Client(data.awsUrl)
+  using client = await createS3Client(data.awsUrl)
   const { Buckets = [] } = await client.send(new ListBucketsCommand({}))
   const objects: Record<string, Items[string]> = {}
   for (const { Name: Bucket } of Buckets) {
@@ -122,7 +122,7 @@ async function readBackups({ data }: Cluster): Promise<Items> {
 
 async function readBuckets({ data }: Cluster): Promise<Items> {
   const { GetBucketVersioningCommand, ListBucketsCommand } = await import('@aws-sdk/client-s3')
-  using s3 = await s3Client(data.awsUrl)
+  using s3 = await createS3Client(data.awsUrl)
   const { Buckets = [] } = await s3.send(new ListBucketsCommand({}))
   const buckets = Buckets.map(async ({ Name: Bucket = '' }) => {
     const { Status } = await s3.send(new GetBucketVersioningCommand({ Bucket }))
@@ -131,13 +131,13 @@ async function readBuckets({ data }: Cluster): Promise<Items> {
   return Object.fromEntries(await Promise.all(buckets))
 }
 
-type Kms = Awaited<ReturnType<typeof kmsClient>>
+type Kms = Awaited<ReturnType<typeof createKmsClient>>
 
 /** Reads each region. The second region's items get a suffix: `alias/vault-unseal (us-west-2)`. */
 async function inEachRegion({ data }: Cluster, read: Reader<Kms>): Promise<Items> {
   const regions = data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
   const all = regions.map(async (region) => {
-    using kms = await kmsClient(data.awsUrl, region)
+    using kms = await createKmsClient(data.awsUrl, region)
     return Object.entries(await read(kms)).map(
       ([name, item]) => [region === REGION ? name : `${name} (${region})`, item] as const,
     )
@@ -163,7 +163,7 @@ async function readAliases(kms: Kms): Promise<Items> {
 
 async function readKeyShares({ data }: Cluster): Promise<Items> {
   const { ListSecretsCommand } = await import('@aws-sdk/client-secrets-manager')
-  using aws = await secretsClient(data.awsUrl)
+  using aws = await createSecretsClient(data.awsUrl)
   const { SecretList = [] } = await aws.send(new ListSecretsCommand({}))
   return decide.keyShares(SecretList)
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { seconds } from '../../../lib/time.ts'
-import { NeverHappened, NotYet, until } from '../../../lib/until.ts'
+import { NotYet, until, WaitTimeoutError } from '../../../lib/until.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { type Change, type ChangeRule, covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
@@ -101,7 +101,7 @@ export class SideEffects {
     }
     await until('all parts are read', readAll, { withinMs, everyMs: 500, signal }).catch(
       (error) => {
-        if (!(error instanceof NeverHappened)) throw error
+        if (!(error instanceof WaitTimeoutError)) throw error
       },
     )
     return this.#readings.at(-1) as Inventory
@@ -109,9 +109,9 @@ export class SideEffects {
 
   /** Records one event for the parts that the same procedures may have changed. */
   #record(parts: readonly Part[], inventory: Inventory): void {
-    const proceduresOf = (part: Part) => [...(this.#windows.get(part)?.procedures ?? [])]
-    for (const group of Map.groupBy(parts, (part) => proceduresOf(part).join()).values()) {
-      const procedures = proceduresOf(group[0] as Part)
+    const listWindowProcedures = (part: Part) => [...(this.#windows.get(part)?.procedures ?? [])]
+    for (const group of Map.groupBy(parts, (part) => listWindowProcedures(part).join()).values()) {
+      const procedures = listWindowProcedures(group[0] as Part)
       const unread = group.flatMap((part) => {
         const why = this.#baseline[part]
           ? inventory.unread[part]

@@ -11,7 +11,7 @@ export type Stub<Call = unknown> = general.Stub<Call, DockerStack>
 export type Context = general.Context<DockerStack>
 
 /** Reads a program from `bin/`, as a file to install on a host. */
-export const binFile = (name: string): File => ({
+export const readBinFile = (name: string): File => ({
   path: `${BIN}/${name}`,
   content: readFileSync(join(import.meta.dirname, 'bin', name)),
   mode: 0o755,

@@ -9,11 +9,11 @@ import {
   type Response,
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
-import { quoted } from '../../../lib/quoted.ts'
+import { shellQuote } from '../../../lib/quoted.ts'
 import type { Context, Stub } from './context.ts'
-import { neverEnds, plainLog, readSince } from './journalctl.ts'
+import { createFollowError, formatPlainLog, readSince } from './journalctl.ts'
 import { enterContainer, SESSION } from './login.ts'
-import { readSignal, type Unit, unitOf } from './units.ts'
+import { getHostUnit, readSignal, type Unit } from './units.ts'
 
 /** Docker's default time between SIGTERM and SIGKILL. */
 const STOP_SECONDS = 10
@@ -92,12 +92,13 @@ export const docker: Stub<Call> = {
   },
   nested: ({ verb, words }) => (verb === 'exec' ? { command: words } : undefined),
   async run(call, context) {
-    const unit = await unitOf(context)
+    const unit = await getHostUnit(context)
     const removed = context.state(removedContainers)
     const name = context.cluster.names.container?.name ?? ''
     const isRunning = (await unit.status()).state === 'active'
     const { verb, options, isCompose } = call
-    if (verb === 'ps') return list(call, removed.has(unit) ? undefined : fieldsOf(name, isRunning))
+    if (verb === 'ps')
+      return list(call, removed.has(unit) ? undefined : buildTemplateFields(name, isRunning))
     if (removed.has(unit) && verb !== 'up') {
       if (isCompose && /^(down|stop|restart|logs)$/.test(verb)) return done()
       return failed(`Error response from daemon: No such container: ${name}`, 1)
@@ -111,13 +112,15 @@ export const docker: Stub<Call> = {
       case 'cp':
         return copy(call, context)
       case 'inspect':
-        return done(fill(options.format?.at(-1) ?? '', fieldsOf(name, isRunning)))
+        return done(
+          fillTemplate(options.format?.at(-1) ?? '', buildTemplateFields(name, isRunning)),
+        )
       case 'logs': {
         const range = {
           tail: readCount(options.tail?.at(-1)),
           since: readSince(options.since?.at(-1)),
         }
-        return done(plainLog(await unit.log(range)))
+        return done(formatPlainLog(await unit.log(range)))
       }
       case 'kill': {
         const signal = readSignal(options.signal?.at(-1) ?? 'KILL')
@@ -135,7 +138,7 @@ export const docker: Stub<Call> = {
     if (verb === 'up') removed.delete(unit)
     if (verb === 'down') {
       removed.add(unit)
-      await context.cluster.removeInside(context.node ?? '')
+      await context.cluster.removeExecContainer(context.node ?? '')
     }
     return done(isCompose ? '' : `${name}\n`)
   },
@@ -176,7 +179,9 @@ function checkNames(
     throw new Unsupported('the load balancer runs in no container', { word: program })
   }
   const { name, service } = container
-  const word = names.find((each) => !(isCompose ? [service] : [name, idOf(name)]).includes(each))
+  const word = names.find(
+    (each) => !(isCompose ? [service] : [name, deriveContainerId(name)]).includes(each),
+  )
   if (word === undefined) return
   const what = isCompose ? `service is "${service}"` : `container is "${name}"`
   const declared = isCompose
@@ -191,7 +196,7 @@ function checkNames(
 
 function checkOptions(program: string, { verb, options, words }: Call, place: Place): void {
   const { follow, detach, tail, since, signal, format, filter, user, env } = options
-  if (follow) throw neverEnds(`${program} logs`)
+  if (follow) throw createFollowError(`${program} logs`)
   if (verb === 'up' && !detach) throw new Unsupported(`"${program} up" never ends without -d`)
   if (verb === 'inspect' && !format) throw new Unsupported(`"${program} inspect" needs --format`)
   if (verb === 'exec' && /^(ba|a)?sh$/.test(posix.basename(words.join(' '))) && place.lacksInput) {
@@ -212,12 +217,13 @@ function checkOptions(program: string, { verb, options, words }: Call, place: Pl
     throw new Unsupported(`"${program} ${verb}" does not support ${word}`, { word })
 }
 
-const idOf = (name: string): string => createHash('sha256').update(name).digest('hex').slice(0, 12)
+const deriveContainerId = (name: string): string =>
+  createHash('sha256').update(name).digest('hex').slice(0, 12)
 
 type Fields = Readonly<Record<string, string>>
 
-const fieldsOf = (name: string, isRunning: boolean): Fields => ({
-  ID: idOf(name),
+const buildTemplateFields = (name: string, isRunning: boolean): Fields => ({
+  ID: deriveContainerId(name),
   Names: name,
   State: isRunning ? 'running' : 'exited',
   Status: isRunning ? 'Up' : 'Exited',
@@ -225,7 +231,7 @@ const fieldsOf = (name: string, isRunning: boolean): Fields => ({
   'State.Status': isRunning ? 'running' : 'exited',
 })
 
-const fill = (format: string, fields: Fields): string =>
+const fillTemplate = (format: string, fields: Fields): string =>
   `${format
     .replace(/^table /, '')
     .replaceAll('\\t', '\t')
@@ -238,7 +244,8 @@ function list({ options: { all, quiet, filter, format } }: Call, fields?: Fields
   const template = quiet ? '{{.ID}}' : format?.at(-1)
   const header = template === undefined ? 'CONTAINER ID   STATUS   NAMES\n' : ''
   return done(
-    header + (isShown ? fill(template ?? '{{.ID}}   {{.Status}}   {{.Names}}', fields) : ''),
+    header +
+      (isShown ? fillTemplate(template ?? '{{.ID}}   {{.Status}}   {{.Names}}', fields) : ''),
   )
 }
 
@@ -246,14 +253,14 @@ function list({ options: { all, quiet, filter, format } }: Call, fields?: Fields
 async function exec({ options, words, isCompose }: Call, context: Context): Promise<Response> {
   const { env = [], user = [], folder = [], input, tty } = options
   const name = user.at(-1)?.replace(/^0$/, 'root') ?? 'root'
-  const session = await sessionOf(
+  const session = await buildSessionPrefix(
     context,
     name,
     tty ? 'force' : 'no',
     isCompose || input !== undefined,
   )
   const variables = env.map((each) =>
-    each.includes('=') ? quoted(each) : `\${${each}+"${each}=$${each}"}`,
+    each.includes('=') ? shellQuote(each) : `\${${each}+"${each}=$${each}"}`,
   )
   const needsTerminal = `[ -c /dev/stdin ] || { echo 'the input device is not a TTY' >&2; exit 1; }`
   const script = `${tty && input ? needsTerminal : ''}
@@ -263,20 +270,20 @@ exec ${session} "cd $(printf %q "$0") && exec env $(printf '%q ' ${variables.joi
 
 /** Imitates `docker cp`. Files belong to root in the container, and to the caller on the host. */
 async function copy({ words: [from = '', to = ''] }: Call, context: Context): Promise<Response> {
-  const session = await sessionOf(context, 'root', 'no', to.startsWith(':'))
+  const session = await buildSessionPrefix(context, 'root', 'no', to.startsWith(':'))
   const on = (word: string, script: (path: string) => string) =>
     word.startsWith(':')
-      ? `${session} ${quoted(script(`/${word.slice(1)}`))}`
+      ? `${session} ${shellQuote(script(`/${word.slice(1)}`))}`
       : `{ ${script(word)}; }`
-  const name = quoted(posix.basename(from.replace(/^:/, '')))
-  const pack = (path: string) => `tar -c -C ${quoted(posix.dirname(path))} ${name}`
+  const name = shellQuote(posix.basename(from.replace(/^:/, '')))
+  const pack = (path: string) => `tar -c -C ${shellQuote(posix.dirname(path))} ${name}`
   const unpack = (path: string) =>
-    `part=$(mktemp -d) && tar -xp --no-same-owner -C $part && cp -r --preserve=mode $part/${name} ${quoted(path)} && rm -rf $part`
+    `part=$(mktemp -d) && tar -xp --no-same-owner -C $part && cp -r --preserve=mode $part/${name} ${shellQuote(path)} && rm -rf $part`
   return {
     exec: ['bash', '-c', `set -o pipefail; ${on(from, pack)} | ${on(to, unpack)} || exit 1`],
   }
 }
 
 /** Builds a command prefix that runs its next argument as a script in the server's container. */
-const sessionOf = async (context: Context, user: string, tty: string, hasInput: boolean) =>
+const buildSessionPrefix = async (context: Context, user: string, tty: string, hasInput: boolean) =>
   `${SESSION} open ${await enterContainer(context)} ${user} ${tty} ${hasInput ? 'yes' : 'no'}`

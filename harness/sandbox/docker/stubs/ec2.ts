@@ -1,5 +1,10 @@
 import { createHash } from 'node:crypto'
-import { FIRST_REGION, nodesIn, regionOf, SECOND_REGION } from '../../../cluster/regions.ts'
+import {
+  FIRST_REGION,
+  getHostRegion,
+  listRegionNodes,
+  SECOND_REGION,
+} from '../../../cluster/regions.ts'
 import { BIN } from '../../../cluster/shell.ts'
 import { readAwsService } from '../../../cluster/stubs/aws.ts'
 import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
@@ -10,8 +15,8 @@ import {
   type Response,
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
-import { binFile, type Context, type Stub } from './context.ts'
-import { unitOf } from './units.ts'
+import { type Context, readBinFile, type Stub } from './context.ts'
+import { getHostUnit } from './units.ts'
 
 /** `stop-instances` is not supported: a sandbox host is either running or terminated. */
 const VERBS = [
@@ -32,19 +37,19 @@ const OPTIONS = {
   plain: '--no-cli-pager --no-paginate',
 }
 
-type Instance = ReturnType<typeof instanceOf>
+type Ec2Instance = ReturnType<typeof buildEc2Instance>
 
 const FILTERS = {
-  'tag:Name': ({ Tags }: Instance) => Tags[0]?.Value ?? '',
-  'instance-id': ({ InstanceId }: Instance) => InstanceId,
-  'instance-state-name': ({ State }: Instance) => State.Name,
+  'tag:Name': ({ Tags }: Ec2Instance) => Tags[0]?.Value ?? '',
+  'instance-id': ({ InstanceId }: Ec2Instance) => InstanceId,
+  'instance-state-name': ({ State }: Ec2Instance) => State.Name,
 }
 
 type Ec2Call = {
   readonly verb: (typeof VERBS)[number]
   readonly region: string
   readonly ids: readonly string[] | undefined
-  readonly filters: readonly ((instance: Instance) => boolean)[]
+  readonly filters: readonly ((instance: Ec2Instance) => boolean)[]
   readonly query: string
   readonly output: string
 }
@@ -60,7 +65,7 @@ export const aws: Stub<Ec2Call | undefined> = {
     if (call === undefined) throw new TypeError('bin/aws has passed on a call for the real CLI')
     return runEc2(call, context)
   },
-  files: () => [binFile('aws-output')],
+  files: () => [readBinFile('aws-output')],
 }
 
 /** Reads the arguments of `aws ec2`. @throws {Unsupported} */
@@ -68,7 +73,7 @@ function parseEc2(args: readonly string[], { site }: Place): Ec2Call {
   const { options, operands } = readOptions('aws ec2', repeatListOptions(args), OPTIONS)
   const verb = readVerb('aws ec2', operands.join(' '), VERBS)
   const regions = [FIRST_REGION.name, SECOND_REGION.name]
-  const known = [...site.hosts, ...nodesIn(SECOND_REGION, site)].map(idOf)
+  const known = [...site.hosts, ...listRegionNodes(SECOND_REGION, site)].map(deriveInstanceId)
   const word = options.ids?.find((id) => !known.includes(id))
   if (word !== undefined) {
     const lookUp = 'find it with "aws ec2 describe-instances --filters Name=tag:Name,Values=HOST"'
@@ -101,7 +106,7 @@ const repeatListOptions = (args: readonly string[]): readonly string[] =>
     return isFurther ? [option, arg] : [arg]
   })
 
-function readFilter(word: string): (instance: Instance) => boolean {
+function readFilter(word: string): (instance: Ec2Instance) => boolean {
   const [, name = '', values = ''] = /^Name=([^,]+),Values=(.*)$/.exec(word) ?? []
   if (!Object.hasOwn(FILTERS, name)) {
     const known = `Name=NAME,Values=VALUES with ${Object.keys(FILTERS).join(', ')}`
@@ -124,8 +129,8 @@ function readFilter(word: string): (instance: Instance) => boolean {
 async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
   const { cluster } = context
   const machine = cluster.need('machine')
-  const nodes = cluster.allNodes.filter((node) => regionOf(node).name === call.region)
-  const unknown = call.ids?.find((id) => !nodes.map(idOf).includes(id))
+  const nodes = cluster.allNodes.filter((node) => getHostRegion(node).name === call.region)
+  const unknown = call.ids?.find((id) => !nodes.map(deriveInstanceId).includes(id))
   if (unknown !== undefined) {
     return apiError('InvalidInstanceID.NotFound', `The instance ID '${unknown}' does not exist`)
   }
@@ -133,7 +138,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
     nodes.map(async (node) => {
       return {
         node,
-        instance: instanceOf(node, cluster.ip(node), await machine.exists(node)),
+        instance: buildEc2Instance(node, cluster.ip(node), await machine.exists(node)),
       }
     }),
   )
@@ -146,7 +151,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
   const print = (result: unknown): Response => ({
     exec: [`${BIN}/aws-output`, call.verb, JSON.stringify(result), call.query, call.output],
   })
-  const changesTo = (CurrentState: Instance['State']) =>
+  const changesTo = (CurrentState: Ec2Instance['State']) =>
     instances.map(({ InstanceId, State }) => ({ InstanceId, CurrentState, PreviousState: State }))
   if (gone.length > 0 && /^(start|reboot)/.test(call.verb)) {
     return apiError('IncorrectInstanceState', `The instance '${gone[0]?.InstanceId}' is terminated`)
@@ -174,7 +179,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
 }
 
 async function reboot(host: Context): Promise<void> {
-  const unit = await unitOf(host)
+  const unit = await getHostUnit(host)
   await unit.stop()
   await unit.resetFailed()
   if (unit.isEnabled && !unit.isMasked) await unit.start()
@@ -183,11 +188,11 @@ async function reboot(host: Context): Promise<void> {
 const RUNNING = { Code: 16, Name: 'running' }
 const TERMINATED = { Code: 48, Name: 'terminated' }
 
-const idOf = (node: string): string =>
+const deriveInstanceId = (node: string): string =>
   `i-${createHash('sha256').update(node).digest('hex').slice(0, 17)}`
 
-const instanceOf = (node: string, ip: string, isThere: boolean) => ({
-  InstanceId: idOf(node),
+const buildEc2Instance = (node: string, ip: string, isThere: boolean) => ({
+  InstanceId: deriveInstanceId(node),
   State: isThere ? RUNNING : TERMINATED,
   ...(isThere && { PrivateDnsName: node, PrivateIpAddress: ip }),
   Tags: [{ Key: 'Name', Value: node }],

@@ -3,7 +3,7 @@ import { done, NotOnNode, Unsupported } from '../../../cluster/stubs/stub.ts'
 import { timeInContainers } from '../../engine/engine.ts'
 import type { LogLine } from '../service.ts'
 import type { Context, Stub } from './context.ts'
-import { type LogRange, readUnit, type Unit, unitOf } from './units.ts'
+import { getHostUnit, type LogRange, readUnit, type Unit } from './units.ts'
 
 const OPTIONS = {
   unit: '-u --unit=',
@@ -30,7 +30,7 @@ export const journalctl: Stub<Call> = {
   names: ['journalctl'],
   parse(args, place) {
     const { options, operands } = readOptions('journalctl', args, OPTIONS)
-    if (options.follow) throw neverEnds('journalctl')
+    if (options.follow) throw createFollowError('journalctl')
     const [word] = operands
     if (word !== undefined) {
       throw new Unsupported(`"journalctl ${word}" is not supported; select a unit with -u`, {
@@ -49,20 +49,20 @@ export const journalctl: Stub<Call> = {
   },
   async run(call, context) {
     const texts = call.units.map(async (name) => {
-      const unit = await unitOf(context, name)
+      const unit = await getHostUnit(context, name)
       const log = await unit.journal(call)
       const lines = call.isReversed ? log.toReversed() : log
-      return call.format === 'cat' ? plainLog(lines) : formatJournal(lines, unit, context)
+      return call.format === 'cat' ? formatPlainLog(lines) : formatJournal(lines, unit, context)
     })
     const text = (await Promise.all(texts)).join('')
     return done(text || (call.isQuiet ? '' : '-- No entries --\n'))
   },
 }
 
-export const neverEnds = (program: string): Unsupported =>
+export const createFollowError = (program: string): Unsupported =>
   new Unsupported(`"${program} -f" never ends, and no person is there to stop it`, { word: '-f' })
 
-export const plainLog = (lines: readonly LogLine[]): string =>
+export const formatPlainLog = (lines: readonly LogLine[]): string =>
   lines.map(({ text }) => `${text}\n`).join('')
 
 /** Formats lines as journalctl does: `Oct 02 14:00:05 vault-1 vault[1]: text`. */
@@ -72,9 +72,9 @@ export function formatJournal(
   { node }: Context,
 ): string {
   const host = node?.split('.')[0] ?? 'lb'
-  const formatted = lines.map(({ at, text, isOfSystemd }) => {
+  const formatted = lines.map(({ at, text, isFromSystemd }) => {
     const [, day, month, , time] = at.toUTCString().split(' ')
-    return `${month} ${day} ${time} ${host} ${isOfSystemd ? 'systemd' : name}[1]: ${text}\n`
+    return `${month} ${day} ${time} ${host} ${isFromSystemd ? 'systemd' : name}[1]: ${text}\n`
   })
   return formatted.join('')
 }

@@ -1,10 +1,10 @@
 import { dirname } from 'node:path/posix'
 import { SERVICE_UID } from '../../../cluster/disks.ts'
-import { sshHostsOf } from '../../../cluster/host-names.ts'
+import { mapSshHosts } from '../../../cluster/host-names.ts'
 import { BIN, HostUnreachable, type Login, loginAsRoot, PATH } from '../../../cluster/shell.ts'
 import { type File, HOME } from '../../../lib/files.ts'
-import { quoted } from '../../../lib/quoted.ts'
-import { nodeAddressOf } from '../../../project/network.ts'
+import { shellQuote } from '../../../lib/quoted.ts'
+import { formatNodeAddress } from '../../../project/network.ts'
 import type { SiteNames } from '../../../verdict/record/plan.ts'
 import type { Container } from '../../engine/containers.ts'
 import type { Context } from './context.ts'
@@ -25,7 +25,7 @@ export async function logIn(
   user = cluster.names.login,
 ): Promise<Login> {
   const { names } = cluster
-  const host = sshHostsOf(names).get(name) ?? ''
+  const host = mapSshHosts(names).get(name) ?? ''
   if (!cluster.data.namespaces.some((each) => each.name === host)) {
     throw new HostUnreachable(`ssh: Could not resolve hostname ${name}: Name or service not known`)
   }
@@ -34,11 +34,15 @@ export async function logIn(
   const isNode = cluster.allNodes.includes(host)
   if (await cluster.isPartitioned(host)) throw refuse('Connection timed out')
   if (isNode && !(await cluster.need('machine').exists(host))) throw refuse('No route to host')
-  const container = await (isNode ? cluster.shellOn(host) : cluster.tools(host))
+  const container = await (isNode ? cluster.provideNodeShell(host) : cluster.tools(host))
   const prepare = async () => {
     await install(container, host)
-    await container.put([environmentFile(names, isNode)])
-    const script = [usersOf(names, isNode), backupFolderOf(names), `${START_SESSIONS} ${host}`]
+    await container.put([buildEnvironmentFile(names, isNode)])
+    const script = [
+      buildUsersScript(names, isNode),
+      buildBackupFolderScript(names),
+      `${START_SESSIONS} ${host}`,
+    ]
     await container.script(script.join('\n'), 60_000)
   }
   await prepareOnce(state, container, prepare)
@@ -59,12 +63,12 @@ export async function enterContainer({
 }: Context): Promise<string> {
   const { names } = cluster
   const name = `${node}-inside`
-  const container = await cluster.insideOf(node)
+  const container = await cluster.provideExecContainer(node)
   const prepare = async () => {
     await install(container, node)
-    await container.put([environmentFile(names, true)])
+    await container.put([buildEnvironmentFile(names, true)])
     // `docker exec -u` works for a user without a login shell, but `session` needs one.
-    const users = usersOf({ ...names, login: names.user }, true)
+    const users = buildUsersScript({ ...names, login: names.user }, true)
     await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
   }
   await prepareOnce(state, container, prepare)
@@ -87,13 +91,13 @@ const preparations = () => new Map<string, Promise<void>>()
 function loginAs(login: string, { user }: SiteNames, container: Container): Login {
   const home = `/home/${login}`
   const owner = login === user ? SERVICE_UID : LOGIN_UID
-  const foldersOf = (path: string): readonly string[] =>
-    path.startsWith(`${home}/`) ? [...foldersOf(dirname(path)), dirname(path)] : []
+  const listParentFolders = (path: string): readonly string[] =>
+    path.startsWith(`${home}/`) ? [...listParentFolders(dirname(path)), dirname(path)] : []
   const put = (files: readonly File[]) => {
     const own = files.map((file) => {
       return { ...file, owner, path: file.path.replace(new RegExp(`^${HOME}/`), `${home}/`) }
     })
-    const folders = new Set(own.flatMap(({ path }) => foldersOf(path)))
+    const folders = new Set(own.flatMap(({ path }) => listParentFolders(path)))
     return container.put(
       own,
       [...folders].map((path) => ({ path, owner })),
@@ -102,10 +106,10 @@ function loginAs(login: string, { user }: SiteNames, container: Container): Logi
   return { shell: container, enter: [SESSION, 'enter', login], put }
 }
 
-function environmentFile(site: SiteNames, isNode: boolean): File {
+function buildEnvironmentFile(site: SiteNames, isNode: boolean): File {
   const { environment, paths, tls } = site
   const nodeVariables = environment ?? {
-    VAULT_ADDR: nodeAddressOf('127.0.0.1', site),
+    VAULT_ADDR: formatNodeAddress('127.0.0.1', site),
     ...(tls && { VAULT_CACERT: paths.ca }),
   }
   const variables = Object.entries({ PATH, ...(isNode && nodeVariables) })
@@ -116,7 +120,7 @@ function environmentFile(site: SiteNames, isNode: boolean): File {
 }
 
 /** Builds a script that adds a login user as in cloud images, and the packages' service user. */
-function usersOf({ user, login }: SiteNames, isNode: boolean): string {
+function buildUsersScript({ user, login }: SiteNames, isNode: boolean): string {
   const add = (name: string, id: number, options: string) =>
     `id ${name} > /dev/null 2>&1 || { groupadd -f -g ${id} ${name} && useradd -u ${id} -g ${name} ${options} ${name}; }`
   return `set -e
@@ -126,10 +130,10 @@ echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
 }
 
 /** Builds a script that creates the site's backup folder, if the host lacks it. */
-const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
+const buildBackupFolderScript = ({ backupFolder, login }: SiteNames): string =>
   backupFolder === undefined
     ? ''
-    : `[ -d ${quoted(backupFolder)} ] || install -d -o ${login} ${quoted(backupFolder)}`
+    : `[ -d ${shellQuote(backupFolder)} ] || install -d -o ${login} ${shellQuote(backupFolder)}`
 
 /** Removes the default route to confine the host to the stack, and starts the session server. */
 const START_SESSIONS = `ip route del default 2> /dev/null || true

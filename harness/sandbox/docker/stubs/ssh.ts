@@ -1,8 +1,8 @@
-import { sshHostsOf } from '../../../cluster/host-names.ts'
+import { mapSshHosts } from '../../../cluster/host-names.ts'
 import { HostUnreachable } from '../../../cluster/shell.ts'
 import { type Arguments, readOptions } from '../../../cluster/stubs/options.ts'
 import { failed, type Place, Unsupported } from '../../../cluster/stubs/stub.ts'
-import { binFile, type Stub } from './context.ts'
+import { readBinFile, type Stub } from './context.ts'
 import { logIn, SESSION } from './login.ts'
 
 type Session = {
@@ -84,10 +84,15 @@ export const ssh: Stub<Session> = {
       throw error
     }
     const { names } = context.cluster
-    const session = [sshHostsOf(names).get(host) ?? host, names.login, tty, hasInput ? 'yes' : 'no']
+    const session = [
+      mapSshHosts(names).get(host) ?? host,
+      names.login,
+      tty,
+      hasInput ? 'yes' : 'no',
+    ]
     return { exec: [SESSION, 'open', ...session, ...(script === '' ? [] : [script])] }
   },
-  files: () => [binFile('session')],
+  files: () => [readBinFile('session')],
 }
 
 /** `scp` and `rsync` are the real programs, and call `ssh`. Their hosts are checked before the run. */
@@ -147,7 +152,7 @@ function checkConnection(
 function checkDestination(destination: string, place: Place): string {
   const [, user, host = ''] = /^(?:(.*)@)?(.*)$/s.exec(destination) ?? []
   const { site, isVariable } = place
-  if (!isVariable(host) && !sshHostsOf(site).has(host)) {
+  if (!isVariable(host) && !mapSshHosts(site).has(host)) {
     const known = [...site.hosts, site.balancerHost].join(', ')
     throw new Unsupported(`the project has no host ${host}, only ${known}`, {
       word: host,

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { quoted } from '../../../lib/quoted.ts'
+import { shellQuote } from '../../../lib/quoted.ts'
 import { Clock } from '../../../lib/time.ts'
 import { WrongInput } from '../../../lib/wrong-input.ts'
 import { type Operator, openOperator } from '../../../runbook/operator.ts'
@@ -67,7 +67,7 @@ type Row = readonly [command: string, exitCode: number, output?: string | RegExp
 /** Runs the commands in order on a host. An expected string must equal the whole output. */
 async function expectOn(host: string, rows: readonly Row[]): Promise<void> {
   const lines = rows.map(([command]) => {
-    const line = host === 'operator' ? command : `ssh -n ${host} ${quoted(command)}`
+    const line = host === 'operator' ? command : `ssh -n ${host} ${shellQuote(command)}`
     return `{ ${line}; } > /tmp/out 2>&1 && status=0 || status=$?; tail -c 300 /tmp/out; echo "<$status>"`
   })
   const seen = [...(await runBlock(lines.join('\n'))).matchAll(/(.*?)<(\d+)>/gs)]

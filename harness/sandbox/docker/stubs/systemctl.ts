@@ -9,7 +9,7 @@ import {
 } from '../../../cluster/stubs/stub.ts'
 import type { Context, Stub } from './context.ts'
 import { formatJournal } from './journalctl.ts'
-import { readSignal, readUnit, type Unit, unitOf } from './units.ts'
+import { getHostUnit, readSignal, readUnit, type Unit } from './units.ts'
 
 const OPTIONS = {
   quiet: '-q --quiet',
@@ -58,7 +58,7 @@ export const systemctl: Stub<Call> = {
     return parse(name, [readVerb(`service ${unit}`, verb, verbs), unit, ...rest], place)
   },
   async run(call, context) {
-    const units = await Promise.all(call.units.map((name) => unitOf(context, name)))
+    const units = await Promise.all(call.units.map((name) => getHostUnit(context, name)))
     const { verb } = call
     if (verb in QUERIES) return query(QUERIES[verb as keyof typeof QUERIES], units, call, context)
     if (context.uid !== 0) {
@@ -116,11 +116,11 @@ function readMemoryMax(word: string): MemoryMax {
 type Change = (unit: Unit, call: Call) => Promise<unknown>
 
 const isActive = async (unit: Unit): Promise<boolean> => (await unit.status()).state === 'active'
-const masked = (verb: string, { name }: Unit): string =>
+const describeMasked = (verb: string, { name }: Unit): string =>
   `Failed to ${verb} ${name}.service: Unit ${name}.service is masked.`
 
 const start: Change = async (unit, { has }) => {
-  if (unit.isMasked) return masked('start', unit)
+  if (unit.isMasked) return describeMasked('start', unit)
   if (await isActive(unit)) return undefined
   const isStarted = await unit.start()
   if (has('noBlock') || (isStarted && (await unit.becomesReady()))) return undefined
@@ -136,7 +136,7 @@ followed by "systemctl start ${id}" again.`
 }
 
 const restart: Change = async (unit, call) => {
-  if (unit.isMasked) return masked('restart', unit)
+  if (unit.isMasked) return describeMasked('restart', unit)
   await unit.stop()
   return start(unit, call)
 }
@@ -156,7 +156,7 @@ const CHANGES = {
   'try-reload-or-restart': async (unit, call) => (await isActive(unit)) && reload(unit, call),
   kill: (unit, { signal }) => unit.kill(signal),
   async enable(unit, call) {
-    if (unit.isMasked) return masked('enable', unit)
+    if (unit.isMasked) return describeMasked('enable', unit)
     unit.isEnabled = true
     return call.has('now') && start(unit, call)
   },
@@ -232,7 +232,7 @@ async function query(
 ): Promise<Response> {
   const seen = await Promise.all(
     units.map(async (unit) => {
-      const properties = await propertiesOf(unit)
+      const properties = await readUnitProperties(unit)
       const journal = async () =>
         formatJournal(await unit.journal({ tail: call.lines }), unit, context)
       return { properties, text: await text(properties, call, journal) }
@@ -243,7 +243,7 @@ async function query(
   return done(output, exitCode(seen.map(({ properties }) => properties)))
 }
 
-async function propertiesOf(unit: Unit): Promise<Properties> {
+async function readUnitProperties(unit: Unit): Promise<Properties> {
   const { state, result } = await unit.status()
   return {
     Id: `${unit.name}.service`,

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import { nodesIn, regionOf, SECOND_REGION } from '../../../cluster/regions.ts'
+import { getHostRegion, listRegionNodes, SECOND_REGION } from '../../../cluster/regions.ts'
 import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import {
   done,
@@ -79,14 +79,16 @@ export const terraform: Stub<Call> = {
     }
     const file = verb === 'apply' ? operands[0] : options.out?.at(-1)
     const asks = /^(apply|destroy)$/.test(verb) && file === undefined && !options.approve
-    if (asks && place.lacksInput) throw asksForYes(`${program} ${verb}`)
+    if (asks && place.lacksInput) throw createApprovalError(`${program} ${verb}`)
     const nodes = (addresses?: readonly string[]) =>
-      addresses?.flatMap((each) => nodesAt(each, place))
+      addresses?.flatMap((each) => resolveTargetOption(each, place))
     return {
       verb,
       folder: global.options.folder?.at(-1) ?? '.',
-      targets: isTaint ? operands.map((each) => nodeAt(each, place)) : nodes(options.target),
-      replaced: options.replace?.map((each) => nodeAt(each, place)) ?? [],
+      targets: isTaint
+        ? operands.map((each) => resolveResource(each, place))
+        : nodes(options.target),
+      replaced: options.replace?.map((each) => resolveResource(each, place)) ?? [],
       destroys: verb === 'destroy' || 'destroy' in options,
       file,
       asks,
@@ -104,7 +106,7 @@ export const terraform: Stub<Call> = {
         return done('Success! The configuration is valid.\n')
       case 'state': {
         const { names, nodes } = context.cluster
-        return done(nodes.map((node) => `${addressOf(node, names)}\n`).join(''))
+        return done(nodes.map((node) => `${formatResourceAddress(node, names)}\n`).join(''))
       }
       case 'taint':
       case 'untaint':
@@ -115,23 +117,23 @@ export const terraform: Stub<Call> = {
   },
 }
 
-const asksForYes = (command: string): Unsupported =>
+const createApprovalError = (command: string): Unsupported =>
   new Unsupported(`"${command}" asks for a "yes"; it needs -auto-approve or a saved plan`, {
     word: command,
   })
 
-const allNodes = (site: SiteNames) => [...site.hosts, ...nodesIn(SECOND_REGION, site)]
+const allNodes = (site: SiteNames) => [...site.hosts, ...listRegionNodes(SECOND_REGION, site)]
 
-const addressOf = (node: string, site: SiteNames): string =>
+const formatResourceAddress = (node: string, site: SiteNames): string =>
   site.terraformAddress
     .replace('{host}', node)
     .replace('{index}', String(allNodes(site).indexOf(node)))
 
 /** Returns the node with this resource address. @throws {Unsupported} if there is none */
-function nodeAt(address: string, { site }: Place): string {
-  const node = allNodes(site).find((each) => addressOf(each, site) === address)
+function resolveResource(address: string, { site }: Place): string {
+  const node = allNodes(site).find((each) => formatResourceAddress(each, site) === address)
   if (node !== undefined) return node
-  const known = site.hosts.map((each) => addressOf(each, site)).join(', ')
+  const known = site.hosts.map((each) => formatResourceAddress(each, site)).join(', ')
   const host = site.hosts.find((each) => address.includes(each))
   const pattern =
     host === undefined ? address.replace(/\[\d\]/, '[{index}]') : address.replace(host, '{host}')
@@ -143,15 +145,15 @@ function nodeAt(address: string, { site }: Place): string {
 }
 
 /** Returns the nodes that a `-target` selects: one instance, or a whole resource or module. */
-function nodesAt(address: string, place: Place): readonly string[] {
+function resolveTargetOption(address: string, place: Place): readonly string[] {
   const { terraformAddress, hosts } = place.site
   const isWhole = ['.', '['].some((next) => terraformAddress.startsWith(address + next))
-  return isWhole ? hosts : [nodeAt(address, place)]
+  return isWhole ? hosts : [resolveResource(address, place)]
 }
 
 async function taint({ verb, targets }: Call, { cluster, state }: Context): Promise<Response> {
   const [node = ''] = targets ?? []
-  const address = addressOf(node, cluster.names)
+  const address = formatResourceAddress(node, cluster.names)
   const { tainted } = state(terraformState)
   if (verb === 'taint') tainted.add(node)
   else if (!tainted.delete(node)) return failed('Error: Resource instance is not tainted', 1)
@@ -169,7 +171,7 @@ async function planAndApply(call: Call, context: Context): Promise<Response> {
   const nodes = [...new Set([...plan.create, ...plan.destroy])]
   for (const node of nodes) {
     if (!(await cluster.isPartitioned(node))) continue
-    return failed(`Error: the API of EC2 in ${regionOf(node).name} does not respond`, 1)
+    return failed(`Error: the API of EC2 in ${getHostRegion(node).name} does not respond`, 1)
   }
   const text = isSaved ? '' : describePlan(plan, call, cluster.names)
   if (call.verb === 'plan') {
@@ -177,7 +179,7 @@ async function planAndApply(call: Call, context: Context): Promise<Response> {
     return done(text, call.hasDetailedExitCode && nodes.length > 0 ? 2 : 0)
   }
   if (call.asks && nodes.length > 0) {
-    if (input.length === 0) throw asksForYes(`terraform ${call.verb}`)
+    if (input.length === 0) throw createApprovalError(`terraform ${call.verb}`)
     if (String(input).trim() !== 'yes') return done(`${text}Apply cancelled.\n`, 1)
   }
   await apply(plan, context)
@@ -202,9 +204,11 @@ async function loadPlan(path: string, { shell }: Context): Promise<Plan | undefi
 async function makePlan(call: Call, { cluster, state }: Context): Promise<Plan> {
   const { serial, tainted } = state(terraformState)
   const replaced = [...call.replaced, ...tainted]
-  const isWest = replaced.some((node) => regionOf(node).name === SECOND_REGION.name)
+  const isWest = replaced.some((node) => getHostRegion(node).name === SECOND_REGION.name)
   const scope = [
-    ...new Set(call.targets ?? (isWest ? nodesIn(SECOND_REGION, cluster.names) : cluster.nodes)),
+    ...new Set(
+      call.targets ?? (isWest ? listRegionNodes(SECOND_REGION, cluster.names) : cluster.nodes),
+    ),
   ]
   const missing = scope.find((node) => !cluster.allNodes.includes(node))
   if (missing !== undefined) throw new Unsupported(`this cluster has no host ${missing}`)
@@ -219,7 +223,7 @@ function describePlan({ create, destroy }: Plan, { hasColor }: Call, site: SiteN
   const changes = [...new Set([...create, ...destroy])].map((node) => {
     const onlyCreated = destroy.includes(node) ? 'replaced, as requested' : 'created'
     const what = create.includes(node) ? onlyCreated : 'destroyed'
-    return `  # ${addressOf(node, site)} will be ${what}\n`
+    return `  # ${formatResourceAddress(node, site)} will be ${what}\n`
   })
   if (changes.length === 0) return 'No changes. Your infrastructure matches the configuration.\n'
   // Terraform prints colours even into a pipe.

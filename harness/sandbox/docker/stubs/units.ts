@@ -81,20 +81,22 @@ export function readSignal(word: string): string {
 const knownUnits = () => new Map<string, Unit>()
 
 /** Returns a unit of the caller's host, by default its main unit. @param name from {@link readUnit} */
-export async function unitOf(context: Context, name?: string): Promise<Unit> {
+export async function getHostUnit(context: Context, name?: string): Promise<Unit> {
   const { cluster, balancer, state } = context
-  const main = mainServiceOf(context)
+  const main = findMainService(context)
   const [mainName, program] = balancer ? [BALANCER_UNIT, HAPROXY] : [cluster.names.unit, SERVER]
   const wanted = name ?? mainName
   const key = `${main ? (await main.raw.inspect()).Id : 'operator'} ${wanted}`
   const unit =
     state(knownUnits).get(key) ??
-    (main && wanted === mainName ? processUnit(wanted, main, program) : plainUnit(wanted))
+    (main && wanted === mainName
+      ? createProcessUnit(wanted, main, program)
+      : createPlainUnit(wanted))
   state(knownUnits).set(key, unit)
   return unit
 }
 
-function mainServiceOf({ cluster, node, balancer }: Context): Service | undefined {
+function findMainService({ cluster, node, balancer }: Context): Service | undefined {
   if (node !== undefined) return cluster.server(node)
   if (balancer === undefined) return undefined
   const { name } = cluster.container(balancer)
@@ -120,7 +122,7 @@ const HAPROXY: Program = {
   },
 }
 
-function processUnit(name: string, container: Service, program: Program): Unit {
+function createProcessUnit(name: string, container: Service, program: Program): Unit {
   return {
     name,
     isEnabled: true,
@@ -172,7 +174,7 @@ async function readLog(container: Container, { tail, since = 0 }: LogRange) {
 }
 
 /** Creates a unit of `site.other-units`. It has no process, only a state, and starts out active. */
-function plainUnit(name: string): Unit {
+function createPlainUnit(name: string): Unit {
   let state: ActiveState = 'active'
   let memoryMax: number | undefined
   const become = async (next: ActiveState) => {

@@ -5,21 +5,21 @@ import type { AwsError, Blockage } from '../../../cluster/capabilities.ts'
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import { probeAws } from '../../../cluster/probe-aws.ts'
 import type { Shell } from '../../../cluster/shell.ts'
-import { networkOf } from './firewall.ts'
+import { openNetworkShell } from './firewall.ts'
 import type { Installation } from './installation.ts'
 
 /**
  * Builds the capability that breaks the link to LocalStack with firewall rules. A node's rules are
  * on its worker host, so they affect every pod there, including the node's next one.
  */
-export const awsLinkOf = (cluster: Installation): Capabilities['awsLink'] => ({
+export const buildKubernetesAwsLink = (cluster: Installation): Capabilities['awsLink'] => ({
   async prepare(host) {
-    await machineOf(cluster, host)
+    await findRuleHost(cluster, host)
   },
   async block(host, how, id) {
     const chain = host === 'operator' ? 'OUTPUT' : 'FORWARD'
-    const rule = `${chain} ${await matchOf(cluster, id, host)} ${BLOCKS[how]}`
-    await (await machineOf(cluster, host)).script(`iptables -w -I ${rule}`)
+    const rule = `${chain} ${await buildRuleMatch(cluster, id, host)} ${BLOCKS[how]}`
+    await (await findRuleHost(cluster, host)).script(`iptables -w -I ${rule}`)
   },
   unblock: (host, _, id) => cleanUp(cluster, host, deleteRules('filter', id, host)),
   async failWith(hosts, error, id) {
@@ -27,12 +27,12 @@ export const awsLinkOf = (cluster: Installation): Capabilities['awsLink'] => ({
     for (const host of hosts) await redirect(cluster, host, error, id)
   },
   async endFailure(hosts, id) {
-    const stopServer = `[ ! -e ${pidFileOf(id)} ] || { kill $(cat ${pidFileOf(id)}); rm ${pidFileOf(id)}; }`
+    const stopServer = `[ ! -e ${getPidFile(id)} ] || { kill $(cat ${getPidFile(id)}); rm ${getPidFile(id)}; }`
     for (const host of hosts) {
       await cleanUp(cluster, host, `${deleteRules('nat', id, host)} && ${stopServer}`)
     }
   },
-  probe: async (host) => probeAws(await networkOf(cluster, host), await awsIpOf(cluster)),
+  probe: async (host) => probeAws(await openNetworkShell(cluster, host), await findAwsIp(cluster)),
 })
 
 const BLOCKS: Readonly<Record<Blockage, string>> = {
@@ -42,23 +42,23 @@ const BLOCKS: Readonly<Record<Blockage, string>> = {
 }
 
 /** Returns the container that holds a host's firewall rules. */
-const machineOf = async (cluster: Installation, host: string): Promise<Shell> =>
-  host === 'operator' ? cluster.operator() : cluster.kubernetes.host(await cluster.workerOf(host))
+const findRuleHost = async (cluster: Installation, host: string): Promise<Shell> =>
+  host === 'operator' ? cluster.operator() : cluster.kubernetes.host(await cluster.findWorker(host))
 
-async function awsIpOf({ kubernetes, data }: Installation): Promise<string> {
+async function findAwsIp({ kubernetes, data }: Installation): Promise<string> {
   const { NetworkSettings } = await kubernetes.host('aws').raw.inspect()
   return NetworkSettings.Networks[data.network]?.IPAddress ?? ''
 }
 
-const tagOf = (id: number, host: string): string => `drill-${id}-${host}`
+const formatRuleTag = (id: number, host: string): string => `drill-${id}-${host}`
 
 /** Builds an iptables match for packets to LocalStack, tagged so that `deleteRules` finds it. */
-const matchOf = async (cluster: Installation, id: number, host: string): Promise<string> =>
-  `-m comment --comment ${tagOf(id, host)} -d ${await awsIpOf(cluster)} -p tcp --dport ${AWS_PORT}`
+const buildRuleMatch = async (cluster: Installation, id: number, host: string): Promise<string> =>
+  `-m comment --comment ${formatRuleTag(id, host)} -d ${await findAwsIp(cluster)} -p tcp --dport ${AWS_PORT}`
 
 /** Deletes a fault's rules one by one, because iptables-restore would race with kube-proxy. */
 const deleteRules = (table: string, id: number, host: string): string =>
-  `iptables-save -t ${table} | sed -n '/${tagOf(id, host)}\\b/s/^-A/-D/p' | xargs -rL1 iptables -w -t ${table}`
+  `iptables-save -t ${table} | sed -n '/${formatRuleTag(id, host)}\\b/s/^-A/-D/p' | xargs -rL1 iptables -w -t ${table}`
 
 /** Runs a clean-up script for a host. For a node, runs it on all workers: the pod may have moved. */
 async function cleanUp(cluster: Installation, host: string, script: string): Promise<void> {
@@ -70,19 +70,19 @@ async function cleanUp(cluster: Installation, host: string, script: string): Pro
   await Promise.all(done)
 }
 
-const pidFileOf = (id: number): string => `/run/aws-error-${id}.pid`
+const getPidFile = (id: number): string => `/run/aws-error-${id}.pid`
 
 /** Redirects a host's AWS calls to a server that always responds with the error. */
 async function redirect(cluster: Installation, host: string, error: AwsError, id: number) {
-  const machine = await machineOf(cluster, host)
+  const machine = await findRuleHost(cluster, host)
   const port = 20_000 + id
   const path = '/opt/drill/aws-error.py'
   await machine.put([{ path, content: readFileSync(join(import.meta.dirname, 'aws-error.py')) }])
-  const start = `python3 ${path} ${port} ${error.status} ${error.type} ${pidFileOf(id)}`
+  const start = `python3 ${path} ${port} ${error.status} ${error.type} ${getPidFile(id)}`
   const chain = host === 'operator' ? 'OUTPUT' : 'PREROUTING'
-  const rule = `${chain} ${await matchOf(cluster, id, host)} -j REDIRECT --to-port ${port}`
+  const rule = `${chain} ${await buildRuleMatch(cluster, id, host)} -j REDIRECT --to-port ${port}`
   await machine.script(
-    `{ [ -e ${pidFileOf(id)} ] || ${start} > /dev/null 2>&1; } && iptables -w -t nat -I ${rule}`,
+    `{ [ -e ${getPidFile(id)} ] || ${start} > /dev/null 2>&1; } && iptables -w -t nat -I ${rule}`,
   )
   // A server keeps its connection to the KMS open, and NAT applies only to new ones.
   if (host !== 'operator') await machine.script(`conntrack -D -p tcp --dport ${AWS_PORT} || true`)

@@ -1,16 +1,16 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
-import { partitionsBy } from '../../../cluster/iptables.ts'
-import { applicationsOf } from '../../docker/pod.ts'
-import { transitOf } from '../../docker/transit.ts'
+import { createIptablesPartitions } from '../../../cluster/iptables.ts'
+import { buildApplicationsCapability } from '../../docker/pod.ts'
+import { buildTransitCapability } from '../../docker/transit.ts'
 import { createContainer } from '../../engine/containers.ts'
-import { labelsOf } from '../../engine/sweep.ts'
-import { namespaceOf, workloadsOf } from '../workloads.ts'
-import { awsLinkOf } from './aws-link.ts'
-import { firewallOf } from './firewall.ts'
+import { buildRunLabels } from '../../engine/sweep.ts'
+import { buildNamespaceCapability, buildWorkloadsCapability } from '../workloads.ts'
+import { buildKubernetesAwsLink } from './aws-link.ts'
+import { buildFirewallCapability } from './firewall.ts'
 import type { Installation } from './installation.ts'
-import { machineOf, processOf } from './processes.ts'
-import { rebuildOf } from './rebuild.ts'
-import { releaseOf } from './release.ts'
+import { buildMachineCapability, buildProcessCapability } from './processes.ts'
+import { buildRebuildCapability } from './rebuild.ts'
+import { buildReleaseCapability } from './release.ts'
 
 type Offered = Pick<
   Capabilities,
@@ -31,36 +31,38 @@ type Offered = Pick<
 > &
   Partial<Pick<Capabilities, 'transit'>>
 
-export const capabilitiesOf = (cluster: Installation): Offered => ({
-  process: processOf(cluster),
-  machine: machineOf(cluster),
-  firewall: firewallOf(cluster),
-  partitions: partitionsBy(firewallOf(cluster), cluster.names),
-  awsLink: awsLinkOf(cluster),
-  load: loadOf(cluster),
+export const buildKubernetesCapabilities = (cluster: Installation): Offered => ({
+  process: buildProcessCapability(cluster),
+  machine: buildMachineCapability(cluster),
+  firewall: buildFirewallCapability(cluster),
+  partitions: createIptablesPartitions(buildFirewallCapability(cluster), cluster.names),
+  awsLink: buildKubernetesAwsLink(cluster),
+  load: buildLoadCapability(cluster),
   // Applications run outside of Kubernetes, so they survive its loss.
-  applications: applicationsOf(cluster, {
+  applications: buildApplicationsCapability(cluster, {
     url: cluster.data.address,
     balancerIps: [cluster.data.addresses.control],
   }),
-  power: powerOf(cluster),
-  pods: podsOf(cluster),
-  drain: drainOf(cluster),
-  namespace: namespaceOf(cluster),
-  rebuild: rebuildOf(cluster),
-  workloads: workloadsOf(cluster),
-  ...unsealingServerOf(cluster),
-  release: releaseOf(cluster),
+  power: buildPowerCapability(cluster),
+  pods: buildPodsCapability(cluster),
+  drain: buildDrainCapability(cluster),
+  namespace: buildNamespaceCapability(cluster),
+  rebuild: buildRebuildCapability(cluster),
+  workloads: buildWorkloadsCapability(cluster),
+  ...buildOptionalTransit(cluster),
+  release: buildReleaseCapability(cluster),
 })
 
 /** Builds the `transit` capability. Pods always have the initial seal token: see `installVault`. */
-function unsealingServerOf(cluster: Installation): Pick<Offered, 'transit'> {
+function buildOptionalTransit(cluster: Installation): Pick<Offered, 'transit'> {
   const { transit } = cluster.data
-  return transit ? { transit: transitOf(cluster, transit, async () => transit.token) } : {}
+  return transit
+    ? { transit: buildTransitCapability(cluster, transit, async () => transit.token) }
+    : {}
 }
 
 /** Builds the `load` capability. Like the other clients, k6 runs outside of Kubernetes. */
-function loadOf(cluster: Installation): Offered['load'] {
+function buildLoadCapability(cluster: Installation): Offered['load'] {
   const { run, network, addresses, address, endpoints } = cluster.data
   const { name } = cluster.kubernetes.host('k6')
   const { protocol, port } = new URL(address)
@@ -71,26 +73,26 @@ function loadOf(cluster: Installation): Offered['load'] {
       createContainer(cluster.docker, {
         ...spec,
         name,
-        labels: labelsOf(run),
+        labels: buildRunLabels(run),
         network: { name: network },
       }),
   }
 }
 
-const powerOf = (cluster: Installation): Offered['power'] => ({
-  machineOf: (node) => cluster.workerOf(node),
+const buildPowerCapability = (cluster: Installation): Offered['power'] => ({
+  findMachine: (node) => cluster.findWorker(node),
   isOn: async (machine) => (await cluster.kubernetes.host(machine).state())?.running === true,
   turnOff: (machine) => cluster.kubernetes.host(machine).kill('SIGKILL'),
   turnOn: (machine) => cluster.kubernetes.host(machine).start(),
 })
 
-const podsOf = (cluster: Installation): Offered['pods'] => ({
-  idOf: async (node) => (await cluster.pod(node))?.metadata.uid,
+const buildPodsCapability = (cluster: Installation): Offered['pods'] => ({
+  findPodUid: async (node) => (await cluster.pod(node))?.metadata.uid,
   delete: (node) => cluster.forceDelete(`pods/${node}`),
 })
 
-const drainOf = (cluster: Installation): Offered['drain'] => ({
-  async placementOf(node) {
+const buildDrainCapability = (cluster: Installation): Offered['drain'] => ({
+  async getPlacement(node) {
     const pod = await cluster.pod(node)
     const graceSeconds = pod?.spec.terminationGracePeriodSeconds ?? 30
     return { machine: pod?.spec.nodeName, pod: pod?.metadata.uid, graceSeconds }

@@ -7,7 +7,7 @@ const LINE = /^\S+?_([^_/]+)_([^_/]+)\/\S+:(\S+) stderr F (.*)$/gm
  * Reads the server logs that worker.sh has kept of deleted pods, by node. They are the only
  * evidence of a restore inside such a pod. Skips hosts that are off, and audit logs on stdout.
  */
-export async function logsOfDeletedPods(
+export async function readDeletedPodLogs(
   cluster: Installation,
 ): Promise<ReadonlyMap<string, string>> {
   const { kubernetes, namespace, nodes } = cluster
@@ -27,7 +27,7 @@ export async function logsOfDeletedPods(
     .map(([, node, uid, time = '', text]) => ({ node, uid, at: Date.parse(time), text }))
     .filter(({ uid }) => !pods.some((pod) => pod?.metadata.uid === uid))
     .sort((a, b) => a.at - b.at)
-  const logOf = (node: string) =>
+  const joinLog = (node: string) =>
     lines.flatMap((line) => (line.node === node ? `${line.text}\n` : [])).join('')
-  return new Map(nodes.map((node) => [node, logOf(node)]))
+  return new Map(nodes.map((node) => [node, joinLog(node)]))
 }

@@ -4,11 +4,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
 import { type Container, createContainer } from '../../engine/containers.ts'
 import { connectEngine } from '../../engine/engine.ts'
-import { labelsOf, removeRun } from '../../engine/sweep.ts'
+import { buildRunLabels, removeRun } from '../../engine/sweep.ts'
 import { resolveImages } from '../../images/images.ts'
 import { adaptValues } from '../values.ts'
-import { HELM_RULES, helmRulesOf } from './helm-rules.ts'
-import { CHART, filesOf } from './install-vault.ts'
+import { buildHelmRules, HELM_RULES } from './helm-rules.ts'
+import { CHART, readFolderFiles } from './install-vault.ts'
 
 const TEAM = `
 server:
@@ -34,7 +34,7 @@ afterAll(() => removeRun(engine.docker, run))
 
 beforeAll(async () => {
   const images = await resolveImages(engine, ['kubernetes', 'operator'])
-  const common = { labels: labelsOf(run), network: { name: 'none' } }
+  const common = { labels: buildRunLabels(run), network: { name: 'none' } }
   const source = { ...common, name: `drill-${run}-control`, image: images.kubernetes }
   const helm = await (await createContainer(engine.docker, source)).read(HELM)
   const { kubernetes } = adaptValues(TEAM, 'values.yaml')
@@ -49,9 +49,9 @@ beforeAll(async () => {
     files: [
       { path: HELM, content: helm, mode: 0o755 },
       { path: '/usr/bin/helm', content: wrapper, mode: 0o755 },
-      { path: HELM_RULES, content: helmRulesOf(String(installed), kubernetes) },
+      { path: HELM_RULES, content: buildHelmRules(String(installed), kubernetes) },
       { path: '/team.yaml', content: TEAM },
-      ...filesOf(join(import.meta.dirname, '../chart'), '/chart'),
+      ...readFolderFiles(join(import.meta.dirname, '../chart'), '/chart'),
     ],
   })
   await operator.start()

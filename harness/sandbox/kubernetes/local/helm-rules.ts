@@ -1,6 +1,6 @@
 import { parse } from 'yaml'
 import type { KubernetesOptions } from '../../../verdict/record/plan.ts'
-import { ALWAYS_REPLACED, CONFIG, digestOf, TAG } from '../values.ts'
+import { ALWAYS_REPLACED, CONFIG, hashConfig, TAG } from '../values.ts'
 
 /** The path of the rules file, on the control plane and on the operator's host. */
 export const HELM_RULES = '/opt/helm-rules.json'
@@ -16,7 +16,7 @@ export const HELM_RULES = '/opt/helm-rules.json'
  * @param installed the values of the first installation, as YAML
  * @param upgradeTo an image tag that is never replaced, so that a values file can upgrade to it
  */
-export function helmRulesOf(
+export function buildHelmRules(
   installed: string,
   { replaced = [], written = {}, chart }: Omit<KubernetesOptions, 'values'>,
   upgradeTo?: string,
@@ -29,7 +29,7 @@ export function helmRulesOf(
     written: Object.entries(plain)
       .filter(([path, value]) => path !== TAG || value !== upgradeTo)
       .map(([path, value]) => [path.split('.'), value]),
-    configs: [digestOf(values.server.ha.raft.config), userConfig ?? digestOf('')],
+    configs: [hashConfig(values.server.ha.raft.config), userConfig ?? hashConfig('')],
     isBuiltInChart: chart === undefined,
   })
 }

@@ -2,25 +2,29 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseDocument } from 'yaml'
 import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
-import { namesOf } from '../../../cluster/cluster.ts'
-import { autoUnsealFor, type TransitData, transitFilesOf } from '../../../cluster/transit.ts'
-import { adaptConfig, type Sandbox, sealStanza } from '../../../cluster/vault/adapt-config.ts'
+import { resolveSiteNames } from '../../../cluster/cluster.ts'
+import { chooseAutoUnseal, listTransitFiles, type TransitData } from '../../../cluster/transit.ts'
 import {
-  auditStanzas,
+  adaptConfig,
+  formatSealStanza,
+  type NodeOverrides,
+} from '../../../cluster/vault/adapt-config.ts'
+import {
+  describeKmsPlugin,
+  formatAuditStanzas,
+  formatPluginStanza,
   GENERATE_ROOT,
   LISTENER_GENERATE_ROOT,
-  pluginOf,
-  pluginStanza,
 } from '../../../cluster/vault/config.ts'
 import type { TransitSeal } from '../../../cluster/vault/transit.ts'
-import { listenersOf } from '../../../cluster/vault/user-config.ts'
+import { listListeners } from '../../../cluster/vault/user-config.ts'
 import { createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
 import type { ClusterOptions, Product } from '../../../verdict/record/plan.ts'
 import { DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
-import { nodesOf } from '../nodes.ts'
-import { isAddress } from '../values.ts'
-import { HELM_RULES, helmRulesOf } from './helm-rules.ts'
+import { listPodNames } from '../nodes.ts'
+import { isRepositoryUrl } from '../values.ts'
+import { buildHelmRules, HELM_RULES } from './helm-rules.ts'
 import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
 
 /** Audit to stdout: the chart's defaults have no audit volume. */
@@ -57,19 +61,19 @@ export async function installVault(
   const set = (path: string, value: unknown) =>
     values.setIn(['server', ...path.split('.')], values.createNode(value))
   const hasTls = values.getIn(['global', 'tlsDisable']) === false
-  const certificates = hasTls ? await certificatesFor(product, control.name, controlIp) : []
+  const certificates = hasTls ? await issuePodCertificates(product, control.name, controlIp) : []
   // All hosts mount /shared. Each pod gets these files from there.
   const files = [
     ...certificates,
     ...(plugin === undefined ? [] : [plugin]),
-    ...transitFilesOf(transit),
+    ...listTransitFiles(transit),
   ]
   const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
   set('image.tag', version)
   set('ha.replicas', options.nodes ?? 3)
   // The seal token goes into the environment, because the configuration becomes a ConfigMap.
   const parts = { hasTls, plugin, transit: transit && { address: transit.address } }
-  set('ha.raft.config', configOf({ product, version }, options, parts))
+  set('ha.raft.config', buildPodConfig({ product, version }, options, parts))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
     AWS_KMS_ENDPOINT: `http://${aws}:${AWS_PORT}`,
@@ -89,11 +93,14 @@ export async function installVault(
   await control.script('rm -rf /opt/chart /opt/packed') // left by an earlier installation
   await control.put([
     ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
-    ...(isAddress(chart) ? [] : filesOf(chart ?? BUILT_IN_CHART, '/opt/chart')),
+    ...(isRepositoryUrl(chart) ? [] : readFolderFiles(chart ?? BUILT_IN_CHART, '/opt/chart')),
     { path: '/opt/values.yaml', content: String(values) },
-    { path: HELM_RULES, content: helmRulesOf(String(values), options.kubernetes ?? {}, upgradeTo) },
+    {
+      path: HELM_RULES,
+      content: buildHelmRules(String(values), options.kubernetes ?? {}, upgradeTo),
+    },
   ])
-  const get = isAddress(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
+  const get = isRepositoryUrl(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
   const packed = await control.script(
     `helm ${get} --destination=/opt/packed > /run/log/helm.log && ls /opt/packed &&
      cp /opt/packed/* ${CHART} && helm install ${product} ${CHART} --namespace=${NAMESPACE} \\
@@ -110,7 +117,7 @@ export async function installVault(
 const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
 
 /** Issues one certificate for all nodes, with the names that clients and other nodes use. */
-async function certificatesFor(product: Product, host: string, ip: string) {
+async function issuePodCertificates(product: Product, host: string, ip: string) {
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, {
     names: ['balancer', host, 'localhost', `*.${product}-internal`, `${product}-active`],
@@ -124,7 +131,7 @@ async function certificatesFor(product: Product, host: string, ip: string) {
 }
 
 /** Reads a folder recursively, as files to install below `target`. */
-export const filesOf = (folder: string, target: string): readonly File[] =>
+export const readFolderFiles = (folder: string, target: string): readonly File[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => {
@@ -139,15 +146,15 @@ type ConfigParts = {
 }
 
 /** Builds the pods' server configuration, from the user's configuration if there is one. */
-export function configOf(
+export function buildPodConfig(
   { product, version }: Release,
   options: ClusterOptions,
   { hasTls = false, plugin, transit }: ConfigParts,
 ): string {
   const { config, raftMultiplier = 1 } = options
-  const sandbox = podSandboxOf({ product, version }, options, plugin?.content, transit)
+  const sandbox = buildPodSandbox({ product, version }, options, plugin?.content, transit)
   if (config !== undefined) return adaptConfig(config, sandbox).text
-  const peers = nodesOf(product, options).map((node) => {
+  const peers = listPodNames(product, options).map((node) => {
     const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
     const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
     return `  retry_join {\n    leader_api_addr = "${url}"${trusts}\n  }\n`
@@ -167,23 +174,23 @@ storage "raft" {
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
 ${peers.join('')}}
-${sealStanza(sandbox.seal)}telemetry {}
+${formatSealStanza(sandbox.seal)}telemetry {}
 disable_mlock = true
 ${product === 'vault' ? GENERATE_ROOT : ''}service_registration "kubernetes" {}
-${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
+${plugin === undefined ? '' : formatPluginStanza(plugin.content)}${formatAuditStanzas(product, AUDIT)}`
 }
 
 type Release = { readonly product: Product; readonly version: string }
 
 /** Builds the settings that adapt a user's configuration to a pod. The chart fills in `HOSTNAME`. */
-export function podSandboxOf(
+export function buildPodSandbox(
   { product, version }: Release,
   options: ClusterOptions,
   plugin: string | Buffer | undefined,
   transit?: TransitSeal,
-): Sandbox {
+): NodeOverrides {
   const internal = `${product}-internal`
-  const [listener] = options.config === undefined ? [] : listenersOf(options.config)
+  const [listener] = options.config === undefined ? [] : listListeners(options.config)
   return {
     product,
     version,
@@ -197,7 +204,7 @@ export function podSandboxOf(
     clusterPort: 8201,
     hasTls: listener?.hasTls ?? false,
     files: { ...DEFAULT_PATHS, data: '/vault/data' },
-    peers: nodesOf(product, options).map((node) => `${node}.${internal}`),
+    peers: listPodNames(product, options).map((node) => `${node}.${internal}`),
     nameOf: (host) => {
       const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
       if (release !== undefined) return `${product}-${ordinal}.${internal}`
@@ -205,8 +212,12 @@ export function podSandboxOf(
       // Leave other pod names unchanged: they would fail to resolve in the user's cluster too.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
-    seal: autoUnsealFor(options, { keyId: namesOf(options).kmsAlias, region: REGION }, transit),
-    plugin: pluginOf(plugin),
+    seal: chooseAutoUnseal(
+      options,
+      { keyId: resolveSiteNames(options).kmsAlias, region: REGION },
+      transit,
+    ),
+    plugin: describeKmsPlugin(plugin),
     audit: AUDIT,
   }
 }

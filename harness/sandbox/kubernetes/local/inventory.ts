@@ -15,7 +15,7 @@ type Item = {
 }
 
 /** Objects to ignore, because Kubernetes creates them late and updates them by itself. */
-const OWN =
+const SELF_MANAGED =
   /\/namespaces\/kube-[^/]+\/(leases|configmaps|serviceaccounts)\/|\/csinodes\/|\/default\/configmaps\/kube-root-ca\.crt$/
 
 /** Lists all deletable objects except events, in about 60 API calls. */
@@ -24,14 +24,14 @@ export async function takeInventory(api: KubernetesApi): Promise<Inventory> {
     (await api.list<Item>(`${root}/${name}`)).map((item) => {
       const { namespace, name: own } = item.metadata
       const path = `${root}${namespace ? `/namespaces/${namespace}` : ''}/${name}/${own}`
-      return [path, digestOf(item)] as const
+      return [path, hashDesiredState(item)] as const
     }),
   )
-  return new Map((await Promise.all(lists)).flat().filter(([path]) => !OWN.test(path)))
+  return new Map((await Promise.all(lists)).flat().filter(([path]) => !SELF_MANAGED.test(path)))
 }
 
 /** Returns the paths of all objects that were added, changed or removed. */
-export const differences = (before: Inventory, now: Inventory): readonly string[] =>
+export const diffInventories = (before: Inventory, now: Inventory): readonly string[] =>
   [...new Set([...before.keys(), ...now.keys()])].filter(
     (path) => before.get(path) !== now.get(path),
   )
@@ -53,7 +53,7 @@ async function findKinds(api: KubernetesApi) {
   return (await Promise.all(kinds)).flat()
 }
 
-function digestOf({ metadata: { labels, deletionTimestamp }, ...item }: Item): string {
+function hashDesiredState({ metadata: { labels, deletionTimestamp }, ...item }: Item): string {
   // A controller fills in the rules of an aggregated role.
   const wanted = item.aggregationRule ?? { ...item, status: undefined }
   const text = JSON.stringify([labels, deletionTimestamp, wanted])

@@ -3,15 +3,15 @@ import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import type { File } from '../../../lib/files.ts'
 import type { Endpoint } from '../../../lib/http.ts'
-import { messageOf, NotYet, until } from '../../../lib/until.ts'
+import { getErrorMessage, NotYet, until } from '../../../lib/until.ts'
 import type { Product } from '../../../verdict/record/plan.ts'
 import { Container, type ContainerSpec, createContainer } from '../../engine/containers.ts'
 import type { Engine } from '../../engine/engine.ts'
-import { labelsOf } from '../../engine/sweep.ts'
+import { buildRunLabels } from '../../engine/sweep.ts'
 import type { Image } from '../../images/images.ts'
 import { PROGRAMS } from '../../images/programs.ts'
-import { type Access, KubernetesApi } from '../api.ts'
-import { nodesOf } from '../nodes.ts'
+import { type KubernetesAccess, KubernetesApi } from '../api.ts'
+import { listPodNames } from '../nodes.ts'
 
 /**
  * Ports of the control host. `balancer` is the NodePort of the clients' Service. Each of `nodes` is
@@ -38,7 +38,7 @@ export class Kubernetes extends KubernetesApi {
   readonly #run: string
 
   constructor(docker: Dockerode, run: string) {
-    super(() => accessTo(this.control))
+    super(() => readApiAccess(this.control))
     this.#docker = docker
     this.#run = run
   }
@@ -55,7 +55,7 @@ export class Kubernetes extends KubernetesApi {
    * @param ca the CA certificate to trust; if unset, the endpoints use plain HTTP
    */
   async endpoints(product: Product, ca?: string): Promise<Readonly<Record<string, Endpoint>>> {
-    const nodes = nodesOf(product).map((node, i) => [node, NODE_PORTS.nodes[i] ?? 0] as const)
+    const nodes = listPodNames(product).map((node, i) => [node, NODE_PORTS.nodes[i] ?? 0] as const)
     const all = [['balancer', NODE_PORTS.balancer] as const, ...nodes].map(async ([name, port]) => {
       const tls = ca && { ca, servername: 'balancer' }
       return [name, { ...(await this.control.endpoint(port)), ...tls }] as const
@@ -72,7 +72,7 @@ export class Kubernetes extends KubernetesApi {
   }
 }
 
-async function accessTo(control: Container): Promise<Access> {
+async function readApiAccess(control: Container): Promise<KubernetesAccess> {
   const ca = String(await control.read('/shared/ca.crt'))
   const endpoint = { ...(await control.endpoint(API_PORT)), ca, servername: 'kubernetes' }
   return { endpoint, token: String(await control.read('/shared/token')).trim() }
@@ -89,7 +89,7 @@ export type Addresses = {
 }
 
 /** Picks high addresses, because Docker assigns the lowest ones to other containers. */
-export const addressesIn = (address: (n: number) => string): Addresses => ({
+export const assignAddresses = (address: (n: number) => string): Addresses => ({
   control: address(1000),
   workers: [1001, 1002, 1003].map(address),
   observer: address(1010),
@@ -110,11 +110,11 @@ export async function startKubernetes(engine: Engine, options: StartOptions): Pr
   const { run, signal } = options
   const kubernetes = new Kubernetes(docker, run)
   for (const name of ['shared', 'clients', ...kubernetes.workers]) {
-    await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...labelsOf(run) } })
+    await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...buildRunLabels(run) } })
   }
   const specs = [
-    controlSpec(options, engine),
-    ...kubernetes.workers.map((name, i) => workerSpec(options, name, i)),
+    buildControlSpec(options, engine),
+    ...kubernetes.workers.map((name, i) => buildWorkerSpec(options, name, i)),
   ]
   const starts = specs.map(async (spec) => (await createContainer(docker, spec)).start())
   // Wait for all, even if one fails: a container created after the clean-up would be left behind.
@@ -124,9 +124,9 @@ export async function startKubernetes(engine: Engine, options: StartOptions): Pr
   return kubernetes
 }
 
-function controlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec {
+function buildControlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec {
   const { run, addresses, image } = options
-  const spec = hostSpec(options, 'control', addresses.control)
+  const spec = buildHostSpec(options, 'control', addresses.control)
   return {
     ...spec,
     env: {
@@ -143,9 +143,9 @@ function controlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec 
   }
 }
 
-function workerSpec(options: StartOptions, name: string, index: number): ContainerSpec {
+function buildWorkerSpec(options: StartOptions, name: string, index: number): ContainerSpec {
   const { run, addresses } = options
-  const spec = hostSpec(options, name, addresses.workers[index] ?? '')
+  const spec = buildHostSpec(options, name, addresses.workers[index] ?? '')
   return {
     ...spec,
     env: {
@@ -159,7 +159,7 @@ function workerSpec(options: StartOptions, name: string, index: number): Contain
   }
 }
 
-function hostSpec(options: StartOptions, name: string, ip: string): ContainerSpec {
+function buildHostSpec(options: StartOptions, name: string, ip: string): ContainerSpec {
   const { run, network, addresses, image } = options
   const script = `${name.replace(/-\d/, '')}.sh`
   return {
@@ -167,7 +167,7 @@ function hostSpec(options: StartOptions, name: string, ip: string): ContainerSpe
     image,
     command: [`/opt/drill/${script}`],
     hostname: name,
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: network, ip },
     env: {
       PATH: '/opt/kubernetes:/usr/sbin:/usr/bin:/sbin:/bin',
@@ -175,12 +175,12 @@ function hostSpec(options: StartOptions, name: string, ip: string): ContainerSpe
       control: addresses.control,
       workers: addresses.workers.join(' '),
     },
-    files: ['common.sh', 'registry.py', script].map(scriptOf),
+    files: ['common.sh', 'registry.py', script].map(readHostScript),
     volumes: { [`drill-${run}-shared`]: '/shared' },
   }
 }
 
-const scriptOf = (name: string): File => ({
+const readHostScript = (name: string): File => ({
   path: `/opt/drill/${name}`,
   content: readFileSync(join(import.meta.dirname, name)),
   mode: 0o755,
@@ -204,7 +204,7 @@ export async function waitForKubernetes(
     { withinMs: 240_000, everyMs: 250, signal },
   )
   if (ended === undefined) return
-  const log = await ended.logs(5).catch(messageOf)
+  const log = await ended.logs(5).catch(getErrorMessage)
   throw new Error(
     `Kubernetes does not start: ${ended.name} has exited. Its containers need the capabilities ${CAPABILITIES.join(', ')}, and your engine may not grant them. Last log lines:\n${log.trim()}`,
   )

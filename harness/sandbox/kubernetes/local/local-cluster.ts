@@ -2,20 +2,20 @@ import type Dockerode from 'dockerode'
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import type { Shell } from '../../../cluster/shell.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
-import { Container, createContainer, ignore, isOfDocker } from '../../engine/containers.ts'
+import { Container, createContainer, ignore, isDockerError } from '../../engine/containers.ts'
 import { timeInContainers } from '../../engine/engine.ts'
 import { watchExternalChanges } from '../../engine/external-changes.ts'
-import { labelsOf } from '../../engine/sweep.ts'
+import { buildRunLabels } from '../../engine/sweep.ts'
 import { KubernetesCluster } from '../kubernetes-cluster.ts'
-import { capabilitiesOf } from './capabilities.ts'
-import { logsOfDeletedPods } from './deleted-pods.ts'
+import { buildKubernetesCapabilities } from './capabilities.ts'
+import { readDeletedPodLogs } from './deleted-pods.ts'
 import type { LocalClusterData } from './installation.ts'
 import type { Inventory } from './inventory.ts'
 import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
 import { findMissingImages } from './pod-images.ts'
 import { signalServer } from './processes.ts'
-import { imageIdOf } from './release.ts'
+import { findPodImageId } from './release.ts'
 import { resetVault } from './reset.ts'
 
 /** The state that is needed to reuse a Kubernetes cluster for another scenario. */
@@ -30,7 +30,7 @@ export type Origin = {
 /** Vault in the disposable Kubernetes. Adds the operations that need access to the worker hosts. */
 export class LocalCluster extends KubernetesCluster {
   readonly now = timeInContainers
-  readonly isPlatformError = isOfDocker
+  readonly isPlatformError = isDockerError
   readonly data: LocalClusterData
   readonly kubernetes: Kubernetes
   readonly docker: Dockerode
@@ -47,7 +47,7 @@ export class LocalCluster extends KubernetesCluster {
 
   get can(): Partial<Capabilities> {
     const rootShell = { open: (node: string) => this.tools(node) }
-    return { ...capabilitiesOf(this), admin: this.data, rootShell }
+    return { ...buildKubernetesCapabilities(this), admin: this.data, rootShell }
   }
 
   protected signal(node: string, name: string): Promise<void> {
@@ -66,7 +66,7 @@ export class LocalCluster extends KubernetesCluster {
       await createContainer(this.docker, {
         name: container.name,
         image: images.toolbox,
-        labels: labelsOf(run),
+        labels: buildRunLabels(run),
         network: { name: this.data.network },
         volumes: { [`drill-${run}-shared`]: '/shared' },
       }).catch(ignore(409)) // created concurrently
@@ -74,13 +74,13 @@ export class LocalCluster extends KubernetesCluster {
     }
     // The volume may have been replaced since the last call.
     const { data } = this.paths
-    const disk = (await this.diskOf(node)) ?? '$(mktemp -d)'
+    const disk = (await this.findVolumeFolder(node)) ?? '$(mktemp -d)'
     await container.script(`mkdir -p $(dirname ${data}) && ln -sfn ${disk} ${data}`)
     return container
   }
 
   /** Returns the folder of a node's volume, if it has one. The path is the same on all hosts. */
-  async diskOf(node: string): Promise<string | undefined> {
+  async findVolumeFolder(node: string): Promise<string | undefined> {
     type Claim = { readonly spec: { readonly volumeName?: string } }
     type Volume = { readonly spec: { readonly hostPath: { readonly path: string } } }
     const name = (await this.get<Claim>(`persistentvolumeclaims/data-${node}`))?.spec.volumeName
@@ -96,9 +96,9 @@ export class LocalCluster extends KubernetesCluster {
     return createOperatorHost(this)
   }
 
-  async runningOn(node: string): Promise<{ readonly version: string; readonly image: string }> {
+  async readRelease(node: string): Promise<{ readonly version: string; readonly image: string }> {
     const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
-    return { version, image: await imageIdOf(this, node) }
+    return { version, image: await findPodImageId(this, node) }
   }
 
   isUp = async (): Promise<boolean> => (await this.kubernetes.control.state())?.running === true
@@ -106,7 +106,7 @@ export class LocalCluster extends KubernetesCluster {
   override async logs(): Promise<Readonly<Record<string, string>>> {
     const service = this.kubernetes.control.read('/run/log/service.log').catch(() => '')
     const logs = { ...(await super.logs()) }
-    for (const [node, log] of await logsOfDeletedPods(this)) logs[node] = `${log}${logs[node]}`
+    for (const [node, log] of await readDeletedPodLogs(this)) logs[node] = `${log}${logs[node]}`
     return { ...logs, service: String(await service) }
   }
 

@@ -1,17 +1,17 @@
 import { join } from 'node:path'
 import { parseDocument } from 'yaml'
-import { instanceRoleOf } from '../../../cluster/aws/instance-role.ts'
+import { buildInstanceRole } from '../../../cluster/aws/instance-role.ts'
 import { limitBandwidth } from '../../../cluster/bandwidth.ts'
-import { environmentOf } from '../../../cluster/cluster.ts'
-import { transitFilesOf } from '../../../cluster/transit.ts'
+import { buildSiteEnvironment } from '../../../cluster/cluster.ts'
+import { listTransitFiles } from '../../../cluster/transit.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { type Container, createContainer, NO_DNS } from '../../engine/containers.ts'
-import { labelsOf } from '../../engine/sweep.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../images/programs.ts'
+import { buildRunLabels } from '../../engine/sweep.ts'
+import { loadKmsPlugin, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../images/programs.ts'
 import { CONFIG, REPLICAS, TAG } from '../values.ts'
 import { HELM_RULES } from './helm-rules.ts'
-import { CHART, filesOf } from './install-vault.ts'
+import { CHART, readFolderFiles } from './install-vault.ts'
 import type { Installation } from './installation.ts'
 
 /** Wrappers of `kubectl` and `helm`. */
@@ -27,17 +27,17 @@ const CHART_NAMES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
 export async function createOperatorHost(cluster: Installation): Promise<Container> {
   const { docker, kubernetes } = cluster
   const { run, images, network, addresses } = cluster.data
-  const role = instanceRoleOf(kubernetes.host('aws').name)
+  const role = buildInstanceRole(kubernetes.host('aws').name)
   const container = await createContainer(docker, {
     name: kubernetes.host('operator').name,
     image: images.operator,
-    labels: labelsOf(run),
+    labels: buildRunLabels(run),
     network: { name: network, ip: addresses.operator },
     dns: NO_DNS,
     env: { ...role.cli, ...settingsOf(cluster) },
     volumes: { ...PROGRAMS, [`drill-${run}-clients`]: '/opt/kubernetes' },
     capabilities: ['NET_ADMIN'],
-    files: [role.file, await kubeconfigOf(cluster), ...(await filesFor(cluster))],
+    files: [role.file, await readKubeconfig(cluster), ...(await collectOperatorFiles(cluster))],
   })
   const { path } = await provideProgram(docker, run, images, container)
   for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
@@ -54,7 +54,7 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
   const { names, paths, product, data } = cluster
   const hasTls = cluster.endpoint('balancer').ca !== undefined
   return {
-    ...environmentOf(names),
+    ...buildSiteEnvironment(names),
     BUCKET: names.bucket,
     VAULT_SEAL: data.options.seal ?? 'awskms',
     ...(data.transit && { VAULT_TRANSIT_ADDR: data.transit.address }),
@@ -72,7 +72,7 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
 }
 
 /** Reads the administrator's kubeconfig, which changes when Kubernetes is rebuilt. */
-export async function kubeconfigOf(cluster: Installation): Promise<File> {
+export async function readKubeconfig(cluster: Installation): Promise<File> {
   const content = await cluster.kubernetes.control.read('/shared/super-admin.conf')
   // Register the key for redaction, because a procedure can print the kubeconfig.
   const [, key] = /client-key-data: (\S+)/.exec(String(content)) ?? []
@@ -80,11 +80,11 @@ export async function kubeconfigOf(cluster: Installation): Promise<File> {
   return { path: `${HOME}/.kube/config`, content, mode: 0o600 }
 }
 
-async function filesFor(cluster: Installation): Promise<readonly File[]> {
+async function collectOperatorFiles(cluster: Installation): Promise<readonly File[]> {
   const { product, version, options } = cluster.data
   const { ca } = cluster.endpoint('balancer')
   // Snapshots are test-restored on this host, so it needs the KMS plugin too.
-  const plugin = await kmsPluginOf(product, version)
+  const plugin = await loadKmsPlugin(product, version)
   const values = parseDocument(options.kubernetes?.values ?? '')
   values.setIn(TAG.split('.'), version)
   values.setIn(REPLICAS.split('.'), cluster.nodes.length)
@@ -96,8 +96,8 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
     { path: VALUES, content: String(values) },
     ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
     ...(plugin === undefined ? [] : [plugin]),
-    ...transitFilesOf(cluster.data.transit),
-    ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
+    ...listTransitFiles(cluster.data.transit),
+    ...readFolderFiles(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
     { path: CHART, content: chart },
     { path: HELM_RULES, content: rules },
   ]

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { userRepositoryIn } from './pod-images.ts'
+import { listUserRepositories } from './pod-images.ts'
 
 test.each([
   ['{}', []],
@@ -8,5 +8,5 @@ test.each([
   ['{ repository: "registry.acme.internal:5000/platform/vault" }', ['platform/vault']],
   ['{ registry: acme.internal/quay, repository: acme/bao }', ['acme/bao', 'quay/acme/bao']],
 ])('the image %s is pulled as %j', (image, names) => {
-  expect(userRepositoryIn(`server: { image: ${image} }`)).toEqual(names)
+  expect(listUserRepositories(`server: { image: ${image} }`)).toEqual(names)
 })

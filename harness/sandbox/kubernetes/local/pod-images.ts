@@ -49,8 +49,11 @@ export async function publishPodImages(
   worker: Container,
   { run, product, images, values, aws }: Options,
 ): Promise<void> {
-  const repositories = [REPOSITORIES[product], ...userRepositoryIn(values)]
-  const list = [BUSYBOX, awsImageOf(await provideSystem(docker, run, images.operator, worker), aws)]
+  const repositories = [REPOSITORIES[product], ...listUserRepositories(values)]
+  const list = [
+    BUSYBOX,
+    defineAwsImage(await provideSystem(docker, run, images.operator, worker), aws),
+  ]
   for (const server of images.servers ?? [images.server]) {
     if (server.name !== product) continue
     const { path } = await provideProgram(docker, run, { ...images, server }, worker)
@@ -97,7 +100,7 @@ const BUSYBOX: PodImage = {
 }
 
 /** Lists the repository names under which containerd may request the values' `server.image`. */
-export function userRepositoryIn(values: string): readonly string[] {
+export function listUserRepositories(values: string): readonly string[] {
   const document = parseDocument(values)
   const [registry, repository] = ['registry', 'repository'].map((name) =>
     document.getIn(['server', 'image', name]),
@@ -124,7 +127,7 @@ const AWS_IMAGE_PROGRAMS = `[ base64 basename bash cat chmod chown cp curl cut d
  * Defines the AWS CLI image. Static credentials replace the IAM role of a ServiceAccount.
  * @param usr the `/usr` of a system that has the AWS CLI
  */
-function awsImageOf(usr: string, aws: string): PodImage {
+function defineAwsImage(usr: string, aws: string): PodImage {
   const programs = AWS_IMAGE_PROGRAMS.map((name) => [`/usr/bin/${name}`, `${usr}/bin/${name}`])
   return {
     repositories: ['amazon/aws-cli', 'aws-cli/aws-cli'],

@@ -1,19 +1,19 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
-import { NeverHappened, NotYet, until } from '../../../lib/until.ts'
+import { NotYet, until, WaitTimeoutError } from '../../../lib/until.ts'
 import type { Container } from '../../engine/containers.ts'
 import type { Installation } from './installation.ts'
 
 /** Signals are sent from the worker host. They bypass Kubernetes, which sees an ordinary crash. */
 
 /** The container of a server, and the worker host that runs it. */
-type Task = { readonly id: string; readonly worker: Container }
+type ContainerdTask = { readonly id: string; readonly worker: Container }
 
 const GRACE_MS = 10_000
 
-export const processOf = (cluster: Installation): Capabilities['process'] => ({
+export const buildProcessCapability = (cluster: Installation): Capabilities['process'] => ({
   async find(node) {
     const task = await findTask(cluster, node)
-    const state = task && (await stateOf(task))
+    const state = task && (await readProcessState(task))
     return task && state ? { id: task.id, isFrozen: state === 'T' } : undefined
   },
   crash: (node) => signalServer(cluster, node, 'SIGKILL'),
@@ -22,10 +22,10 @@ export const processOf = (cluster: Installation): Capabilities['process'] => ({
     if (task === undefined) return
     await send(task, 'SIGTERM')
     const hasExited = async () => {
-      if (await stateOf(task)) throw new NotYet('it is running')
+      if (await readProcessState(task)) throw new NotYet('it is running')
     }
     await until(`${node} exits`, hasExited, { withinMs: GRACE_MS, everyMs: 250 }).catch((error) => {
-      if (!(error instanceof NeverHappened)) throw error
+      if (!(error instanceof WaitTimeoutError)) throw error
       return send(task, 'SIGKILL')
     })
   },
@@ -39,12 +39,12 @@ export const processOf = (cluster: Installation): Capabilities['process'] => ({
  * Builds the `machine` capability: the host is a pod, the disk a PVC. The StatefulSet recreates
  * both.
  */
-export function machineOf(cluster: Installation): Capabilities['machine'] {
+export function buildMachineCapability(cluster: Installation): Capabilities['machine'] {
   type Claim = { readonly metadata: { readonly uid: string } }
-  const claimOf = (node: string) => `persistentvolumeclaims/data-${node}`
+  const getClaimPath = (node: string) => `persistentvolumeclaims/data-${node}`
   const destroy = async (node: string) => {
     const task = await findTask(cluster, node)
-    await cluster.forceDelete(claimOf(node))
+    await cluster.forceDelete(getClaimPath(node))
     await cluster.forceDelete(`pods/${node}`)
     // The kubelet would stop the server gracefully, so kill it. The pod must be deleted first, or
     // the kubelet could restart the server.
@@ -52,7 +52,7 @@ export function machineOf(cluster: Installation): Capabilities['machine'] {
   }
   return {
     exists: async (node) => (await cluster.pod(node))?.spec.nodeName !== undefined,
-    diskOf: async (node) => (await cluster.get<Claim>(claimOf(node)))?.metadata.uid,
+    findDiskId: async (node) => (await cluster.get<Claim>(getClaimPath(node)))?.metadata.uid,
     destroy,
     provide: destroy,
   }
@@ -69,7 +69,7 @@ export async function signalServer(
 }
 
 /** Finds the latest container of a node's server, which may have exited. */
-async function findTask(cluster: Installation, node: string): Promise<Task | undefined> {
+async function findTask(cluster: Installation, node: string): Promise<ContainerdTask | undefined> {
   const pod = await cluster.pod(node)
   const id = pod?.status.containerStatuses?.[0]?.containerID?.replace('containerd://', '')
   if (id === undefined || pod?.spec.nodeName === undefined) return undefined
@@ -78,20 +78,22 @@ async function findTask(cluster: Installation, node: string): Promise<Task | und
 }
 
 /** Builds a shell expression that gives the PID of a container's init process on its worker host. */
-export const pidOf = (id: string): string =>
+export const buildPidExpression = (id: string): string =>
   `$(cat /run/containerd/io.containerd.runtime.v2.task/k8s.io/${id}/init.pid)`
 
 /** Returns the process state from `ps`, such as `T` for stopped, or `undefined` after an exit. */
-async function stateOf({ id, worker }: Task): Promise<string | undefined> {
-  const state = await worker.script(`{ ps -o state= -p "${pidOf(id)}"; } 2> /dev/null || true`)
+async function readProcessState({ id, worker }: ContainerdTask): Promise<string | undefined> {
+  const state = await worker.script(
+    `{ ps -o state= -p "${buildPidExpression(id)}"; } 2> /dev/null || true`,
+  )
   return ['', 'Z'].includes(state.trim()) ? undefined : state.trim()
 }
 
 /** Signals all processes of the container, because PID 1 may be a shell in the official charts. */
-async function send(task: Task, signal: string): Promise<void> {
+async function send(task: ContainerdTask, signal: string): Promise<void> {
   try {
     await task.worker.script(`ctr -n k8s.io task kill --all --signal ${signal} ${task.id}`)
   } catch (error) {
-    if (await stateOf(task)) throw error
+    if (await readProcessState(task)) throw error
   }
 }

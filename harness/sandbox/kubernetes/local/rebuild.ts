@@ -1,13 +1,13 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import type { Installation } from './installation.ts'
 import { waitForKubernetes } from './kubernetes.ts'
-import { kubeconfigOf } from './operator-host.ts'
+import { readKubeconfig } from './operator-host.ts'
 
 /** The state that control.sh creates: keys, certificates, etcd data, volumes and readiness markers. */
 const STATE = '/etc/kubernetes /var/lib/etcd /run/ready /shared/{api-ready,worker-*,disks/*}'
 
 /** Builds the `rebuild` capability. The new cluster keeps the addresses, as after a DNS switch. */
-export const rebuildOf = (cluster: Installation): Capabilities['rebuild'] => ({
+export const buildRebuildCapability = (cluster: Installation): Capabilities['rebuild'] => ({
   async id() {
     type Namespace = { readonly metadata: { readonly uid: string } }
     const system = await cluster.kubernetes.get<Namespace>('/api/v1/namespaces/kube-system')
@@ -27,6 +27,6 @@ export const rebuildOf = (cluster: Installation): Capabilities['rebuild'] => ({
     if (balancer?.port !== cluster.endpoint('balancer').port) {
       throw new Error('Docker has published the new Kubernetes on other ports; use Docker on Linux')
     }
-    await (await cluster.operator()).put([await kubeconfigOf(cluster)])
+    await (await cluster.operator()).put([await readKubeconfig(cluster)])
   },
 })

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { s3Client } from '../../../cluster/aws/aws.ts'
+import { createS3Client } from '../../../cluster/aws/aws.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { connectEngine } from '../../engine/engine.ts'
 import { removeRun } from '../../engine/sweep.ts'
@@ -60,7 +60,7 @@ test('a reset replaces a pod that has crashed, and removes backups and the opera
   expect(await restartsOf('vault-1')).toBe(0)
   expect((await cluster.pod('vault-2'))?.metadata.uid).toBe(untouched)
   expect(await cluster.kubernetes.host('operator').state()).toBeUndefined()
-  using s3 = await s3Client(cluster.data.awsUrl)
+  using s3 = await createS3Client(cluster.data.awsUrl)
   const { Versions } = await s3.send(new ListObjectVersionsCommand({ Bucket: bucket }))
   expect(Versions).toBeUndefined()
 })

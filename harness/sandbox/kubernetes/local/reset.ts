@@ -4,13 +4,13 @@
  */
 
 import { emptyBucket } from '../../../cluster/aws/aws.ts'
-import { clusterServes, nodeServes } from '../../../cluster/form-cluster.ts'
+import { waitUntilClusterServes, waitUntilNodeServes } from '../../../cluster/form-cluster.ts'
 import { seconds } from '../../../lib/time.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { Container } from '../../engine/containers.ts'
 import { RUN } from '../../engine/sweep.ts'
 import type { Installation } from './installation.ts'
-import { differences, type Inventory, takeInventory } from './inventory.ts'
+import { diffInventories, type Inventory, takeInventory } from './inventory.ts'
 import type { Kubernetes } from './kubernetes.ts'
 
 /** Objects that Kubernetes recreates after a fault. Health checks and `areAsInstalled` cover them. */
@@ -29,7 +29,7 @@ export async function resetVault(
   restart: boolean,
 ): Promise<boolean> {
   const { kubernetes, data } = cluster
-  const changed = differences(installed, await takeInventory(kubernetes))
+  const changed = diffInventories(installed, await takeInventory(kubernetes))
   if (changed.some((path) => !REPLACEABLE.test(path))) return false
   if (!(await areAsInstalled(cluster)) || (await cluster.findLeftovers()).length > 0) return false
   const [, , isClean] = await Promise.all([
@@ -39,7 +39,7 @@ export async function resetVault(
     ...cluster.nodes.map((node) => renewPod(cluster, node, restart)),
   ])
   if (!isClean) return false
-  await clusterServes(cluster, AbortSignal.timeout(seconds(30)))
+  await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30)))
   await forgetHistory(cluster)
   cluster.touched.clear()
   return true
@@ -61,13 +61,13 @@ async function renewPod(cluster: Installation, node: string, always: boolean): P
   const old = await cluster.pod(node)
   if (!always && old?.status.containerStatuses?.[0]?.restartCount === 0) return
   // A grace period of 1 s cuts `preStop` short. With 0, two servers could share the disk.
-  await cluster.kubernetes.call('DELETE', cluster.pathOf(`pods/${node}?gracePeriodSeconds=1`))
+  await cluster.kubernetes.call('DELETE', cluster.getApiPath(`pods/${node}?gracePeriodSeconds=1`))
   const isNew = async () => {
     const now = await cluster.pod(node)
     if (now?.metadata.uid === old?.metadata.uid) throw new NotYet('it is terminating')
   }
   await until(`${node} has a new pod`, isNew, { withinMs: seconds(30), everyMs: 100 })
-  await nodeServes(cluster, node, { withinMs: seconds(60), everyMs: 100 })
+  await waitUntilNodeServes(cluster, node, { withinMs: seconds(60), everyMs: 100 })
 }
 
 /**
@@ -83,7 +83,7 @@ export async function emptyKubernetes(cluster: Installation, empty: Inventory): 
   })
   await Promise.all(repairs)
   const findDamage = async () => {
-    const changed = differences(empty, await takeInventory(kubernetes))
+    const changed = diffInventories(empty, await takeInventory(kubernetes))
     // A changed Node object is not damage: its taints disappear soon after its host starts.
     const damaged = changed.find((path) => empty.has(path) && !path.startsWith('/api/v1/nodes/'))
     if (damaged !== undefined || changed.length === 0) return damaged
@@ -158,11 +158,11 @@ async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
 }
 
 /** Deletes events and logs, so that they reach neither the next record nor `findLeftovers`. */
-async function forgetHistory({ kubernetes, pathOf }: Installation): Promise<void> {
+async function forgetHistory({ kubernetes, getApiPath }: Installation): Promise<void> {
   const clearPodLogs =
     'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
   await Promise.all([
-    kubernetes.call('DELETE', pathOf('events')),
+    kubernetes.call('DELETE', getApiPath('events')),
     kubernetes.control.script('truncate -s 0 /run/log/service.log /run/log/exec.log'),
     ...kubernetes.workers.map((name) => kubernetes.host(name).script(`${clearPodLogs} || true`)),
   ])

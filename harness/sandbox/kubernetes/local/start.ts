@@ -1,10 +1,10 @@
 import type { SandboxData } from '../../../cluster/cluster.ts'
 import {
-  clusterServes,
-  firstLeader,
-  nodeIs,
+  initializeLeader,
   restartNode,
   unsealJoined,
+  waitForNodeHealth,
+  waitUntilClusterServes,
   withLastLines,
 } from '../../../cluster/form-cluster.ts'
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
@@ -15,12 +15,18 @@ import { createNetwork, type StartOptions as DockerOptions, startAws } from '../
 import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import type { Engine } from '../../engine/engine.ts'
 import type { Image } from '../../images/images.ts'
-import { kmsPluginOf } from '../../images/programs.ts'
+import { loadKmsPlugin } from '../../images/programs.ts'
 import { fillCluster } from '../../synthetic/fill.ts'
 import { AUDIT, installVault } from './install-vault.ts'
 import type { LocalClusterData } from './installation.ts'
 import { takeInventory } from './inventory.ts'
-import { addressesIn, Kubernetes, NAMESPACE, NODE_PORTS, startKubernetes } from './kubernetes.ts'
+import {
+  assignAddresses,
+  Kubernetes,
+  NAMESPACE,
+  NODE_PORTS,
+  startKubernetes,
+} from './kubernetes.ts'
 import { LocalCluster, type Origin } from './local-cluster.ts'
 import { publishPodImages } from './pod-images.ts'
 import { emptyKubernetes, removeContainers } from './reset.ts'
@@ -48,7 +54,7 @@ export async function startKubernetesCluster(
   const { kubernetes: image } = images
   if (image === undefined) throw new Error('this run has no Kubernetes image')
   const { name: network, address, own } = await createNetwork(docker, run)
-  const addresses = addressesIn(address)
+  const addresses = assignAddresses(address)
   const [{ awsUrl }, transit, empty] = await allOrNone(signal, [
     (stop) => startAws({ ...options, signal: stop }, own),
     (stop) => startTransit({ ...options, signal: stop }),
@@ -83,11 +89,11 @@ export async function reinstallVault(
 }
 
 /** An empty Kubernetes, and LocalStack beside it. */
-type Place = Pick<LocalCluster, 'docker'> &
+type EmptyKubernetes = Pick<LocalCluster, 'docker'> &
   Pick<LocalClusterData, 'network' | 'addresses' | 'awsUrl' | 'transit'> &
   Pick<Origin, 'own' | 'empty'>
 
-async function createCluster(place: Place, options: StartOptions): Promise<LocalCluster> {
+async function createCluster(place: EmptyKubernetes, options: StartOptions): Promise<LocalCluster> {
   const { docker, own, empty } = place
   const uninitialized = new LocalCluster(docker, await install(place, options))
   const access = await formCluster(uninitialized, options.signal)
@@ -95,7 +101,7 @@ async function createCluster(place: Place, options: StartOptions): Promise<Local
   uninitialized.close()
   const data = { ...uninitialized.data, ...access }
   const cluster = new LocalCluster(docker, data, { own, empty, installed })
-  await clusterServes(cluster, options.signal)
+  await waitUntilClusterServes(cluster, options.signal)
   if (options.cluster.synthetic) await fill(cluster, options.signal)
   return cluster
 }
@@ -109,11 +115,11 @@ async function fill(cluster: LocalCluster, signal: AbortSignal | undefined): Pro
     await restartNode(cluster, node, { withinMs: 120_000, everyMs: 250, signal })
     await cluster.waitUntilHealthy({ signal })
   }
-  await clusterServes(cluster, signal)
+  await waitUntilClusterServes(cluster, signal)
 }
 
 /** Installs the chart. The result has no tokens or keys yet. */
-async function install(place: Place, options: StartOptions): Promise<LocalClusterData> {
+async function install(place: EmptyKubernetes, options: StartOptions): Promise<LocalClusterData> {
   const { docker, network, addresses, awsUrl, transit } = place
   const { run, product, version, images } = options
   const kubernetes = new Kubernetes(docker, run)
@@ -125,7 +131,7 @@ async function install(place: Place, options: StartOptions): Promise<LocalCluste
     product,
     version,
     options: options.cluster,
-    plugin: await kmsPluginOf(product, version),
+    plugin: await loadKmsPlugin(product, version),
     upgradeTo: options.upgradeTo,
     aws,
     transit,
@@ -158,12 +164,12 @@ async function formCluster(
 ): Promise<Pick<SandboxData, 'rootToken' | 'keys' | 'clientsToken'>> {
   const { product, version, options } = cluster.data
   const [first = '', ...joiners] = cluster.nodes
-  const initialized = await firstLeader(cluster, first, signal)
+  const initialized = await initializeLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
   const join = async (node: string) => {
     await joinByHand(cluster, node, signal)
     if (options.seal === 'shamir') await unsealJoined(cluster, node, initialized.keys, signal)
-    await nodeIs(cluster, node, 'standby', signal)
+    await waitForNodeHealth(cluster, node, 'standby', signal)
   }
   const [clientsToken] = await Promise.all([
     prepareVault(root, { product, version, policies: options.policies, audit: AUDIT }, signal),
