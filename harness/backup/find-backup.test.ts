@@ -250,12 +250,12 @@ test.each<[string, () => Buffer, RegExp]>([
   ['with lz4, which is missing', () => Buffer.from('04224d18', 'hex'), /lz4.*: install lz4$/],
   ['as 7z', () => Buffer.from('377abcaf', 'hex'), /is a 7z archive: 7z x -so .*snapshot test -$/],
   ['with bzip2 in a zip', rareZip, /unzip -p FILE vault.db \| .*snapshot test -$/],
-])('a backup that is packed %s is not called damaged', async (_, make, wayOut) => {
+])('a backup that is packed %s is not called damaged', async (_, make, hint) => {
   const folder = newFolder()
   writeFileSync(join(folder, 'vault.snap'), make())
   vi.stubEnv('PATH', '/nowhere')
   onTestFinished(() => void vi.stubEnv('PATH', env.PATH))
-  await expect(findIn(folder)).rejects.toThrow(wayOut)
+  await expect(findIn(folder)).rejects.toThrow(hint)
 })
 
 test('an unpacked snapshot says how to pack it again', async () => {

@@ -66,13 +66,13 @@ export function locationOptionsOf(
 
 function readKey(option: string, fd: number | undefined): Secret | undefined {
   if (fd === undefined) return undefined
-  const wayOut = `use ${option} 4 4< FILE. npx and Docker pass on only 0: ${option} 0 < FILE`
+  const hint = `use ${option} 4 4< FILE. npx and Docker pass on only 0: ${option} 0 < FILE`
   let text: string
   try {
     text = readDescriptor(fd)
   } catch {
-    throw new WrongInput(`the file descriptor of ${option} cannot be read; ${wayOut}`)
+    throw new WrongInput(`the file descriptor of ${option} cannot be read; ${hint}`)
   }
-  if (text.trim() === '') throw new WrongInput(`the file of ${option} is empty; ${wayOut}`)
+  if (text.trim() === '') throw new WrongInput(`the file of ${option} is empty; ${hint}`)
   return new Secret(text)
 }

@@ -27,7 +27,6 @@ export function applyClusterEntry(name: string, project: Project): Project {
   const procedures = { ...project.runbook.procedures, ...runbook.procedures }
   return {
     ...project,
-    cluster: name,
     server: { nodes: hosts.length as NodeCount },
     site: { ...project.site, hosts, 'node-ids': undefined },
     objectives: Object.assign({}, project.objectives, objectives),

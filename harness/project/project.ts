@@ -29,8 +29,6 @@ export type Project = ProjectFile & {
   readonly placeOf: (keys: KeyPath) => string
   /** The target whose objectives were applied by {@link applyTargetObjectives}. */
   readonly target?: string
-  /** The entry of `clusters` whose settings were applied. */
-  readonly cluster?: string
 }
 
 const source = 'default; set yours with "./drill init"'

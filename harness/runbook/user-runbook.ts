@@ -10,7 +10,7 @@ import { findSection, readParts } from './import/markdown.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
-type Sources = Pick<RunbookPlan, 'project' | 'cluster' | 'folder' | 'procedures'>
+type Sources = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
 
 /** A project's `runbook:` section with resolved paths. It may hold secrets: do not record it. */
 export type UserRunbook = Sources & {
@@ -37,7 +37,6 @@ export function resolveRunbook(project: Project): UserRunbook {
   const { folder, procedures } = project.runbook
   const runbook = {
     project: project.file ?? PROJECT_FILE,
-    ...(project.cluster && { cluster: project.cluster }),
     procedures: {},
     ...readDeclarations(project),
   }
@@ -154,7 +153,7 @@ export function listProcedures(
  * @returns `undefined` when the project has no runbook
  */
 export function planRunbook(
-  { project, cluster, folder, procedures, substitutions, secrets }: UserRunbook,
+  { project, folder, procedures, substitutions, secrets }: UserRunbook,
   needed: readonly string[],
 ): RunbookPlan | undefined {
   if (folder === undefined) return undefined
@@ -170,7 +169,6 @@ export function planRunbook(
   ])
   return {
     project,
-    ...(cluster && { cluster }),
     folder,
     procedures: Object.fromEntries(sources),
     substitutions: names,

@@ -12,7 +12,7 @@ import { NO_CLIENTS } from './no-clients.ts'
 export type Parts = Partial<RunRecord<Partial<Plan> | Partial<SnapshotPlan> | Partial<WatchPlan>>>
 
 const PLAN: Plan = {
-  format: 1,
+  format: 2,
   kind: 'drill',
   name: 'small',
   title: 'A small run',

@@ -55,7 +55,7 @@ export function writeExampleRun(
   })
   mkdirSync(folder, { recursive: true })
   writeJson(join(folder, 'run.json'), {
-    format: 1,
+    format: 2,
     id,
     started,
     ended: new Date(Date.parse(started) + 95_000).toISOString(),

@@ -6,7 +6,7 @@ import type { SnapshotPlan } from '../record/plan.ts'
 
 const plan: SnapshotPlan = {
   kind: 'snapshot-test',
-  format: 1,
+  format: 2,
   name: 'snapshot-test',
   title: '',
   source: '',

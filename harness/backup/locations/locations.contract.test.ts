@@ -63,7 +63,7 @@ describe.each([
   ['S3', startS3, 'aws configure export-credentials'],
   ['GCS', startGcs, 'gcloud auth application-default login'],
   ['Azure Blob Storage', startAzure, 'az login'],
-])('in %s', (_, start, wayOut) => {
+])('in %s', (_, start, hint) => {
   const stack = new AsyncDisposableStack()
   let store: Store
   beforeAll(async () => {
@@ -129,9 +129,7 @@ describe.each([
     ],
   ])('%s is not tested, and the message names the way out', async (_, why, args) => {
     const { stderr, status } = await callDrill(['snapshot', 'inspect', ...args()], store.env)
-    expect(stderr).toMatch(
-      new RegExp(`^${store.url}\\S+ cannot be read: .*(${why}).*${wayOut}.*\n$`),
-    )
+    expect(stderr).toMatch(new RegExp(`^${store.url}\\S+ cannot be read: .*(${why}).*${hint}.*\n$`))
     expect(status).toBe(2)
   })
 })

@@ -52,7 +52,7 @@ export const LIVE_DRILL_RULES: Rules<Plan> = {
   applications: 'omit',
   applicationsLeftOut: { name: 'name', why: 'sentence' },
   runbook: {
-    ...names('project', 'cluster', 'folder', 'builtIn'),
+    ...names('project', 'folder', 'builtIn'),
     procedures: (all) => mapFields(all, ({ path }: { path: string }) => ({ path })),
     substitutions: (texts) => texts.map(() => NOT_RECORDED),
   },

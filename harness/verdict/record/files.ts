@@ -7,7 +7,7 @@ import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
 /** Version of the files of a run. Raise it when a field is removed or changes its meaning. */
-export const FORMAT = 1
+export const FORMAT = 2
 
 export const Format = z.literal(FORMAT, {
   error: ({ input }) =>

@@ -338,8 +338,6 @@ export type UserProcedure = z.infer<typeof UserProcedure>
 export const RunbookPlan = z.strictObject({
   /** Path of the project file. */
   project: z.string(),
-  /** The entry of `clusters` whose settings apply. */
-  cluster: z.string().optional(),
   folder: z.string().optional(),
   /** The user's procedures, by the name of the built-in procedure that each replaces. */
   procedures: z.record(z.string(), UserProcedure).readonly(),
