@@ -142,7 +142,8 @@ function hasFailedUntouched(record: DrillRecord, timeline: Timeline): boolean {
   const changed = findFirstChange(timeline)
   // A run that changes nothing has no baseline to compare with.
   if (changed >= timeline.watched.to) return false
-  const early = timeline.outages.filter(({ to }) => to < changed)
+  // A request that was still in flight may have failed because of the fault.
+  const early = timeline.outages.filter(({ to }) => to + CLIENT_TIMEOUT_MS < changed)
   return early.some((outage) => outage.hasErrors && wasOverloaded(record, outage))
 }
 

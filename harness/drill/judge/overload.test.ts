@@ -40,7 +40,7 @@ describe('on a host without idle CPU time', () => {
   const noLeader = operations(({ value }, after) =>
     value === 'leader' && after > 2000 && after < 3000 ? { value: 'standby' } : undefined,
   )
-  const early = bad(-1500, -1000)
+  const early = bad(-1700, -1300)
   const hang = event(5000, { type: 'unresponsive', node: 'vault-1', from: faultOf(calm) + 500 })
 
   test.each([
