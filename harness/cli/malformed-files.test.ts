@@ -112,7 +112,7 @@ test.each([
   ["repiar: runbook('start-nodes')", 'it has the unknown field "repiar"'],
   ["lastsMs: '5s'", 'lastsMs must be a number'],
   ["procedures: ['backup']", 'procedures must be a map'],
-  ["product: 'bao'", 'product must be one of: vault, openbao'],
+  ["requires: ['vault', 'openbao']", 'requires must name at most one product'],
   ["suites: 'smoke'", 'suites must be a list'],
   ['load: {}', 'load.perSecond is missing; it must be a number'],
 ])('a scenario with %s', async (field, problem) => {

@@ -14,8 +14,8 @@ const hidden = { 'vault-drill.kept-by': '/dev/null/cluster.json' }
 /** Labels of a process that has ended. */
 function labelsOfDead(): Readonly<Record<string, string>> {
   const script = `
-    const { labelsOf } = await import(${JSON.stringify(join(import.meta.dirname, 'sweep.ts'))})
-    console.log(JSON.stringify(labelsOf('a')))`
+    const { buildRunLabels } = await import(${JSON.stringify(join(import.meta.dirname, 'sweep.ts'))})
+    console.log(JSON.stringify(buildRunLabels('a')))`
   const { stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', script])
   return JSON.parse(String(stdout))
 }

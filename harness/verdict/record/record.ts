@@ -271,7 +271,10 @@ export const CommonEvent = z.discriminatedUnion('type', [
 ])
 export type CommonEvent = z.infer<typeof CommonEvent>
 
-/** A kind of run adds the types of its own events to this interface, with `declare module`. */
+/**
+ * A kind of run adds the types of its own events to this interface, with `declare module`.
+ * @public
+ */
 export interface EventGroups {
   common: CommonEvent
 }
