@@ -45,7 +45,7 @@ import { sequence } from './sequence.ts'
 
 /**
  * The conformance test. Each target starts one cluster, and gets each fault whose needs it offers.
- * For one target: `vitest run run/faults -t Kubernetes`.
+ * For one target: `vitest run drill/faults.contract -t Kubernetes`.
  */
 
 const folder = mkdtempSync(join(tmpdir(), 'drill-faults-'))
@@ -145,15 +145,24 @@ describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
 
   describe('on a healthy cluster', () => {
     let before: readonly string[]
+    let brokenBy: string | undefined
 
     beforeAll(async () => {
       before = await findTraces()
     })
 
+    // Otherwise each later test would wait for minutes, and hide the first failure.
+    beforeEach(() => {
+      if (brokenBy) throw new Error(`the cluster has not recovered from the test "${brokenBy}"`)
+    })
+
     // A test that fails must not leave its faults to the next one.
-    afterEach(async () => {
+    afterEach(async ({ task }) => {
+      if (brokenBy) return
+      brokenBy = task.name
       await drill.heal()
       await waitForRecovery()
+      brokenBy = undefined
     })
 
     test.for(offered.filter(({ name }) => !DISASTERS.includes(name)))(
@@ -205,7 +214,8 @@ async function waitForRecovery(): Promise<void> {
 }
 
 async function injectAndWitness(kind: FaultKind): Promise<void> {
-  await drill.inject(aim(kind))
+  // Vault permanently removes a single node with an unknown ID, so its procedure cannot repair that.
+  await drill.inject(aim(kind, kind.name === 'node-id-changed' ? 'all' : undefined))
   const own = events.filter(({ type }) => type !== 'service-manager')
   expect(own).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
 }
