@@ -66,6 +66,16 @@ all.push({
   isRoutine: true,
 })
 
+// These replacements remove behaviour on which a recovery may depend.
+for (const [reason, setting, written] of [
+  ['certificate', 'listener.tls_require_and_verify_client_cert', 'verify_client_cert = true'],
+  ['address', 'storage.retry_join', 'retry_join { auto_join = "provider=aws" }'],
+  ['compose', 'services.shop.depends_on.database', 'depends_on.database'],
+] as const) {
+  const caveat = { code: 'replacement', file: 'a', setting, written, reason } as const
+  all.push({ code: `replacement of ${setting}`, caveat, shows: written, isRoutine: false })
+}
+
 const out = mkdtempSync(join(tmpdir(), 'caveats-'))
 afterAll(() => rmSync(out, { recursive: true }))
 

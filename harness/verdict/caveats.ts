@@ -50,7 +50,7 @@ const CAVEATS = {
   substitution: important(describeSubstitution),
   replacement: routine<Replacement>(
     (each) => tabulateReplacement(each).join('  '),
-    ({ reason }) => ROUTINE_REPLACEMENTS.includes(reason),
+    ({ reason, setting }) => ROUTINE_REPLACEMENTS.includes(reason) && !NEVER_ROUTINE.test(setting),
   ),
 
   // Drills
@@ -241,7 +241,10 @@ const REPLACEMENT_REASONS: Readonly<Record<Replacement['reason'], string>> = {
 }
 
 /** Every sandbox needs these replacements, and they do not affect how a cluster recovers. */
-const ROUTINE_REPLACEMENTS = ['address', 'certificate', 'compose', 'logs', 'mlock', 'path']
+const ROUTINE_REPLACEMENTS = ['address', 'certificate', 'logs', 'mlock', 'path']
+
+/** Peer discovery, mutual TLS and ACME can each block a recovery, so their removal matters. */
+const NEVER_ROUTINE = /\.(retry_join|tls_require_and_verify_client_cert|tls_acme_\w+)$/
 
 /** Returns the place, the change and the reason. */
 export function tabulateReplacement(replacement: Replacement): readonly string[] {
