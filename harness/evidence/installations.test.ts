@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../tests/support/kept-run.ts'
@@ -72,6 +73,18 @@ test.each([
   const { run } = await verifyRun(signEdited([file], from, to), [DRILL])
   expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
 })
+
+test.each(['evidence.html', 'report.html'])(
+  'caveats cannot be hidden in %s by compression',
+  async (file) => {
+    const page = readFileSync(join(signed, file), 'utf8')
+    // The compressed text becomes part of a class name, which a browser does not show.
+    const [caveats] = /caveats"><h3>.*?<section class="part/s.exec(page) as RegExpExecArray
+    const forged = signEdited([file], caveats, gzipSync(caveats).toString('base64'))
+    const { run } = await verifyRun(forged, [DRILL])
+    expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
+  },
+)
 
 test.each(keptRuns())('the stored verdict of %s has no wording of a judge', (name) => {
   const record = readKeptRun(name)

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -331,6 +332,8 @@ async function comparePages(run: Run) {
  * and the width of the columns that contain this name.
  */
 const normalizePage = (page: string): string =>
-  unpackInline(page)
+  page
+    // Only the logs are unpacked, and then hashed, so that compressed text cannot stand in for markup.
+    .replaceAll(/(?<=class="packed">)[^<]*/g, (logs) => hash('sha256', unpackInline(logs)))
     .replaceAll(/\.\/drill\b|Vault-drill/g, 'vault-drill')
     .replaceAll(/ {2,}/g, '  ')
