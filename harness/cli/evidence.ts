@@ -87,13 +87,17 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
     print(`Fill in ${join(folder, REVIEW)}. Then sign with --key.`)
     return
   }
-  const { hash, review } = await signRun(folder, KINDS, { key, role, name: operator })
+  const { hash, review, notCompared } = await signRun(folder, KINDS, { key, role, name: operator })
   print(`${chalk.green('✓')} signed as ${role}; the list of files has the SHA-256 ${hash}`)
+  print(...notCompared.map(describeUnverified))
   const { approver, actions } = review
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
   const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
   if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
 }
+
+const describeUnverified = (file: string): string =>
+  `${chalk.yellow('?')} ${file} is not verified: it differs from what this version derives, and claims that another version wrote it`
 
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
   const { run, review, isSigned, notCompared } = await verifyRun(folder, KINDS, { signers })
@@ -114,9 +118,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
       : `${good} ${describePerson(approver, true)} has approved it`,
     `${good} no file was changed; the list of files has the SHA-256 ${hashChecksumFile(folder)}`,
     `${good} the reported verdicts match the raw files`,
-    ...notCompared.map((file) => {
-      return `${chalk.yellow('?')} ${file} was not compared with the files: another version wrote it`
-    }),
+    ...notCompared.map(describeUnverified),
     '',
     `What the run shows: ${title}. ${sentence} ${counts}`.trimEnd(),
     notCompared.length === 0

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../tests/support/kept-run.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
@@ -63,6 +64,26 @@ test('code with other wording accepts a record, and names the pages that it cann
   expect(run).toMatchObject({ problems: [], scenarios: [{ verdict: { because: 'Reworded.' } }] })
   expect(notCompared).toEqual(['evidence.html', 'report.html', 'report.md', 'junit.xml'])
 })
+
+test('the approver is warned of a page that claims another writer, and was not verified', async () => {
+  const copy = signEdited(['pages.json'], '}\n', ',"sha256":"other"}\n')
+  // The page names no approver, so it differs from the records now.
+  writeFileSync(join(copy, 'review.md'), '- Operator: ada@example.com\n- Approver: bo@example.com')
+  signList(copy, 'operator', key)
+  const second = join(home, 'second-key')
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', second])
+  const { stdout } = await callDrill([
+    'evidence',
+    'sign',
+    copy,
+    '--key',
+    second,
+    '--as',
+    'approver',
+  ])
+  expect(stdout).toContain('signed as approver')
+  expect(stdout).toContain('? evidence.html is not verified')
+}, 60_000)
 
 test.each([
   ['result', 'full-restore/verdict.json', '"met"', '"missed"'],

@@ -7,8 +7,8 @@ import { findTokens } from '../verdict/record/secrets.ts'
 import { isSigned, type Role, requireEmail, signList } from '../verdict/record/signature.ts'
 import { listOpenActions } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
-import { REVIEW, type Review, readReview, writeReview } from './review.ts'
-import { findWrongSigners, renderPages, verifyRun } from './verify.ts'
+import { REVIEW, readReview, writeReview } from './review.ts'
+import { findWrongSigners, renderPages, type VerifiedRun, verifyRun } from './verify.ts'
 
 /**
  * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective
@@ -41,22 +41,23 @@ export async function prepareEvidence(
   kinds: readonly RunKind[],
   operator?: string,
 ): Promise<void> {
-  await writePages(await openReview(folder, kinds, operator))
+  await writePages((await openReview(folder, kinds, operator)).run)
 }
 
 async function openReview(
   folder: string,
   kinds: readonly RunKind[],
   operator: string | undefined,
-): Promise<Run> {
+): Promise<VerifiedRun> {
   if (isSigned(folder)) {
     throw new WrongInput(`${folder} is signed; remove its files SHA256SUMS* to sign it again`)
   }
-  const { run } = await verifyRun(folder, kinds)
+  const verified = await verifyRun(folder, kinds)
+  const { run } = verified
   const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --out FOLDER'] : []
   refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
   await prepareReview(run, kinds, operator)
-  return run
+  return verified
 }
 
 function refuse(folder: string, reasons: readonly string[]): void {
@@ -80,21 +81,19 @@ type Signer = {
 }
 
 /**
- * Signs a run and returns the SHA-256 of its list of files, and its review.
+ * Signs a run. Returns the SHA-256 of its list of files, its review, and the unverified files.
  * @throws {WrongInput} with all reasons why the run cannot be signed
  */
 export async function signRun(
   folder: string,
   kinds: readonly RunKind[],
   { key, role, name }: Signer,
-): Promise<{ readonly hash: string; readonly review: Review }> {
+): Promise<{ readonly hash: string } & Pick<VerifiedRun, 'review' | 'notCompared'>> {
   if (role === 'approver' && !isSigned(folder)) {
     throw new WrongInput(`${folder} is not signed; the operator signs first`)
   }
-  const run =
-    role === 'operator'
-      ? await openReview(folder, kinds, name)
-      : (await verifyRun(folder, kinds)).run
+  const { run, notCompared } =
+    role === 'operator' ? await openReview(folder, kinds, name) : await verifyRun(folder, kinds)
   const review = readReview(run)
   // A run is incomplete until the approver has signed, so only an invalid run is refused then.
   const problems =
@@ -111,7 +110,7 @@ export async function signRun(
   }
   refuse(folder, problems)
   if (role === 'operator') await writePages(run)
-  return { hash: signList(folder, role, key), review }
+  return { hash: signList(folder, role, key), review, notCompared }
 }
 
 /** Lists files with secrets: those that the run reported, and any that match a token pattern. */
