@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { renderPages } from '../evidence/verify.ts'
 import { readRun } from '../report/read-run.ts'
@@ -123,4 +124,11 @@ describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
       })
     },
   )
+})
+
+test('the reason for a result is not counted as a caveat that the reader cannot find', async () => {
+  const run = await readRun(writeRun(out, [readKeptRun('snapshot-test-without-keys')]), KINDS)
+  const report = (await renderPages(run))['report.md']
+  expect(report).toContain('it needs 3 keys')
+  expect(report).not.toMatch(/caveat/i)
 })

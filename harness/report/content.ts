@@ -36,7 +36,7 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
 
 /** Lists the objectives, conditions and caveats of a verdict. */
 export function listVerdictSections(verdict: Verdict): readonly Section[] {
-  const { objectives, data, clusterUsedBy, procedures, caveats, because } = verdict
+  const { objectives, data, clusterUsedBy, procedures, caveats } = verdict
   const enforced = objectives.filter(({ isInformational }) => !isInformational)
   const informational = objectives.filter(({ isInformational }) => isInformational)
   const tabulate = (some: readonly ObjectiveResult[]) => ({
@@ -59,10 +59,13 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
       ...tabulate(informational),
     },
     { paragraphs: conditions.filter((line) => typeof line === 'string') },
-    // A doubt may be the reason for the result, which every output has shown already.
-    ...listCaveatSections(caveats.filter((each) => toSentence(describeCaveat(each)) !== because)),
+    ...listCaveatSections(listFurtherCaveats(verdict)),
   ]
 }
+
+/** Lists all caveats except a doubt that is the reason for the result, and so is shown already. */
+export const listFurtherCaveats = ({ caveats, because }: Verdict): readonly Caveat[] =>
+  caveats.filter((each) => toSentence(describeCaveat(each)) !== because)
 
 /** Lists the caveats that can change the meaning of a verdict, and folds the routine ones. */
 export function listCaveatSections(caveats: readonly Caveat[]): readonly Section[] {

@@ -12,6 +12,7 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson, parsePersonName } from '../verdict/record/signature.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { findAdvice } from './advice.ts'
+import { listFurtherCaveats } from './content.ts'
 import { compareWithEarlier, type News } from './news.ts'
 import { collectCaveats, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
@@ -224,7 +225,7 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
   // For a pass, the reason would only repeat the figures in the same row.
   const because = result === 'passed' && hasFigures ? verdict.title : verdict.because
-  const caveats = verdict.caveats.filter((caveat) => !isRoutine(caveat)).length
+  const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
   const more = [
     findAdvice(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
