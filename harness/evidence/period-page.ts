@@ -1,8 +1,9 @@
 import { relative } from 'node:path'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
+import { toSentence } from '../lib/sentence.ts'
 import { buildOverview, collectManualSteps, nameReleases } from '../report/overview.ts'
-import { isMeasurement, type Run } from '../report/read-run.ts'
+import { collectCaveats, isMeasurement, type Run } from '../report/read-run.ts'
 import {
   encodeLink,
   type Html,
@@ -11,6 +12,7 @@ import {
   renderPage,
   renderTable,
 } from '../report/template.ts'
+import { describeCaveat, isRoutine } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
 import { listOpenActions } from './corrective-actions.ts'
@@ -90,6 +92,8 @@ ${renderDrillTable(drills, link, name) || 'None.'}
 ${measurements.length > 0 && html`<h2>Measured RPO</h2>${renderMeasurementTable(measurements, link)}`}
 <p>${unsigned.length > 0 && `Unsigned runs do not count: ${unsigned.length}.`}${unsignedBad.length > 0 && ' These did not pass:'}</p>
 ${renderList(unsignedBad.map(({ run }) => `${formatAuditDay(run.file.started)}, ${getRunTitle(run)}: ${buildOverview(run).title}`))}
+<h2>Caveats of the drills</h2>
+${renderCaveatTable(drills, link) || 'None.'}
 <h2>Open corrective actions</h2>
 ${renderActions(open)}
 ${audit.requirements.length > 0 && html`<h2>Requirements of the DR plan</h2>${renderCoverageTable('Requirement', audit.requirements)}`}
@@ -218,6 +222,24 @@ const renderDrillTable = (
       ]
     }),
   )
+
+/** Renders each important caveat once. Substitutions are left out, because an answer lists them. */
+function renderCaveatTable(drills: readonly VerifiedRun[], link: Link) {
+  const found = drills.flatMap((drill) =>
+    collectCaveats(drill.run.scenarios)
+      .filter((caveat) => !isRoutine(caveat) && caveat.code !== 'substitution')
+      .map((caveat) => {
+        const text = describeCaveat(caveat)
+        // A replacement begins with a file name, which must keep its case.
+        return { drill, text: caveat.code === 'replacement' ? text : toSentence(text) }
+      }),
+  )
+  const rows = [...Map.groupBy(found, ({ text }) => text)].map(([text, same]) => {
+    const affected = [...new Set(same.map(({ drill }) => drill))]
+    return [text, `${affected.length} of ${drills.length}`, affected.slice(-1).map(link)]
+  })
+  return renderTable(['Caveat', 'Drills', 'Newest'], rows)
+}
 
 const renderMeasurementTable = (measurements: readonly VerifiedRun[], link: Link) =>
   renderTable(
