@@ -89,7 +89,8 @@ export const CONDITIONS = {
   oneNodeOrMore: 'a cluster of any size; otherwise a `body` requires three nodes',
   threeNodesOrMore: 'at least three nodes',
   tls: 'TLS from the clients to the nodes',
-  standbyReads: 'standbys that serve reads; clients then also read from each standby directly',
+  standbyReads:
+    'OpenBao without `disable_standby_reads`; clients then also read from each standby directly',
   autoRestart: 'a `site.service` that restarts a crashed server',
   startLimit: 'a `site.service` that gives up on a server that keeps crashing',
 } as const

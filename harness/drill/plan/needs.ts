@@ -68,8 +68,10 @@ export function checkDeclared(faults: readonly Fault[], declared: readonly Capab
   }
 }
 
+/** Returns the only product that can run a scenario. Only OpenBao's standbys serve reads. */
 export const findRequiredProduct = ({ requires }: Scenario): Product | undefined =>
-  Product.options.find((product) => requires?.includes(product))
+  Product.options.find((product) => requires?.includes(product)) ??
+  (requires?.includes('standbyReads') ? 'openbao' : undefined)
 
 /** Procedures that need another node, in the built-in runbook or in a user's. */
 const WITH_PEERS = ['host-lost', 'recover-quorum', 'replace-node', 'writes-fail']

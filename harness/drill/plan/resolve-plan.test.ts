@@ -19,6 +19,7 @@ import { readCatalogue } from './catalogue.ts'
 import { findUnmetNeed } from './needs.ts'
 import { judgesApplications } from './plan-applications.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
+import { findSkipReason } from './skip-reasons.ts'
 import { type Overrides, resolveSystem, type System } from './system.ts'
 
 const { scenarios, broken } = await readCatalogue([], TEST_PROJECT)
@@ -312,4 +313,9 @@ test('with disable_standby_reads, no read may be stale, and no scenario reads at
     resolvePlan(scenario('', { objectives: [], ...parts }), { ...options, name: 'a' }, system)
   expect(plan({}).standbyReads).toBeUndefined()
   expect(() => plan({ requires: ['standbyReads'] })).toThrow('has disable_standby_reads = true')
+})
+
+test('a scenario that requires standby reads is skipped on Vault, whose standbys forward them', () => {
+  const reads = scenario('', { objectives: [], requires: ['standbyReads'] })
+  expect(findSkipReason('a', reads, systemWith({}), ['vault'])?.why).toBe('runs only on openbao')
 })
