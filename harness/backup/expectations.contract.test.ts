@@ -42,7 +42,7 @@ test('a location that loses data fails until that is accepted, and so does anoth
   await other.enableKv2('secret')
   const foreign = await backUpAndTest(other)
   expect(foreign.stdout).toMatch(
-    /The snapshot is empty.*; the snapshot is of cluster \S+, and that/,
+    /The snapshot is empty.*; the snapshot is of cluster \S+, but the snapshot of the test/,
   )
   expect(foreign.status).toBe(1)
 })

@@ -259,7 +259,7 @@ describe('a running drill', () => {
     await expect(host.script(onHost('any', 'data_aside'))).rejects.toThrow(
       'not part of the confirmed plan',
     )
-    await expect(host.script(onHost('SHA256:abc', 'clock'))).rejects.toThrow('another host')
+    await expect(host.script(onHost('SHA256:abc', 'clock'))).rejects.toThrow('key has changed')
     const [first, second] = (await both).toSorted((a, b) => a.exitCode - b.exitCode)
     expect(first?.exitCode, first?.output).toBe(0)
     expect(second?.output).toContain('another drill runs there')
