@@ -238,6 +238,11 @@ export async function reopenRun(
   // A plan omits the values of substitutions and secrets, so they come from the project file.
   const file = first.runbook?.project ?? first.cluster.secrets?.project
   const runbook = resolveRunbook(file === undefined ? DEFAULT_PROJECT : loadProject(file))
+  // The project's own folder is not hashed, so `inputs` does not show a new procedure there.
+  const added = Object.keys(runbook.procedures).find((name) => !first.runbook?.procedures[name])
+  if (added !== undefined) {
+    throw new WrongInput(`the procedure ${added} was added after ${path} began; start a new run`)
+  }
   const engine = await openEngine()
   const images = await getImages(engine, folder.plans, { ...options, signal })
   return { engine, images, folder, jobs: buildJobs(folder.plans, scenarios, runbook) }

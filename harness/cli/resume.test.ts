@@ -53,6 +53,19 @@ test('a run is not resumed with another scenario or runbook', async () => {
   expect((await resume(newRun(inputs))).stderr).toContain(`there is no ${file}`)
 })
 
+test('a run is not resumed with a procedure that was added beside the project file', async () => {
+  const folder = newFolder()
+  const project = join(folder, 'vault-drill.yaml')
+  writeFileSync(project, 'objectives: { rto: 30min, rpo: 1h }\nrunbook: { folder: . }')
+  const record = readKeptRun('leader-crash')
+  const runbook = { project, folder, procedures: {}, substitutions: [], builtIn: ['start-nodes'] }
+  const planned = { ...record, plan: { ...record.plan, runbook } }
+  const resumeNewRun = () => resume(adoptRun(writeRun(newFolder(), [planned], { inputs: {} })))
+  expect((await resumeNewRun()).stderr).toContain('Docker is not installed')
+  writeFileSync(join(folder, 'start-nodes.md'), '# Start the nodes')
+  expect((await resumeNewRun()).stderr).toContain('the procedure start-nodes was added')
+})
+
 test('a run without an address for its operator does not start', async () => {
   const { stderr, status } = await resume(newRun(), '--operator', 'Ada Lovelace')
   expect(stderr).toContain('"Ada Lovelace" has no address')
