@@ -230,7 +230,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
 }
 
 /** Returns how a failure of `child` is treated. `outer` is the context of `parent`. */
-export function getFailureContext(
+function getFailureContext(
   child: SyntaxNode,
   parent: SyntaxNode,
   outer: FailureContext,

@@ -1,28 +1,25 @@
 import { readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { forEachChild, parse, type SyntaxNode } from 'unbash'
 import { findOpenedShell, readBash, readSsh, type ShellCommand } from './bash.ts'
-import { getFailureContext } from './failures.ts'
 
 /**
- * Returns the commands of a block that run a nested script which can hide a failure. A failure is
- * hidden if neither `strict.sh` nor the script's exit status reveals it. Scripts whose text is
- * known only at run time are included.
+ * Returns the commands of a block that run a nested script which may hide a failure: `strict.sh`
+ * cannot observe the script, and it is more than a single command or a chain of `&&`.
  * @param folder the procedure's folder, which holds the scripts that it may call
  */
 export function findUnchecked(block: string, folder: string): readonly string[] {
-  const scope: Scope = { sight: 'all', folder, files: [] }
-  const { commands } = readBash(block)
-  return [
-    ...new Set(commands.filter((each) => canHideFailure(each, scope)).map(({ text }) => text)),
-  ]
+  const scope = { isObserved: true, hasInput: false, folder, files: [] }
+  const unchecked = readBash(block).commands.filter((each) => canHideFailure(each, scope))
+  return [...new Set(unchecked.map(({ text }) => text))]
 }
 
 type Scope = {
-  /** The failures that `strict.sh` sees in this shell. `errors` are those that `set -e` catches. */
-  readonly sight: 'all' | 'errors' | 'nothing'
+  /** Whether `strict.sh` sees every failure in this shell. */
+  readonly isObserved: boolean
+  /** Whether standard input is redirected, so that a shell could read a script from it. */
+  readonly hasInput: boolean
   readonly folder: string
-  /** The files that are being analysed, to stop endless recursion. */
+  /** The files that are being sourced, to stop endless recursion. */
   readonly files: readonly string[]
 }
 
@@ -33,11 +30,12 @@ const TRANSPARENT = /^(timeout|nohup|nice|time|command|exec|env|\d[\d.]*[smh]?|\
 /** Wrappers and separators that are followed by another command. */
 const RUNNER = /^(timeout|nohup|nice|time|exec|env|sudo|doas|sshpass|xargs|--)$/
 
-/** Whether a command runs a script that can hide a failure. */
 function canHideFailure(command: ShellCommand, outer: Scope): boolean {
   const words = [command.name, ...command.words]
   const file = words.find((word, i) => word.includes('/') && isRun(words, i))
-  if (file !== undefined && hidesInProgram(file, outer)) return true
+  if (file !== undefined && isShellScript(file, outer)) return true
+  const hasInput = outer.hasInput || command.input !== undefined
+  if (hasInput && findOpenedShell({ ...command, input: undefined })?.user) return true
   // Any program may run a shell: `find -exec sh -c`, or a function around `kubectl exec`.
   const start = words.findIndex((word, i) => {
     const isProgram = i === 0 || words.slice(0, i).some((each) => RUNNER.test(basename(each)))
@@ -45,42 +43,32 @@ function canHideFailure(command: ShellCommand, outer: Scope): boolean {
     return isProgram && /^(ssh|su|runuser)$/.test(basename(word))
   })
   const isFollowed = words.slice(0, Math.max(start, 0)).every((word) => TRANSPARENT.test(word))
-  const scope = isFollowed ? outer : toUnobservedScope(outer)
+  const scope = { ...outer, hasInput, isObserved: outer.isObserved && isFollowed }
+  const unobserved = { ...scope, isObserved: false }
   const [program = '', ...args] = words.slice(Math.max(start, 0))
-  if (
-    command.input === 'own' &&
-    findOpenedShell({ ...command, input: undefined })?.user !== undefined
-  ) {
-    return hidesInInput(command, toUnobservedScope(outer))
-  }
-  if (SHELL.test(program)) {
-    return hidesInShell(args, command, program.endsWith('bash') ? scope : toUnobservedScope(scope))
-  }
+  if (SHELL.test(program)) return hidesInShell(args, program.endsWith('bash') ? scope : unobserved)
   switch (basename(program)) {
     case 'ssh': {
       const [host, script] = readSsh(args)
-      if (script !== '') return hidesInScript(script, scope, [], command)
-      return host !== '' && hidesInInput(command, scope)
+      return script === '' ? host !== '' && hasInput : hidesInScript(script, scope)
     }
     case 'su':
     case 'runuser': {
       const at = args.findIndex((word) => INLINE.test(word))
-      if (at === -1) return hidesInInput(command, toUnobservedScope(scope))
-      return hidesInScript(args[at + 1] ?? '', toUnobservedScope(scope), [], command)
+      return at === -1 ? hasInput : hidesInScript(args[at + 1] ?? '', unobserved)
     }
     case '.':
     case 'source': {
-      const file = readScript(args[0] ?? '', scope)
-      return file === undefined ? scope.sight === 'nothing' : hidesInScript(file.text, file.scope)
+      const path = resolveScriptPath(scope.folder, args[0] ?? '')
+      const text = scope.files.includes(path) ? '' : (readIfFile(path) ?? '')
+      return !scope.isObserved || hidesInScript(text, { ...scope, files: [...scope.files, path] })
     }
     case 'eval':
-      return hidesInScript(args.join(' '), toErrorsOnlyScope(scope))
+      return hidesInScript(args.join(' '), unobserved)
     case 'trap':
-      return hidesInScript(args[0] ?? '', toErrorsOnlyScope(scope))
+      return hidesInScript(args[0] ?? '', unobserved)
     case 'alias':
-      return args.some((word) =>
-        hidesInScript(word.replace(/^.*?=(['"]?)(.*)\1$/s, '$2'), toErrorsOnlyScope(scope)),
-      )
+      return true
     case 'echo':
     case 'printf':
       return false
@@ -96,173 +84,36 @@ const isRun = (words: readonly string[], at: number): boolean =>
     return isOption || RUNNER.test(word) || TRANSPARENT.test(word)
   }) || words[at - 1] === '--'
 
-const toUnobservedScope = (scope: Scope): Scope => ({ ...scope, sight: 'nothing' })
-
-/**
- * Limits a scope to the failures that the ERR trap reports. This applies to `eval`, traps and
- * standard input, whose text the harness does not receive.
- */
-const toErrorsOnlyScope = (scope: Scope): Scope =>
-  scope.sight === 'all' ? { ...scope, sight: 'errors' } : scope
-
-function hidesInShell(args: readonly string[], command: ShellCommand, scope: Scope): boolean {
+function hidesInShell(args: readonly string[], scope: Scope): boolean {
   const at = args.findIndex((arg, i) => !/^[-+]/.test(arg) && !/^-\w*o$/.test(args[i - 1] ?? ''))
-  const options = at === -1 ? args : args.slice(0, at)
-  const operand = args[at]
-  if (operand === undefined || hasOption(options, 's')) return hidesInInput(command, scope, options)
-  if (hasOption(options, 'c')) return hidesInScript(operand, scope, options, command)
-  return hidesInFile(operand, toUnobservedScope(scope), options)
+  const has = (letter: string) =>
+    args.slice(0, at).some((option) => /^-[a-z]+$/i.test(option) && option.includes(letter))
+  if (at === -1 || has('s')) return scope.hasInput
+  return !has('c') || hidesInScript(args[at] ?? '', scope)
 }
 
-const hasOption = (options: readonly string[], letter: string): boolean =>
-  options.some((option) => /^-[a-z]+$/i.test(option) && option.includes(letter))
+/** Lists, pipes, subshells and command substitutions can discard the exit status of a command. */
+const DISCARDS_STATUS = /[;\n|(`]/
 
-function hidesInInput(
-  { input, stdin }: ShellCommand,
-  scope: Scope,
-  options: readonly string[] = [],
-): boolean {
-  if (stdin === undefined) return input !== undefined
-  if ('file' in stdin) return hidesInFile(stdin.file, toErrorsOnlyScope(scope), options)
-  return hidesInScript(stdin.text, toErrorsOnlyScope(scope), options)
+function hidesInScript(script: string, scope: Scope): boolean {
+  const { commands } = readBash(script)
+  if (commands.some((command) => canHideFailure(command, scope))) return true
+  // A variable may expand to a whole script: sh -c "$script"
+  const isUnknown = commands.some(({ name, words }) => /^\$[^@]/.test(name) && words.length === 0)
+  return !scope.isObserved && (isUnknown || DISCARDS_STATUS.test(script.trim()))
 }
 
-function hidesInFile(written: string, scope: Scope, options: readonly string[]): boolean {
-  const file = readScript(written, scope)
-  return file === undefined || hidesInScript(file.text, file.scope, options)
+/** A file that is not in the procedure's folder counts as a shell script if it ends in `.sh`. */
+function isShellScript(written: string, { folder }: Scope): boolean {
+  const text = readIfFile(resolveScriptPath(folder, written))
+  if (text === undefined) return written.endsWith('.sh')
+  return !text.includes('\0') && !/^#!(?!.*\b(ba|da|a|z|k)?sh\b)/.test(text)
 }
 
-/** Whether an executable can hide a failure. An unknown file is suspect if it ends in `.sh`. */
-function hidesInProgram(written: string, scope: Scope): boolean {
-  const file = readScript(written, toUnobservedScope(scope))
-  if (file === undefined) return written.endsWith('.sh')
-  if (file.text.includes('\0') || /^#!(?!.*\b(ba|da|a|z|k)?sh\b)/.test(file.text)) return false
-  return hidesInScript(file.text, file.scope, /^#!.*/.exec(file.text)?.[0].split(' '))
-}
-
-function readScript(written: string, scope: Scope): { text: string; scope: Scope } | undefined {
-  const path = resolveScriptPath(scope.folder, written)
-  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return undefined
-  const text = scope.files.includes(path) ? '' : readFileSync(path, 'utf8')
-  return { text, scope: { ...scope, files: [...scope.files, path] } }
-}
+/** Returns the text of a file, or `undefined` if the path is not a regular file. */
+export const readIfFile = (path: string): string | undefined =>
+  statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path, 'utf8') : undefined
 
 /** Resolves `./a.sh`, `~/runbook/a.sh` or `$(dirname "$0")/a.sh` in the procedure's folder. */
 export const resolveScriptPath = (folder: string, written: string): string =>
   join(folder, written.replace(/^(\S*\/runbook|\$\(dirname .*\))\//, ''))
-
-/**
- * @param options the shell's options, such as `-e`
- * @param caller the command from which the script inherits standard input
- */
-function hidesInScript(
-  script: string,
-  scope: Scope,
-  options: readonly string[] = [],
-  caller?: ShellCommand,
-): boolean {
-  const { commands } = readBash(script)
-  const fed = (command: ShellCommand) =>
-    command.input === undefined
-      ? { ...command, input: caller?.input, stdin: caller?.stdin }
-      : command
-  if (commands.some((command) => canHideFailure(fed(command), scope))) return true
-  if (scope.sight === 'all') return false
-  // A variable may expand to a whole script: sh -c "$script"
-  if (commands.some(({ name, words }) => /^(\$[^@]|`)/.test(name) && words.length === 0))
-    return true
-  const isSet = ({ name }: ShellCommand) => name === 'set'
-  const firstOther = commands.findIndex((command) => !isSet(command))
-  const set = [...options, ...commands.slice(0, firstOther).flatMap(({ words }) => words)]
-  const isUnset = commands.some((each) => isSet(each) && /(^| )\+/.test(each.words.join(' ')))
-  const errexit = !isUnset && (hasOption(set, 'e') || set.includes('errexit'))
-  const reach = {
-    isLast: true,
-    stops: errexit || scope.sight === 'errors',
-    pipefail: !isUnset && set.includes('pipefail'),
-  }
-  return losesStatus(parse(script), reach, new Map())
-}
-
-/** The ways in which a command's failure propagates to its script. */
-type Propagation = {
-  /** True if the command's exit status becomes the script's exit status. */
-  readonly isLast: boolean
-  /** True if a failure ends the script, as with `set -e`. */
-  readonly stops: boolean
-  readonly pipefail: boolean
-}
-
-/** Commands that are assumed to fail only if a redirection fails. */
-const INFALLIBLE = /^(echo|printf|set|export|local|true|:|sleep|exit|return|trap|umask)$/
-
-/**
- * Whether a command below `node` can fail without being handled or noticed.
- * @param functions the bodies of the functions defined so far; new definitions are added
- */
-function losesStatus(
-  node: SyntaxNode,
-  reach: Propagation,
-  functions: Map<string, SyntaxNode>,
-): boolean {
-  if (node.type === 'Function') functions.set(node.name.value, node.body)
-  // The call site decides whether `set -e` applies inside a function.
-  const body = node.type === 'Command' && functions.get(node.name?.value ?? '')
-  const others = () => new Map([...functions].filter(([, other]) => other !== body))
-  if (body && losesStatus(body, reach, others())) return true
-  const canFail =
-    node.type === 'Command'
-      ? !INFALLIBLE.test(node.name?.value ?? ':') || node.redirects.some(isToFile)
-      : node.type === 'TestCommand' || node.type === 'ArithmeticCommand'
-  if (canFail && !reach.isLast && !reach.stops) return true
-  return listChildren(node).some((child) => {
-    if (getFailureContext(child, node, 'plain') === 'handled') return false
-    return losesStatus(child, derivePropagation(child, node, reach), functions)
-  })
-}
-
-const isToFile = ({ operator }: { readonly operator: string }): boolean =>
-  /^&?>[>|]?$/.test(operator)
-
-function listChildren(node: SyntaxNode): readonly SyntaxNode[] {
-  const children: SyntaxNode[] = []
-  forEachChild(node, (child) => void children.push(child))
-  return children
-}
-
-function derivePropagation(child: SyntaxNode, parent: SyntaxNode, outer: Propagation): Propagation {
-  const isLastChild = child === listChildren(parent).at(-1)
-  const lost = { ...outer, isLast: false, stops: false }
-  // A subshell may not inherit `set -e`, but its own exit status counts.
-  const byStatus = { ...lost, isLast: outer.isLast || outer.stops }
-  switch (parent.type) {
-    case 'Script':
-    case 'CompoundList':
-      return isLastChild ? outer : { ...outer, isLast: false }
-    case 'AndOr':
-      return isLastChild ? outer : { ...outer, stops: false }
-    case 'Pipeline':
-      return isLastChild || outer.pipefail ? outer : lost
-    case 'Command':
-      return parent.name === undefined && isLastChild ? byStatus : lost // x=$(…)
-    case 'Case':
-      return child === parent.word ? lost : outer
-    case 'For':
-    case 'ArithmeticFor':
-    case 'While':
-      return isLastChild ? { ...outer, isLast: false } : lost
-    case 'Function':
-      return { ...outer, isLast: true }
-    case 'Word':
-    case 'DoubleQuoted':
-      return isLastChild ? outer : lost
-    case 'Redirect':
-    case 'HereDoc':
-    case 'HereString':
-    case 'TestCommand':
-    case 'ArithmeticCommand':
-      return lost
-    default:
-      return outer
-  }
-}
