@@ -7,7 +7,7 @@ import { readJson } from '../verdict/record/files.ts'
 import { AnyPlan } from '../verdict/record/plan.ts'
 import { readEventFile } from '../verdict/record/read-record.ts'
 import { StoredVerdict } from '../verdict/record/verdict.ts'
-import { buildSnapshotInventory, countInventorySecrets } from './judge/expected-data.ts'
+import { buildSnapshotInventory, countSecrets } from './judge/expected-data.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
 
@@ -44,21 +44,16 @@ type Search = {
  * counts only when the user accepts it, and then all tests before it no longer count.
  * @throws {WrongInput} when `accept` is not a test of this location
  */
-export async function findBaselines(search: Search): Promise<Chosen> {
-  const { tests, unreadable } = await readTests(search)
-  return { ...choose(tests, search), ...(unreadable.length > 0 && { unreadable }) }
-}
-
-type Chosen = Pick<Expectations, 'baselines' | 'exception' | 'accepted' | 'unreadable'>
-
-function choose(all: readonly EarlierTest[], search: Search): Chosen {
+export async function findBaselines(search: Search): Promise<Expectations> {
   const { out, location, clusterId, olderSavedAt } = search
+  const { tests: all, unreadable } = await readTests(search)
   const accepted = search.accept && resolveRunName(search.accept)
   if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
     throw new WrongInput(
       `--accept ${accepted}: ${out} has no such test that restored ${location} without --random`,
     )
   }
+  const about = { accepted, ...(unreadable.length > 0 && { unreadable }) }
   const acceptances = new Set([accepted, ...all.map((test) => test.accepted)])
   const isAccepted = (test?: EarlierTest) =>
     test !== undefined && acceptances.has(test.baseline.run)
@@ -69,14 +64,14 @@ function choose(all: readonly EarlierTest[], search: Search): Chosen {
   const next = good.find(({ savedAt }) => savedAt > Date.parse(olderSavedAt ?? ''))
   const earlier = next === undefined ? good : good.slice(0, good.indexOf(next))
   const isTestedBefore = earlier.at(-1)?.savedAt === Date.parse(olderSavedAt ?? '')
-  if (isAccepted(next) && !isTestedBefore) return { baselines: [], exception: 'changed', accepted }
+  if (isAccepted(next) && !isTestedBefore) return { baselines: [], exception: 'changed', ...about }
   if (earlier.length === 0) {
-    return { baselines: next ? [next.baseline] : [], exception: next && 'older', accepted }
+    return { baselines: next ? [next.baseline] : [], exception: next && 'older', ...about }
   }
   const current = earlier.slice(Math.max(0, earlier.findLastIndex(isAccepted)))
   // A test without a token sees less, so it must not replace one that had a token.
   const complete = current.filter(({ baseline }) => baseline.hasAllMounts)
-  return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeak))], accepted }
+  return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeak))], ...about }
 }
 
 function pickLastAndPeak(tests: readonly EarlierTest[]): readonly Baseline[] {
@@ -85,7 +80,7 @@ function pickLastAndPeak(tests: readonly EarlierTest[]): readonly Baseline[] {
   const peak = tests
     .filter(({ started }) => last.started - started <= DECLINE_MS)
     .reduceRight((most, test) =>
-      countInventorySecrets(test.baseline) > countInventorySecrets(most.baseline) ? test : most,
+      countSecrets(test.baseline) > countSecrets(most.baseline) ? test : most,
     )
   return [last.baseline, peak.baseline]
 }

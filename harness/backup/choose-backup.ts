@@ -31,7 +31,7 @@ export async function chooseBackup(
   }
   // An older file of the same job counts even if it is damaged: that is what this test looks for.
   const isBackup = (source: BackupSource) =>
-    source.savedAt !== undefined || isNamedLike(newestSource, { name: source.name, source })
+    source.savedAt !== undefined || isNamedLike(newestSource, source)
   const isNewest = (source: BackupSource) =>
     source === newestSource ||
     (source.savedAt !== undefined && source.savedAt === newestSource.savedAt) ||

@@ -16,7 +16,7 @@ import type { Product } from '../verdict/record/plan.ts'
 
 type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }
 
-export type ImageOptions = {
+export type ImageChoice = {
   /** Defaults to the product that wrote the backup. */
   readonly product?: Product | undefined
   /** The `server` section of the project file. */
@@ -42,7 +42,7 @@ export type Images = Awaited<ReturnType<typeof chooseImages>>
 export async function chooseImages(
   engine: Engine,
   { product = 'vault', version, seal }: Snapshot,
-  { product: wanted, declared, image, upgradeTo, procedure, offline, signal }: ImageOptions,
+  { product: wanted, declared, image, upgradeTo, procedure, offline, signal }: ImageChoice,
   note: (text: string) => void,
 ) {
   const target = wanted ?? product
@@ -53,11 +53,8 @@ export async function chooseImages(
   const get = async (name: Product, release?: string): Promise<Image> => {
     const isImage = /[:/]/.test(release ?? '')
     if (isImage) process.env[`DRILL_IMAGE_${name.toUpperCase()}`] = release
-    const images = await resolveImages(engine, [name], {
-      ...options,
-      version: isImage ? undefined : release,
-    })
-    const found = images[name]
+    const request = { ...options, version: isImage ? undefined : release }
+    const found = (await resolveImages(engine, [name], request))[name]
     return isImage ? { ...found, version: await readImageVersion(engine, found) } : found
   }
   const newer = upgradeTo === undefined ? undefined : await get(target, upgradeTo)
@@ -85,18 +82,10 @@ export async function chooseImages(
     })
   }
   const server = await chooseServer()
-  const others = await resolveImages(
-    engine,
-    [
-      'toolbox',
-      ...(procedure ? (['operator'] as const) : []),
-      ...(seal?.type === 'awskms' && [source, target].includes('openbao')
-        ? (['awskms'] as const)
-        : []),
-    ],
-    options,
-  )
-  return { ...others, server, newer }
+  const helpers: ('toolbox' | 'operator' | 'awskms')[] = ['toolbox']
+  if (procedure) helpers.push('operator')
+  if (seal?.type === 'awskms' && [source, target].includes('openbao')) helpers.push('awskms')
+  return { ...(await resolveImages(engine, helpers, options)), server, newer }
 }
 
 /**

@@ -14,7 +14,7 @@ import { findBaselines } from './baselines.ts'
 import { dateLastUploads } from './choose-backup.ts'
 import { findNewestBackup } from './find-backup.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
-import type { Mount } from './record/contents.ts'
+import type { VaultMount } from './record/contents.ts'
 import type { Expectations } from './record/expectations.ts'
 import type { SnapshotPlan } from './record/plan.ts'
 
@@ -169,7 +169,7 @@ async function judgeNights(
         expected: { ...stated, ...earlier },
       },
     } as SnapshotPlan
-    const mounts = Object.entries(secrets).map(([id, stored]): Mount => {
+    const mounts = Object.entries(secrets).map(([id, stored]): VaultMount => {
       const returned = hasToken ? stored - deleted : 0
       const counts = { stored, returned, deleted, destroyed: 0, unreadable: 0, denied: 0 }
       return { id, ...(hasToken && { path: `${id}/` }), entries: 2 * stored, secrets: counts }

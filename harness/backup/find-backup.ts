@@ -76,7 +76,7 @@ export async function findNewestBackup(
       }
     }
     const [backup] = found.sort((a, b) => savedAt(b) - savedAt(a))
-    const failed = backup && skipped.find((other) => isNamedLike(source, other))
+    const failed = backup && skipped.find((other) => isNamedLike(source, other.source, other.name))
     if (failed) return describeFailedBackup(failed, skipped, backup)
     if (backup) return { ...backup, damaged: listDamagedFiles(backup, found) }
   }
@@ -152,14 +152,11 @@ const savedAt = ({ snapshot }: Pick<Backup, 'snapshot'>): number =>
 /**
  * Whether the names of two files suggest the same backup job: `mon.snap` and `tue.snap`, or
  * `vault-1.gz` and `vault-2.gz`. The names of archives may differ only in their numbers.
+ * @param name the name of a member, if `source` is an archive
  */
-export function isNamedLike(
-  backup: BackupSource,
-  { name, source }: { readonly name: string; readonly source: BackupSource },
-): boolean {
-  const [one = '', other = ''] = [backup.name, source.name].map((path) => {
-    return basename(path).replace(/\d+/g, '#')
-  })
+export function isNamedLike(backup: BackupSource, source: BackupSource, name = source.name) {
+  const maskNumbers = (file: BackupSource) => basename(file.name).replace(/\d+/g, '#')
+  const [one, other] = [maskNumbers(backup), maskNumbers(source)]
   const ending = (file: string) => file.slice(file.indexOf('.'))
   // Any job can write a `.gz`. Then the first word identifies the job, unless it is a weekday.
   const owner = (file: string) => /^(?!\w*day)[a-z]{4,}/i.exec(file)?.[0]

@@ -1,6 +1,6 @@
 import { VaultApi } from '../cluster/vault/api.ts'
 import { formatPluginStanza } from '../cluster/vault/config.ts'
-import { HOME } from '../lib/files.ts'
+import { type File, HOME } from '../lib/files.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { HttpClient } from '../lib/http.ts'
 import { shellQuote } from '../lib/quoted.ts'
@@ -12,9 +12,15 @@ import { inspectOwnContainer, joinNetwork } from '../sandbox/engine/own-containe
 import { buildRunLabels } from '../sandbox/engine/sweep.ts'
 import { type Image, restrictPrivileges } from '../sandbox/images/images.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram } from '../sandbox/images/programs.ts'
-import { NOBODY, type Route, startRelay } from './seal/relay.ts'
+import { NOBODY, startRelay } from './seal/relay.ts'
+import type { SealConnection } from './seal/stanza.ts'
 import { parseAuditCollectors, parseSetupFailures } from './server-log.ts'
-import { type Limits, type Listener, readListenerLimits, toListenerSettings } from './upload.ts'
+import {
+  type Limits,
+  readListenerLimits,
+  toListenerSettings,
+  type UploadListener,
+} from './upload.ts'
 
 /** A second listener has the user's limits, so that they apply only to the upload. */
 const UPLOAD_PORT = 8210
@@ -27,29 +33,18 @@ export const OWN_PORTS: readonly number[] = [...PORTS, 8201]
 const PLUGIN = '/etc/vault.d/plugin.hcl'
 
 /** The user's auto-unseal, as the isolated server gets it. Settings and files stay on tmpfs. */
-export type SealAccess = {
+export type SealAccess = Required<SealConnection> & {
   readonly type: string
   readonly settings: Readonly<Record<string, string>>
-  readonly files: readonly { readonly path: string; readonly content: Buffer }[]
-  /** Must not contain secrets, because Docker writes the environment to disk. */
-  readonly env: Readonly<Record<string, string>>
-  /** The only endpoints that the server may call. */
-  readonly routes: readonly Route[]
+  readonly files: readonly File[]
   /** How the settings differ from the user's stanza. */
   readonly replacements: readonly string[]
   readonly secrets: readonly Secret[]
-  /** The stanza is known to name the key that sealed the snapshot. */
-  readonly isKeyOfSnapshot: boolean
-  /**
-   * Checks, without side effects, that the seal can be used now.
-   * @throws {RestoreFailed} when the key is lost or disabled. Any other error means "not tested".
-   */
-  readonly check: () => Promise<void>
 }
 
 export type IsolatedServer = {
   readonly api: VaultApi
-  readonly listener: Listener
+  readonly listener: UploadListener
   /** The version that the server reports. */
   readonly version: string
   /** Unset for a Shamir seal. */
@@ -107,10 +102,8 @@ export async function startIsolatedServer(
     watch(server, autoUnseal, ended).catch(() => {}) // it was removed
     const signal = AbortSignal.any([stopped, ended.signal])
     const probe = () => api.call<{ version: string }>('GET', 'sys/seal-status')
-    const { version } = await until('the isolated server starts', probe, {
-      withinMs: 60_000,
-      signal,
-    })
+    const wait = { withinMs: 60_000, signal }
+    const { version } = await until('the isolated server starts', probe, wait)
     return {
       api,
       listener,
@@ -159,20 +152,15 @@ async function startNamespace(engine: Engine, run: string, toolbox: Image) {
   const joined = await joinNetwork(engine.docker, network)
   const caller = joined ?? Networks[network]?.Gateway ?? ''
   await netns.script(firewall(caller))
-  const audit = await netns.exec(['python3', '-c', RECEIVE_AUDIT], {
-    user: NOBODY,
-    withinMs: 30_000,
-  })
+  const asNobody = { user: NOBODY, withinMs: 30_000 }
+  const audit = await netns.exec(['python3', '-c', RECEIVE_AUDIT], asNobody)
   if (audit.exitCode !== 0) throw new Error(`the audit receiver does not start: ${audit.output}`)
   await netns.script('mkdir /memory/data /memory/seal')
   return { netns, memory, sockets }
 }
 
 /** Sends the content through stdin, because Docker writes arguments and variables to disk. */
-async function writeToTmpfs(
-  netns: Container,
-  { path, content }: { readonly path: string; readonly content: string | Buffer },
-): Promise<void> {
+async function writeToTmpfs(netns: Container, { path, content }: File): Promise<void> {
   const options = { input: content, withinMs: 15_000 }
   const { exitCode, output } = await netns.exec(['sh', '-c', 'cat > "$0"', path], options)
   if (exitCode !== 0) throw new Error(`${path} cannot be written: ${output.trim()}`)
@@ -288,13 +276,8 @@ export async function startShell(
   await shell.start()
   const { path } = await provideProgram(engine.docker, run, images, shell)
   for (const name of ['vault', 'bao']) await shell.link(`/usr/bin/${name}`, path)
-  await shell.put([
-    {
-      path: `${HOME}/.token`,
-      content: `export VAULT_TOKEN=${shellQuote(token.reveal())}\n`,
-      mode: 0o600,
-    },
-  ])
+  const content = `export VAULT_TOKEN=${shellQuote(token.reveal())}\n`
+  await shell.put([{ path: `${HOME}/.token`, content, mode: 0o600 }])
   return shell
 }
 

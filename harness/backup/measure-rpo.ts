@@ -29,8 +29,6 @@ type Measurement = {
   readonly signal: AbortSignal
 }
 
-const NAME = 'snapshot-rpo'
-
 /**
  * Lists a backup location and its copy, and judges them against the project's objectives. It needs no
  * keys and no Docker. Returns the folder of the run.
@@ -41,10 +39,8 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   // `backups.copy` and `backups.retention` apply only to the project's own location.
   const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
-  if (
-    backups.copy !== undefined &&
-    normalizeLocation(backups.copy) === normalizeLocation(location)
-  ) {
+  const { copy } = backups
+  if (copy !== undefined && normalizeLocation(copy) === normalizeLocation(location)) {
     const place = project.placeOf(['backups', 'copy'])
     throw new WrongInput(`${place}: backups.copy is the location itself; name the second location`)
   }
@@ -61,7 +57,6 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     throw new WrongInput('a pipe has no history; name a folder or a bucket')
   }
 
-  const { copy } = backups
   const tasks: Task<unknown>[] = [
     {
       title: 'survey the location',
@@ -81,7 +76,17 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     inputs: {},
     host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
   }
-  const plan = buildLocationPlan(buildLocationObjectives(measurement, backups, periodMs), location)
+  const plan: SinglePlan<LocationPlan> = {
+    kind: 'snapshot-rpo',
+    name: 'snapshot-rpo',
+    title: `Measure the RPO of ${location}`,
+    source: 'snapshot rpo',
+    // No server runs. Without a version, reports name no product.
+    product: 'vault',
+    version: '',
+    objectives: buildLocationObjectives(measurement, backups, periodMs),
+    location,
+  }
   const run = { kind: SNAPSHOT_RPO, plan, header, servers: [], secrets: [], out, signal }
   return (await recordRun(tasks, run)).folder
 }
@@ -90,7 +95,7 @@ async function recordListing(
   { events, signal }: Run,
   role: Listing['role'],
   place: string,
-  listed: Listed,
+  listed: readonly BackupSource[] | Error,
   since?: number,
 ): Promise<void> {
   if (listed instanceof Error) {
@@ -100,8 +105,6 @@ async function recordListing(
   const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
   events.add({ type: 'listing', role, ...found })
 }
-
-type Listed = readonly BackupSource[] | Error
 
 function asValue(error: Error): Error {
   if (isBug(error)) throw error
@@ -131,18 +134,3 @@ function buildLocationObjectives(
   }
   return objectives
 }
-
-const buildLocationPlan = (
-  objectives: readonly Objective[],
-  location: string,
-): SinglePlan<LocationPlan> => ({
-  kind: 'snapshot-rpo',
-  name: NAME,
-  title: `Measure the RPO of ${location}`,
-  source: 'snapshot rpo',
-  // No server runs. Without a version, reports name no product.
-  product: 'vault',
-  version: '',
-  objectives,
-  location,
-})

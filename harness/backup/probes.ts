@@ -2,7 +2,7 @@ import { randomBytes, X509Certificate } from 'node:crypto'
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { minutes } from '../lib/time.ts'
-import type { Probe } from './record/contents.ts'
+import type { MountProbe } from './record/contents.ts'
 
 /** How to test a type of mount without any external system. */
 type Use = {
@@ -18,7 +18,7 @@ type Use = {
     url: string,
     name: string,
     item: never,
-  ) => Promise<Probe | undefined>
+  ) => Promise<MountProbe | undefined>
 }
 
 const role = (folder: string): Use => ({ folder, noun: 'role' })
@@ -63,7 +63,11 @@ const CANDIDATES = 10
  * @returns `missing` when the server has no plugin for it
  * @throws {RequestFailed} when the server does not respond
  */
-export async function probe(api: VaultApi, url: string, type: string): Promise<Probe | 'missing'> {
+export async function probe(
+  api: VaultApi,
+  url: string,
+  type: string,
+): Promise<MountProbe | 'missing'> {
   try {
     const use = USES[type]
     if (use !== undefined) return await useOne(api, url, use)
@@ -76,7 +80,7 @@ export async function probe(api: VaultApi, url: string, type: string): Promise<P
   }
 }
 
-async function useOne(api: VaultApi, url: string, { folder, noun, use }: Use): Promise<Probe> {
+async function useOne(api: VaultApi, url: string, { folder, noun, use }: Use): Promise<MountProbe> {
   const names = (await list(api, `${url}${folder}`)).filter((name) => !name.endsWith('/'))
   let result = unchecked(`it has no ${names.length > 0 ? 'suitable ' : ''}${noun}`)
   for (const name of names.slice(0, CANDIDATES)) {
@@ -124,11 +128,11 @@ async function generateCode(api: VaultApi, url: string, name: string) {
   return used('generated a code')
 }
 
-const used = (text: string): Probe => ({ outcome: 'used', text })
-const failed = (text: string): Probe => ({ outcome: 'failed', text })
-const unchecked = (text: string): Probe => ({ outcome: 'unchecked', text })
+const used = (text: string): MountProbe => ({ outcome: 'used', text })
+const failed = (text: string): MountProbe => ({ outcome: 'failed', text })
+const unchecked = (text: string): MountProbe => ({ outcome: 'unchecked', text })
 
-function classifyProbeError(error: unknown): Probe {
+function classifyProbeError(error: unknown): MountProbe {
   if (!(error instanceof VaultError)) throw error
   if (error.status === 403) return unchecked('the token may not use it')
   const text = formatVaultErrors(error)
@@ -148,9 +152,7 @@ export const formatVaultErrors = ({ errors, status }: VaultError): string =>
 /** A listing of 200,000 secrets in one folder takes far longer than the usual 5 s. */
 const REQUEST_MS = minutes(5)
 
-/**
- * Sends a GET, or a POST if there is a body, and returns the response's `data`. @throws {VaultError}
- */
+/** Sends a GET, or with a body a POST, and returns the response's `data`. @throws {VaultError} */
 export async function ask<T>(api: VaultApi, path: string, body?: object): Promise<T> {
   const options = { body, withinMs: REQUEST_MS }
   return (await api.call<{ data: T } | undefined>(body ? 'POST' : 'GET', path, options))?.data as T

@@ -4,7 +4,7 @@ import { seconds } from '../lib/time.ts'
 import { appendUpgradeHint } from '../sandbox/images/check-upgrade.ts'
 import { ask, encodePath, formatVaultErrors, list, probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
-import type { Contents, Mount, Probe } from './record/contents.ts'
+import type { Contents, MountProbe, VaultMount } from './record/contents.ts'
 
 /** A failure that the user's own servers may not have. It counts as not checked. */
 export type Excuse = 'missing-plugin' | 'refused-policy'
@@ -52,13 +52,13 @@ export async function readContents(
     return { url, hasVersions, stored: inFile.get(id)?.[hasVersions ? 'secrets' : 'entries'] ?? 0 }
   }
   const { results, isSample } = await readSecrets(api, stores.map(toKvMount), budgetMs, signal)
-  const mounts: Mount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
+  const mounts: VaultMount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
 
   for (const mount of listed.filter((each) => !isKv(each) && !BUILT_IN.test(each.type))) {
     const { url, path, type } = mount
     const found = await probe(api, url, path.startsWith('auth/') ? `auth/${type}` : type)
     const isExcused = excuses.includes('missing-plugin') || snapshot.plugins.includes(type)
-    const missing: Probe = {
+    const missing: MountProbe = {
       outcome: isExcused ? 'unchecked' : 'failed',
       text: `this server has no plugin "${type}"`,
     }
@@ -77,7 +77,7 @@ export async function readContents(
 }
 
 /** Describes a mount from the snapshot file alone, which reveals secret counts only for KV v2. */
-function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): Mount {
+function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): VaultMount {
   const secrets = { stored, returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
   return { id, entries, ...(stored > 0 && { secrets }) }
 }
@@ -124,11 +124,8 @@ async function parsePolicies(
   namespaces: readonly string[],
   ofRoot: readonly string[],
 ): Promise<Contents['policies']> {
-  const policies = {
-    stored: ofRoot.length,
-    parsed: 0,
-    refused: [] as { name: string; why: string }[],
-  }
+  const refused: { name: string; why: string }[] = []
+  const policies = { stored: ofRoot.length, parsed: 0, refused }
   for (const namespace of namespaces) {
     const folder = `${namespace}sys/policies/acl`
     const names = namespace ? await list(api, folder).catch(ignoreRefusal) : ofRoot.map(encodePath)
@@ -140,7 +137,7 @@ async function parsePolicies(
       } catch (error) {
         if (!(error instanceof VaultError)) throw error
         if (error.status === 403 || error.status === 404) continue
-        policies.refused.push({
+        refused.push({
           name: decodeURIComponent(namespace + name),
           why: appendUpgradeHint(formatVaultErrors(error)),
         })

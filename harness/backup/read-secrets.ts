@@ -1,6 +1,6 @@
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { ask, formatVaultErrors, list } from './probes.ts'
-import type { Mount, SecretCounts } from './record/contents.ts'
+import type { SecretCounts, VaultMount } from './record/contents.ts'
 
 /** A KV mount. `url` includes the namespace. `stored` is its number of secrets in the snapshot. */
 export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly stored: number }
@@ -8,7 +8,7 @@ export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly
 /** The progress of reading one mount. */
 type Tally = {
   readonly kv: Kv
-  readonly counts: { -readonly [Key in keyof SecretCounts]: SecretCounts[Key] }
+  readonly counts: SecretCounts
   readonly names: string[]
   /** The number of folders that have not been listed yet. */
   open: number
@@ -127,7 +127,12 @@ function classifyReadError({ status, data }: VaultError, hasVersions: boolean) {
   return metadata?.destroyed === false ? 'deleted' : 'destroyed'
 }
 
-function summarizeTally({ counts, names, open, error }: Tally): Pick<Mount, 'secrets' | 'probe'> {
+function summarizeTally({
+  counts,
+  names,
+  open,
+  error,
+}: Tally): Pick<VaultMount, 'secrets' | 'probe'> {
   return {
     secrets: { ...counts, ...(open === 0 && { listed: names.length }) },
     ...(error && { probe: { outcome: 'failed', text: formatVaultErrors(error) } }),

@@ -39,7 +39,7 @@ export async function restore(
   // Uses the snapshot's key threshold, because the server keeps its own after the restore.
   const initial = await initialize(api, isShamir ? 'shamir' : 'awskms', signal, seal)
   if (isShamir) await unseal(api, initial.keys.slice(0, seal.threshold))
-  await waitFor('leader', server)
+  await waitUntil('leader', server)
   let areKeysRight = !isShamir // the server has just used its seal
   try {
     const token = initial.rootToken
@@ -47,39 +47,34 @@ export async function restore(
     progress(() => 'the server loads the data')
     // The restore is asynchronous. With other unseal keys, the server then seals itself.
     if (isShamir) {
-      await waitFor('sealed', server)
+      await waitUntil('sealed', server)
       await unseal(api, shares).catch((cause) => {
-        throw new Error(`these keys do not unseal the snapshot: ${getErrorMessage(cause)}`, {
-          cause,
-        })
+        const why = getErrorMessage(cause)
+        throw new Error(`these keys do not unseal the snapshot: ${why}`, { cause })
       })
       areKeysRight = true
     }
     const probe = async () => {
-      const hasInitialData = await acceptsToken(api.withToken(initial.rootToken)).catch(
-        async (error) => {
-          // A server without a working audit device refuses every request.
-          if (error instanceof VaultError && error.status === 500) await server.receiveAudit()
-          throw error
-        },
-      )
+      const hasInitialData = await acceptsToken(api.withToken(token)).catch(async (error) => {
+        // A server without a working audit device refuses every request.
+        if (error instanceof VaultError && error.status === 500) await server.receiveAudit()
+        throw error
+      })
       if (hasInitialData) throw new NotYet('the server still has its initial data')
     }
     await until('the server has the data of the snapshot', probe, { withinMs: RESTORE_MS, signal })
-    await waitFor('leader', server)
+    await waitUntil('leader', server)
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
     await autoUnseal?.check() // the seal's token may have expired since the start
-    if (
-      getErrorMessage(error).includes('could not verify hash file') &&
-      !autoUnseal?.isKeyOfSnapshot
-    ) {
+    const message = getErrorMessage(error)
+    if (message.includes('could not verify hash file') && !autoUnseal?.isKeyOfSnapshot) {
       const question = 'Does the stanza name the key that was in use when it was saved?'
       throw new Error(`the seal cannot decrypt the snapshot. ${question}`, { cause: error })
     }
-    const isOfHost = getErrorMessage(error).includes('no space left')
+    const isOfHost = message.includes('no space left')
     if (!areKeysRight || isOfHost || error instanceof CutOff || isBug(error)) throw error
-    throw new RestoreFailed(getErrorMessage(error), { cause: error })
+    throw new RestoreFailed(message, { cause: error })
   }
 }
 
@@ -90,10 +85,10 @@ export async function resumeAfterRestart(
   shares: readonly Secret[],
 ): Promise<void> {
   if (type === 'shamir') await unseal(server.api, shares)
-  await waitFor('leader', server)
+  await waitUntil('leader', server)
 }
 
-async function waitFor(
+async function waitUntil(
   wanted: 'leader' | 'sealed',
   { api, signal }: IsolatedServer,
 ): Promise<void> {

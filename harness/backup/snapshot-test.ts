@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname, platform, userInfo } from 'node:os'
 import { describeKeys, type Seal } from '../cluster/snapshot/snapshot.ts'
-import type { VaultApi } from '../cluster/vault/api.ts'
 import { generateRootToken } from '../cluster/vault/root-token.ts'
 import { buildErrorEvent } from '../drill/describe-error.ts'
 import { describeRunHost } from '../drill/run.ts'
@@ -19,12 +18,11 @@ import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { removeRun, sweep } from '../sandbox/engine/sweep.ts'
 import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
-import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Blame, Event, EventBody } from '../verdict/record/record.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import { chooseImages, describeImages, type ImageOptions, type Images } from './choose-images.ts'
+import { chooseImages, describeImages, type ImageChoice, type Images } from './choose-images.ts'
 import type { Expected } from './expectations.ts'
 import type { Backup } from './find-backup.ts'
 import {
@@ -50,7 +48,7 @@ export type CheckProcedure = {
   readonly runbook: UserRunbook
 }
 
-type SnapshotTest = ImageOptions & {
+type SnapshotTest = ImageChoice & {
   readonly backup: ChosenBackup
   readonly expected: Expected
   /** The file, folder or bucket that the user named. */
@@ -67,8 +65,6 @@ type SnapshotTest = ImageOptions & {
   readonly out: string
   /** The command line. */
   readonly options: readonly string[]
-  /** Stops the test; its reason says why. */
-  readonly signal: AbortSignal
   readonly onEvent: (event: Event) => void
 }
 
@@ -105,23 +101,23 @@ function describeError(blame: Blame, error: unknown): EventBody {
     error instanceof StepFailed ||
     (error instanceof CutOff && !error.isAssumed)
   if (isAboutSnapshot || isBug(error)) return buildErrorEvent(blame, error)
-  return {
-    type: 'doubt',
-    kind: 'not-tested',
-    text: `not tested, because ${getErrorMessage(error)}`,
-  }
+  return notTested(`not tested, because ${getErrorMessage(error)}`)
 }
+
+const notTested = (text: string): EventBody => ({ type: 'doubt', kind: 'not-tested', text })
 
 /** What the tasks of a snapshot test share. */
 type Context = SnapshotTest &
-  Access &
   Keys & {
     readonly events: EventLog
     readonly connection: Engine | Error
     /** Keys and tokens, none of which may appear in the record. */
     readonly secrets: Secret[]
     step: Step
-    file: File
+    file: NonNullable<Backup['file']>
+    seal: Seal
+    /** Unset for a Shamir seal. */
+    autoUnseal?: SealAccess | undefined
     engine: Engine
     images: Images
     /** The ID in the names of the test's containers and volumes. */
@@ -134,11 +130,7 @@ const TASKS: TaskList<Context> = [
   { title: 'get the images and the keys', setup: getImagesAndKeys },
   {
     title: 'start an isolated server',
-    async setup(context) {
-      await sweep(context.engine.docker)
-      context.run = `${NAME}-${randomBytes(3).toString('hex')}`
-      context.server = await startServer(context)
-    },
+    setup: startServer,
     teardown: ({ engine, run }) => engine && run && removeRun(engine.docker, run),
   },
   { title: 'restore the snapshot', setup: restoreFile },
@@ -148,14 +140,21 @@ const TASKS: TaskList<Context> = [
 /** Finds the problems that need neither keys nor Docker, such as a lost seal key. */
 async function checkFile(context: Context): Promise<void> {
   const { backup, connection, events } = context
+  const requireValidFile = async () => {
+    if (backup.file && !backup.snapshot.problem) return backup.file
+    throw new RestoreFailed(`it cannot be restored: it is ${backup.snapshot.problem}`)
+  }
   context.step = createStepRecorder(events)
-  context.file = await context.step('Read the snapshot', async () => requireValidFile(backup), 0)
+  context.file = await context.step('Read the snapshot', requireValidFile, 0)
   if (!(connection instanceof Error)) {
     const memory = { available: getAvailableMemory(connection), total: connection.memoryBytes }
     events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
   }
-  Object.assign(context, await getAccess(context))
-  checkKeySource(context.seal, context.keys)
+  const { seal } = backup.snapshot
+  if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
+  context.seal = seal
+  if (seal.type !== 'shamir') context.autoUnseal = await checkSeal(context)
+  checkKeySource(seal, context.keys)
 }
 
 async function getImagesAndKeys(context: Context): Promise<void> {
@@ -170,12 +169,12 @@ async function getImagesAndKeys(context: Context): Promise<void> {
 }
 
 async function checkData(context: Context): Promise<void> {
-  const { server, images, events, step } = context
-  const token = await findToken(context, server.api)
-  const read = createContentsReader(context, server.api, token)
-  const { clusterId } = await step('Read its data', () => read(listExcuses(context, images.server)))
+  const { events, step } = context
+  const token = await findToken(context)
+  const read = () => recordContents(context, token, listExcuses(context))
+  const { clusterId } = await step('Read its data', read)
   events.add({ type: 'note', text: `cluster ID: ${clusterId}` })
-  const isRunning = await checkUpgrade(context, server, read)
+  const isRunning = await checkUpgrade(context, token)
   if (isRunning && token) await runChecks(context, token)
 }
 
@@ -193,53 +192,33 @@ function createStepRecorder(events: EventLog): Step {
       events.add({ ...step, to: events.clock.now(), outcome: 'done' })
       return result
     } catch (error) {
-      events.add({
-        ...step,
-        to: events.clock.now(),
-        outcome: 'failed',
-        why: getErrorMessage(error),
-      })
+      const why = getErrorMessage(error)
+      events.add({ ...step, to: events.clock.now(), outcome: 'failed', why })
       throw error
     }
   }
 }
 
-type File = NonNullable<Backup['file']>
-
-function requireValidFile({ file, snapshot }: Backup): File {
-  if (file && !snapshot.problem) return file
-  throw new RestoreFailed(`it cannot be restored: it is ${snapshot.problem}`)
-}
-
-/** The seal of a backup, and access to it. */
-type Access = {
-  readonly seal: Seal
-  /** Unset for a Shamir seal. */
-  readonly autoUnseal: SealAccess | undefined
-}
-
-/** Checks that the snapshot's seal can be used. @throws with a hint, if it cannot */
-async function getAccess(context: Context): Promise<Access> {
-  const { backup, config, events, step, secrets } = context
-  const { seal } = backup.snapshot
-  if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
-  const checkSeal = async () => {
+/** Checks that the snapshot's auto-unseal can be used. @throws with a hint, if it cannot */
+async function checkSeal({ seal, config, events, step, secrets }: Context) {
+  const autoUnseal = await step('Check its seal', async () => {
     const access = await resolveSealAccess(seal, config ? readFileSync(config, 'utf8') : '')
     secrets.push(...(access?.secrets ?? []))
     await access?.check()
     return access
-  }
-  const autoUnseal = seal.type === 'shamir' ? undefined : await step('Check its seal', checkSeal)
+  })
   if (autoUnseal?.replacements.length) {
     events.add({ type: 'note', text: `seal "${seal.type}": ${autoUnseal.replacements.join('; ')}` })
   }
-  return { seal, autoUnseal }
+  return autoUnseal
 }
 
-async function startServer(context: Context): Promise<IsolatedServer> {
-  const { engine, run, images, autoUnseal, signal, limits, events, step } = context
+async function startServer(context: Context): Promise<void> {
+  const { engine, images, autoUnseal, signal, limits, events, step } = context
+  await sweep(engine.docker)
+  context.run = `${NAME}-${randomBytes(3).toString('hex')}`
   const server = await step('Start an isolated server', () =>
-    startIsolatedServer(engine, run, images, autoUnseal, signal, limits),
+    startIsolatedServer(engine, context.run, images, autoUnseal, signal, limits),
   )
   events.add({ type: 'server', node: 'isolated', version: server.version, image: images.server.id })
   const hosts = autoUnseal?.routes.map(({ url }) => url.host).join(', ')
@@ -248,7 +227,7 @@ async function startServer(context: Context): Promise<IsolatedServer> {
   const outcome = await server.callOutside()
   const found = outcome === 'Connection refused' ? refused : outcome
   events.check({ id: 'isolated', title }, refused, found)
-  return server
+  context.server = server
 }
 
 async function restoreFile(context: Context): Promise<void> {
@@ -273,31 +252,31 @@ async function restoreFile(context: Context): Promise<void> {
 }
 
 /** Returns the user's token if it is valid, or without one a root token from the key shares. */
-async function findToken(
-  { token: given, shares, events, secrets }: Context,
-  api: VaultApi,
-): Promise<Secret | undefined> {
+async function findToken({ token: given, shares, events, secrets, server: { api } }: Context) {
   const token = given ?? (await generateRootToken(api, shares))
   if (token === undefined) return undefined
   secrets.push(token)
   if (await acceptsToken(api.withToken(token))) return token
   const text = 'the restore succeeded, but your token is newer than the snapshot, or has expired'
-  events.add({ type: 'doubt', kind: 'not-tested', text })
+  events.add(notTested(text))
   return undefined
 }
 
-/** Returns a function that reads and records the server's data. `upgrade` names a newer release. */
-const createContentsReader =
-  ({ backup, events, signal }: Context, api: VaultApi, token: Secret | undefined) =>
-  async (excuses: readonly Excuse[], upgrade?: string) => {
-    const options = { hasToken: token !== undefined, excuses, signal }
-    const contents = await readContents(api.withToken(token), backup.snapshot, options)
-    events.add({ type: 'contents', ...contents, upgrade })
-    return contents
-  }
+/** Reads and records the server's data. `upgrade` names a newer release. */
+async function recordContents(
+  { backup, server, events, signal }: Context,
+  token: Secret | undefined,
+  excuses: readonly Excuse[],
+  upgrade?: string,
+) {
+  const options = { hasToken: token !== undefined, excuses, signal }
+  const contents = await readContents(server.api.withToken(token), backup.snapshot, options)
+  events.add({ type: 'contents', ...contents, upgrade })
+  return contents
+}
 
 /** Lists the failures to excuse. Without `--image`, the user's edition or release may differ. */
-function listExcuses({ backup, image, upgradeTo }: SnapshotTest, server: Image): readonly Excuse[] {
+function listExcuses({ backup, image, upgradeTo, images: { server } }: Context): readonly Excuse[] {
   const { product = 'vault', version } = backup.snapshot
   if (image !== undefined || server.name !== product) return []
   const isSubstitute = upgradeTo === undefined && server.version !== version
@@ -305,11 +284,8 @@ function listExcuses({ backup, image, upgradeTo }: SnapshotTest, server: Image):
 }
 
 /** Tests the upgrade of `--upgrade-to`, if any. Returns whether there is a leader afterwards. */
-async function checkUpgrade(
-  { backup, config, engine, images, seal, shares, events, step }: Context,
-  server: IsolatedServer,
-  read: ReturnType<typeof createContentsReader>,
-): Promise<boolean> {
+async function checkUpgrade(context: Context, token: Secret | undefined): Promise<boolean> {
+  const { backup, config, images, server, events, step } = context
   const { newer } = images
   if (newer === undefined) return true
   const title = formatImageRelease(newer)
@@ -317,21 +293,19 @@ async function checkUpgrade(
     version: backup.snapshot.version ?? '0', // snapshots name their version since 1.9
     image: images.server === newer ? undefined : images.server,
   }
-  if (config === undefined) await checkNeeds(engine, old, newer, seal, events)
-  else
-    await checkConfig(engine, old, newer, withoutSealSecrets(readFileSync(config, 'utf8')), events)
+  const upgrade = { ...context, old, newer }
+  if (config === undefined) await checkNeeds(upgrade)
+  else await checkConfig(upgrade, withoutSealSecrets(readFileSync(config, 'utf8')))
   if (old.image === undefined) {
     for (const failure of await server.failures()) {
-      const text = `${title} lacks a component that your servers may have: ${failure}`
-      events.add({ type: 'doubt', kind: 'not-tested', text })
+      events.add(notTested(`${title} lacks a component that your servers may have: ${failure}`))
     }
     return true
   }
-  const isLeader = await step(`Start ${title} on the same data`, () =>
-    tryUpgrade(server, newer, seal, shares, events),
-  )
+  const isLeader = await step(`Start ${title} on the same data`, () => tryUpgrade(upgrade, server))
   // `tryUpgrade` has reported the plugins that are missing.
-  if (isLeader) await step(`Read its data with ${title}`, () => read(['missing-plugin'], title))
+  const read = () => recordContents(context, token, ['missing-plugin'], title)
+  if (isLeader) await step(`Read its data with ${title}`, read)
   return isLeader
 }
 

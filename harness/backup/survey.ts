@@ -120,7 +120,7 @@ function filterBackupFiles(files: readonly File[]): readonly File[] {
     // The job may have begun to compress or encrypt its files.
     const mayBePacked = content === undefined || content === 'locked'
     if (mayBePacked && /\.snap(shot)?\./.test(name)) return true
-    return models.some((model) => isNamedLike(model, { name: source.name, source }))
+    return models.some((model) => isNamedLike(model, source))
   })
 }
 
@@ -132,7 +132,7 @@ function withoutTexts(files: readonly File[]): readonly File[] {
   const isStray = ({ content, name, source }: File) =>
     (content === 'other' || content === 'empty') &&
     !SNAPSHOT_NAME.test(name) &&
-    !models.some((model) => isNamedLike(model, { name: source.name, source }))
+    !models.some((model) => isNamedLike(model, source))
   const strayNames = new Set(files.filter(isStray).map(getNamePattern))
   return files.filter((file) => !strayNames.has(getNamePattern(file)))
 }
@@ -304,13 +304,8 @@ async function classifyContent(source: BackupSource, folder: string): Promise<Fo
   return newest ?? locked ?? others.at(-1) ?? { content: 'other', is: 'an empty archive' }
 }
 
-function classifySnapshot({
-  problem,
-  isOfConsul,
-  isTruncated,
-  mounts,
-  ...snapshot
-}: Snapshot): Found {
+function classifySnapshot(snapshot: Snapshot): Found {
+  const { problem, isOfConsul, isTruncated, mounts } = snapshot
   if (isOfConsul) return { content: 'other', is: problem }
   const time = snapshot.savedAt !== undefined && { savedAt: Date.parse(snapshot.savedAt) }
   if (problem !== undefined) {

@@ -20,24 +20,26 @@ import { resumeAfterRestart } from './restore.ts'
 /** Releases whose public images start only with this capability. */
 const NEEDS_IPC_LOCK = /^(1\.19\.17|1\.20\.11|1\.21\.6|2\.0\.1)$/
 
-/** Records whether a release accepts the user's configuration. */
-export async function checkConfig(
-  engine: Engine,
-  old: OldRelease,
-  newer: Image,
-  userConfig: string,
-  events: EventLog,
-): Promise<void> {
+/** An upgrade from the release that has restored a snapshot to a newer one. */
+type Upgrade = {
+  readonly engine: Engine
+  readonly old: OldRelease
+  readonly newer: Image
+  readonly seal: Seal
+  readonly shares: readonly Secret[]
+  readonly events: EventLog
+}
+
+/** Records whether the newer release accepts the user's configuration. */
+export async function checkConfig({ engine, old, newer, events }: Upgrade, userConfig: string) {
+  const release = formatImageRelease(newer)
   const refusal = await explainRefusal(engine, old, newer, userConfig)
   // An error about this host is no failure, but the server has not checked the rest of the file.
   const stop = refusal === undefined ? await findStartupError(engine, newer, userConfig) : undefined
   if (stop === undefined) {
-    events.check(`${formatImageRelease(newer)} accepts your configuration`, 'no error', refusal)
+    events.check(`${release} accepts your configuration`, 'no error', refusal)
   } else {
-    events.check(
-      `${formatImageRelease(newer)} accepts a copy of your configuration for this host`,
-      'no error',
-    )
+    events.check(`${release} accepts a copy of your configuration for this host`, 'no error')
     events.notChecked('your unchanged configuration', markForeign(stop))
   }
   if (!asksForToken(old, newer)) return
@@ -58,13 +60,7 @@ const asksForToken = (old: OldRelease, newer: Image): boolean =>
   compareVersions(newer.version, '2') >= 0
 
 /** Records the settings that the newer release needs, if the user's configuration is unknown. */
-export async function checkNeeds(
-  engine: Engine,
-  old: OldRelease,
-  newer: Image,
-  { type }: Seal,
-  events: EventLog,
-): Promise<void> {
+export async function checkNeeds({ engine, old, newer, seal: { type }, events }: Upgrade) {
   events.notChecked('your configuration', 'name the file with --vault-config')
   if (asksForToken(old, newer)) {
     const text = `${formatImageRelease(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
@@ -86,13 +82,8 @@ export async function checkNeeds(
  * records what would go wrong.
  * @returns whether it becomes leader
  */
-export async function tryUpgrade(
-  old: IsolatedServer,
-  image: Image,
-  seal: Seal,
-  shares: readonly Secret[],
-  events: EventLog,
-): Promise<boolean> {
+export async function tryUpgrade(upgrade: Upgrade, old: IsolatedServer): Promise<boolean> {
+  const { newer: image, seal, shares, events } = upgrade
   const title = formatImageRelease(image)
   if (image.name === 'vault' && NEEDS_IPC_LOCK.test(image.version)) {
     const text = `in a container, ${title} starts only with the capability IPC_LOCK; the next patch release does not need it`
@@ -100,10 +91,8 @@ export async function tryUpgrade(
   }
   const before = await old.failures()
   for (const failure of before) {
-    events.add({
-      type: 'note',
-      text: `not tested, because it already fails before the upgrade: ${failure}`,
-    })
+    const text = `not tested, because it already fails before the upgrade: ${failure}`
+    events.add({ type: 'note', text })
   }
   const becomesLeader = `${title} becomes leader with this data`
   let server: IsolatedServer

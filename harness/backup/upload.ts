@@ -28,8 +28,7 @@ const DEFAULTS: Limits = {
 }
 
 /**
- * Returns the limits of the listener with the longest `http_read_timeout`, which an operator would
- * use.
+ * Returns the limits of the listener that an operator would use: it has the longest read timeout.
  * @throws {WrongInput} with file and line, for a value that is not a duration or a number
  */
 export function readListenerLimits(config?: UserConfig): Limits {
@@ -69,8 +68,8 @@ export const toListenerSettings = ({ readTimeoutMs, requestDurationMs, requestBy
   max_request_size: requestBytes,
 })
 
-/** A listener of the isolated server. It is used only for the upload. */
-export type Listener = { readonly http: HttpClient; readonly limits: Limits }
+/** The listener of the isolated server that receives the snapshot. */
+export type UploadListener = { readonly http: HttpClient; readonly limits: Limits }
 
 /** A limit of the listener has ended the upload. */
 export class CutOff extends Error {
@@ -101,7 +100,7 @@ type Upload = {
  * @throws {CutOff} with the setting to change; any other error when the server refuses the data
  */
 export async function upload(
-  { http, limits }: Listener,
+  { http, limits }: UploadListener,
   { path, token, isForced, signal, progress }: Upload,
 ): Promise<void> {
   const { size } = statSync(path)

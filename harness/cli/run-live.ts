@@ -16,6 +16,7 @@ import { buildLiveSystem, checkJob, type LiveJob } from '../live/plan.ts'
 import { type PreflightResult, preflight } from '../live/preflight.ts'
 import { repeatPreflight, runLiveJobs } from '../live/run.ts'
 import { findScripts } from '../live/shell-input.ts'
+import { SSH } from '../live/ssh/target.ts'
 import type { Project } from '../project/project.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { askWho, checkTerminal } from './attend.ts'
@@ -123,7 +124,7 @@ function describePlan(
   jobs: readonly Job[],
   live: readonly LiveJob[],
 ): readonly string[] {
-  const { name, address, clusterId, consent, backups, entry, infrastructure } = cleared
+  const { name, address, clusterId, consent, backups, entry } = cleared
   const stops = [
     `an outage of ${formatMs(consent.longest_outage)}`,
     `${formatMs(consent.longest_drill)} for a scenario`,
@@ -147,13 +148,13 @@ function describePlan(
   ]
   const warnings = [
     'Procedures are not confined. They run on this host with your rights, and the consent does not limit them. Read each command above.',
-    ...(infrastructure.target.warnings ?? []),
+    ...(SSH.warnings ?? []),
   ]
   return [
     ...align(rows),
     ...jobs.flatMap((job, i) => [
       '',
-      ...describeJob(job, infrastructure.target, {
+      ...describeJob(job, SSH, {
         Rehearsal: describeRehearsal(live[i] as LiveJob),
       }),
     ]),

@@ -88,7 +88,8 @@ type Seen = {
 function isBad(seen: Seen, all: readonly Seen[]): boolean {
   const backups = all.filter(({ isOther }) => !isOther)
   return seen.isOther
-    ? backups.length === 0 || backups.some(({ source }) => isNamedLike(source, seen))
+    ? backups.length === 0 ||
+        backups.some(({ source }) => isNamedLike(source, seen.source, seen.name))
     : seen.snapshot.problem !== undefined
 }
 

@@ -100,9 +100,7 @@ export function mayCostQuorum(faults: readonly Fault[], nodes: number): boolean 
   return nodes - affected <= nodes / 2
 }
 
-/**
- * Describes the consent. Its `by` is not signed, so anybody who can write the secret can choose it.
- */
+/** Describes the consent. `by` is not signed: anybody who can write the secret can choose it. */
 export const describeConsent = ({ by }: Consent, place: string): string =>
   `the consent at ${place}, which names ${by} (not verified)`
 

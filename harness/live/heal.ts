@@ -6,7 +6,7 @@ import type { Project } from '../project/project.ts'
 import { computeCode, confirmPlan } from './confirmation.ts'
 import { type HealStep, listNodes, planHeal } from './heal-plan.ts'
 import { isAlive, listSessions, removeSecrets } from './secrets.ts'
-import { createSshHosts, type HealVerb, type SshHosts } from './ssh/hosts.ts'
+import { type HealVerb, SshHosts } from './ssh/hosts.ts'
 import type { HostState } from './ssh/types.ts'
 import { connect } from './watch/preflight.ts'
 
@@ -42,8 +42,11 @@ const CLEAN_UP =
  */
 export async function heal(name: string, project: Project, options: Options): Promise<void> {
   const { say, yes } = options
-  const confirm = (code: string) => confirmPlan(name, code, yes)
-  const infrastructure = createSshHosts(name, project)
+  const confirm = (steps: readonly string[], code: string) => {
+    say('', 'Plan', ...steps.map((step, i) => `  ${i + 1}. ${step}`), '')
+    return confirmPlan(name, code, yes)
+  }
+  const infrastructure = new SshHosts(name, project)
   const observe = async () => {
     const observed = await infrastructure.observe()
     const plan = planHeal(observed, options.oldData === true)
@@ -54,11 +57,8 @@ export async function heal(name: string, project: Project, options: Options): Pr
   const settle = async (withinMs: number) => {
     const deadline = performance.now() + withinMs
     let seen = await observe()
-    while (
-      seen.manual.length > 0 &&
-      seen.hosts.some(mayBeStarting) &&
-      performance.now() < deadline
-    ) {
+    const mayRecover = () => seen.manual.length > 0 && seen.hosts.some(mayBeStarting)
+    while (mayRecover() && performance.now() < deadline) {
       await pause(seconds(1))
       seen = await observe()
     }
@@ -71,8 +71,7 @@ export async function heal(name: string, project: Project, options: Options): Pr
   }
   while (plan.steps.length > 0 && !applied.has(plan.code)) {
     const { steps, code } = plan
-    say(...describePlan([...steps.map(describeStep), CLEAN_UP]))
-    await confirm(code)
+    await confirm([...steps.map(describeStep), CLEAN_UP], code)
     for (const [i, step] of steps.entries()) {
       // Somebody may have repaired the cluster during the prompt, or while the data was copied.
       const mayBeStale = i === 0 || step.verb === 'halt_sealed_server'
@@ -81,7 +80,8 @@ export async function heal(name: string, project: Project, options: Options): Pr
           `the state of ${name} has changed, so the plan was abandoned. Run "./drill heal ${name}" again`,
         )
       }
-      await applyStep(infrastructure, step, options)
+      say(describeStep(step))
+      await applyStep(infrastructure, step)
     }
     applied.add(code)
     say('waiting up to 1 min for the nodes; with a Shamir seal, unseal them now')
@@ -100,8 +100,8 @@ export async function heal(name: string, project: Project, options: Options): Pr
   const close = { verb: 'close_aside', hosts: plan.hosts.filter(({ oldData }) => oldData) } as const
   if (applied.size === 0 && secrets.sessions.length + close.hosts.length > 0) {
     const removals = secrets.sessions.map((id) => `remove the secrets of ${id}`)
-    say(...describePlan([...removals, ...(close.hosts.length > 0 ? [describeStep(close)] : [])]))
-    await confirm(computeCode([secrets.sessions, identifyPlan([close])]))
+    const steps = [...removals, ...(close.hosts.length > 0 ? [describeStep(close)] : [])]
+    await confirm(steps, computeCode([secrets.sessions, identifyPlan([close])]))
   }
   for (const id of secrets.sessions) say(`removed ${await secrets.remove(id)} secrets of ${id}`)
   for (const host of close.hosts) {
@@ -133,20 +133,8 @@ function describeHost({ node, health, data, oldData, runningDrill }: HostState):
 
 const describeStep = ({ verb, hosts }: HealStep): string => `${listNodes(hosts)}: ${STEPS[verb]}`
 
-const describePlan = (steps: readonly string[]): readonly string[] => [
-  '',
-  'Plan',
-  ...steps.map((step, i) => `  ${i + 1}. ${step}`),
-  '',
-]
-
 /** Runs a step on all its hosts, and waits for all of them. @throws if any has failed */
-async function applyStep(
-  infrastructure: SshHosts,
-  step: HealStep,
-  { say }: Options,
-): Promise<void> {
-  say(describeStep(step))
+async function applyStep(infrastructure: SshHosts, step: HealStep): Promise<void> {
   const all = step.hosts.map((host) => infrastructure.apply(step.verb, host))
   await Promise.allSettled(all)
   await Promise.all(all).catch((cause) => {

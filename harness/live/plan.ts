@@ -13,6 +13,9 @@ import type { PreflightResult } from './preflight.ts'
 import { planRehearsal, type Rehearsal } from './rehearsal.ts'
 import { buildEnvironment, checkNames } from './shell-input.ts'
 import { findLiveSkipReason } from './skip-rules.ts'
+import { checkDataCanMove } from './ssh/host-state.ts'
+import { spawnShell } from './ssh/ssh.ts'
+import { SSH } from './ssh/target.ts'
 import { listShells, tryShell } from './try-shells.ts'
 
 /** Vault's default. */
@@ -20,14 +23,14 @@ const RAFT_MULTIPLIER = 5
 
 /** Builds the system from the live cluster as it is. The project's sandbox settings do not apply. */
 export function buildLiveSystem(cleared: PreflightResult, overrides: Overrides): System {
-  const { name, address, clusterId, consent, infrastructure } = cleared
+  const { name, address, clusterId, consent } = cleared
   const project = applyClusterEntry(name, cleared.project)
   // All other kinds of auto-unseal behave like awskms.
   const seal = Seal.catch('awskms').parse(cleared.seal)
   const { config } = cleared.project.server
   const applications = Object.keys(cleared.project.applications)
   const server = { ...project.server, seal, product: cleared.product }
-  const system = buildSystem({ ...project, server }, infrastructure.target, {
+  const system = buildSystem({ ...project, server }, SSH, {
     live: { cluster: name, address, clusterId, consent: consent.written },
     raftMultiplier: config ? readRaftMultiplier(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
     caveats: [
@@ -60,16 +63,14 @@ export async function checkJob(
   cleared: PreflightResult,
   { scenario, runbook }: Job,
 ): Promise<LiveJob> {
-  const { name, project, consent, seal, step, infrastructure } = cleared
+  const { name, project, consent, seal, step } = cleared
+  const { connections } = cleared.infrastructure
   const nodes = Object.keys(cleared.nodes)
   const faults = [scenario.fault ?? []].flat()
   await step('consent', async () => checkFaults(consent, faults, nodes.length))
-  const { operator } = infrastructure.target
-  const rehearsal = planRehearsal(
-    faults,
-    { nodes: nodes.length, seal },
-    Object.keys(runbook.procedures),
-  )
+  const { operator } = SSH
+  const userProcedures = Object.keys(runbook.procedures)
+  const rehearsal = planRehearsal(faults, { nodes: nodes.length, seal }, userProcedures)
   const procedures = [
     ...(rehearsal?.procedure ? [findProcedure(rehearsal.procedure, { runbook, operator })] : []),
     ...readProcedures(scenario, runbook, operator),
@@ -77,11 +78,11 @@ export async function checkJob(
   const environment = buildEnvironment(cleared.entry, process.env)
   for (const procedure of procedures) checkNames(procedure, environment, name, project)
   const shells = listShells(procedures, nodes).map((shell) =>
-    tryShell(shell, async (command) => infrastructure.spawn(command, shell, environment)),
+    tryShell(shell, async (command) => spawnShell(command, shell, environment, connections)),
   )
   await Promise.all(shells)
   if (faults.some(({ kind }) => kind.name === 'host-destroyed')) {
-    await step('ssh', () => infrastructure.checkDataCanMove())
+    await step('ssh', () => checkDataCanMove(connections))
   }
   return { faults, rehearsal, procedures, environment }
 }

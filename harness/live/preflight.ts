@@ -17,13 +17,13 @@ import { type ClusterEntry, getClusterEntry } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { NodeCount } from '../verdict/record/plan.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
-import { createSshHosts, type SshHosts } from './ssh/hosts.ts'
+import { SshHosts } from './ssh/hosts.ts'
 import { type Claims, leadsSince } from './ssh/types.ts'
 import { verifyRights } from './token-policy.ts'
-import { type Connection, connect, type KvPath } from './watch/preflight.ts'
+import { connect, type KvPath, type LiveConnection } from './watch/preflight.ts'
 
 /** A live cluster that has passed the pre-flight. */
-export type PreflightResult = Connection & {
+export type PreflightResult = LiveConnection & {
   /** The cluster's key below `clusters`. */
   readonly name: string
   readonly entry: ClusterEntry
@@ -48,7 +48,7 @@ export type PreflightResult = Connection & {
  */
 export async function preflight(name: string, project: Project): Promise<PreflightResult> {
   const entry = getClusterEntry(name, project)
-  const infrastructure = createSshHosts(name, project)
+  const infrastructure = new SshHosts(name, project)
   const { consent: place, path, namespace } = entry
   if (place === undefined || !NodeCount.safeParse(Object.keys(entry.nodes).length).success) {
     throw new WrongInput(
@@ -111,7 +111,7 @@ export async function runStopCommand(entry: ClusterEntry, { file = '.' }: Projec
   )
 }
 
-async function readClaims(connection: Connection): Promise<Claims> {
+async function readClaims(connection: LiveConnection): Promise<Claims> {
   const { clusterId, token } = connection
   const api = connection.api.withToken(token.current)
   const nodes = Object.entries(connection.nodes).map(async ([node, endpoint]) => {

@@ -43,8 +43,9 @@ export function planRehearsal(
   )
 }
 
-type Options = {
+export type RehearsalOptions = {
   readonly signal: AbortSignal
+  /** Creates the prompt of an attended run. The prompt ends when the drill stops. */
   readonly askWho?: (signal: AbortSignal) => ProcedureOptions['askWho']
   readonly onEvent: (event: Event) => void
 }
@@ -57,7 +58,7 @@ export async function rehearse(
   { procedure }: Rehearsal,
   cleared: PreflightResult,
   { plan, runbook }: Job,
-  { signal: interrupt, askWho, onEvent }: Options,
+  { signal: interrupt, askWho, onEvent }: RehearsalOptions,
 ): Promise<string> {
   const cluster = await enter(cleared, plan, ['stop'], interrupt)
   const { signal, noFurtherFault } = cluster.stop
@@ -104,10 +105,7 @@ async function waitUntilStarted(
     await cluster.waitUntilHealthy({ withinMs: 0 })
     return 0
   }
-  const exitCode = await until(`${node} serves`, probe, {
-    withinMs: minutes(3),
-    everyMs: 500,
-    signal,
-  })
+  const wait = { withinMs: minutes(3), everyMs: 500, signal }
+  const exitCode = await until(`${node} serves`, probe, wait)
   if (exitCode !== 0) throw new Error(`its server has exited with code ${exitCode}`)
 }

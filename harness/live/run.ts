@@ -3,7 +3,6 @@ import type { Job } from '../drill/run.ts'
 import type { RunFolder } from '../drill/run-folder.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { ProcedureOptions } from '../runbook/operator.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
@@ -12,18 +11,15 @@ import type { Verdict } from '../verdict/record/verdict.ts'
 import { runLiveDrill } from './live-drill.ts'
 import { checkJob } from './plan.ts'
 import { type PreflightResult, preflight } from './preflight.ts'
-import { rehearse } from './rehearsal.ts'
+import { type RehearsalOptions, rehearse } from './rehearsal.ts'
 import { enter } from './session.ts'
 
-type LiveRunOptions = {
+type LiveRunOptions = Omit<RehearsalOptions, 'onEvent'> & {
   readonly cleared: PreflightResult
   readonly folder: RunFolder
   readonly host: RunHeader['host']
   /** The scenarios of the confirmed plan. */
   readonly jobs: readonly Job[]
-  readonly signal: AbortSignal
-  /** Creates the prompt of an attended run. The prompt ends when the drill stops. */
-  readonly askWho?: (signal: AbortSignal) => ProcedureOptions['askWho']
   readonly onEvent: (job: Job, event: Event) => void
   readonly onVerdict: (job: Job, verdict: Verdict, isFinal: boolean) => void
 }
@@ -49,13 +45,9 @@ export async function runLiveJobs(options: LiveRunOptions): Promise<RunFile> {
 }
 
 /** Repeats the pre-flight. @throws {WrongInput} if it fails, or the consent has changed */
-export async function repeatPreflight({
-  name,
-  project,
-  consent,
-}: PreflightResult): Promise<PreflightResult> {
-  const cleared = await preflight(name, project)
-  if (isDeepStrictEqual(cleared.consent.written, consent.written)) return cleared
+export async function repeatPreflight(first: PreflightResult): Promise<PreflightResult> {
+  const cleared = await preflight(first.name, first.project)
+  if (isDeepStrictEqual(cleared.consent.written, first.consent.written)) return cleared
   throw new WrongInput('the consent has changed since the plan was confirmed')
 }
 

@@ -54,10 +54,7 @@ export async function sendHeartbeats(
   }
 }
 
-/**
- * Whether a session still sends heartbeats. If its secrets were removed, it would report lost
- * writes.
- */
+/** Whether a session still sends heartbeats. Removing its secrets would look like lost writes. */
 export async function isAlive(api: VaultApi, folder: KvPath, id: string): Promise<boolean> {
   type Secret = { readonly data: { readonly data: { readonly at: number } } }
   const since = Date.now() + HEARTBEAT_MS // a drill on another host has another clock

@@ -40,6 +40,10 @@ export async function enter(
   const { product, version, cluster: options } = plan
   const api = cleared.api.withToken(token)
   const begun = Date.now()
+  const listSince = async (since: number): Promise<BackupFile[]> =>
+    (await listLocation(backups.location, cleared.project.backups))
+      .filter(({ at }) => at >= since)
+      .map(({ name, at, bytes = 0, open }) => ({ name, atSeconds: at / 1000, bytes, open }))
   const session: LiveSession = {
     data: { run: id, product, version, options, clientsToken: token, awsUrl: '' },
     endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
@@ -51,8 +55,8 @@ export async function enter(
       mountId: folder.mountId,
       location: backups.location,
       // Object stores truncate timestamps to whole seconds.
-      listNew: async () => (await listSince(begun - 1000, cleared)).toReversed(),
-      listAll: () => listSince(0, cleared),
+      listNew: async () => (await listSince(begun - 1000)).toReversed(),
+      listAll: () => listSince(0),
     },
     environment: buildEnvironment(cleared.entry, process.env),
     stop,
@@ -66,10 +70,8 @@ export async function enter(
       await heartbeats
       if (stop.signal.aborted) await pause(LATE_WRITES_MS)
       const remove = () => removeSecrets(api, folder, id)
-      await until('the test secrets are removed', remove, {
-        withinMs: seconds(20),
-        everyMs: 1000,
-      }).catch((error) => {
+      const wait = { withinMs: seconds(20), everyMs: 1000 }
+      await until('the test secrets are removed', remove, wait).catch((error) => {
         const why = `${describeLastSeen(error)}; run "./drill heal ${name}"`
         events.add({ type: 'left-behind', path: `${folder.mount}${folder.path}/${id}/`, why })
       })
@@ -80,16 +82,4 @@ export async function enter(
   const isOver = AbortSignal.any([stop.noFurtherFault, ended.signal])
   void supervise(cleared, cluster, (why) => stop.automatically(why), isOver)
   return cluster
-}
-
-async function listSince(
-  since: number,
-  { backups, project }: PreflightResult,
-): Promise<BackupFile[]> {
-  const sources = await listLocation(backups.location, project.backups)
-  return sources
-    .filter(({ at }) => at >= since)
-    .map(({ name, at, bytes = 0, open }) => {
-      return { name, atSeconds: at / 1000, bytes, open }
-    })
 }

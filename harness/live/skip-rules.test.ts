@@ -6,7 +6,6 @@ import { DEFAULT_PROJECT } from '../project/project.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { buildLiveSystem } from './plan.ts'
 import type { PreflightResult } from './preflight.ts'
-import { SSH } from './ssh/target.ts'
 
 const entry = { nodes: { a: '', b: '', c: '' }, runbook: {} }
 const project = {
@@ -17,7 +16,6 @@ const project = {
 const cleared = {
   ...{ name: 'staging', seal: 'shamir', entry, project },
   consent: { written: {} },
-  infrastructure: { target: SSH },
 }
 const system = buildLiveSystem(cleared as unknown as PreflightResult, {})
 

@@ -39,11 +39,8 @@ export async function tryShell(
   try {
     terminal = await Terminal.open(spawn, { isPrivate: true })
     for (const block of ['true', ...(runsPrograms ? ['#!/usr/bin/env true'] : []), 'false']) {
-      const { exitCode, failure, output } = await terminal.run(
-        block,
-        { tolerate: () => false },
-        seconds(30),
-      )
+      const rules = { tolerate: () => false }
+      const { exitCode, failure, output } = await terminal.run(block, rules, seconds(30))
       const isRight = block === 'false' ? failure !== undefined : exitCode === 0
       if (!isRight) throw new ShellClosed(`"${block}" ended with ${exitCode}`, output)
     }

@@ -57,17 +57,14 @@ export type FindOptions = {
  * @throws {WrongInput} with file, line and a hint
  */
 export function findProcedure(name: string, options: FindOptions = {}): Procedure {
-  const {
-    runbook,
-    values = {},
-    operator = DEFAULT_HOST,
-    names = runbook?.names ?? DEFAULT_NAMES,
-  } = options
+  const { runbook, values = {}, operator = DEFAULT_HOST, seal } = options
+  const names = options.names ?? runbook?.names ?? DEFAULT_NAMES
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
     checkSettings(procedure)
-    if (!operator.isReal) checkStubCalls(addLoginSteps(procedure), names, operator.stubs, name)
-    return addSealSteps(procedure, options.seal, operator, source)
+    if (!operator.isReal) checkStubCalls(procedure, names, operator.stubs, name)
+    const prepared = addPreparation(procedure, seal)
+    return seal === 'shamir' ? ensureKeyHolderStep(prepared, operator.platform, source) : prepared
   }
   if (source !== undefined)
     return readMasked(() => checked(readUserProcedure(name, source, options)), runbook)
@@ -85,24 +82,16 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   return checked(setValues(requireLintFree(readProcedure(path), operator), values))
 }
 
-/** Adds the manual steps that this seal needs, such as assembling the key holders. */
-function addSealSteps(
-  procedure: Procedure,
-  seal: Seal | undefined,
-  host: OperatorHost,
-  source: UserProcedure | undefined,
-): Procedure {
-  const { preparation } = procedure
+/** Adds the manual step of "Before you start", if it applies to this seal. */
+function addPreparation(procedure: Procedure, seal: Seal | undefined): Procedure {
+  const { preparation, steps } = procedure
   const applies = preparation && (seal === 'shamir' || !preparation.isOnlyForShamir)
-  const steps = applies ? [preparation.step, ...procedure.steps] : procedure.steps
-  const prepared = { ...procedure, steps }
-  return seal === 'shamir' ? ensureKeyHolderStep(prepared, host.platform, source) : prepared
+  return applies ? { ...procedure, steps: [preparation.step, ...steps] } : procedure
 }
 
 /**
- * Returns what the operator's host lacks for a built-in procedure:
- * `ssh (for the procedure upgrade)`. Returns `undefined` if the procedure can run or is not built
- * in.
+ * Returns what the operator's host lacks for a built-in procedure, if anything. For example:
+ * `ssh (for the procedure upgrade)`.
  */
 export function findMissingPrerequisite(name: string, operator: OperatorHost): string | undefined {
   const key = `${operator.platform} ${name}`
@@ -133,17 +122,15 @@ function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure |
 }
 
 function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {
-  const {
-    runbook = resolveRunbook(DEFAULT_PROJECT),
-    values = {},
-    operator = DEFAULT_HOST,
-    names = runbook.names,
-  } = options
+  const { values = {}, operator = DEFAULT_HOST } = options
+  const runbook = options.runbook ?? resolveRunbook(DEFAULT_PROJECT)
+  const names = options.names ?? runbook.names
   const { path } = source
   const markdown = readMarkdown(path)
   const placeholders = Object.entries(values).map(([variable, value]) => [`<${variable}>`, value])
   const substitutions = { ...runbook.substitutions, ...Object.fromEntries(placeholders) }
-  const environment = { ...runbook.shell.environment, ...values }
+  const variables = Object.entries(values).filter(([variable]) => /^[A-Za-z_]\w*$/.test(variable))
+  const environment = { ...runbook.shell.environment, ...Object.fromEntries(variables) }
   const context = {
     source,
     name: runbook.procedures[name] === source ? name : undefined,
@@ -154,7 +141,7 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
     requireSection(context)
     const { procedure, findings } = importProcedure(context)
     refuseToRun(findings, context)
-    return substituteProcedure(procedure, runbook, values)
+    return substituteProcedure(procedure, context.runbook)
   }
   const procedure = readProcedure(path, markdown)
   checkBuiltInFormat(procedure, context)
@@ -165,24 +152,21 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
 /**
  * Applies the project's substitutions and shell settings to a user's procedure. Also lists the
  * nested scripts in which a failure would go unnoticed.
- * @param values shell variables, which also replace the placeholders `<name>`
  * @throws {WrongInput} for a command that never ends
  */
-function substituteProcedure(
-  procedure: Procedure,
-  runbook: UserRunbook,
-  values: Values = {},
-): Procedure {
-  const placeholders = Object.entries(values).map(([name, value]) => [`<${name}>`, value])
-  const declared = { ...runbook.substitutions, ...Object.fromEntries(placeholders) }
-  const listUnchecked = (executed: string) =>
-    findUnchecked(executed, dirname(procedure.path)).map((written) => {
+function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Procedure {
+  const declared = runbook.substitutions
+  const substituteBlock = (block: string) => {
+    const { executed, applied } = applySubstitutions(block, declared)
+    const unchecked = findUnchecked(executed, dirname(procedure.path)).map((written) => {
       return { kind: 'unchecked' as const, written, executed: written }
     })
+    return { executed, applied: [...applied, ...unchecked] }
+  }
   const substitute = (step: Step): Step => {
     if (step.blocks.length === 0) return step
     const written = step.blocks.join('\n')
-    const { executed, applied } = applySubstitutions(written, declared)
+    const { executed, applied } = substituteBlock(written)
     const endless = findEndless(executed)?.text
     if (endless !== undefined) {
       throw new WrongInput(
@@ -191,52 +175,22 @@ function substituteProcedure(
           `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: "true"`,
       )
     }
-    const substitutions = [...(step.substitutions ?? []), ...applied, ...listUnchecked(executed)]
+    const substitutions = [...(step.substitutions ?? []), ...applied]
     return { written, ...step, blocks: [executed], substitutions }
   }
-  const opening = procedure.before.map((block) => applySubstitutions(block, declared))
-  const openingSubstitutions = opening.flatMap(({ applied, executed }) => [
-    ...applied,
-    ...listUnchecked(executed),
-  ])
-  const before = opening.map(({ executed }) => executed)
-  const { environment, isLoggedIn, mayFail } = runbook.shell
+  const opening = procedure.before.map(substituteBlock)
+  const { mayFail } = runbook.shell
   // The shell reports commands after substitution, but `may-fail` may name them as written.
   const executedMayFail = Object.entries(mayFail).map(([command, statuses]) => {
     return [applySubstitutions(command, declared).executed, statuses]
   })
-  const variables = Object.entries(values).filter(([name]) => /^[A-Za-z_]\w*$/.test(name))
-  const shell = {
-    environment: { ...environment, ...Object.fromEntries(variables) },
-    isLoggedIn,
-    mayFail: { ...Object.fromEntries(executedMayFail), ...mayFail },
-  }
   return {
     ...procedure,
-    shell,
-    before,
-    openingSubstitutions,
+    shell: { ...runbook.shell, mayFail: { ...Object.fromEntries(executedMayFail), ...mayFail } },
+    before: opening.map(({ executed }) => executed),
+    openingSubstitutions: opening.flatMap(({ applied }) => applied),
     steps: procedure.steps.map(substitute),
   }
-}
-
-/** Inserts each `ssh` login as a step of its own, so that the stubs validate the login too. */
-function addLoginSteps(procedure: Procedure): Procedure {
-  const steps = procedure.steps.flatMap(({ login, ...step }) => [
-    ...(login
-      ? [
-          {
-            ...step,
-            host: undefined,
-            user: undefined,
-            line: login.line,
-            blocks: [`${login.text} true`],
-          },
-        ]
-      : []),
-    step,
-  ])
-  return { ...procedure, steps }
 }
 
 function requireLintFree(procedure: Procedure, operator: OperatorHost): Procedure {
@@ -245,13 +199,10 @@ function requireLintFree(procedure: Procedure, operator: OperatorHost): Procedur
   return procedure
 }
 
-const buildAssignmentPattern = (variable: string): RegExp =>
-  new RegExp(`^${RegExp.escape(variable)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
-
 /** Changes the lines `name=…` in the blocks of "Before you start", as an operator would. */
 function setValues(procedure: Procedure, values: Values): Procedure {
   const before = Object.entries(values).reduce((blocks, [name, value]) => {
-    const assignment = buildAssignmentPattern(name)
+    const assignment = new RegExp(`^${RegExp.escape(name)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
     if (!blocks.some((block) => assignment.test(block))) {
       throw new WrongInput(`${procedure.path}: no line of "Before you start" begins with ${name}=`)
     }

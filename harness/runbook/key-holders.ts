@@ -1,7 +1,7 @@
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../verdict/record/plan.ts'
-import { usesKeyShares } from './library.ts'
+import { findCalls } from './library.ts'
 import { type Procedure, type Step, shortenPath } from './procedure.ts'
 
 /** The title of the manual step that {@link ensureKeyHolderStep} adds to a free-form procedure. */
@@ -52,7 +52,7 @@ function findFirstUse(procedure: Procedure, platform: string): Step | undefined 
   const first = steps.find(
     ({ blocks }, i) =>
       blocks.some(hasShares) ||
-      usesKeyShares({ ...procedure, steps: steps.slice(0, i + 1) }, platform),
+      findCalls({ ...procedure, steps: steps.slice(0, i + 1) }, platform).has('three_shares'),
   )
   // A script may read a variable that no step names.
   return first ?? (variables.length > 0 ? steps[0] : undefined)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readBash } from './bash.ts'
 import { RUNBOOK } from './built-in.ts'
-import { findMissingPrograms } from './library.ts'
+import { findCalls } from './library.ts'
 import { readProcedure } from './procedure.ts'
 
 const read = (name: string) => readFileSync(join(RUNBOOK, name), 'utf8')
@@ -23,6 +23,8 @@ test.each([
   ['restart-balancer', 'kubernetes', ['kubectl', 'ssh']],
 ])('%s on %s reaches %j', (name, platform, programs) => {
   const procedure = readProcedure(join(RUNBOOK, `${name}.md`))
-  const found = findMissingPrograms(procedure, platform, ['ssh', 'terraform', 'kubectl', 'helm'])
+  const found = ['ssh', 'terraform', 'kubectl', 'helm'].filter((program) =>
+    findCalls(procedure, platform).has(program),
+  )
   expect(found.toSorted()).toEqual(programs)
 })

@@ -5,25 +5,10 @@ import { RUNBOOK } from './built-in.ts'
 import type { Procedure } from './procedure.ts'
 
 /**
- * Returns the programs that a procedure calls and the operator's host lacks. Functions that the
- * procedure never calls are ignored.
+ * Returns the names of all commands that a procedure calls, directly or through functions.
  * @param platform selects the library file, such as `systemd` for `lib/systemd.sh`
- * @param lacking the programs that the host does not have
  */
-export function findMissingPrograms(
-  procedure: Procedure,
-  platform: string,
-  lacking: readonly string[],
-): readonly string[] {
-  return [...findCalls(procedure, platform)].filter((name) => lacking.includes(name))
-}
-
-/** Whether a procedure calls the library function that fetches key shares, even indirectly. */
-export const usesKeyShares = (procedure: Procedure, platform: string): boolean =>
-  findCalls(procedure, platform).has('three_shares')
-
-/** Returns the names of all commands that a procedure calls, directly or through functions. */
-function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> {
+export function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> {
   const blocks = procedure.steps.flatMap((step) => step.blocks)
   const texts = [...readOpeningScripts(procedure, platform), ...blocks]
   const commands = texts.flatMap((text) => readBash(text).commands)

@@ -1,10 +1,10 @@
 import { basename } from 'node:path'
 import type { OperatorHost } from '../cluster/target.ts'
-import { readBash, type Script, type ShellCommand } from './bash.ts'
+import { readBash, type ShellCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
-import { findMissingPrograms, readOpeningScripts } from './library.ts'
+import { findCalls, readOpeningScripts } from './library.ts'
 import type { Jump, Procedure, Step } from './procedure.ts'
-import { DEFAULT_HOST, findOtherPlatform, PROGRAMS } from './programs.ts'
+import { DEFAULT_HOST, findOtherPlatform } from './programs.ts'
 
 /**
  * Returns a message, with file and line, for each problem that an operator would hit when pasting
@@ -14,8 +14,6 @@ export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readon
   const file = basename(procedure.path)
   if (procedure.steps.length === 0)
     return [`${file}: there is no numbered step below "## Procedure"`]
-  const shared = readOpeningScripts(procedure, host.platform).map(readBash)
-  const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
   const missing = findOtherPlatformProgram(procedure, host)
   if (missing !== undefined) {
     return [
@@ -31,17 +29,12 @@ export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readon
       ...found.map((problem) => `${file}:${step.line}, step ${step.number}: ${problem}`),
     )
   }
-  return [...problems, ...lintVariables(procedure, shared, scripts)]
+  return [...problems, ...lintVariables(procedure, host)]
 }
 
 /** Returns the first program that a procedure calls and that only another platform has. */
-export function findOtherPlatformProgram(
-  procedure: Procedure,
-  host: OperatorHost,
-): string | undefined {
-  const lacking = [...PROGRAMS].filter((program) => findOtherPlatform(program, host))
-  return findMissingPrograms(procedure, host.platform, lacking)[0]
-}
+export const findOtherPlatformProgram = (procedure: Procedure, host: OperatorHost) =>
+  [...findCalls(procedure, host.platform)].find((program) => findOtherPlatform(program, host))
 
 function lintBlock(block: string): readonly string[] {
   const { problem, commands } = readBash(block)
@@ -56,7 +49,7 @@ function lintBlock(block: string): readonly string[] {
 function lintStep({ blocks, expected, minutes }: Step): readonly string[] {
   const problems: string[] = []
   if (blocks.length > 1)
-    problems.push(`it has ${blocks.length} blocks; put each block in its own step`)
+    problems.push(`the step has ${blocks.length} blocks; put each block in its own step`)
   if (blocks.length === 0 && minutes === undefined) {
     problems.push('a manual step needs a duration, such as "2 min"')
   }
@@ -89,11 +82,8 @@ const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: s
 ]
 
 /** Reports variables that are used before they are set, on each path through the procedure. */
-function lintVariables(
-  procedure: Procedure,
-  shared: readonly Script[],
-  scripts: readonly Script[],
-): readonly string[] {
+function lintVariables(procedure: Procedure, host: OperatorHost): readonly string[] {
+  const shared = readOpeningScripts(procedure, host.platform).map(readBash)
   const jumps: (readonly [from: number, goOn: Jump])[] = [[0, { step: 1, printed: '' }]]
   if (procedure.goOn !== undefined) jumps.push([0, procedure.goOn])
   procedure.steps.forEach(({ goOn }, i) => {
@@ -102,16 +92,14 @@ function lintVariables(
   const inOpening = shared.flatMap(({ assigned }) => assigned.map(({ name }) => name))
   const problems = jumps.flatMap(([from, { step: next, printed }]) => {
     const known = new Set([...ENVIRONMENT, ...inOpening])
-    return procedure.steps.flatMap(({ number, line }, i) => {
-      const script = scripts[i]
-      if (script === undefined || (i >= from && number < next)) return []
+    return procedure.steps.flatMap(({ number, line, blocks }, i) => {
+      if (i >= from && number < next) return []
+      const script = readBash(blocks.join('\n'))
       for (const { name } of script.assigned) known.add(name)
       const unset = [...script.used].filter((name) => !known.has(name))
       const way = next === 1 ? '' : ` when \`${printed}\` leads to step ${next}`
-      return unset.map(
-        (name) =>
-          `${basename(procedure.path)}:${line}, step ${number}: no block sets $${name}${way}`,
-      )
+      const place = `${basename(procedure.path)}:${line}, step ${number}`
+      return unset.map((name) => `${place}: no block sets $${name}${way}`)
     })
   })
   return [...new Set(problems)]

@@ -22,11 +22,10 @@ import type { UserRunbook } from './user-runbook.ts'
  */
 export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: UserRunbook) {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
+  const wait = { withinMs: 30_000 }
   const files = Object.entries(tokens).map(async ([name, path]): Promise<File> => {
     // Retry, because on a busy host the load balancer may mark a node as down and drop connections.
-    const token = await until(`there is a token for ${name}`, () => makeToken(cluster, name), {
-      withinMs: 30_000,
-    })
+    const token = await until(`there is a token for ${name}`, () => makeToken(cluster, name), wait)
     cluster.secrets.push(token)
     return { path, content: token.reveal(), mode: 0o600 }
   })
@@ -37,7 +36,7 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
   const isSameProject = runbook?.project === cluster.data.options.secrets?.project
   const seeding = seedSecrets(cluster, isSameProject ? runbook?.seeded : undefined)
   const [all] = await Promise.all([Promise.all(files), seeding, ...shares])
-  await until('the backup job has a role', () => createBackupRole(cluster), { withinMs: 30_000 })
+  await until('the backup job has a role', () => createBackupRole(cluster), wait)
   const { backupFolder } = cluster.names
   if (backupFolder) await shell.script(`mkdir -p ${shellQuote(backupFolder)}`, 60_000)
   await shell.put([
@@ -83,22 +82,18 @@ async function storeKeyShares(cluster: Cluster, region: string): Promise<void> {
   )
   using aws = await createSecretsClient(cluster.data.awsUrl, region)
   const shares = cluster.need('admin').keys.map((key) => key.reveal())
+  const threshold = cluster.data.options.keyShares?.threshold
   try {
     await aws.send(new CreateSecretCommand({ Name: KEY_SHARES_SECRET }))
     await aws.send(
       new PutSecretValueCommand({
         SecretId: KEY_SHARES_SECRET,
-        SecretString: JSON.stringify({
-          generation: 1,
-          shares,
-          threshold: cluster.data.options.keyShares?.threshold,
-        }),
+        SecretString: JSON.stringify({ generation: 1, shares, threshold }),
         VersionStages: ['AWSCURRENT', 'generation-1'],
       }),
     )
   } catch (error) {
-    // Keep a secret from an earlier scenario, because a procedure may have stored newer shares in
-    // it.
+    // Keep the secret of an earlier scenario, in which a procedure may have stored newer shares.
     if ((error as Error).name !== 'ResourceExistsException') throw error
   }
 }

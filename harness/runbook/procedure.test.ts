@@ -60,7 +60,7 @@ test.each([
   [
     'two blocks',
     `1. A${block('true')}${block('true')}`,
-    'it has 2 blocks; put each block in its own step',
+    'the step has 2 blocks; put each block in its own step',
   ],
   ['a manual step without a duration', '1. A', 'a manual step needs a duration, such as "2 min"'],
   [

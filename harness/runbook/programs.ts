@@ -27,13 +27,6 @@ export const hasLogins = (host: OperatorHost): boolean =>
 /** All programs on the operator's host, including bash's builtins and keywords. */
 export const PROGRAMS: ReadonlySet<string> = new Set([
   ...readFileSync(join(import.meta.dirname, 'programs.txt'), 'utf8').split(/\s+/),
-  ...[
-    'vault',
-    'bao',
-    'aws',
-    'sudo',
-    'drill-app',
-    'drill-secret',
-    ...Object.values(PLATFORM_PROGRAMS).flat(),
-  ],
+  ...['vault', 'bao', 'aws', 'sudo', 'drill-app', 'drill-secret'],
+  ...Object.values(PLATFORM_PROGRAMS).flat(),
 ])

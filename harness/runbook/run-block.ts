@@ -4,7 +4,7 @@ import { type BlockOutput, findDifference } from './expected.ts'
 import { type Failure, findDeclared, formatMayFailEntry } from './failures.ts'
 import { type Procedure, readMarkdown, type Step } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
-import { type LocatedFailure, ShellClosed, type Terminal } from './terminal.ts'
+import { ShellClosed, type Terminal } from './terminal.ts'
 
 /** The result of a block. Its texts may contain secrets, which the caller must mask. */
 export type BlockResult = {
@@ -47,9 +47,15 @@ export async function runBlock(
     const rules = procedure.origin === 'built-in' ? 'built-in' : { tolerate }
     const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, withinMs)
     if (failure !== undefined) {
-      const line = findLineInFile(failure, procedure, step)
+      const line = findLineInFile(procedure.path, step, failure.line)
       const ending = `${line === undefined ? '' : `in line ${line} `}ended with exit status ${failure.status}`
-      return result(ran, describeFailure(failure, ran, procedure, ending), `a command ${ending}`)
+      // Mask first: a secret is no longer recognized after truncation, joining or quoting.
+      const masked = maskSecrets(failure.command, procedure.secrets)
+      const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
+      const advice =
+        findFailureAdvice(failure.command, ran.output) ??
+        `If this failure is harmless, add to runbook.may-fail in the project file: ${formatMayFailEntry({ ...failure, command: masked })}`
+      return result(ran, `\`${command}\` ${ending}\n${advice}`, `a command ${ending}`)
     }
     const status = ran.exitCode || (exitCode ?? 0)
     const difference = findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode)
@@ -58,21 +64,6 @@ export async function runBlock(
     if (!(error instanceof ShellClosed)) throw error
     return result({ exitCode: -1, output: error.output }, error.message, error.message)
   }
-}
-
-function describeFailure(
-  failure: LocatedFailure,
-  { output }: BlockOutput,
-  procedure: Procedure,
-  ending: string,
-): string {
-  // Mask first: a secret is no longer recognized after truncation, joining or quoting.
-  const masked = maskSecrets(failure.command, procedure.secrets)
-  const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
-  const advice =
-    findFailureAdvice(failure.command, output) ??
-    `If this failure is harmless, add to runbook.may-fail in the project file: ${formatMayFailEntry({ ...failure, command: masked })}`
-  return `\`${command}\` ${ending}\n${advice}`
 }
 
 /** Returns advice for a well-known failure, or `undefined` if the failure may be harmless. */
@@ -115,11 +106,7 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
 ]
 
 /** Finds the failed line of the block in the Markdown file. */
-function findLineInFile(
-  { line }: LocatedFailure,
-  { path }: Procedure,
-  step: Step,
-): number | undefined {
+function findLineInFile(path: string, step: Step, line?: number): number | undefined {
   const written = (step.written ?? '').split('\n')
   // A substitution may have added or removed lines.
   const hasSameLines = written.length === step.blocks.join('\n').split('\n').length

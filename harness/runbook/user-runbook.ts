@@ -10,10 +10,8 @@ import { findSection, readParts } from './import/markdown.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
-type Sources = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
-
 /** A project's `runbook:` section with resolved paths. It may hold secrets: do not record it. */
-export type UserRunbook = Sources & {
+export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'> & {
   readonly substitutions: Values
   readonly shell: ShellSettings
   /** The values that are marked as secret, or that have a name such as `PGPASSWORD`. */
@@ -34,11 +32,20 @@ export const SNAPSHOT_CHECKS = 'check-backup'
  * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file or heading
  */
 export function resolveRunbook(project: Project): UserRunbook {
-  const { folder, procedures } = project.runbook
+  const { folder, procedures, substitutions, environment } = project.runbook
   const runbook = {
     project: project.file ?? PROJECT_FILE,
     procedures: {},
-    ...readDeclarations(project),
+    substitutions: revealValues(substitutions),
+    shell: {
+      environment: revealValues(environment),
+      isLoggedIn: project.runbook['logged-in'],
+      mayFail: project.runbook['may-fail'],
+    },
+    secrets: [substitutions, environment].flatMap(listSecrets),
+    names: resolveSiteNames(project),
+    seeded: project.server.secrets ?? {},
+    placeOf: project.placeOf,
   }
   if (folder === undefined) return runbook
   const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
@@ -61,36 +68,21 @@ export function resolveRunbook(project: Project): UserRunbook {
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
 }
 
-function readDeclarations(project: Project): Omit<UserRunbook, keyof Sources> {
-  const {
-    substitutions,
-    environment,
-    'logged-in': isLoggedIn,
-    'may-fail': mayFail,
-  } = project.runbook
-  const texts = (values: typeof substitutions): Values =>
-    Object.fromEntries(
-      Object.entries(values).map(([key, value]) => [
-        key,
-        typeof value === 'string' ? value : value.secret,
-      ]),
-    )
-  const secrets = [...Object.entries(substitutions), ...Object.entries(environment)]
-    .flatMap(([name, value]) => {
-      if (typeof value !== 'string') return value.secret
-      return isUnmarkedSecret(name, value) ? value : []
-    })
-    .map((value) => new Secret(value))
-  const shell = { environment: texts(environment), isLoggedIn, mayFail }
-  return {
-    substitutions: texts(substitutions),
-    shell,
-    secrets,
-    names: resolveSiteNames(project),
-    seeded: project.server.secrets ?? {},
-    placeOf: project.placeOf,
-  }
-}
+type Declared = Project['runbook']['substitutions']
+
+const revealValues = (values: Declared): Values =>
+  Object.fromEntries(
+    Object.entries(values).map(([key, value]) => [
+      key,
+      typeof value === 'string' ? value : value.secret,
+    ]),
+  )
+
+const listSecrets = (values: Declared): readonly Secret[] =>
+  Object.entries(values).flatMap(([name, value]) => {
+    if (typeof value !== 'string') return new Secret(value.secret)
+    return isUnmarkedSecret(name, value) ? new Secret(value) : []
+  })
 
 /**
  * Whether a variable or placeholder, such as `PGPASSWORD` or `<db password>`, is set to a literal

@@ -13,16 +13,16 @@ import { isEvidenceFor, STANDARDS } from '../../evidence/standards.ts'
 import { buildOverview } from '../../report/overview.ts'
 import { readRun } from '../../report/read-run.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
-import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
+import type { Contents, SecretCounts, VaultMount } from '../record/contents.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'contents-'))
 afterAll(() => rmSync(home, { recursive: true }))
 
 const NONE = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
-const kv = (stored: number, counts: Partial<SecretCounts>, path = 'secret/'): Mount => {
+const kv = (stored: number, counts: Partial<SecretCounts>, path = 'secret/'): VaultMount => {
   return { id: path, path, entries: 0, secrets: { stored, listed: stored, ...NONE, ...counts } }
 }
-const unseen: Mount = { id: 'a', entries: 0, secrets: { stored: 40, ...NONE } }
+const unseen: VaultMount = { id: 'a', entries: 0, secrets: { stored: 40, ...NONE } }
 const good = kv(100, { returned: 100 }, 'good/')
 
 function recordOf(...all: readonly Partial<Contents>[]) {
@@ -46,7 +46,7 @@ function judge(record: ReturnType<typeof recordOf>) {
   return verdict
 }
 
-test.each<[string, readonly Mount[], string]>([
+test.each<[string, readonly VaultMount[], string]>([
   ['all values are destroyed', [kv(3, { destroyed: 3 })], '3 of 3 secrets have no value'],
   ['most are destroyed', [kv(5, { destroyed: 3, returned: 2 })], '3 of 5 secrets have no value'],
   ['all are soft-deleted', [kv(5, { deleted: 5 })], '(0 destroyed, 5 soft-deleted)'],
@@ -124,7 +124,7 @@ test.each<[string, Partial<Contents>, string, boolean]>([
   },
 )
 
-const engine = (path: string, outcome: 'used' | 'failed' | 'unchecked'): Mount => ({
+const engine = (path: string, outcome: 'used' | 'failed' | 'unchecked'): VaultMount => ({
   id: path,
   namespace: 'team/',
   path,

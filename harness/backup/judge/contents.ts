@@ -2,10 +2,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { count } from '../../lib/count.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
-import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
+import type { Contents, SecretCounts, VaultMount } from '../record/contents.ts'
 
 /** A mount with fewer destroyed secrets does not fail a test by itself: it may just be retired. */
 const MANY_DESTROYED = 10
+
+const CHECK = { kind: 'check', source: 'snapshot test', isInformational: false } as const
 
 /** One result. Without a `problem`, it is met if fully checked (`isShown`), and else informational. */
 type ContentResult = {
@@ -36,13 +38,7 @@ export function judgeContents(contents: Contents): readonly ObjectiveResult[] {
     const { measured, problem, isShown } = row
     const label = upgrade ? `${upgrade} ${titleOfUpgrade}` : title
     const id = upgrade ? `upgrade-${name}` : name
-    const about = {
-      id,
-      kind: 'check',
-      label,
-      source: 'snapshot test',
-      isInformational: false,
-    } as const
+    const about = { id, ...CHECK, label }
     if (problem) {
       const because = `${upgrade ? `${upgrade}: ` : ''}${problem}`
       return [{ ...about, result: 'missed', reason: 'check', measured: problem, because }]
@@ -113,9 +109,9 @@ const WHY_NOT = {
   mounts: 'the token lacks permission',
 } as const
 
-const isListed = ({ secrets }: Mount): boolean => secrets?.listed !== undefined
+const isListed = ({ secrets }: VaultMount): boolean => secrets?.listed !== undefined
 
-function findMountProblem(mount: Mount, isSample: boolean): string | undefined {
+function findMountProblem(mount: VaultMount, isSample: boolean): string | undefined {
   const counts = sumSecrets([mount])
   const { stored, unreadable, destroyed } = counts
   const { listed = stored } = mount.secrets ?? {}
@@ -143,7 +139,7 @@ function judgeMounts({ mounts }: Contents): ContentResult | undefined {
   const [used = [], failed = [], unchecked = []] = ['used', 'failed', 'unchecked'].map((outcome) =>
     others.filter(({ probe }) => probe?.outcome === outcome),
   )
-  const describe = (mount: Mount) => `${formatMountPath(mount)} (${mount.probe?.text})`
+  const describe = (mount: VaultMount) => `${formatMountPath(mount)} (${mount.probe?.text})`
   const open = unchecked.length > 0 ? `not checked: ${joinFirstTen(unchecked.map(describe))}` : ''
   return {
     measured: [joinFirstTen(used.map(describe)), open].filter(Boolean).join('; '),
@@ -166,11 +162,12 @@ function judgePolicies({ policies: { stored, parsed, refused } }: Contents): Con
   }
 }
 
-const isUnseen = ({ path }: Mount): boolean => path === undefined
+const isUnseen = ({ path }: VaultMount): boolean => path === undefined
 
-const formatMountPath = ({ namespace = '', path, id }: Mount): string => `${namespace}${path ?? id}`
+const formatMountPath = ({ namespace = '', path, id }: VaultMount): string =>
+  `${namespace}${path ?? id}`
 
-function sumSecrets(mounts: readonly Mount[]): SecretCounts {
+function sumSecrets(mounts: readonly VaultMount[]): SecretCounts {
   const of = (key: keyof SecretCounts) =>
     mounts.reduce((total, { secrets }) => total + (secrets?.[key] ?? 0), 0)
   return {
@@ -183,7 +180,8 @@ function sumSecrets(mounts: readonly Mount[]): SecretCounts {
   }
 }
 
-const countExamined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
+/** Counts the secrets whose state the server has revealed. */
+export const countExamined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
   returned + deleted + destroyed + unreadable
 
 const countUnread = (counts: SecretCounts): number =>

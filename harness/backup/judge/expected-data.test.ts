@@ -2,7 +2,7 @@ import { test } from 'vitest'
 import { BACKUP } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import type { RunHeader } from '../../verdict/record/run-header.ts'
-import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
+import type { Contents, SecretCounts, VaultMount } from '../record/contents.ts'
 import type { Baseline, Expectations } from '../record/expectations.ts'
 import { buildSnapshotInventory, judgeExpectedData } from './expected-data.ts'
 
@@ -11,11 +11,21 @@ const kv = (
   stored: number,
   id = 'kv',
   counts: Partial<SecretCounts> = { returned: stored },
-): Mount => ({ id, path: `${id}/`, entries: 2 * stored, secrets: { stored, ...NONE, ...counts } })
-const pki = (entries: number): Mount => ({ id: 'pki', namespace: 'team/', path: 'pki/', entries })
-const unseen = (entries: number, id = 'hidden'): Mount => ({ id, entries })
+): VaultMount => ({
+  id,
+  path: `${id}/`,
+  entries: 2 * stored,
+  secrets: { stored, ...NONE, ...counts },
+})
+const pki = (entries: number): VaultMount => ({
+  id: 'pki',
+  namespace: 'team/',
+  path: 'pki/',
+  entries,
+})
+const unseen = (entries: number, id = 'hidden'): VaultMount => ({ id, entries })
 
-type Mounts = readonly Mount[]
+type Mounts = readonly VaultMount[]
 
 function restore(
   mounts: Mounts,

@@ -1,10 +1,17 @@
+import { count } from '../../lib/count.ts'
 import type { Judgement, Objection } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
-import type { Mount } from '../record/contents.ts'
-import type { Baseline, Expectations, Inventory, InventoryMount } from '../record/expectations.ts'
+import type { SecretCounts } from '../record/contents.ts'
+import type {
+  Baseline,
+  Expectations,
+  InventoryMount,
+  SnapshotInventory,
+} from '../record/expectations.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
+import { countExamined } from './contents.ts'
 
 type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | 'events'>
 
@@ -26,14 +33,9 @@ export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recor
   const stated = found ? compareWithProject(found, expected) : []
   const isEmpty = mountsWithData?.length === 0 && expected.secrets !== 0
   const objections = [...(isEmpty ? [EMPTY] : []), ...stated, ...changes]
-  const about = {
-    measured: found
-      ? describeSecrets(countInventorySecrets(found))
-      : isEmpty
-        ? 'empty'
-        : 'not compared',
-    ...(found && { detail: describeComparison(expected) }),
-  }
+  const about = found
+    ? { measured: count(countSecrets(found), 'secret'), detail: describeComparison(expected) }
+    : { measured: isEmpty ? 'empty' : 'not compared' }
   const misses = objections.filter(({ reason }) => reason !== 'not-tested')
   if (misses[0] !== undefined) {
     const canAccept = misses.length === changes.length && choice?.kind !== 'random'
@@ -56,7 +58,7 @@ const NOT_READ: Objection = {
 }
 
 /** Returns what the tested snapshot holds, or `undefined` if it was not restored. */
-export function buildSnapshotInventory({ plan, events }: Recorded): Inventory | undefined {
+export function buildSnapshotInventory({ plan, events }: Recorded): SnapshotInventory | undefined {
   const contents = ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
   if (contents === undefined) return undefined
   const mounts = contents.mounts.map(({ id, namespace = '', path, entries, secrets }) => ({
@@ -74,23 +76,23 @@ export function buildSnapshotInventory({ plan, events }: Recorded): Inventory | 
 }
 
 /** Counts the secrets that have a value. If only a sample was read, this is an estimate. */
-function estimateValues(counts: NonNullable<Mount['secrets']>): number | undefined {
-  const { stored, returned, deleted, destroyed, unreadable } = counts
-  const examined = returned + deleted + destroyed + unreadable
+function estimateValues(counts: SecretCounts): number | undefined {
+  const { stored, returned } = counts
+  const examined = countExamined(counts)
   if (examined >= stored) return returned
   return examined < SMALLEST_SAMPLE ? undefined : Math.round((stored * returned) / examined)
 }
 
 /** Counts the KV secrets, without those that are known to be deleted. */
-export const countInventorySecrets = ({ mounts }: Inventory): number =>
+export const countSecrets = ({ mounts }: SnapshotInventory): number =>
   sum(mounts.map(({ values, secrets }) => values ?? secrets ?? 0))
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
 
-const describeSecrets = (count: number): string =>
-  `${count.toLocaleString('en')} ${count === 1 ? 'secret' : 'secrets'}`
-
-function compareWithProject(found: Inventory, expected: Expectations): readonly Objection[] {
+function compareWithProject(
+  found: SnapshotInventory,
+  expected: Expectations,
+): readonly Objection[] {
   const { clusterId = found.clusterId, mounts = [], secrets = 0 } = expected
   const objections: Objection[] = []
   if (clusterId !== found.clusterId) {
@@ -103,25 +105,23 @@ function compareWithProject(found: Inventory, expected: Expectations): readonly 
     const because = `backups.expect.mounts has ${missing.join(', ')}, which the test did not find`
     objections.push(reportMissingData(because, found.hasAllMounts && unseen.length === 0))
   }
-  if (countInventorySecrets(found) < secrets) {
+  if (countSecrets(found) < secrets) {
     // An entry of an unseen mount may be a secret of KV version 1.
     const possible = sum(unseen.map((mount) => (mount.secrets === undefined ? mount.entries : 0)))
-    const because = `the test found ${describeSecrets(countInventorySecrets(found))}, and backups.expect.secrets is ${secrets}`
-    objections.push(reportMissingData(because, countInventorySecrets(found) + possible < secrets))
+    const because = `the test found ${count(countSecrets(found), 'secret')}, and backups.expect.secrets is ${secrets}`
+    objections.push(reportMissingData(because, countSecrets(found) + possible < secrets))
   }
   return objections
 }
 
-const reportMissingData = (because: string, isCertain: boolean): Objection =>
-  isCertain
-    ? { reason: 'missing-data', because }
-    : {
-        reason: 'not-tested',
-        because: `${because}; the comparison needs a token that can list all mounts`,
-      }
+function reportMissingData(because: string, isCertain: boolean): Objection {
+  if (isCertain) return { reason: 'missing-data', because }
+  const need = 'the comparison needs a token that can list all mounts'
+  return { reason: 'not-tested', because: `${because}; ${need}` }
+}
 
 function compare(
-  found: Inventory,
+  found: SnapshotInventory,
   baseline: Baseline,
   { exception, baselines }: Expectations,
 ): readonly Objection[] {
@@ -138,7 +138,7 @@ function compare(
 }
 
 /** Describes the mounts that are gone, and large decreases in the number of secrets. */
-function findLosses(found: Inventory, baseline: Baseline): readonly string[] {
+function findLosses(found: SnapshotInventory, baseline: Baseline): readonly string[] {
   const pairs = baseline.mounts.map((before) => {
     // A mount keeps its UUID when it is moved, and its path when it is made again.
     const now =

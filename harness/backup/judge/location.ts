@@ -14,8 +14,8 @@ import {
   formatUtcMinute,
   isFromOtherCluster,
   isUnsure,
-  listBackupGaps,
   listGapBoundaries,
+  listGaps,
   listPossiblePoints,
   type Point,
   type Points,
@@ -30,18 +30,11 @@ type Objective = ObjectiveOf<'location'>
 export function judgeLocation(objective: Objective, { events }: RunRecord): Judgement {
   const points = findRecoveryPoints(events, 'primary')
   if (points === undefined) return notTested('the location was not listed')
-  switch (objective.measure) {
-    case 'files':
-      return judgeFiles(objective, points)
-    case 'age':
-      return judgeAge(objective, points)
-    case 'gap':
-      return judgeGap(objective, points)
-    case 'copy-lag':
-      return judgeCopy(objective, points, findRecoveryPoints(events, 'copy'))
-    case 'retention':
-      return judgeRetention(objective, points)
-  }
+  const { measure } = objective
+  if (measure === 'copy-lag')
+    return judgeCopy(objective, points, findRecoveryPoints(events, 'copy'))
+  const judges = { files: judgeFiles, age: judgeAge, gap: judgeGap, retention: judgeRetention }
+  return judges[measure](objective, points)
 }
 
 /** Lists the part of the period that was not measured, what was read, and the source of the times. */
@@ -70,6 +63,12 @@ function describeUnsure({ all }: Points): string {
   return `${count(all.filter(isUnsure).length, 'file')} could not be verified within the limit of downloads`
 }
 
+/** Returns a duration, with the snapshot that it was measured from as the detail. */
+const citeSnapshot = (ms: number, point: Point, lead = '') => ({
+  ...duration(ms),
+  detail: `${lead}${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
+})
+
 const measureSpan = ({ from, to }: Span): number => to - from
 
 const findLongestGap = (gaps: readonly Span[]): Span | undefined =>
@@ -79,7 +78,7 @@ const findLongestGap = (gaps: readonly Span[]): Span | undefined =>
 function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement {
   const { all, now, newest } = points
   const since = now - periodMs
-  const gaps = listBackupGaps(listGapBoundaries(points, since), since, now).filter(
+  const gaps = listGaps(listGapBoundaries(points, since), since, now).filter(
     (gap) => measureSpan(gap) > limitMs,
   )
   const lastGood = listPossiblePoints(points).at(-1)?.time ?? Number.NEGATIVE_INFINITY
@@ -111,10 +110,7 @@ function judgeAge({ limitMs }: Objective, points: Points): Judgement {
     return { measured: 'no snapshot', ...missed('no-snapshot', because) }
   }
   const measureAge = ({ time }: Point) => Math.max(0, now - time)
-  const about = (point: Point) => ({
-    ...duration(measureAge(point)),
-    detail: `${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
-  })
+  const about = (point: Point) => citeSnapshot(measureAge(point), point)
   if (newest !== undefined && measureAge(newest) <= limitMs)
     return { result: 'met', ...about(newest) }
   if (measureAge(last) <= limitMs) return notTested(describeUnsure(points))
@@ -135,14 +131,14 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
   const possible = listGapBoundaries(points, since)
   const certain = findLongestGap(
-    listBackupGaps(possible, since, now).filter(({ from }) => from >= lastUndated),
+    listGaps(possible, since, now).filter(({ from }) => from >= lastUndated),
   )
   if (certain === undefined) return notTested('there is no valid snapshot')
   if (measureSpan(certain) > limitMs) {
     const because = `there is no snapshot for ${formatMs(measureSpan(certain))} after ${formatUtcMinute(certain.from)}, and the RPO is ${formatMs(limitMs)}`
     return { ...about(certain, possible), ...missed('backup-gap', because) }
   }
-  const proven = findLongestGap(listBackupGaps(counted, since, now))
+  const proven = findLongestGap(listGaps(counted, since, now))
   const findCoverageStart = ([first]: readonly Point[]) => Math.max(since, first?.time ?? now)
   const start = findCoverageStart(counted)
   if (
@@ -192,10 +188,8 @@ function judgeCopy(
     const due = next === possible[0] ? Math.min(next.time, time + rpoMs) : next.time
     return Math.max(0, primary.now - due)
   }
-  const about = (point: Point) => ({
-    ...duration(measureLag(point)),
-    detail: `the newest copied snapshot is ${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
-  })
+  const about = (point: Point) =>
+    citeSnapshot(measureLag(point), point, 'the newest copied snapshot is ')
   if (copy.newest && measureLag(copy.newest) <= limitMs)
     return { result: 'met', ...about(copy.newest) }
   if (measureLag(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
@@ -213,14 +207,9 @@ function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judg
     some.findLast(({ time }, i) => time - (some[i - 1]?.time ?? 0) > longestHole)
   // Expiry removes a snapshot at the end of the retention, so the oldest one is a little younger.
   const isKept = ({ time }: Point) => now - time >= limitMs - Math.min(rpoMs, limitMs / 2)
-  const about = (point: Point) => ({
-    ...duration(Math.max(0, now - point.time)),
-    detail: `back to ${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
-  })
-  const [proven, possible] = [
-    findOldestRetained(counted),
-    findOldestRetained(listPossiblePoints(points)),
-  ]
+  const about = (point: Point) => citeSnapshot(Math.max(0, now - point.time), point, 'back to ')
+  const proven = findOldestRetained(counted)
+  const possible = findOldestRetained(listPossiblePoints(points))
   if (proven !== undefined && isKept(proven)) return { result: 'met', ...about(proven) }
   if (possible === undefined) return notTested('there is no valid snapshot')
   if (isKept(possible) || all.some(({ status }) => status === 'undated')) {

@@ -161,11 +161,7 @@ export function listGapBoundaries(points: Points, since: number): readonly Point
 }
 
 /** Lists the intervals between points that end after `since`. The last interval ends `now`. */
-export const listBackupGaps = (
-  points: readonly Point[],
-  since: number,
-  now: number,
-): readonly Span[] =>
+export const listGaps = (points: readonly Point[], since: number, now: number): readonly Span[] =>
   points
     .map(({ time }, i) => ({ from: time, to: points[i + 1]?.time ?? Math.max(now, time) }))
     .filter(({ to }) => to > since)

@@ -1,12 +1,4 @@
-import {
-  createReadStream,
-  existsSync,
-  globSync,
-  lstatSync,
-  realpathSync,
-  type Stats,
-  statSync,
-} from 'node:fs'
+import { createReadStream, existsSync, globSync, lstatSync, realpathSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BackupSource, withSavedAt } from '../../cluster/snapshot/unpack.ts'
@@ -43,7 +35,7 @@ function mayBeRead({ name, savedAt }: BackupSource): boolean {
   return false
 }
 
-const statIfExists = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
+const statIfExists = (path: string) => statSync(path, { throwIfNoEntry: false })
 
 /** Lists files, and links that leave the folder. Internal links (`latest.snap`) are duplicates. */
 function listPathsBelow(folder: string): readonly string[] {

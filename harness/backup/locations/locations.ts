@@ -33,16 +33,11 @@ async function list(place: string, endpoint: string | undefined): Promise<readon
   if (ofEndpoint) throw new WrongInput(`invalid endpoint: ${ofEndpoint}`)
   const problem = findLocationProblem(place)
   if (problem !== undefined) throw new WrongInput(`invalid location: ${problem}`)
-  switch (detectStore(place)) {
-    case 's3':
-      return (await import('./s3.ts')).listS3Files(place, endpoint) // the SDK loads slowly
-    case 'gcs':
-      return listGcsFiles(place, endpoint)
-    case 'azure':
-      return listAzureFiles(place, endpoint)
-    default:
-      return listLocalFiles(place)
-  }
+  const store = detectStore(place)
+  if (store === 's3') return (await import('./s3.ts')).listS3Files(place, endpoint) // a slow import
+  if (store === 'gcs') return listGcsFiles(place, endpoint)
+  if (store === 'azure') return listAzureFiles(place, endpoint)
+  return listLocalFiles(place)
 }
 
 const byName = new Intl.Collator('en', { numeric: true })

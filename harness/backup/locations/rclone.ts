@@ -83,14 +83,12 @@ async function list(remote: Remote, path: string): Promise<readonly BackupSource
     JSON.parse(await text(rclone(remote, path, [...LIST, ...args])))
   const isFolder = path === '' || path.endsWith('/')
   const one: Listed | undefined = isFolder ? undefined : await read('--stat')
-  if (one && !one.IsDir) return [toRemoteSource(remote, path, one)]
+  if (one && !one.IsDir) return [toSource(remote, path, one)]
   const files: readonly Listed[] = await read('--recursive', '--files-only', '--fast-list')
-  return files.map((file) =>
-    toRemoteSource(remote, `${path}${isFolder ? '' : '/'}${file.Path}`, file),
-  )
+  return files.map((file) => toSource(remote, `${path}${isFolder ? '' : '/'}${file.Path}`, file))
 }
 
-const toRemoteSource = (
+const toSource = (
   remote: Remote,
   path: string,
   { Size, ModTime, Hashes }: Listed,

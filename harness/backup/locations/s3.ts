@@ -4,6 +4,7 @@ import {
   HeadObjectCommand,
   paginateListObjectsV2,
   S3Client,
+  type _Object as S3Object,
 } from '@aws-sdk/client-s3'
 import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
@@ -11,12 +12,6 @@ import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
 import { StoreFailed } from './store-failed.ts'
-
-type Listed = {
-  readonly LastModified?: Date | undefined
-  readonly Size?: number | undefined
-  readonly ETag?: string | undefined
-}
 
 /**
  * Lists the folder or single file at `s3://BUCKET/PATH`. `?versionId=` selects an older version.
@@ -39,20 +34,11 @@ export async function listS3Files(
     forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
   })
   const failure = (verb: 'ls' | 'cp', name: string, cause: unknown) => {
-    const words = [
-      's3',
-      verb,
-      quoteIfNeeded(name),
-      verb === 'cp' && '.',
-      endpoint && `--endpoint-url ${endpoint}`,
-    ]
-    const hint = buildCredentialsHint(words.filter(Boolean).join(' '))
-    return new StoreFailed(
-      `${name} cannot be read: ${markForeign(getErrorMessage(cause))}. ${hint}`,
-      {
-        cause,
-      },
-    )
+    const target = verb === 'cp' ? ' .' : ''
+    const option = endpoint ? ` --endpoint-url ${endpoint}` : ''
+    const hint = buildCredentialsHint(`s3 ${verb} ${quoteIfNeeded(name)}${target}${option}`)
+    const why = markForeign(getErrorMessage(cause))
+    return new StoreFailed(`${name} cannot be read: ${why}. ${hint}`, { cause })
   }
   const download = async function* (Key: string, Range: string | undefined) {
     try {
@@ -62,7 +48,7 @@ export async function listS3Files(
       throw failure('cp', `s3://${Bucket}/${Key}`, cause)
     }
   }
-  const source = (Key: string, { LastModified, Size = 0, ETag }: Listed): BackupSource => ({
+  const source = (Key: string, { LastModified, Size = 0, ETag }: S3Object): BackupSource => ({
     name: `s3://${Bucket}/${Key}`,
     at: Number(LastModified),
     bytes: Size,

@@ -21,11 +21,14 @@ const SecretCounts = z.strictObject({
 export type SecretCounts = z.infer<typeof SecretCounts>
 
 /** A test request to an engine or auth method. `text` is the action, error or skip reason. */
-const Probe = z.strictObject({ outcome: z.enum(['used', 'failed', 'unchecked']), text: z.string() })
-export type Probe = z.infer<typeof Probe>
+const MountProbe = z.strictObject({
+  outcome: z.enum(['used', 'failed', 'unchecked']),
+  text: z.string(),
+})
+export type MountProbe = z.infer<typeof MountProbe>
 
 /** A secrets engine or an auth method. If no token could see it, it has no path and no type. */
-const Mount = z.strictObject({
+const VaultMount = z.strictObject({
   /** The mount's UUID. */
   id: z.string(),
   /** The namespace, such as `team/`. Empty for the root namespace. */
@@ -38,9 +41,9 @@ const Mount = z.strictObject({
   /** Set only for a KV mount. */
   secrets: SecretCounts.optional(),
   /** Unset for a KV mount without errors, and for a mount that no token could see. */
-  probe: Probe.optional(),
+  probe: MountProbe.optional(),
 })
-export type Mount = z.infer<typeof Mount>
+export type VaultMount = z.infer<typeof VaultMount>
 
 /** What a restored server holds, and how much of it was read. */
 export const Contents = z.strictObject({
@@ -49,7 +52,7 @@ export const Contents = z.strictObject({
   upgrade: z.string().optional(),
   /** Whether the token can list the `mounts`, is `limited`, or is absent or invalid (`none`). */
   access: z.enum(['none', 'limited', 'mounts']),
-  mounts: list(Mount),
+  mounts: list(VaultMount),
   /** The time budget ended, so the secrets that were read are a random sample. */
   isSample: z.boolean(),
   /** ACL policies of all namespaces. Those that are neither parsed nor refused were not checked. */

@@ -17,16 +17,16 @@ const InventoryMount = z.strictObject({
 export type InventoryMount = z.infer<typeof InventoryMount>
 
 /** What a snapshot holds. */
-const Inventory = z.strictObject({
+const SnapshotInventory = z.strictObject({
   clusterId: z.string(),
   /** Whether a token could list the mounts. If not, `mounts` lacks the empty ones. */
   hasAllMounts: z.boolean(),
   mounts: list(InventoryMount),
 })
-export type Inventory = z.infer<typeof Inventory>
+export type SnapshotInventory = z.infer<typeof SnapshotInventory>
 
 /** An earlier test of the same location. The plan has a copy, so the verdict needs no other run. */
-const Baseline = Inventory.extend({
+const Baseline = SnapshotInventory.extend({
   /** Name of the run's folder. */
   run: z.string(),
 })

@@ -11,8 +11,8 @@ import {
   describeTimeSource,
   findRecoveryPoints,
   formatUtcMinute,
-  listBackupGaps,
   listGapBoundaries,
+  listGaps,
   type Points,
 } from '../judge/recovery-points.ts'
 import type { LocationPlan } from '../record/plan.ts'
@@ -40,13 +40,11 @@ export function listPeriodSections({ plan }: ScenarioRun, events: readonly Event
   if (rpo?.kind !== 'location' || points === undefined) return []
   const period = { from: points.now - rpo.periodMs, to: points.now, rpoMs: rpo.limitMs, points }
   const { from, to, rpoMs } = period
-  const gaps = listBackupGaps(points.counted, from, to)
+  const gaps = listGaps(points.counted, from, to)
     .filter((gap) => gap.to - gap.from > rpoMs)
     .map(({ from: time, to }) => {
-      return {
-        time,
-        text: `No verified snapshot for ${formatMs(to - time)}, until ${formatUtcMinute(to)}`,
-      }
+      const text = `No verified snapshot for ${formatMs(to - time)}, until ${formatUtcMinute(to)}`
+      return { time, text }
     })
   const bad = points.all
     .filter(({ time, defect }) => defect !== undefined && time >= from)
@@ -55,16 +53,14 @@ export function listPeriodSections({ plan }: ScenarioRun, events: readonly Event
       return { time: point.time, text }
     })
   const rows = [...gaps, ...bad].sort((a, b) => b.time - a.time)
+  const shown = rows.slice(0, MAX_ROWS).map(({ time, text }) => [formatUtcMinute(time), text])
   const more = rows.length > MAX_ROWS ? [['', `and ${rows.length - MAX_ROWS} older ones`]] : []
   return [
     {
       title: `Snapshots of the last ${formatMs(to - from)}`,
       figure: { html: drawAsHtml(period), lines: drawAsText(period) },
       columns: ['Time', 'Gap or bad file'],
-      rows: [
-        ...rows.slice(0, MAX_ROWS).map(({ time, text }) => [formatUtcMinute(time), text]),
-        ...more,
-      ],
+      rows: [...shown, ...more],
     },
   ]
 }
@@ -97,7 +93,7 @@ function dividePeriod(
   const { all, counted } = points
   const possible = listGapBoundaries(points, from)
   const tooLong = (some: Points['all']) =>
-    listBackupGaps(some, from, to).filter((gap) => gap.to - gap.from > rpoMs)
+    listGaps(some, from, to).filter((gap) => gap.to - gap.from > rpoMs)
   const [certain, unproven] = [tooLong(possible), tooLong(counted)]
   const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
   const bad = all.filter(({ status }) => status === 'bad').map(({ time }) => Math.min(time, to))

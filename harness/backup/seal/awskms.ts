@@ -5,7 +5,7 @@ import { getErrorMessage } from '../../lib/until.ts'
 import { RestoreFailed } from '../restore.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
 import { parseRoute } from './relay.ts'
-import type { Connection, Stanza } from './stanza.ts'
+import type { SealConnection, Stanza } from './stanza.ts'
 
 /** Settings that would make the server read credential files or call STS. */
 const HOST_SETTINGS = /^(role_|web_identity_|shared_creds_)/
@@ -17,7 +17,7 @@ const KEY_ID = /^(arn:aws[a-z-]*:kms:[a-z]+(-[a-z]+)+-\d+:\d{12}:)?\w[\w/-]*$/
  * Connects to an AWS KMS seal. Settings that the stanza omits are resolved as in the AWS CLI.
  * @throws {RestoreFailed} when the key of the snapshot is disabled, pending deletion, or deleted
  */
-export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Connection> {
+export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<SealConnection> {
   const [named = ''] = keyIds
   if (!KEY_ID.test(named)) {
     throw new Error('the snapshot names no valid KMS key. Check who can write to its location')

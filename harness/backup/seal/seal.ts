@@ -4,7 +4,7 @@ import { listScalars, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { SealAccess } from '../isolated-server.ts'
 import { checkRoute, parseRoute } from './relay.ts'
-import { type Connection, listSealStanzas, Stanza } from './stanza.ts'
+import { listSealStanzas, type SealConnection, Stanza } from './stanza.ts'
 import { connectTransit } from './transit.ts'
 
 type SealType = {
@@ -15,7 +15,7 @@ type SealType = {
   readonly files?: readonly string[]
   /** Settings whose value or file must not appear in a record. */
   readonly secrets: readonly string[]
-  readonly connect: (stanza: Stanza, seal: Seal) => Connection | Promise<Connection>
+  readonly connect: (stanza: Stanza, seal: Seal) => SealConnection | Promise<SealConnection>
 }
 
 /** The variables are those that the servers read. docs/seals.md has this table for users. */
@@ -168,7 +168,7 @@ const AZURE_CLOUDS: Readonly<Record<string, readonly [string, string]>> = {
   AZURECHINACLOUD: ['vault.azure.cn', 'login.chinacloudapi.cn'],
 }
 
-function connectAzure(stanza: Stanza): Connection {
+function connectAzure(stanza: Stanza): SealConnection {
   const name = stanza.get('environment').toUpperCase() || 'AZUREPUBLICCLOUD'
   const [domain, login] = AZURE_CLOUDS[name] ?? []
   if (login === undefined) {
@@ -180,7 +180,7 @@ function connectAzure(stanza: Stanza): Connection {
 }
 
 /** The credentials are in the configuration file of the `oci` command, which names a key file. */
-function connectOci(stanza: Stanza): Connection {
+function connectOci(stanza: Stanza): SealConnection {
   const path = process.env.OCI_CONFIG_FILE ?? `${homedir()}/.oci/config`
   const text = String(stanza.read('the API key', path))
   const config = text.replaceAll(/(?<=^key_file *= *)\S.*/gm, (file, at) => {

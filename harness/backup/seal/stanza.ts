@@ -111,10 +111,13 @@ function plain(value: Value): string {
 }
 
 /** What the isolated server needs for a seal, besides the stanza. */
-export type Connection = {
+export type SealConnection = {
   /** The only endpoints that the server may call. */
   readonly routes: readonly Route[]
-  /** Checks the key without side effects. @throws like `SealAccess.check` */
+  /**
+   * Checks, without side effects, that the seal can be used now.
+   * @throws {RestoreFailed} when the key is lost or disabled. Any other error means "not tested".
+   */
   readonly check?: () => Promise<void>
   /** The server encrypts with the very key that the snapshot names. */
   readonly isKeyOfSnapshot?: boolean

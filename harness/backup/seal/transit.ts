@@ -11,12 +11,12 @@ import { getErrorMessage } from '../../lib/until.ts'
 import { OWN_PORTS } from '../isolated-server.ts'
 import { RestoreFailed } from '../restore.ts'
 import { parseRoute } from './relay.ts'
-import type { Connection, Stanza } from './stanza.ts'
+import type { SealConnection, Stanza } from './stanza.ts'
 
 const LOOPBACK = /^(localhost|127\.[\d.]+)$/
 
 /** Connects to a transit seal, whose key is in another Vault. */
-export function connectTransit(stanza: Stanza, { keyIds }: Seal): Connection {
+export function connectTransit(stanza: Stanza, { keyIds }: Seal): SealConnection {
   const route = parseRoute(stanza.get('address'))
   const url = new URL(route.url)
   stanza.set('disable_renewal', 'true', 'is true: the test must not extend your token')

@@ -37,14 +37,11 @@ export function judgeOutages(
     return witnesses.some(({ at }) => at >= gap.from && at < deadline)
   }
   const nodes = [...Map.groupBy(ofType(facts.events, 'node'), ({ node }) => node).values()]
+  const listStates = ({ call }: Operation) =>
+    nodes.flatMap((all) => all.findLast(({ at }) => at <= call)?.state ?? [])
   const measureProvenMs = (gap: Gap) => {
     const context = { isFailover, isOpen: gap.isOpen, isWitnessed: isWitnessed(gap) }
-    const proofs = gap.failed.filter((request) => {
-      const states = nodes.flatMap(
-        (all) => all.findLast(({ at }) => at <= request.call)?.state ?? [],
-      )
-      return provesOutage(request, { ...context, states })
-    })
+    const proofs = gap.failed.filter((each) => provesOutage(each, listStates(each), context))
     return measureLongestRunMs(proofs)
   }
   // `findWatchEnding` reports an expired token. Earlier outages still count.
@@ -101,19 +98,14 @@ function findWitnesses({ events, history, writes: { rollbacks } }: WatchFacts): 
   ]
 }
 
-type Context = {
-  readonly isFailover: boolean | undefined
-  readonly isOpen: boolean
-  readonly isWitnessed: boolean
-  /** The state of each listed node when the request was sent. */
-  readonly states: readonly string[]
-}
+type GapContext = Readonly<Record<'isFailover' | 'isOpen' | 'isWitnessed', boolean | undefined>>
 
-/** Decides whether a failed request shows that the cluster was down, and not only this client. */
-function provesOutage(
-  request: Operation,
-  { isFailover, isOpen, isWitnessed, states }: Context,
-): boolean {
+/**
+ * Decides whether a failed request shows that the cluster was down, and not only this client.
+ * @param states the state of each listed node when the request was sent
+ */
+function provesOutage(request: Operation, states: readonly string[], context: GapContext) {
+  const { isFailover, isOpen, isWitnessed } = context
   if (isRejected(request)) return false
   const hasContact = states.some((state) => state !== 'unreachable' && state !== 'failing')
   // Most nodes survive a failover. If none of them responds, this host has lost its network.

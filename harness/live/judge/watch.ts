@@ -78,8 +78,6 @@ function findWatchEnding({ history }: RunRecord, timeline: Timeline): Ending | u
   return { result: 'inconclusive', reason: 'token-refused', because }
 }
 
-const isServing = (state: string): boolean => state === 'leader' || state === 'standby'
-
 function judgeLoss(objective: ObjectiveOf<'no-lost-writes' | 'rpo'>, facts: WatchFacts): Judgement {
   const { writes } = facts
   const { acknowledged, lost, damaged, refusedButThere, unread, rollbacks } = writes
@@ -166,7 +164,7 @@ export function listEndCaveats({ events }: RunRecord): readonly Caveat[] {
   const states = new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))
   return [
     ...[...states]
-      .filter(([, state]) => !isServing(state))
+      .filter(([, state]) => state !== 'leader' && state !== 'standby')
       .map(([node, state]): Caveat => ({ code: 'node-not-serving', node, state })),
     ...ofType(events, 'left-behind').map(({ path }): Caveat => ({ code: 'left-behind', path })),
   ]

@@ -1,22 +1,17 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { OpenProcess } from '../../cluster/shell.ts'
 import { hours } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { type ClusterEntry, getClusterEntry } from '../../project/clusters.ts'
+import { getClusterEntry } from '../../project/clusters.ts'
 import { type Project, resolveSiteNames } from '../../project/project.ts'
-import type { ShellPlace } from '../../runbook/procedure-host.ts'
-import type { SiteNames } from '../../verdict/record/plan.ts'
 import { onAbort } from '../stop-switch.ts'
 import { type Guard, startGuard } from './guard.ts'
-import { checkDataCanMove, observeHost } from './host-state.ts'
+import { observeHost } from './host-state.ts'
 import { identifyHost, type ProvenHost } from './identify.ts'
-import { spawnShell } from './spawn-shell.ts'
 import { Ssh } from './ssh.ts'
 import { SshCluster } from './ssh-cluster.ts'
-import { SSH } from './target.ts'
 import type { Claims, HostState, LiveSession } from './types.ts'
 
 /** The verbs of `host.sh` that `heal` uses. */
@@ -31,17 +26,20 @@ export type HealVerb =
 
 /** The hosts of one of the user's clusters. */
 export class SshHosts {
-  readonly target = SSH
-  readonly #hosts: readonly Ssh[]
+  readonly connections: readonly Ssh[]
   #proven: readonly ProvenHost[] = []
 
-  constructor(
-    nodes: ClusterEntry['nodes'],
-    entry: NonNullable<ClusterEntry['ssh']>,
-    site: SiteNames,
-  ) {
-    const { hosts, config, unit = site.unit, data = site.paths.data } = entry
-    this.#hosts = Object.entries(nodes).map(
+  /** Contacts no host. @throws {WrongInput} unless the entry of `clusters` has `ssh` */
+  constructor(name: string, project: Project) {
+    const { ssh, nodes } = getClusterEntry(name, project)
+    if (!ssh) {
+      throw new WrongInput(
+        `${project.placeOf(['clusters', name])}: a live drill needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
+      )
+    }
+    const site = resolveSiteNames(project)
+    const { hosts, config, unit = site.unit, data = site.paths.data } = ssh
+    this.connections = Object.entries(nodes).map(
       ([node, url]) =>
         new Ssh({ node, url: new URL(url), destination: hosts[node] ?? node, config, unit, data }),
     )
@@ -52,7 +50,7 @@ export class SshHosts {
    * @throws if a host fails the verification
    */
   async identify(claims: Claims): Promise<readonly string[]> {
-    const proven = await Promise.all(this.#hosts.map((ssh) => identifyHost(ssh, claims)))
+    const proven = await Promise.all(this.connections.map((ssh) => identifyHost(ssh, claims)))
     const values = proven.map(({ ssh }) => ssh.settings.key ?? '')
     if (new Set(proven.map(({ raft }) => raft.host)).size < proven.length) {
       throw new Error('two nodes are the same host')
@@ -64,28 +62,12 @@ export class SshHosts {
     return values
   }
 
-  /** @throws unless the data of each node can be moved aside, and its disk has room for the repair */
-  checkDataCanMove(): Promise<void> {
-    return checkDataCanMove(this.#hosts)
-  }
-
-  /** Starts a shell as a procedure would get it. */
-  spawn(
-    command: readonly string[],
-    place: ShellPlace,
-    environment: NodeJS.ProcessEnv,
-  ): OpenProcess {
-    return spawnShell(command, place, environment, this.#hosts)
-  }
-
   /** Takes the lock on the hosts that {@link identify} has found. @throws if another drill has it */
   async enter(session: LiveSession): Promise<SshCluster> {
     const sockets = mkdtempSync(join(tmpdir(), 'drill-'))
     const hosts = this.#proven.map((host, i) => {
-      const ssh = host.ssh.with({
-        session: { id: session.data.run, socket: join(sockets, `${i}`) },
-      })
-      return { ...host, ssh }
+      const shared = { id: session.data.run, socket: join(sockets, `${i}`) }
+      return { ...host, ssh: host.ssh.with({ session: shared }) }
     })
     const guards: Guard[] = []
     const endGuards = async () => {
@@ -108,7 +90,7 @@ export class SshHosts {
 
   /** Asks each host for its state. `failures` has a message for each host whose state is unknown. */
   async observe(): Promise<{ readonly hosts: HostState[]; readonly failures: string[] }> {
-    const results = await Promise.allSettled(this.#hosts.map(observeHost))
+    const results = await Promise.allSettled(this.connections.map(observeHost))
     return {
       hosts: results.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])),
       failures: results.flatMap((each) =>
@@ -119,20 +101,8 @@ export class SshHosts {
 
   /** Runs a step of `heal` on the host with the observed key. @throws {HostUnreachable} */
   async apply(verb: HealVerb, { node, key, oldData }: HostState): Promise<void> {
-    const ssh = this.#hosts.find(({ settings }) => settings.node === node) as Ssh
+    const ssh = this.connections.find(({ settings }) => settings.node === node) as Ssh
     const session = oldData && { id: oldData.drill }
     await ssh.with({ key, session, withinMs: hours(2) }).run(verb, ssh.settings.url.origin)
   }
-}
-
-/**
- * Returns the hosts of an entry of `clusters`, without contacting them.
- * @throws {WrongInput} unless the entry has `ssh`
- */
-export function createSshHosts(name: string, project: Project): SshHosts {
-  const { ssh, nodes } = getClusterEntry(name, project)
-  if (ssh) return new SshHosts(nodes, ssh, resolveSiteNames(project))
-  throw new WrongInput(
-    `${project.placeOf(['clusters', name])}: a live drill needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
-  )
 }

@@ -14,8 +14,7 @@ import type { EventBody } from '../../verdict/record/record.ts'
 import { onAbort } from '../stop-switch.ts'
 import { checkDataCanMove, observeHost } from './host-state.ts'
 import type { ProvenHost } from './identify.ts'
-import { spawnShell } from './spawn-shell.ts'
-import type { Ssh } from './ssh.ts'
+import { type Ssh, spawnShell } from './ssh.ts'
 import { SSH } from './target.ts'
 import type { Events, LiveSession } from './types.ts'
 
@@ -135,14 +134,12 @@ export class SshCluster extends Cluster {
 
   /** Finds interference in the `sudo` logs. Commands that ran during a procedure are ignored. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
-    const isDuringProcedure = (at: number) =>
-      this.#procedures.some(({ from, to }) => at > from - 1000 && at < to + 1000)
+    const isUnexplained = (at: number) =>
+      at > this.#enteredAt &&
+      !this.#procedures.some(({ from, to }) => at > from - 1000 && at < to + 1000)
     const all = this.nodes.map(async (node) =>
       [...(await this.#readLog(node, 'sudo_log')).matchAll(INTERFERES)]
-        .filter(
-          ([, at]) =>
-            seconds(Number(at)) > this.#enteredAt && !isDuringProcedure(seconds(Number(at))),
-        )
+        .filter(([, at]) => isUnexplained(seconds(Number(at))))
         .map(([, , user, program]) => {
           const text = `${user} ran "sudo ${program}" on ${node}` // its arguments may be secret
           return { type: 'doubt', kind: 'interference', text } as const
@@ -183,7 +180,10 @@ export class SshCluster extends Cluster {
           spawnShell(command, place, environment, this.#connections)
         return Terminal.open(spawn, { isPrivate: true })
       },
-      findDown: () => this.#findDown(),
+      findDown: async () => {
+        const healths = await this.healths()
+        return this.nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
+      },
       findSurvivor: async () => this.nodes.find((node) => !this.#withoutData.has(node)),
       // A timeout must never end the repair of a real cluster.
       getStepTimeoutMs: () => (this.stop.isRepairing ? Number.POSITIVE_INFINITY : STEP_LIMIT_MS),
@@ -202,9 +202,8 @@ export class SshCluster extends Cluster {
   /** Tells the hosts that the repair has begun, so that none puts its old data back by itself. */
   async #beginRepair(events: Events): Promise<void> {
     this.stop.beginRepair()
-    const failure = (await this.#runOnAll('begin_repair')).find(
-      (each) => each.status === 'rejected',
-    )
+    const results = await this.#runOnAll('begin_repair')
+    const failure = results.find((each) => each.status === 'rejected')
     if (failure !== undefined) {
       // The guard of that host undoes its fault, so the other hosts have to do the same.
       await this.#runOnAll('cancel_repair')
@@ -237,11 +236,6 @@ export class SshCluster extends Cluster {
   /** Makes systemd forget the recent starts of a running server, which count towards its start limit. */
   async resetStartLimit(node: string): Promise<void> {
     await this.#getHost(node).ssh.run('start_server')
-  }
-
-  async #findDown(): Promise<readonly string[]> {
-    const healths = await this.healths()
-    return this.nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
   }
 
   /** Undoes active faults, removes the clients' secrets, and records what is left. Idempotent. */
@@ -342,9 +336,7 @@ export class SshCluster extends Cluster {
   }
 }
 
-/**
- * Builds nftables rules, each a chain and a match. The sets `@own` and `@peers` hold Vault's ports.
- */
+/** Builds nftables rules, each a chain and a match. `@own` and `@peers` are sets of Vault's ports. */
 function buildFirewallRules(
   scope: Partition['scope'],
   peers: readonly string[],
@@ -360,7 +352,7 @@ function buildFirewallRules(
     `input ${match('saddr', peer)} tcp sport @peers`,
   ])
   if (scope === 'outbound') return outbound
-  return [...outbound, ...(scope === 'peers' ? peers.flatMap((peer) => inbound(peer)) : inbound())]
+  return [...outbound, ...(scope === 'peers' ? peers.flatMap(inbound) : inbound())]
 }
 
 function refuse(what: string): never {

@@ -1,10 +1,12 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { HostUnreachable } from '../../cluster/shell.ts'
+import { PassThrough } from 'node:stream'
+import { HostUnreachable, type OpenProcess } from '../../cluster/shell.ts'
 import { CommandFailed, runProgram } from '../../lib/command.ts'
 import { shellQuote } from '../../lib/quoted.ts'
 import { minutes } from '../../lib/time.ts'
+import type { ShellPlace } from '../../runbook/procedure-host.ts'
 
 /** bash stops reading at the final `exit`, so the verb gets the rest of standard input. */
 const SCRIPT = `${readFileSync(join(import.meta.dirname, 'host.sh'), 'utf8')}\nmain "$@"; exit\n`
@@ -86,10 +88,7 @@ export class Ssh {
     return this.with({ session: undefined }).#spawn(words, 'ControlMaster=no', PATIENT)
   }
 
-  #spawn(
-    command: readonly string[],
-    ...options: readonly string[]
-  ): ChildProcessWithoutNullStreams {
+  #spawn(command: readonly string[], ...options: readonly string[]) {
     // Ctrl-C must reach only the drill, which decides in which order things end.
     const child = spawn('ssh', this.#arguments(command, ...options), { detached: true })
     child.stdin.on('error', () => {}) // the caller listens for `close`
@@ -109,4 +108,28 @@ export class Ssh {
     const options = ['-T', ...(config ? ['-F', config] : []), ...settings, ...sharing]
     return [...options, '--', destination, command.map(shellQuote).join(' ')]
   }
+}
+
+/**
+ * Starts a shell of a procedure, on this host or on a node.
+ * @param environment applies on this host; a node has the environment of its login
+ * @throws {HostUnreachable} if the node is not one of `hosts`
+ */
+export function spawnShell(
+  command: readonly string[],
+  { node, folder, user }: ShellPlace,
+  environment: NodeJS.ProcessEnv,
+  hosts: readonly Ssh[],
+): OpenProcess {
+  const words = user === undefined ? command : ['sudo', '-n', '-H', '-u', user, ...command]
+  const [program = '', ...args] = words
+  // In its own process group, the shell can end all that it has started when this process dies.
+  const here = { cwd: folder, env: environment, detached: true }
+  const ssh = hosts.find(({ settings }) => settings.node === node)
+  const child = node === '' ? spawn(program, args, here) : ssh?.spawn(words)
+  if (child === undefined) throw new HostUnreachable(`${node} is not a node of this cluster`)
+  const output = new PassThrough({ encoding: 'utf8' })
+  for (const stream of [child.stdout, child.stderr]) stream.pipe(output, { end: false })
+  child.on('error', ({ message }) => output.write(message)).on('close', () => output.end())
+  return { stream: child.stdin, output }
 }

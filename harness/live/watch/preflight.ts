@@ -15,13 +15,13 @@ import type { Project } from '../../project/project.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import type { WatchPlan } from '../record/plan.ts'
-import { Canary } from './canary.ts'
+import { type Canary, openCanary } from './canary.ts'
 import { resolveEndpoints, resolveNamespace } from './endpoints.ts'
 import { readLeader } from './leader.ts'
 import { ignoreFailure, parseResponse, Token } from './token.ts'
 
 /** One of the user's clusters, and the token for it. */
-export type Connection = {
+export type LiveConnection = {
   readonly address: string
   readonly endpoint: Endpoint
   readonly nodes: Readonly<Record<string, Endpoint>>
@@ -38,7 +38,7 @@ export type Connection = {
 }
 
 /** A cluster as the pre-flight of a watch has found it. */
-export type Watched = Connection & {
+export type Watched = LiveConnection & {
   /** A new folder for the secrets of this watch. */
   readonly folder: KvPath
   readonly canary: Canary | undefined
@@ -60,10 +60,10 @@ export type KvPath = { readonly mount: string; readonly mountId: string; readonl
  * Identifies a cluster of the project, and fetches its token. It changes nothing.
  * @throws {WrongInput} with the file, the line and a hint
  */
-export async function connect(name: string, project: Project): Promise<Connection> {
+export async function connect(name: string, project: Project): Promise<LiveConnection> {
   const entry = getClusterEntry(name, project)
   const { address, 'token-command': command } = entry
-  const step: Connection['step'] = (key, act) =>
+  const step: LiveConnection['step'] = (key, act) =>
     act().catch((cause) => {
       if (isBug(cause)) throw cause
       const place = project.placeOf(['clusters', name, ...(key ? [key] : [])])
@@ -108,7 +108,7 @@ export async function preflight(
   const canary = await step('canary', async () => {
     if (entry.canary === undefined) return undefined
     const { mount, path } = await locate(entry.canary)
-    return Canary.open(api, `${mount}metadata/${path}`, skewMs)
+    return openCanary(api, `${mount}metadata/${path}`, skewMs)
   })
   const isTooSlow = objectives.some(
     (each) => each.kind === 'recovery' && each.withinMs < 2000 / perSecond,
@@ -133,10 +133,8 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   ]
   // The age of the real backup is measured, so no schedule is assumed.
   const backups = { ...project.backups, every: undefined }
-  const objectives = applyProjectLimits(`watch-${name}`, listed, {
-    ...applyClusterEntry(name, project),
-    backups,
-  })
+  const ofCluster = { ...applyClusterEntry(name, project), backups }
+  const objectives = applyProjectLimits(`watch-${name}`, listed, ofCluster)
   // The first two objectives require a witness. Without them, an untouched cluster would pass.
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
@@ -167,7 +165,7 @@ function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): vo
 }
 
 /** Refuses a node that is already down or belongs to another cluster: it would be a false witness. */
-async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
+async function checkNodes({ nodes, clusterId }: LiveConnection): Promise<void> {
   const leaders: string[] = []
   for (const [node, endpoint] of Object.entries(nodes)) {
     const api = new VaultApi(node, new HttpClient(endpoint, { keepAlive: false }))
@@ -187,7 +185,7 @@ async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
     )
 }
 
-async function checkWitness({ api, nodes }: Connection, expects: WatchRequest['expects']) {
+async function checkWitness({ api, nodes }: LiveConnection, expects: WatchRequest['expects']) {
   const leader = await readLeader(api).catch(ignoreFailure)
   if (leader?.address || Object.keys(nodes).length > (expects === 'failover' ? 1 : 0)) return
   throw new Error(

@@ -35,9 +35,7 @@ export class Probes {
 
   /** @param folder the folder of the secrets, below the path of the recorder */
   constructor(folder: string, endpoint: Endpoint, recorder: Recorder, clock: Clock) {
-    this.#slots = Array.from({ length: KEYS }, (_, i) => {
-      return { key: `${folder}/${i}`, isBusy: false }
-    })
+    this.#slots = Array.from({ length: KEYS }, (_, i) => ({ key: `${folder}/${i}`, isBusy: false }))
     this.#endpoint = endpoint
     this.#recorder = recorder
     this.#clock = clock
@@ -80,11 +78,8 @@ export class Probes {
     const http = this.#idle.pop() ?? new HttpClient(this.#endpoint)
     const about = { client: 'watch', key: slot.key, via: 'balancer', due }
     slot.isBusy = true
-    const read = await this.#recorder.send(
-      http,
-      { ...about, lane: readLane, f: 'read' },
-      TIMEOUT_MS,
-    )
+    const request = { ...about, lane: readLane, f: 'read' } as const
+    const read = await this.#recorder.send(http, request, TIMEOUT_MS)
     const write = { ...about, lane: writeLane, f: 'write', cas: read.version ?? 0 } as const
     const last = isServed(read) ? await this.#recorder.send(http, write, TIMEOUT_MS) : read
     const lostAt = read.value === null && last.outcome !== 'conflict' ? slot.writtenAt : undefined

@@ -75,10 +75,7 @@ export class Token {
     ].flatMap((warning) => warning || [])
   }
 
-  /**
-   * Renews the token at half of its TTL, and replaces it near its maximum TTL, until `signal`
-   * aborts.
-   */
+  /** Until `signal` aborts, renews the token at half its TTL, and replaces it near its maximum TTL. */
   async keepAlive(anonymous: VaultApi, signal: AbortSignal): Promise<void> {
     const lookUp = () => lookUpToken(anonymous.withToken(this.current), signal)
     const refresh = async (): Promise<number> => {

@@ -6,16 +6,12 @@ import type { Event } from '../../verdict/record/record.ts'
 import { buildHeaderSettings } from '../../verdict/record/run-header.ts'
 import { WATCH } from '../kinds.ts'
 import type { WatchPlan } from '../record/plan.ts'
-import type { Watched } from './preflight.ts'
-import { Watcher, type WatchStatus } from './watcher.ts'
+import { Watcher, type WatcherOptions } from './watcher.ts'
 
-type Watch = {
+type Watch = WatcherOptions & {
   /** The cluster's key below `clusters`. */
   readonly name: string
-  readonly watched: Watched
   readonly expects: WatchPlan['watch']['expects']
-  /** The rate of probes. Each probe is a read and a write. */
-  readonly perSecond: number
   /** Where the folder of the run is created. */
   readonly out: string
   /** The command line. */
@@ -24,7 +20,6 @@ type Watch = {
   readonly end: AbortSignal
   /** Called once, with the function that adds a person's note to the record. */
   readonly onStart: (addNote: (text: string) => void) => void
-  readonly onStatus: (status: WatchStatus) => void
   readonly onEvent: (event: Event) => void
 }
 

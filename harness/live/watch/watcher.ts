@@ -1,9 +1,10 @@
 import { VaultApi } from '../../cluster/vault/api.ts'
+import type { Run } from '../../drill/runner.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { getErrorMessage, pause, until } from '../../lib/until.ts'
-import type { EventLog } from '../../verdict/record/event-log.ts'
+import { dateSnapshot } from './canary.ts'
 import { LeaderTracker, readLeader } from './leader.ts'
 import type { Watched } from './preflight.ts'
 import { type ProbeResult, Probes } from './probes.ts'
@@ -19,14 +20,13 @@ export type WatchStatus = {
   readonly outage: { readonly from: number; readonly error: string } | undefined
 }
 
-type Setup = {
+export type WatcherOptions = {
   readonly watched: Watched
+  /** The rate of probes. Each probe is a read and a write. */
   readonly perSecond: number
-  /** The folder of the record. */
-  readonly folder: string
-  readonly events: EventLog
   readonly onStatus: (status: WatchStatus) => void
 }
+type Setup = WatcherOptions & Run
 
 /** After its end, a watch waits this long for a cluster that is down. */
 const LAST_WAIT_MS = minutes(1)
@@ -120,16 +120,9 @@ export class Watcher {
 
   async #pollHealth(node: string, end: AbortSignal): Promise<void> {
     const http = new HttpClient(this.#setup.watched.nodes[node] as Watched['endpoint'])
+    const request = { client: node, lane: 'health', f: 'health', key: node, via: node } as const
     await this.#every(1000, end, async (due) => {
-      const request = {
-        client: node,
-        lane: 'health',
-        f: 'health',
-        key: node,
-        via: node,
-        due,
-      } as const
-      const { value, status } = await this.#recorder.send(http, request, 900)
+      const { value, status } = await this.#recorder.send(http, { ...request, due }, 900)
       const state = value ?? (status === undefined ? 'unreachable' : 'failing')
       if (this.#nodes.get(node) !== state) this.#setup.events.add({ type: 'node', node, state })
       this.#nodes.set(node, state)
@@ -165,9 +158,9 @@ export class Watcher {
     const { canary } = watched
     if (canary === undefined) return
     const origin = this.#startedUtc
-    const read = async () => ({ taken: await canary.date(this.#api, origin + lostAt) })
+    const read = () => dateSnapshot(this.#api, canary, origin + lostAt)
     const wait = { withinMs: 20_000, everyMs: 1000 }
-    const { taken } = (await until('the canary is read', read, wait).catch(ignoreFailure)) ?? {}
+    const taken = await until('the canary is read', read, wait).catch(ignoreFailure)
     if (taken !== undefined) {
       const { from, to } = taken
       events.add({ type: 'canary', writtenAt: from - origin, ...(to && { nextBy: to - origin }) })
@@ -187,11 +180,8 @@ export class Watcher {
     }
     const wait = { withinMs: this.#outage ? 0 : LAST_WAIT_MS, everyMs: 1000 }
     await until('the test secrets are removed', remove, wait).catch((error) => {
-      this.#setup.events.add({
-        type: 'left-behind',
-        path: `${mount}${path}/`,
-        why: getErrorMessage(error),
-      })
+      const why = getErrorMessage(error)
+      this.#setup.events.add({ type: 'left-behind', path: `${mount}${path}/`, why })
     })
   }
 }

@@ -17,16 +17,13 @@ import { findSection, readParts } from './markdown.ts'
 import { propose } from './propose.ts'
 import { guessReplacedProcedure } from './rules.ts'
 
+/** A section with commands, and the built-in procedure that it may replace. */
+type Candidate = { title: string; line: number; depth: number; replaces: string | undefined }
+
 export type FileImport = Imported & {
   /** The built-in procedure that the chosen text replaces. */
   readonly replaces?: string | undefined
-  /** The sections with commands, and the built-in procedure that each may replace. */
-  readonly sections: readonly {
-    title: string
-    line: number
-    depth: number
-    replaces: string | undefined
-  }[]
+  readonly sections: readonly Candidate[]
   /** True if the file may hold several procedures and none was chosen. Nothing is proposed then. */
   readonly needsSection: boolean
 }
@@ -61,12 +58,8 @@ export function importFile(
   const context: ImportContext = { source, name, runbook, operator }
   const imported = importProcedure(context)
   const sections = findCommandSections(parts).map(({ title, parts: [first] }) => {
-    return {
-      title,
-      line: first?.line ?? 1,
-      depth: first?.depth ?? 1,
-      replaces: guessReplacedProcedure(title),
-    }
+    const { line = 1, depth = 1 } = first ?? {}
+    return { title, line, depth, replaces: guessReplacedProcedure(title) }
   })
   if (source.heading === undefined && findCandidateSections(path, name).length > 0) {
     return { ...imported, findings: [], sections, needsSection: true }

@@ -47,7 +47,7 @@ describe('the example of the rule', () => {
   })
 
   test.each(PROPOSALS)(
-    '$name gets an entry that the project file accepts',
+    '$example gets an entry that the project file accepts',
     ({ example, reason }) => {
       const project = projectWith(sh(example))
       const found = project.import().findings.filter(({ says }) => says === reason)

@@ -82,10 +82,8 @@ export function refuseToRun(findings: readonly ImportFinding[], context: ImportC
   const { source, runbook, name } = context
   const places = stopping.map(({ line, says }) => `${basename(source.path)}:${line}: ${says}`)
   const isOwn = stopping.some(({ entry }) => entry?.keys[1] === 'procedures')
-  const yaml = formatProposedEntries([
-    ...(isOwn ? [proposeFileEntry(context, '')] : []),
-    ...stopping,
-  ])
+  const fileEntry = isOwn ? [proposeFileEntry(context, '')] : []
+  const yaml = formatProposedEntries([...fileEntry, ...stopping])
   const advice = [
     ...(isOwn && name === undefined
       ? ['NAME is the procedure that this file replaces. Run it by that name.']
@@ -143,16 +141,12 @@ export function checkBuiltInFormat(
   const ours = listBuiltInPaths(basename(path, '.md'))
     .map((own) => readMarkdown(own))
     .join('\n')
-  const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map((block) =>
-    block.replaceAll(/\s/g, ''),
-  )
+  const squeeze = (text: string) => text.replaceAll(/\s/g, '')
+  const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map(squeeze)
   const parts = splitSections(readParts(readMarkdown(path)))
     .filter(({ title }) => title === 'Before you start' || title === 'Procedure')
     .flatMap((section) => section.parts)
-    .filter(
-      ({ type, lines }) =>
-        type !== 'code' || !blocks.includes(lines.join('').replaceAll(/\s/g, '')),
-    )
+    .filter(({ type, lines }) => type !== 'code' || !blocks.includes(squeeze(lines.join(''))))
   const reason =
     'in this format, only the sh blocks of "Before you start" and of numbered steps run; move the command there, or declare it as output or prose'
   const pieces = readPieces(parts, context.source.lines)
@@ -177,12 +171,8 @@ function findUnaccounted(
   const unknown = pieces.flatMap(({ kind, line, key, reason }) => {
     if (kind !== 'not understood') return []
     const says = `not understood: ${key} (${reason})`
-    return requireEntry(
-      line,
-      says,
-      buildProcedureKeys(context, 'lines', key),
-      'run | output | prose | skip',
-    )
+    const entry = buildProcedureKeys(context, 'lines', key)
+    return requireEntry(line, says, entry, 'run | output | prose | skip')
   })
   return [...unknown, ...findUnused('lines', context.source.lines, keys, context)]
 }

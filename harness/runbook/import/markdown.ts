@@ -38,7 +38,7 @@ export function readParts(markdown: string): readonly MarkdownPart[] {
     if (depth === -1) continue
     const last = parts.at(-1)
     const open = last?.type !== 'code' && last?.type !== 'heading' && getLastLine(last) === i
-    const [, before = '', fence, language = ''] = FENCE.exec(visible[i] ?? '') ?? []
+    const [, before = '', fence, tag = ''] = FENCE.exec(visible[i] ?? '') ?? []
     const [, hashes, title = ''] = /^ {0,3}(#{1,6}) +(.*?)[ #]*$/.exec(text) ?? []
     const [, , bold] = (!open && BOLD_TITLE.exec(text.trimEnd())) || []
     const marker = MARKER.exec(text)
@@ -48,13 +48,7 @@ export function readParts(markdown: string): readonly MarkdownPart[] {
       const rest = lines.slice(line).map((each) => each.replace(indentation, ''))
       const end = rest.findIndex((each) => new RegExp(`^\\s*${fence}+\\s*$`).test(each))
       const code = end === -1 ? rest : rest.slice(0, end)
-      parts.push({
-        type: 'code',
-        line: line + 1,
-        lines: code,
-        depth,
-        language: language.toLowerCase(),
-      })
+      parts.push({ type: 'code', line: line + 1, lines: code, depth, language: tag.toLowerCase() })
       i += code.length + 1
     } else if (hashes !== undefined || bold !== undefined) {
       parts.push({ type: 'heading', line, lines: [bold ?? title], depth: hashes?.length ?? 7 })
@@ -131,10 +125,8 @@ export function findSection(
       )
     }
     if (found[0] === undefined) {
-      const [near] = findSimilarNames(
-        wanted,
-        all.map(({ title }) => title),
-      )
+      const titles = all.map(({ title }) => title)
+      const [near] = findSimilarNames(wanted, titles)
       const advice = `${near ? `Did you mean "${near}"? ` : ''}It has: ${formatSectionList(all) || 'none'}`
       throw new WrongInput(`${path} has no heading "${wanted}". ${advice}`)
     }

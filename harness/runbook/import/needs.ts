@@ -77,7 +77,7 @@ export function findNeeds(
     const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
-  if (isReal) return ofScripts.map(({ entry, ...finding }) => addLiveHint(finding, entry))
+  if (isReal) return ofScripts.map(addLiveHint)
   const text = scripts.map((script) => script.text).join('\n')
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
@@ -95,12 +95,9 @@ export function findNeeds(
 }
 
 /** Replaces a proposed entry, which applies only to the sandbox, with a hint for a live cluster. */
-function addLiveHint(
-  { says, ...finding }: ImportFinding,
-  entry: ImportFinding['entry'],
-): ImportFinding {
-  if (entry === undefined) return { says, ...finding }
-  const [lacks] = says.split('. ')
+function addLiveHint({ entry, ...finding }: ImportFinding): ImportFinding {
+  if (entry === undefined) return finding
+  const [lacks] = finding.says.split('. ')
   const key = entry.keys.slice(0, 2).join('.')
   return { ...finding, says: `${lacks}; add it to ${key} in the entry of this cluster` }
 }
@@ -179,24 +176,16 @@ const checkAddress = ({ all, line }: ExpandedCommand, { runbook, operator }: Imp
   [...all.matchAll(VAULT_URL)].flatMap(([url]) => {
     const { hostname = '' } = URL.parse(url) ?? {}
     if (!hasLogins(operator) || listSandboxAddresses(runbook.names).includes(hostname)) return []
-    return requireEntry(
-      line,
-      `${hostname} is neither in site.hosts nor site.address`,
-      ['site', 'address'],
-      url,
-    )
+    const says = `${hostname} is neither in site.hosts nor site.address`
+    return requireEntry(line, says, ['site', 'address'], url)
   })
 
 /** Reports an unseal command that names no node: the load balancer skips sealed nodes. */
 function checkUnsealHost({ all, line, host, step }: ExpandedCommand, context: ImportContext) {
   const { source, operator } = context
   const isDeclared = host ?? step.host ?? source.steps?.[step.title]?.hosts ?? source.hosts
-  if (
-    isDeclared ||
-    !hasLogins(operator) ||
-    !/^(vault|bao) operator unseal(?!.* -address)/.test(all)
-  )
-    return []
+  const isUnseal = /^(vault|bao) operator unseal(?!.* -address)/.test(all)
+  if (!isUnseal || isDeclared || !hasLogins(operator)) return []
   const says =
     'the procedure does not say which nodes it unseals. Use "down" for all unavailable nodes'
   return requireEntry(line, says, buildProcedureKeys(context, 'hosts'), 'down')

@@ -5,7 +5,6 @@ import { type ExpandedCommand, readCalls } from './needs.ts'
 
 /** A rule that proposes a project-file entry for matching commands. */
 type Proposal = {
-  readonly name: string
   /** The pattern for the command line, after `sudo` and `ssh` have been stripped. */
   readonly pattern: RegExp
   /** Why the entry is needed, and which mistakes it could hide. */
@@ -23,14 +22,12 @@ type Proposal = {
  */
 export const PROPOSALS: readonly Proposal[] = [
   {
-    name: 'seal',
     pattern: /^(?:vault|bao) operator (?:unseal(?!.* -migrate)|init .*-key-shares)/,
     reason: 'the procedure unseals with key shares',
     example: 'vault operator unseal "$1"',
     entry: ['server seal', 'shamir'],
   },
   {
-    name: 'key-prompt',
     pattern: /^(?:vault|bao) operator (?:unseal|rekey)(?: -(?!init|status|cancel|reset)\S+)*$/,
     reason: 'the command prompts for a key share. After an "init", you may need next-new-key-share',
     example: 'vault operator unseal',
@@ -38,7 +35,6 @@ export const PROPOSALS: readonly Proposal[] = [
     isOpen: true,
   },
   {
-    name: 'login',
     pattern: /^(?:vault|bao) login(?: -method[= ](?!token).*)?$/,
     reason:
       'the command prompts for credentials. With the root token, the drill cannot detect a missing permission or a broken auth method',
@@ -47,7 +43,6 @@ export const PROPOSALS: readonly Proposal[] = [
     isOpen: true,
   },
   {
-    name: 'token',
     pattern: /(?:TOKEN=|login |Token: )((?:hv)?s\.[\w.-]+)/,
     reason:
       'this token belongs to your cluster. With the root token, the drill cannot detect that yours has expired or lacks a permission',
@@ -56,7 +51,6 @@ export const PROPOSALS: readonly Proposal[] = [
     isOpen: true,
   },
   {
-    name: 'editor',
     pattern: /^(?:vim?|nano|emacs|sudoedit) /,
     reason: 'an editor needs a person. Name a command that makes the same change',
     example: 'vi /etc/hosts',
@@ -64,7 +58,6 @@ export const PROPOSALS: readonly Proposal[] = [
     isOpen: true,
   },
   {
-    name: 'notification',
     pattern:
       /^(?:curl .*(?:slack|pagerduty|opsgenie|office)\.com|\S*(?:slack|notify|pagerduty)\S*( |$)|(?:send)?mailx? )/,
     reason: 'the command only notifies people. The drill will not test it',
@@ -72,7 +65,6 @@ export const PROPOSALS: readonly Proposal[] = [
     entry: ['runbook substitutions $0', 'true'],
   },
   {
-    name: 'sealed-status',
     pattern: /^((?:vault|bao) status)\b/,
     reason:
       'the command exits with 2 on a sealed node. This entry also hides a final check that finds the node sealed',
@@ -80,7 +72,6 @@ export const PROPOSALS: readonly Proposal[] = [
     entry: ['runbook may-fail $1', [2]],
   },
   {
-    name: 'unit-status',
     pattern: /^(systemctl (?:status|is-active))\b/,
     reason:
       'the command exits with 3 for a stopped unit. This entry also hides a final check that finds it stopped',
@@ -103,11 +94,8 @@ export function propose(
       const fill = (each: string) =>
         each.replaceAll(/\$[01]/g, (name) => (name === '$0' ? text : group))
       const filled = typeof value === 'string' ? fill(value) : value
-      return {
-        line,
-        says: reason,
-        entry: { keys: keys.split(' ').map(fill), value: filled, isOpen },
-      }
+      const entry = { keys: keys.split(' ').map(fill), value: filled, isOpen }
+      return { line, says: reason, entry }
     }),
   )
   return [...findings, ...proposeHosts(calls, context), ...proposeLogin(calls, context)].filter(
@@ -127,8 +115,7 @@ const proposeHosts = (
   calls.flatMap(({ name, host, step, line }) => {
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
     const says = `"${name}" runs on a node, and the text names none. Use "down" for all unavailable nodes, or "survivor" for one remaining node; the drill then finds them for the operator`
-    // Only these procedures act on the nodes that are down. For others, the user must name the
-    // nodes.
+    // Only these procedures act on the nodes that are down. Others need the user's choice.
     const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
     const value = isOpen ? 'NODES' : 'down'
     return { line, says, entry: { keys: buildProcedureKeys(context, 'hosts'), value, isOpen } }
@@ -145,12 +132,8 @@ function proposeLogin(
   const first = calls.find(
     ({ all, text }) => NEEDS_TOKEN.test(all) || /^(vault|bao) login|_TOKEN=/.test(`${all} ${text}`),
   )
-  if (
-    first === undefined ||
-    /login|_TOKEN=/.test(first.text) ||
-    'VAULT_TOKEN' in runbook.shell.environment
-  )
-    return []
+  if (first === undefined || /login|_TOKEN=/.test(first.text)) return []
+  if ('VAULT_TOKEN' in runbook.shell.environment) return []
   const says =
     'the command needs a token, and the procedure has no login. If your operators are not logged in already, this entry hides that mistake'
   const entry =

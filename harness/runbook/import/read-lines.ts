@@ -89,12 +89,8 @@ function classifyLine(
 function readText(part: MarkdownPart, place: rules.LineContext): readonly Piece[] {
   const text = part.lines.join('\n')
   const sentences = part.lines.map((each, i) => {
-    return classifyLine(
-      part,
-      part.line + i,
-      each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, ''),
-      place,
-    )
+    const sentence = each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, '')
+    return classifyLine(part, part.line + i, sentence, place)
   })
   const spans = [...text.matchAll(/(`+)([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
     const code = (match[2] ?? match[3] ?? '').replaceAll('\n', ' ').trim().replace(/^\$ /, '')
@@ -114,12 +110,8 @@ function readCode(part: MarkdownPart): readonly Piece[] {
     const [first = '', ...rest] = part.lines.slice(i)
     if (first.trim() === '') continue
     const match = prompt?.exec(first)
-    const piece = classifyLine(
-      part,
-      part.line + i,
-      first.slice(match?.[0].length),
-      match ? 'prompt' : own,
-    )
+    const text = first.slice(match?.[0].length)
+    const piece = classifyLine(part, part.line + i, text, match ? 'prompt' : own)
     const more = match ? rest.map((each) => each.replace(/^>( |$)/, '')) : rest
     const mayRun = piece.kind === 'command' || piece.kind === 'not understood'
     const lines = mayRun ? readStatement(piece.text, more, prompt) : [piece.text]

@@ -2,20 +2,18 @@ import { readOptions, readVerb } from '../../cluster/stubs/options.ts'
 import { done, failed, type Stub } from '../../cluster/stubs/stub.ts'
 
 const VERBS = ['deploy', 'restart'] as const
+type Verb = (typeof VERBS)[number]
 
 /** The actions that a procedure can take on an application. Each affects all of its instances. */
 export type Deployments = { readonly names: readonly string[] } & {
-  readonly [Verb in (typeof VERBS)[number]]: (name: string) => Promise<void>
+  readonly [Key in Verb]: (name: string) => Promise<void>
 }
 
 /** Creates the stub state that holds the run's applications, if there are any. */
 export const createDeploymentState = (): { deployments?: Deployments | undefined } => ({})
 
 /** `drill-app deploy|restart [NAME…]` stands in for the team's deployment tool. */
-export const drillApp: Stub<{
-  readonly verb: (typeof VERBS)[number]
-  readonly names: readonly string[]
-}> = {
+export const drillApp: Stub<{ readonly verb: Verb; readonly names: readonly string[] }> = {
   names: ['drill-app'],
   parse(args) {
     const [verb, ...names] = readOptions('drill-app', args, {}).operands

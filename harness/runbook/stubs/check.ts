@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { dirname, parse } from 'node:path'
 import { readOptions } from '../../cluster/stubs/options.ts'
 import {
@@ -12,7 +12,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
 import { type Procedure, type Step, shortenPath } from '../procedure.ts'
-import { resolveScriptPath } from '../unchecked.ts'
+import { readIfFile, resolveScriptPath } from '../unchecked.ts'
 import { findStub } from './table.ts'
 
 /** A call that its stub does not support, in a procedure or in one of its scripts. */
@@ -25,26 +25,36 @@ export type UnsupportedCall = {
 }
 
 /**
- * Checks the calls of stubs without running anything.
+ * Checks the calls of stubs without running anything, also inside `ssh`, `sudo`, `bash -c`, functions
+ * and the procedure's scripts. Arguments with a `$variable` are checked only at run time.
  * @param stubs the target's stubs
  * @param entry the procedure's key below `runbook.procedures`
  * @throws {WrongInput} with file, line and the lines to add to the project file
  */
 export function checkStubCalls(
-  procedure: Procedure,
+  { path, before, steps }: Procedure,
   site: SiteNames,
   stubs: readonly Stub[],
   entry?: string,
 ): void {
-  const calls = findUnsupportedCalls(procedure, site, stubs)
+  const checker = new StubCallChecker(dirname(path), site, stubs)
+  const check = (block: string, host: Host, line: number) =>
+    checker.script(block, host, ({ text }) => locate(path, line, text))
+  for (const block of before) check(block, 'operator', 1)
+  for (const { login, blocks, host, line } of steps) {
+    if (login) check(`${login.text} true`, 'operator', login.line)
+    for (const block of blocks) check(block, host ? 'node' : 'operator', line)
+  }
+  const strangers = steps.flatMap((step) => findUnknownUser(path, step, site) ?? [])
+  const withoutShell = new Map(
+    steps.flatMap((step) => findMissingShell(path, step, site)).map((call) => [call.line, call]),
+  )
+  const calls = [...strangers, ...withoutShell.values(), ...checker.found.values()]
   if (calls.length === 0) return
   // Show only the first proposed entry for each message, because later ones may contradict it.
-  const shown = calls.filter((call) => {
-    const { declaration, message } = call.error
-    return (
-      declaration === undefined || call === calls.find(({ error }) => error.message === message)
-    )
-  })
+  const isFirst = (call: UnsupportedCall) =>
+    call === calls.find(({ error }) => error.message === call.error.message)
+  const shown = calls.filter((call) => call.error.declaration === undefined || isFirst(call))
   throw new WrongInput(shown.map((call) => describeUnsupported(call, entry)).join('\n\n'))
 }
 
@@ -61,29 +71,6 @@ export function describeUnsupported(
       ? `Add a substitution to the project file ("true" skips the command):\n${substitution}`
       : `If the procedure is right, add to the project file:\n${declaration}`
   return `${shortenPath(path)}:${line}: ${error.message}\n${hint}`
-}
-
-/**
- * Finds unsupported calls, also inside `ssh`, `sudo`, `bash -c`, called functions and the scripts
- * in the procedure's folder. Arguments with a `$variable` are checked only at run time.
- */
-function findUnsupportedCalls(
-  { path, before, steps }: Procedure,
-  site: SiteNames,
-  stubs: readonly Stub[],
-): readonly UnsupportedCall[] {
-  const walk = new StubCallChecker(dirname(path), site, stubs)
-  for (const block of before) walk.script(block, 'operator', ({ text }) => locate(path, 1, text))
-  for (const { blocks, host, line } of steps) {
-    for (const block of blocks) {
-      walk.script(block, host ? 'node' : 'operator', ({ text }) => locate(path, line, text))
-    }
-  }
-  const strangers = steps.flatMap((step) => findUnknownUser(path, step, site) ?? [])
-  const withoutShell = new Map(
-    steps.flatMap((step) => findMissingShell(path, step, site)).map((call) => [call.line, call]),
-  )
-  return [...strangers, ...withoutShell.values(), ...walk.found.values()]
 }
 
 /** Reports a step that runs after `su - NAME` on a host without that user. */
@@ -184,11 +171,11 @@ class StubCallChecker {
   script(
     text: string,
     host: Host,
-    locateStubCall: (command: ShellCommand) => Source,
+    toSource: (command: ShellCommand) => Source,
     input?: Call['input'],
   ): void {
     const { commands, functions } = readBash(text)
-    const callsIn = (name: string | undefined) =>
+    const listCalls = (name: string | undefined) =>
       commands
         .filter(({ inFunction }) => inFunction === name)
         .map((command) => ({
@@ -196,21 +183,18 @@ class StubCallChecker {
           // Inside a function, assume that the caller provides standard input.
           input: command.input ?? input ?? (name === undefined ? undefined : ('loop' as const)),
           stdin: command.stdin,
-          source: () => locateStubCall(command),
+          source: () => toSource(command),
         }))
-    for (const name of functions) this.#functions.set(name, callsIn(name))
-    for (const call of callsIn(undefined)) this.#call(call, host)
+    for (const name of functions) this.#functions.set(name, listCalls(name))
+    for (const call of listCalls(undefined)) this.#call(call, host)
   }
 
   #call(call: Call, host: Host): void {
     const [path = '', ...args] = call.words
     const body = this.#functions.get(path)
-    if (body !== undefined) {
-      this.#function(body, call, host)
-      return
-    }
     const name = path.replace(/^(\/usr)?\/s?bin\//, '')
-    if (Object.hasOwn(RUNNERS, name)) this.#runner(name, call, host)
+    if (body !== undefined) this.#function(body, call, host)
+    else if (Object.hasOwn(RUNNERS, name)) this.#runner(name, call, host)
     else if (/^(bash|sh)$/.test(name)) this.#shell(call, host)
     else if (/^(\.|source)$/.test(name)) this.#file(args[0] ?? '', call, host)
     else if (name === 'eval') this.#nested({ command: args.join(' ') }, call, host)
@@ -293,9 +277,8 @@ class StubCallChecker {
 
   #file(written: string, { input }: Call, host: Host): void {
     const path = resolveScriptPath(this.#folder, written)
-    if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return
-    const text = readFileSync(path, 'utf8')
-    if (text.includes('\0') || /^#!(?!.*\b(ba|da)?sh\b)/.test(text)) return
+    const text = readIfFile(path)
+    if (!text || text.includes('\0') || /^#!(?!.*\b(ba|da)?sh\b)/.test(text)) return
     this.#once(path, () =>
       this.script(text, host, ({ line, text }) => ({ path, line, text }), input),
     )

@@ -135,11 +135,9 @@ export class Stubs {
     const call = stub.parse(args, place, tool)
     const needsInput = input === undefined && stub.readsInput?.(call)
     if (needsInput) return { needsInput }
-    const node = kind === 'node' ? host : undefined
-    const balancer = kind === 'balancer' ? host : undefined
     const caller = {
-      node,
-      balancer,
+      node: kind === 'node' ? host : undefined,
+      balancer: kind === 'balancer' ? host : undefined,
       uid,
       cwd,
       shell,

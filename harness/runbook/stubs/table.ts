@@ -16,21 +16,6 @@ const COMMON: readonly Stub[] = [aws, drillApp, drillSecret, route53, snapshot, 
 export const findStub = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>
   [...ofTarget, ...COMMON].find(({ names }) => names.includes(name))
 
-/** Maps each program in `bin/` to the names under which it is installed. */
-function mapProgramNames(stubs: readonly Stub[]): Readonly<Record<string, readonly string[]>> {
-  const relayed = stubs.flatMap((stub) => (stub.run ? stub.names : []))
-  return {
-    relay: [
-      ...relayed.filter((name) => name !== 'aws'),
-      'relayed/aws', // `bin/aws` calls it for what the real CLI cannot do
-      ...['relay', 'curl-snapshot'],
-      ...['runbook', 'hint', 'typed'],
-    ],
-    aws: ['aws'],
-    curl: ['curl'],
-  }
-}
-
 /** Where Debian's packages install the programs that have a stub. A procedure may use these paths. */
 const PACKAGED = [
   ...['apt', 'apt-get', 'aws', 'curl', 'docker', 'docker-compose', 'journalctl', 'podman', 'psql'],
@@ -39,30 +24,33 @@ const PACKAGED = [
 
 /** Returns the stub files to install on a host. The Vault CLI goes to the site's path, if set. */
 export function buildStubFiles(ofTarget: readonly Stub[], { program }: SitePaths): readonly File[] {
-  const stubs = Object.entries(mapProgramNames([...ofTarget, ...COMMON])).flatMap(
-    ([file, names]) => {
-      const content = readStubProgram(file)
-      return names.map((name) => ({ path: `${BIN}/${name}`, content, mode: 0o755 }))
-    },
-  )
+  const relayed = [...ofTarget, ...COMMON].flatMap((stub) => (stub.run ? stub.names : []))
+  const relays = [
+    ...relayed.filter((name) => name !== 'aws'),
+    'relayed/aws', // `bin/aws` calls it for what the real CLI cannot do
+    ...['relay', 'curl-snapshot', 'runbook', 'hint', 'typed'],
+  ]
+  const stubs = [
+    ...relays.map((name) => buildProgramFile('relay', `${BIN}/${name}`)),
+    ...['aws', 'curl'].map((name) => buildProgramFile(name, `${BIN}/${name}`)),
+  ]
   const packaged = [...PACKAGED, '/usr/sbin/service'].flatMap((path) =>
     stubs
       .filter((stub) => stub.path === `${BIN}/${basename(path)}`)
       .map((stub) => ({ ...stub, path })),
   )
-  const clis = (program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]).map(
-    (path) => ({ path, content: readStubProgram('vault'), mode: 0o755 }),
-  )
+  const clis = program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]
   // !fqdn: the host's own name does not resolve. !use_pty: sudo's terminal would outlive the shell.
   const sudoers = `Defaults !fqdn, !use_pty, secure_path="${PATH}"\n`
   return [
     ...stubs,
     ...ofTarget.flatMap((stub) => stub.files?.() ?? []),
     ...packaged,
-    ...clis,
+    ...clis.map((path) => buildProgramFile('vault', path)),
     { path: '/etc/sudoers.d/stubs', content: sudoers, mode: 0o440 },
   ]
 }
 
-const readStubProgram = (program: string): Buffer =>
-  readFileSync(join(import.meta.dirname, '../bin', program))
+function buildProgramFile(program: string, path: string): File {
+  return { path, content: readFileSync(join(import.meta.dirname, '../bin', program)), mode: 0o755 }
+}
