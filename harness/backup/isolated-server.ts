@@ -200,7 +200,7 @@ async function watch(
     }
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
       const failures = parseSetupFailures(await server.logs())
-      return fail(`it cannot become leader: ${failures.join('; ')}`)
+      return fail(`the server cannot become leader: ${failures.join('; ')}`)
     }
     const [, refusal] = SEAL_REFUSES.exec(line) ?? []
     if (refusal)

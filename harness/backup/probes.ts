@@ -105,7 +105,7 @@ async function encryptAndDecrypt(api: VaultApi, url: string, name: string, key: 
   const decrypted = await ask<Texts>(api, `${url}decrypt/${name}`, { ciphertext, context })
   return decrypted.plaintext === plaintext
     ? used('encrypted and decrypted')
-    : failed('it decrypts to another text')
+    : failed('decryption returns another text')
 }
 
 type PkiRole = { allowed_domains?: string[]; allow_subdomains: boolean }

@@ -142,7 +142,7 @@ async function checkFile(context: Context): Promise<void> {
   const { backup, connection, events } = context
   const requireValidFile = async () => {
     if (backup.file && !backup.snapshot.problem) return backup.file
-    throw new RestoreFailed(`it cannot be restored: it is ${backup.snapshot.problem}`)
+    throw new RestoreFailed(`the backup cannot be restored: it is ${backup.snapshot.problem}`)
   }
   context.step = createStepRecorder(events)
   context.file = await context.step('Read the snapshot', requireValidFile, 0)

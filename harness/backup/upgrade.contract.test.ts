@@ -89,7 +89,7 @@ test.each<readonly [string, Obstacle]>([
     {
       product: 'vault',
       plant: enable('audit/file', 'file', { file_path: '/tmp/audit.log', mode: '0755' }),
-      says: 'Vault 2.0.1 becomes leader with this data: it cannot become leader: audit device file/: file mode may not be executable: 0755 (before the upgrade, disable it and enable it again with mode=0600)',
+      says: 'Vault 2.0.1 becomes leader with this data: the server cannot become leader: audit device file/: file mode may not be executable: 0755 (before the upgrade, disable it and enable it again with mode=0600)',
     },
   ],
   [

@@ -78,7 +78,7 @@ export class CutOff extends Error {
   readonly isAssumed: boolean
   constructor(setting: string, bytes: number, { source }: Limits) {
     const fix = source
-      ? `raise it in the listener at ${source}`
+      ? `raise that limit in the listener at ${source}`
       : 'that is the default, so name your configuration with --vault-config'
     super(`the upload of ${formatBytes(bytes)} is cut off by ${setting}: ${fix}`)
     this.isAssumed = source === undefined

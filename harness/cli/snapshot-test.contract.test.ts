@@ -266,7 +266,9 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
           cluster,
           `s3://${cluster.names.bucket}/nightly/`,
         )
-        expect(said).toMatch(/nightly\/1.snap.*\n {2}It cannot be restored: .* token was refused/)
+        expect(said).toMatch(
+          /nightly\/1.snap.*\n {2}The backup cannot be restored: .* token was refused/,
+        )
         expect(exitCode).toBe(1)
       })
 

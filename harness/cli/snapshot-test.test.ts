@@ -55,17 +55,17 @@ test.each<[string, () => string | Buffer, RegExp]>([
   [
     'an error response',
     () => '{"errors":["permission denied"]}',
-    /^ {2}It cannot be restored: it is an error response of Vault: the job's token was refused\./m,
+    /^ {2}The backup cannot be restored: it is an error response of Vault: the job's token was refused\./m,
   ],
   [
     'a snapshot that is truncated',
     () => readFileSync(backup).subarray(0, 15_000),
-    /^ {2}It cannot be restored: it is a snapshot that is truncated\./m,
+    /^ {2}The backup cannot be restored: it is a snapshot that is truncated\./m,
   ],
   [
     'a snapshot that names an image',
     () => forgeSnapshot(forgeEntry('core/versions/0-stand-in:2.0.1')),
-    /^ {2}It cannot be restored: it is a damaged or forged snapshot: its version is not/m,
+    /^ {2}The backup cannot be restored: it is a damaged or forged snapshot: its version is not/m,
   ],
 ])('%s is a failed backup', async (_, content, sentence) => {
   const { stdout, status } = await testSnapshot(fileWith(content()))

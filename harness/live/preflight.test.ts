@@ -82,7 +82,7 @@ describe('the restart of a standby', () => {
   })
 
   test.for([
-    [1, 'transit', 'this cluster has none'],
+    [1, 'transit', 'this cluster has no standby'],
     [3, 'shamir', 'start-nodes: FILE.md'],
   ] as const)('is never skipped where it is impossible: %s nodes, %s', ([nodes, seal, says]) => {
     expectRefusal(() => planRehearsal([kill('all')], { nodes, seal }, []), says)
@@ -91,7 +91,7 @@ describe('the restart of a standby', () => {
 
 test.for([stop, hostDestroyed])('no fault may end the only server: %#', (end) => {
   const faults = [partition('leader'), end('leader')]
-  expect(() => planRehearsal(faults, { nodes: 1, seal: 'transit' }, [])).toThrow('has none')
+  expect(() => planRehearsal(faults, { nodes: 1, seal: 'transit' }, [])).toThrow('has no standby')
 })
 
 describe('the nodes', () => {

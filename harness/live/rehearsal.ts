@@ -33,13 +33,13 @@ export function planRehearsal(
   if (nodes === 1) {
     if (!faults.some(({ kind }) => END_THE_SERVER.includes(kind.name))) return undefined
     throw new WrongInput(
-      `${rule}, and this cluster has none. Stop the server yourself, and measure that with "./drill watch"`,
+      `${rule}, but this cluster has no standby. Stop the server yourself, and measure that with "./drill watch"`,
     )
   }
   if (seal !== 'shamir') return {}
   if (procedures.includes('start-nodes')) return { procedure: 'start-nodes' }
   throw new WrongInput(
-    `${rule}, and it cannot unseal. Add your procedure for that to runbook.procedures, as "start-nodes: FILE.md"`,
+    `${rule}, but the drill cannot unseal a node. Add your unseal procedure to runbook.procedures, as "start-nodes: FILE.md"`,
   )
 }
 
@@ -107,5 +107,5 @@ async function waitUntilStarted(
   }
   const wait = { withinMs: minutes(3), everyMs: 500, signal }
   const exitCode = await until(`${node} serves`, probe, wait)
-  if (exitCode !== 0) throw new Error(`its server has exited with code ${exitCode}`)
+  if (exitCode !== 0) throw new Error(`the server has exited with code ${exitCode}`)
 }

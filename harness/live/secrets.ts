@@ -19,7 +19,7 @@ export async function removeSecrets(api: VaultApi, folder: KvPath, id: string): 
     for (const key of await listKeys(api, `${metadata}${parent}`)) {
       if (!KEY.test(key) || folders.length > MAX_FOLDERS) {
         throw new Error(
-          `${metadata}${id} has entries that no drill has written; remove it yourself`,
+          `${metadata}${id} has entries that no drill has written; remove that folder yourself`,
         )
       }
       const list = key.endsWith('/') ? folders : secrets

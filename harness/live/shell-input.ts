@@ -63,7 +63,9 @@ export function checkNames(
   for (const [name, value] of Object.entries(procedure.shell?.environment ?? {})) {
     const host = URL.parse(value)?.hostname ?? ''
     if (!ADDRESS.test(name) || own.includes(host)) continue
-    throw new WrongInput(`${name} is not an address of ${cluster}. Correct it in ${settings}`)
+    throw new WrongInput(
+      `${name} is not an address of ${cluster}. Correct the variable in ${settings}`,
+    )
   }
   const { hosts = [], address } = project.site
   const others = [

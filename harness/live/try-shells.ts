@@ -48,7 +48,7 @@ export async function tryShell(
     const place = `${node || 'this host'}${user ? ` as ${user}` : ''}`
     const output = cause instanceof ShellClosed ? cause.output.trim().split('\n').slice(-3) : []
     const lines = [
-      `the procedures need a shell on ${place}, and it does not work: ${getErrorMessage(cause)}`,
+      `the procedures need a shell on ${place}, and that shell does not work: ${getErrorMessage(cause)}`,
       ...output.filter(Boolean),
       'Steps need bash 5 as the first bash in PATH, and a writable /tmp. On macOS, run "brew install bash"',
     ]

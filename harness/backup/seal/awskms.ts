@@ -80,7 +80,7 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
   const { KeyMetadata: key } = await client.send(describe).catch((cause) => {
     if (cause.name === 'NotFoundException') {
       throw new RestoreFailed(
-        `its KMS key ${keyId} does not exist. Check the account and the region with "aws sts get-caller-identity". If the key was deleted, recovery keys cannot open this backup`,
+        `the snapshot's KMS key ${keyId} does not exist. Check the account and the region with "aws sts get-caller-identity". If the key was deleted, recovery keys cannot open this backup`,
         { cause },
       )
     }
@@ -93,7 +93,7 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
   if (key?.KeyState === 'Enabled' || key?.KeyState === 'Updating') return
   const finding =
     key && describeKeyProblem(key, `--key-id ${keyId} --region ${await client.config.region()}`)
-  if (finding) throw new RestoreFailed(`its KMS key ${keyId} ${finding}`)
+  if (finding) throw new RestoreFailed(`the snapshot's KMS key ${keyId} ${finding}`)
   throw new Error(`the snapshot needs the KMS key ${keyId}, which is ${key?.KeyState}`)
 }
 

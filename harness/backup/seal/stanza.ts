@@ -87,7 +87,7 @@ export class Stanza {
       // A value that is not a path may be the secret itself.
       const why = /^[\w./~ -]+$/.test(path)
         ? markForeign(getErrorMessage(cause))
-        : 'it is not a path'
+        : 'the value is not a path'
       throw new Error(
         `${name} of the seal "${this.type}" cannot be read: ${why}. Copy the file from a server, or run the test there`,
       )

@@ -51,8 +51,16 @@ test('a host proves that it is its node', () => {
 })
 
 test.for<[string, object, string]>([
-  ['another cluster', { health: '{"cluster_id":"0000"} 200' }, 'is not the one that responds'],
-  ['a copy of the cluster', { leader: '{"is_self":false} 200' }, 'is not the one that responds'],
+  [
+    'another cluster',
+    { health: '{"cluster_id":"0000"} 200' },
+    'is not the one that the drill reaches',
+  ],
+  [
+    'a copy of the cluster',
+    { leader: '{"is_self":false} 200' },
+    'is not the one that the drill reaches',
+  ],
   ['two Raft addresses', { name: 'a\nname=b' }, 'several Raft peers'],
   ['a command after its address', { addresses: '10.0.0.1 flush' }, 'no valid network address'],
   ['no Raft address', { name: 'd' }, 'not a Raft peer'],

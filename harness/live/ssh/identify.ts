@@ -68,7 +68,7 @@ export function checkHost(
   const id = state.clusterId
   // A restored clone has the same cluster ID, and may have the same host names in another DNS.
   if (id !== claims.clusterId || leadsSince(readResponse(facts.one('leader')).body) !== claimed) {
-    refuse(`its server is not the one that responds to this host at ${url.origin}`)
+    refuse(`its server is not the one that the drill reaches at ${url.origin}`)
   }
   if (facts.one('hasChanged')) {
     refuse(
@@ -79,7 +79,7 @@ export function checkHost(
   if (state.hasUndo || state.oldData) {
     refuse('an earlier drill has left a fault or old data; run "./drill heal" for this cluster')
   }
-  if (!(skewMs < MAX_SKEW_MS)) refuse('its clock differs from that of this host; synchronize both')
+  if (!(skewMs < MAX_SKEW_MS)) refuse('its clock differs from the local clock; synchronize both')
   // Root puts these addresses into the firewall rules of the other hosts.
   const addresses = facts.one('addresses').split(' ')
   if (!addresses.every(isIP)) refuse('the host has reported no valid network address')

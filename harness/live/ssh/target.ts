@@ -1,7 +1,7 @@
 import { resolveSiteNames } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
 
-const UNDONE = 'The host starts it again if the drill ends first, and cannot unseal it'
+const UNDONE = 'If the drill ends first, the host starts the server again, but cannot unseal it'
 const RULES = "in an nftables table of its own. Other ports and the host's own rules stay"
 
 /** The user's own hosts with systemd, through their `ssh` and `sudo`. */

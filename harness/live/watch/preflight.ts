@@ -250,7 +250,9 @@ async function findMount(api: VaultApi, namespace: string, path: string): Promis
     .call('GET', `${namespace}sys/internal/ui/mounts/${path}`)
     .catch((error) => {
       if (!(error instanceof VaultError && error.status === 403)) throw error
-      throw new Error('the token is invalid, or has no access to this mount, or there is none')
+      throw new Error(
+        'the token is invalid, or has no access to this mount, or the mount does not exist',
+      )
     })
   const { data } = parseResponse(z.object({ data: Mount }), response, 'the lookup of the mount')
   // Otherwise the server would choose where the clients write.

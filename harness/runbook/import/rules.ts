@@ -82,7 +82,7 @@ export const LINE_RULES: readonly Rule[] = [
   {
     name: 'stray-command',
     kind: 'not understood',
-    reason: 'it looks like a command',
+    reason: 'the text looks like a command',
     example: 'Now run `sudo systemctl start vault`.',
     test: (text) => looksLikeCommand(text) || /^[\w./~-]+\.(sh|py)$/.test(text),
   },
@@ -123,7 +123,7 @@ export const LINE_RULES: readonly Rule[] = [
   {
     name: 'unknown',
     kind: 'not understood',
-    reason: 'it may be a command or output',
+    reason: 'the line may be a command or output',
     example: fenced('', 'acme-restore now'),
   },
 ]
