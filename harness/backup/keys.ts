@@ -79,7 +79,7 @@ function readSecrets(
     text = readDescriptor(fd)
   } catch {
     throw new Error(
-      `file descriptor ${fd} cannot be read; open it, as with ${fd}< FILE. npx and Docker pass on only 0: --shares-fd 0 < FILE`,
+      `file descriptor ${fd} cannot be read; open it, as with ${fd}< FILE. npx and Docker pass on only descriptor 0: --shares-fd 0 < FILE`,
     )
   }
   const found = find(text)

@@ -13,12 +13,8 @@ export function checkTerminal(): void {
 export const askWho =
   (signal: AbortSignal): NonNullable<ProcedureOptions['askWho']> =>
   async ({ number, title }, { name }, person) => {
-    const terminal = createInterface({ input: process.stdin, output: process.stdout })
+    using terminal = createInterface({ input: process.stdin, output: process.stdout })
     terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT')) // readline intercepts Ctrl-C
     const question = `\n${chalk.bold(`${name}, step ${number}: ${title}`)}\n${person === undefined ? '' : `Ask ${person}. `}Who did it? (empty: skipped) `
-    try {
-      return (await terminal.question(question, { signal })).trim()
-    } finally {
-      terminal.close()
-    }
+    return (await terminal.question(question, { signal })).trim()
   }

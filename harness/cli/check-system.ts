@@ -14,7 +14,7 @@ import {
 } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { count } from '../lib/count.ts'
-import { findSimilarNames } from '../lib/nearest.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { say } from '../lib/say.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -29,11 +29,8 @@ import { print } from './print.ts'
 
 /** Resolves the system with its data, and warns about settings that a sandbox run cannot honour. */
 export async function readSystem(written: Project, overrides: Overrides): Promise<SandboxSystem> {
-  const system = resolveSystem(
-    written,
-    overrides,
-    overrides.data ?? (await resolveAmounts(written)),
-  )
+  const data = overrides.data ?? (await resolveAmounts(written))
+  const system = resolveSystem(written, overrides, data)
   const { project, target, cluster } = system
   const warnings = findContradictions(project).concat(describeMissingStore(project) ?? [])
   if (cluster.nodes !== (project.server.nodes ?? cluster.nodes)) {
@@ -51,8 +48,7 @@ export function checkAlertEntries({ project, cluster }: System, scenarios: strin
   for (const [scenario, alert] of Object.entries(project.alerts?.scenarios ?? {})) {
     const place = project.placeOf(['alerts', 'scenarios', scenario])
     if (!scenarios.includes(scenario)) {
-      const [near] = findSimilarNames(scenario, scenarios)
-      const hint = near ? `did you mean "${near}"?` : '"./drill list" shows all'
+      const hint = suggestName(scenario, scenarios, '"./drill list" shows all')
       throw new WrongInput(`${place}: there is no scenario "${scenario}"; ${hint}`)
     }
     if (!Object.hasOwn(withinMs, alert)) {
@@ -152,15 +148,12 @@ export async function checkUpgrades(
   for (const { product, version, upgradeTo = version } of pairs.values()) {
     const image = pickImages({ product, version }, images).server
     const newer = pickImages({ product, version: upgradeTo }, images).server
+    const release = formatImageRelease(newer)
     const refusal = await explainRefusal(engine, { version, image }, newer, text).catch((error) => {
       if (isBug(error)) throw error
       // The server may wait for a service that only the user's hosts can reach.
-      say(
-        `could not check whether ${formatImageRelease(newer)} accepts ${config}: ${getErrorMessage(error)}`,
-      )
+      say(`could not check whether ${release} accepts ${config}: ${getErrorMessage(error)}`)
     })
-    if (refusal) {
-      throw new WrongInput(`${formatImageRelease(newer)} refuses ${config}: ${refusal}`)
-    }
+    if (refusal) throw new WrongInput(`${release} refuses ${config}: ${refusal}`)
   }
 }

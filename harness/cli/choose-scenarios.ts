@@ -37,7 +37,7 @@ export async function chooseScenarios(
 ): Promise<Selection> {
   const { project, target, runbook } = system
   const suite = options.suite ?? (named.length === 0 ? 'smoke' : undefined)
-  const files = extractScenarioFiles(named)
+  const files = pickScenarioFiles(named)
   const catalogue = await readCatalogue(files, project, target, options.durations)
   const { scenarios, userScenarios, broken } = catalogue
   const lines = broken.map(({ file, why }) => `${chalk.yellow('not readable')} ${file}: ${why}`)
@@ -110,7 +110,7 @@ const pick = (scenarios: Catalogue['scenarios'], names: readonly string[]) =>
   new Map(names.map((name) => [name, scenarios.get(name) as Scenario]))
 
 /** Returns the files in arguments such as `my.scenario.ts` and `my.scenario.ts:one`. */
-export const extractScenarioFiles = (names: readonly string[]): readonly string[] =>
+export const pickScenarioFiles = (names: readonly string[]): readonly string[] =>
   names.flatMap((name) => /^.*\.[jt]s(?=:|$)/.exec(name) ?? [])
 
 /** Turns `dr/my.scenario.ts:one` into `my:one`. */

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { loadProgram } from './command-line.ts'
-import { formatCommandPath } from './suggest.ts'
+import { formatCommandPath } from './strict.ts'
 
 const withSubcommands = (command: Command): readonly Command[] => [
   command,

@@ -3,6 +3,7 @@ import chalk from 'chalk'
 import { Command } from 'commander'
 import { connectEngine, EngineMissing, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { TARGETS } from '../sandbox/targets.ts'
+import { print } from './print.ts'
 
 /** One cluster with its supporting containers needs 0.8 GiB. */
 const MEMORY_GIB = 2
@@ -26,7 +27,7 @@ async function examine(): Promise<void> {
     if (obstacle !== undefined) warn(obstacle)
   } catch (error) {
     if (!(error instanceof EngineMissing)) throw error
-    print(chalk.red('bad '), error.message)
+    print(`${chalk.red('bad ')} ${error.message}`)
     process.exitCode = error.exitCode
   }
 }
@@ -38,6 +39,5 @@ function reportFreeSpace(what: string, freeBytes: number, neededGib: number): vo
   else printOk(text)
 }
 
-const printOk = (text: string) => print(chalk.green('ok  '), text)
-const warn = (text: string) => print(chalk.yellow('warn'), text)
-const print = (state: string, text: string) => process.stdout.write(`${state} ${text}\n`)
+const printOk = (text: string) => print(`${chalk.green('ok  ')} ${text}`)
+const warn = (text: string) => print(`${chalk.yellow('warn')} ${text}`)

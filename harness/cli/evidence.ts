@@ -9,16 +9,18 @@ import { REVIEW } from '../evidence/review.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
-import { formatMs, parseMs } from '../lib/time.ts'
+import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
+import type { Run } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { describePerson, hashChecksumFile, type Role } from '../verdict/record/signature.ts'
 import { buildSinceOption, buildUntilOption, checkPeriod, FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { describeCoverage } from './print-coverage.ts'
-import { PROJECT } from './run-options.ts'
+import { buildDurationOption, PROJECT } from './run-options.ts'
 
 const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen')
@@ -53,7 +55,7 @@ export function evidenceCommand(): Command {
     .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
     .addOption(buildUntilOption())
     .addOption(signers())
-    .option('--out <file>', 'where to write it', 'audit-report.html')
+    .option('--out <file>', 'where to write the report', 'audit-report.html')
     .action(report)
   evidence
     .command('status')
@@ -61,11 +63,7 @@ export function evidenceCommand(): Command {
     .argument('[scenario]', 'only drills with this scenario')
     .addOption(FROM)
     .addOption(PROJECT)
-    .addOption(
-      new Option('--max-age <duration>', 'the oldest pass that counts')
-        .argParser(parseMs)
-        .default(parseMs('90d'), '90d'),
-    )
+    .addOption(buildDurationOption('--max-age', 'the oldest pass that counts', '90d'))
     .addOption(signers())
     .action(status)
   evidence
@@ -108,7 +106,6 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     return
   }
   const { operator, approver } = review
-  const { title, sentence, counts } = buildOverview(run)
   const good = chalk.green('✓')
   print(
     `The drill took place on ${formatRunDate(run.file)}.`,
@@ -120,7 +117,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     `${good} the reported verdicts match the raw files`,
     ...notCompared.map(describeUnverified),
     '',
-    `What the run shows: ${title}. ${sentence} ${counts}`.trimEnd(),
+    `What the run shows: ${summarizeRun(run)}`,
     notCompared.length === 0
       ? `Read ${join(folder, FIRST_PAGE)} first.`
       : `For a report with verified text: ./drill report ${folder} --out FOLDER`,
@@ -149,25 +146,24 @@ async function status(
   const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that met the project's objectives`
   const coverage = await readCoverage(loadProject(project))
   const drills = await readDrills(from, KINDS, { signers })
-  const { lastGood, bad, open } = assessStanding(
-    drills,
-    scenario,
-    (run) => !wasLooser(run, coverage),
-  )
+  const isEvidence = (run: ScenarioRun) => !wasLooser(run, coverage)
+  const { lastGood, bad, open } = assessStanding(drills, scenario, isEvidence)
   const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
   print(
     lastGood === undefined
       ? `there is no ${what}`
       : `the last ${what} is ${formatMs(ageMs)} old: ${lastGood.run.folder}`,
-    ...bad.map(({ run }) => {
-      const { title, sentence, counts } = buildOverview(run)
-      return `${chalk.red('✗')} ${run.folder}: ${title}. ${sentence} ${counts}`.trimEnd()
-    }),
+    ...bad.map(({ run }) => `${chalk.red('✗')} ${run.folder}: ${summarizeRun(run)}`),
     ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),
   )
   if (lastGood && signers === undefined)
     say('The signers are not verified: any key counts without --signers.')
   process.exitCode = ageMs <= maxAge && bad.length + open.length === 0 ? 0 : 1
+}
+
+function summarizeRun(run: Run): string {
+  const { title, sentence, counts } = buildOverview(run)
+  return `${title}. ${sentence} ${counts}`.trimEnd()
 }
 
 function startOfQuarter(): string {

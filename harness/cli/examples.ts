@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { align } from '../lib/columns.ts'
-import { formatCommandPath } from './suggest.ts'
+import { formatCommandPath } from './strict.ts'
 
 type Example = readonly [commandLine: string, purpose?: string]
 

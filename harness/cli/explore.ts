@@ -3,13 +3,18 @@ import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { Search } from '../drill/explore/search.ts'
 import { type Overrides, resolveSystem } from '../drill/plan/system.ts'
 import { KINDS, type Kind } from '../drill/sequence.ts'
-import { parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { readSystem } from './check-system.ts'
 import { prepareRun } from './prepare-run.ts'
-import { buildCountParser, PROJECT, VERSION } from './run-options.ts'
+import {
+  buildDurationOption,
+  buildProductOption,
+  PROJECT,
+  parseCount,
+  VERSION,
+} from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
 import { createStopSignal } from './stop-signal.ts'
 
@@ -25,33 +30,17 @@ type Options = Overrides & {
 export const exploreCommand = (): Command =>
   new Command('explore')
     .description('chaos testing: run random fault sequences, and shrink failures')
-    .addOption(
-      new Option('--for <duration>', 'how long, such as 8h')
-        .argParser(parseMs)
-        .default(parseMs('1h'), '1h'),
-    )
-    .option(
-      '--seed <text>',
-      'the same seed draws the same rounds, and continues where it stopped',
-      'a',
-    )
-    .option('--steps <n>', 'steps in a round', buildCountParser(50), 4)
+    .addOption(buildDurationOption('--for', 'how long to search, such as 8h', '1h'))
+    .option('--seed <text>', 'determines the rounds; reuse a seed to resume its search', 'a')
+    .option('--steps <n>', 'steps in a round', parseCount(50), 4)
     .addOption(
       new Option('--kinds <kinds...>', 'kinds of faults').choices(KINDS).default(KINDS, 'all'),
     )
     .option('--procedures', 'also run procedures of the runbook')
-    .addOption(
-      new Option('--product <product>', '"both" gives each half of the time')
-        .choices(['openbao', 'vault', 'both', 'auto'])
-        .default('auto'),
-    )
+    .addOption(buildProductOption('"both" splits the time evenly', 'both', 'auto').default('auto'))
     .addOption(VERSION)
     .addOption(PROJECT)
-    .option(
-      '--parallel <n>',
-      'rounds at the same time (default: by cores and memory)',
-      buildCountParser(32),
-    )
+    .option('--parallel <n>', 'concurrent rounds (default: by cores and memory)', parseCount(32))
     .action(explore)
 
 async function explore(options: Options): Promise<void> {

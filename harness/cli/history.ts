@@ -9,7 +9,6 @@ import {
   COMPARED,
   getMedian,
   listRunFolders,
-  type PastResult,
   readPastResults,
   sortPastResults,
   type Trend,
@@ -42,7 +41,7 @@ export function checkPeriod({ since, until }: Period): void {
 export const historyCommand = (): Command =>
   new Command('history')
     .description('show recovery times across runs, regressions and flaky scenarios')
-    .argument('[scenario]', 'only this one, with its distribution and latest results')
+    .argument('[scenario]', 'only this scenario, with its distribution and latest results')
     .addOption(FROM)
     .addOption(buildSinceOption('0000-01-01', 'all'))
     .addOption(buildUntilOption())
@@ -60,20 +59,17 @@ function history(scenario: string | undefined, { from, json, ...period }: Option
   if (trends.length === 0) {
     throw new WrongInput(`${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`)
   }
-  if (json) {
-    printJson(trends)
-    return
-  }
   const lines = [
     ...trends.map(summarizeTrend),
     ...(scenario === undefined ? [] : trends.flatMap(describeDistribution)),
     '',
     ...trends.flatMap(listTrendWarnings),
   ]
-  print(lines.join('\n').trimEnd())
+  if (json) printJson(trends)
+  else print(lines.join('\n').trimEnd())
 }
 
-const MARKS: Readonly<Record<PastResult['result'], string>> = {
+const MARKS = {
   passed: chalk.green('✓'),
   failed: chalk.red('✗'),
   inconclusive: chalk.yellow('?'),
@@ -115,17 +111,10 @@ function describeDistribution({ results, recoveriesMs }: Trend): readonly string
 
 function listTrendWarnings({ scenario, product, slower, changes }: Trend): readonly string[] {
   const name = chalk.yellow(`${scenario} on ${product}`)
-  const lines: string[] = []
-  if (slower !== undefined) {
-    const { newestMs, usualMs, compared } = slower
-    lines.push(
-      `${name} got slower: ${formatMs(newestMs)}; the median of the ${compared} runs before is ${formatMs(usualMs)}.`,
-    )
-  }
-  if (changes !== undefined) {
-    lines.push(
+  return [
+    slower &&
+      `${name} got slower: ${formatMs(slower.newestMs)}; the median of the ${slower.compared} runs before is ${formatMs(slower.usualMs)}.`,
+    changes &&
       `${name} is flaky: its last ${COMPARED} runs changed ${changes} times between passed and not passed.`,
-    )
-  }
-  return lines
+  ].filter((line) => typeof line === 'string')
 }

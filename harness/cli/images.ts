@@ -14,9 +14,7 @@ import { createStopSignal } from './stop-signal.ts'
 
 /** Builds the `images` command. For saving and removing images, its help refers to Docker. */
 export function imagesCommand(): Command {
-  const images = new Command('images').description(
-    'list, pull or build the container images of runs',
-  )
+  const images = new Command('images').description('list, pull or build the container images')
   images
     .command('list')
     .description('show which images Docker has')
@@ -25,11 +23,7 @@ export function imagesCommand(): Command {
   images
     .command('get')
     .description('pull or build images before a run needs them')
-    .addArgument(
-      new Argument('[name...]', 'default: all images that a run on OpenBao needs').choices(
-        imageNames,
-      ),
-    )
+    .addArgument(new Argument('[name...]', 'default: the images for OpenBao').choices(imageNames))
     .action(get)
   return images.addHelpText('after', HELP)
 }

@@ -6,7 +6,12 @@ import { detectConfigSettings } from '../cluster/vault/config-findings.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { formatProjectFile, REQUIRED_KEYS, type Settings, whyInvalid } from '../project/init.ts'
+import {
+  formatProjectFile,
+  type InitialSettings,
+  REQUIRED_KEYS,
+  whyInvalid,
+} from '../project/init.ts'
 import { findContradictions, loadProject, PROJECT_FILE } from '../project/project.ts'
 import { ProjectFile } from '../project/schema.ts'
 import { readText, readYamlFile } from '../project/yaml-file.ts'
@@ -64,16 +69,11 @@ function init({ runbook, ...options }: Options): void {
   ./drill report --open`)
 }
 
-function writeProject(options: Options, hasRunbook = false): void {
-  const settings: Settings = {
+function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbook = false): void {
+  const settings: InitialSettings = {
     // Helm values come last and win: `replicas` is more reliable than `retry_join`.
-    ...takeFrom(options.vaultConfig, 'server.config', detectConfigSettings, readUserConfig),
-    ...takeFrom(
-      options.helmValues,
-      'targets.kubernetes.values',
-      inferSettingsFromValues,
-      adaptValues,
-    ),
+    ...takeFrom(vaultConfig, 'server.config', detectConfigSettings, readUserConfig),
+    ...takeFrom(helmValues, 'targets.kubernetes.values', inferSettingsFromValues, adaptValues),
     'objectives.rto': options.rto,
     'objectives.rpo': options.rpo,
     'objectives.failover': options.failover,
@@ -102,22 +102,21 @@ function writeProject(options: Options, hasRunbook = false): void {
 function takeFrom(
   file: string | undefined,
   pathKey: string,
-  findingsIn: typeof detectConfigSettings,
+  inferSettings: typeof detectConfigSettings,
   validate: (text: string, file: string) => unknown,
-): Settings {
+): InitialSettings {
   if (file === undefined) return {}
   const text = readText(file)
   const path = relative('.', resolve(file))
   const taken: Record<string, string | number> = {}
   print(`From ${file}:`)
   try {
-    for (const { key, value, from } of findingsIn(text)) {
+    for (const { key, value, from } of inferSettings(text)) {
       if (key in taken) continue
       const why = whyInvalid(key, value)
       if (why === undefined) taken[key] = value
-      print(
-        why ? `  not taken: ${key}: ${value} (${from}): ${why}` : `  ${key}: ${value} (${from})`,
-      )
+      const setting = `${key}: ${value} (${from})`
+      print(why ? `  not taken: ${setting}: ${why}` : `  ${setting}`)
     }
     validate(text, file)
     taken[pathKey] = path.startsWith('..') ? file : path

@@ -47,12 +47,8 @@ async function inject(name: string, target: string | undefined, { set }: Options
     sandbox.forget(planned)
     print(`the service manager has restarted ${[...restarted].join(', ')}`)
   } else if (kind.heal !== undefined) print('undo it: ./drill heal')
-  else
-    print(
-      kind.isRepairable
-        ? ONLY_REPAIR
-        : './drill heal cannot undo it; see what happens: ./drill status',
-    )
+  else if (kind.isRepairable) print(ONLY_REPAIR)
+  else print('./drill heal cannot undo this fault; see what happens: ./drill status')
 }
 
 const ONLY_REPAIR =
@@ -62,27 +58,19 @@ export const healCommand = (): Command =>
   new Command('heal')
     .description('undo all active faults, in the sandbox or on your own cluster')
     .argument('[cluster]', 'a name below "clusters" in the project file (default: the sandbox)')
-    .option(
-      '--old-data',
-      'replace the data of an unfinished repair with the data from before the fault',
-    )
+    .option('--old-data', 'discard an unfinished repair, and use the data from before the fault')
     .option('--yes <code>', 'confirm the plan for your own cluster')
     .addOption(PROJECT)
-    .action(
-      async (
-        name: string | undefined,
-        options: { oldData?: true; yes?: string; project?: string },
-      ) => {
-        if (name === undefined) {
-          if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
-          return healSandbox()
-        }
-        const { heal } = await import('../live/heal.ts')
-        await heal(name, loadProject(options.project), { ...options, say: print })
-      },
-    )
+    .action(heal)
 
-async function healSandbox(): Promise<void> {
+type HealOptions = { readonly oldData?: true; readonly yes?: string; readonly project?: string }
+
+async function heal(name: string | undefined, options: HealOptions) {
+  if (name !== undefined) {
+    const live = await import('../live/heal.ts')
+    return live.heal(name, loadProject(options.project), { ...options, say: print })
+  }
+  if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
   const sandbox = await openSandbox()
   print(`healed: ${(await sandbox.heal()).map(formatPlannedFault).join(', ') || 'nothing'}`)
   for (const fault of sandbox.faults) {

@@ -18,7 +18,7 @@ import { ON, PROJECT } from './run-options.ts'
 export const listCommand = (): Command =>
   new Command('list')
     .description('list scenarios and suites, or faults')
-    .argument('[text...]', 'only those with these words in their name, title or keywords')
+    .argument('[text...]', 'only entries with these words in their name, title or keywords')
     .option('--suite <suite>', 'only the scenarios of this suite')
     .addOption(
       new Option('--faults', 'list faults, with their targets and settings').conflicts('suite'),
@@ -69,9 +69,7 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   const system = resolveSystem(loadProject(options.project), options)
   const catalogue = await readCatalogue([], system.project, system.target)
   const { scenarios, suites, broken } = catalogue
-  for (const { file, why } of broken) {
-    say(`${chalk.yellow('not readable')} ${file}: ${why}`)
-  }
+  for (const { file, why } of broken) say(`${chalk.yellow('not readable')} ${file}: ${why}`)
   const names = suite === undefined ? scenarios.keys() : select(catalogue, { names: [], suite })
   const found = search(text, scenarios)
   const rows = [...names]
@@ -79,10 +77,7 @@ async function listScenarios(text: string, options: Options): Promise<void> {
     .map((name) => buildScenarioRow(name, catalogue, system))
   if (rows.length === 0)
     throw new WrongInput(`no scenario matches "${text}"; ./drill list shows all`)
-  if (json) {
-    printJson(rows)
-    return
-  }
+  if (json) return printJson(rows)
   for (const heading of HEADINGS) {
     const group = rows.filter((row) => row.group === heading)
     if (group.length > 0) print(chalk.bold(heading), ...describeGroup(group), '')
@@ -94,26 +89,21 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   print(chalk.bold('Suites, with their number of scenarios'), ...align(about))
 }
 
-function buildScenarioRow(
-  name: string,
-  { scenarios, suites, userScenarios }: Catalogue,
-  system: System,
-) {
-  const { runbook } = system
+function buildScenarioRow(name: string, catalogue: Catalogue, system: System) {
+  const { scenarios, suites, userScenarios } = catalogue
   const { product } = system.project.server
   const scenario = scenarios.get(name) as Scenario
   const { title, takesMs } = scenario
   const [file = ''] = name.split(':')
   const [topic = OTHER] =
     Object.entries(GROUPS).find(([, files]) => files.split(' ').includes(file)) ?? []
+  const targets = TARGETS.filter((target) => !findUnmetNeed(target, scenario, system.runbook))
   return {
     name,
     title,
     takesMs,
     group: userScenarios.includes(name) ? PROJECT_GROUP : topic,
-    targets: TARGETS.filter((each) => !findUnmetNeed(each, scenario, runbook)).map(
-      (each) => each.name,
-    ),
+    targets: targets.map((target) => target.name),
     notApplicable: findSkipReason(name, scenario, system, product && [product]),
     suites: [...suites].filter(([, each]) => each.scenarios.includes(name)).map(([each]) => each),
   }
@@ -139,7 +129,7 @@ function describeGroup(rows: readonly ReturnType<typeof buildScenarioRow>[]): re
 const formatRoughly = (ms: number): string =>
   ms < 60_000 ? formatMs(ms) : `${Math.round(ms / 60_000)} min`
 
-function listFaults(text: string, { json }: Options): void {
+function listFaults(text: string, { json }: Options) {
   const faults = FAULTS.filter(({ name, description }) =>
     `${name} ${description}`.toLowerCase().includes(text.toLowerCase()),
   ).map((kind) => {
@@ -147,10 +137,7 @@ function listFaults(text: string, { json }: Options): void {
     return { name, description, targets: selectors, settings, needs }
   })
   if (faults.length === 0) throw new WrongInput(`no fault matches "${text}"`)
-  if (json) {
-    printJson(faults)
-    return
-  }
+  if (json) return printJson(faults)
   for (const { name, description, targets, settings, needs } of faults) {
     const details = [
       `${description}${needs.length > 0 ? ` (needs ${needs.join(', ')})` : ''}`,

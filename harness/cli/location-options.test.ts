@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_PROJECT } from '../project/project.ts'
-import { locationOptionsOf } from './location-options.ts'
+import { readAccess } from './location-options.ts'
 
 const endpoint = 'https://minio.example.com'
 const backups = {
@@ -19,5 +19,5 @@ test.each([
   ['gs://acme/raft/', undefined],
   ['/backups', undefined],
 ])('%s is read from the endpoint %s', (place, expected) => {
-  expect(locationOptionsOf(place, {}, { ...DEFAULT_PROJECT, backups }).endpoint).toBe(expected)
+  expect(readAccess(place, {}, { ...DEFAULT_PROJECT, backups }).endpoint).toBe(expected)
 })

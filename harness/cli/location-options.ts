@@ -1,4 +1,4 @@
-import { Option } from 'commander'
+import type { Command } from 'commander'
 import type { LocationOptions } from '../backup/locations/locations.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
 import { say } from '../lib/say.ts'
@@ -10,30 +10,25 @@ import { DEFAULT_PROJECT, isExample, type Project } from '../project/project.ts'
 export const PLACE =
   'a file, a folder, a URL of S3 (s3://), GCS (gs://) or Azure Blob (https://), or - for standard input'
 
-export const ENDPOINT = new Option(
-  '--endpoint <url>',
-  'the server of an S3-compatible store, or an emulator',
-)
-export const PASSPHRASE_FD = new Option(
-  '--passphrase-fd <n>',
-  'file descriptor with the passphrase of GPG',
-).argParser(Number)
-export const IDENTITY_FD = new Option(
-  '--identity-fd <n>',
-  'file descriptor with an identity file of age',
-).argParser(Number)
+/** Adds the options with which every `snapshot` command reads a location. */
+export const addLocationOptions = (command: Command): Command =>
+  command
+    .option('--endpoint <url>', 'the server of an S3-compatible store, or an emulator')
+    .option('--passphrase-fd <n>', 'file descriptor with the passphrase of GPG', Number)
+    .option('--identity-fd <n>', 'file descriptor with an identity file of age', Number)
 
 export type LocationFlags = {
   readonly endpoint?: string
   readonly passphraseFd?: number
   readonly identityFd?: number
+  readonly json?: true
 }
 
 /**
- * The backup location of a project.
+ * Returns the backup location of a project.
  * @throws {WrongInput} for the default and the example project: those buckets may be a stranger's
  */
-export function locationOf(project: Project): string {
+export function getLocation(project: Project): string {
   const { location } = project.backups
   const place = project.placeOf(['backups', 'location'])
   if (isExample(project)) {
@@ -47,10 +42,10 @@ export function locationOf(project: Project): string {
 }
 
 /**
- * How to read a location. The project's endpoint applies only to its own buckets.
+ * Returns the endpoint and keys for a location. A project's endpoint applies only to its buckets.
  * @throws {WrongInput} when a file descriptor cannot be read, or is empty
  */
-export function locationOptionsOf(
+export function readAccess(
   place: string,
   { endpoint, passphraseFd, identityFd }: LocationFlags,
   project?: Project,
@@ -66,7 +61,7 @@ export function locationOptionsOf(
 
 function readKey(option: string, fd: number | undefined): Secret | undefined {
   if (fd === undefined) return undefined
-  const hint = `use ${option} 4 4< FILE. npx and Docker pass on only 0: ${option} 0 < FILE`
+  const hint = `use ${option} 4 4< FILE. npx and Docker pass on only descriptor 0: ${option} 0 < FILE`
   let text: string
   try {
     text = readDescriptor(fd)

@@ -16,14 +16,7 @@ import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { formatBytes } from '../lib/bytes.ts'
-import {
-  findChanged,
-  HARNESS_INPUT,
-  hashInput,
-  IMAGES_INPUT,
-  RUNBOOK_INPUT,
-  readCodeVersion,
-} from '../lib/code-version.ts'
+import { BUILT_IN_INPUTS, findChanged, hashInput, readCodeVersion } from '../lib/code-version.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, loadProject } from '../project/project.ts'
@@ -42,7 +35,7 @@ import { checkTerminal } from './attend.ts'
 import { checkFiles, checkFilesOffline, checkUpgrades } from './check-system.ts'
 import {
   chooseScenarios,
-  extractScenarioFiles,
+  pickScenarioFiles,
   type Selection,
   skipOtherProducts,
 } from './choose-scenarios.ts'
@@ -108,19 +101,11 @@ export function buildRunHeader(
   const procedurePaths = Object.values(procedures).map(({ path }) => path)
   // The project folder is not hashed: it may hold files that change, such as this command's log.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
-  const paths = [
-    ...Object.values(files),
-    ...procedurePaths,
-    ...listApplicationFiles(project),
-  ].flatMap((path) => (path && existsSync(path) && !isProjectFolder(path) ? path : []))
-  const inputs = [
-    HARNESS_INPUT,
-    RUNBOOK_INPUT,
-    IMAGES_INPUT,
-    ...project.scenarios,
-    ...extractScenarioFiles(named),
-    ...paths,
-  ]
+  const userFiles = [...Object.values(files), ...procedurePaths, ...listApplicationFiles(project)]
+  const paths = userFiles.flatMap((path) =>
+    path && existsSync(path) && !isProjectFolder(path) ? path : [],
+  )
+  const inputs = [...BUILT_IN_INPUTS, ...project.scenarios, ...pickScenarioFiles(named), ...paths]
   const limit = Object.entries(options.limit ?? {})
     .sort()
     .join(' ')
@@ -234,7 +219,7 @@ export async function reopenRun(
   if (changed !== undefined) {
     throw new WrongInput(`${changed} has changed since ${path} was started; start a new run`)
   }
-  const { scenarios } = await readCatalogue(extractScenarioFiles(Object.keys(inputs)))
+  const { scenarios } = await readCatalogue(pickScenarioFiles(Object.keys(inputs)))
   // A plan omits the values of substitutions and secrets, so they come from the project file.
   const file = first.runbook?.project ?? first.cluster.secrets?.project
   const runbook = resolveRunbook(file === undefined ? DEFAULT_PROJECT : loadProject(file))

@@ -1,5 +1,5 @@
 import chalk from 'chalk'
-import type { OperatorHost, Target } from '../cluster/target.ts'
+import type { Target } from '../cluster/target.ts'
 import { products } from '../cluster/vault/products.ts'
 import { describeFault } from '../drill/faults/fault.ts'
 import { describeSize } from '../drill/judge/data.ts'
@@ -19,10 +19,7 @@ import type { Application } from '../verdict/record/applications.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 
 /** Returns the output of `run --dry-run`: the project, each scenario's plan, and the total. */
-export function describePlans(
-  { project, target }: System,
-  jobs: readonly Job[],
-): readonly string[] {
+export function describePlans({ project, target }: System, jobs: readonly Job[]): string[] {
   const times = jobs.flatMap(({ scenario: { takesMs, load }, plan }) => {
     // The project's rate and limits can make a load longer.
     const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
@@ -31,7 +28,7 @@ export function describePlans(
   const sumMs = times.reduce((sum, ms) => sum + ms, 0)
   const bound = times.length < jobs.length ? 'more than' : 'about'
   const total = [
-    `${jobs.length} ${jobs.length === 1 ? 'scenario' : 'scenarios'}`,
+    count(jobs.length, 'scenario'),
     ...(sumMs > 0 ? [`${bound} ${formatMs(sumMs)}${jobs.length > 1 ? ' one at a time' : ''}`] : []),
   ]
   return [
@@ -56,16 +53,15 @@ export function describeJob(
     return [describeFault(fault), onlyFaults?.[fault.kind.name] ?? []].flat().join(': ')
   })
   const procedures = readProcedures(scenario, plan.runbook && runbook, operator, plan.cluster.seal)
+  const substitutions = procedures.flatMap(listPlannedSubstitutions)
   const sections = {
     ...opening,
     Data: describeSize(plan.cluster),
     Load: plan.load ? [describeLoad(plan.load)] : [],
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
-    Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),
-    Substitute: [
-      ...new Set(procedures.flatMap(listPlannedSubstitutions).map(describeSubstitution)),
-    ],
+    Procedures: procedures.flatMap((each) => describeProcedure(each, operator.isReal)),
+    Substitute: [...new Set(substitutions.map(describeSubstitution))],
     Objectives: align(objectives.map(formatObjectiveCells)),
     Options: changes,
   }
@@ -101,10 +97,7 @@ const describeApplication = (application: Application): string =>
     : `${application.name}: ${application.command}  (on this host, not confined)`
 
 /** Names a procedure. Also lists its steps if it is free-form, or runs on the user's own hosts. */
-export function describeProcedure(
-  procedure: Procedure,
-  { isReal }: Pick<OperatorHost, 'isReal'>,
-): readonly string[] {
+export function describeProcedure(procedure: Procedure, isReal = false): readonly string[] {
   const { name, origin, isFreeForm, before, steps } = procedure
   const opening = { number: 0, title: 'Before you start', line: 1, text: '', blocks: before }
   const shown = isFreeForm || isReal ? [...(before.length > 0 ? [opening] : []), ...steps] : []

@@ -1,6 +1,7 @@
 import chalk from 'chalk'
 import { products } from '../cluster/vault/products.ts'
 import { align, wrap } from '../lib/columns.ts'
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { findAdvice } from '../report/advice.ts'
 import { listRunSections, listVerdictSections } from '../report/content.ts'
@@ -62,7 +63,7 @@ export function describeTotals(run: Run): readonly string[] {
         .map(({ entry, verdict }) => [formatResultWord(entry.result), entry.name, verdict.because]),
     ),
     ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
-    `${total} ${total === 1 ? 'scenario' : 'scenarios'}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,
+    `${count(total, 'scenario')}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,
   ]
 }
 

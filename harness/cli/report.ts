@@ -11,7 +11,6 @@ import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { renderMetrics } from '../report/metrics.ts'
-import { getRunExitCode } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { mergeRuns } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
@@ -29,18 +28,12 @@ type Options = {
 
 export const reportCommand = (): Command =>
   new Command('report')
-    .description(
-      'derive the verdicts of a run again, and write its HTML, Markdown and JUnit reports',
-    )
+    .description('judge a run again, and write its HTML, Markdown and JUnit reports')
     .argument('[folder...]', 'a run, or several shards with --out', ['reports/latest'])
     .option('--open', 'open the HTML report in your browser')
     .option('--out <folder>', 'write to this folder instead of into the run')
     .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
-    .addOption(
-      new Option('--metrics <file>', 'write Prometheus metrics instead of reports').conflicts(
-        'open',
-      ),
-    )
+    .addOption(new Option('--metrics <file>', 'write only Prometheus metrics').conflicts('open'))
     .option('--durations <file>', 'record how long each scenario took, for "run --durations"')
     .option('--expect <suite...>', 'exit with 0 only if these suites ran')
     .action(report)
@@ -60,7 +53,8 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   if (durations !== undefined) recordDurations(durations, run.scenarios)
   await announce(run, address)
   for (const { text } of run.problems) say(`the run does not count: ${text}`)
-  process.exitCode = getRunExitCode(run)
+  const { exitCode = 2 } = run.file
+  process.exitCode = exitCode || (run.problems.length > 0 ? 2 : 0)
 }
 
 /** Opens a page. A missing browser does not change the exit code, which is the run's result. */

@@ -66,7 +66,7 @@ export async function runLive(
     const other = `${options.yes} is the code of another plan: a file, the consent or an environment variable differs`
     throw new WrongInput(options.yes ? `${other}. ${next}` : next)
   }
-  if (await confirmDataLoss(cleared, jobs, signal)) cleared = await repeatPreflight(cleared)
+  if (await confirmDataLoss(cleared.name, jobs, signal)) cleared = await repeatPreflight(cleared)
   const plans = jobs.map((job) => job.plan)
   const name = header.suite ?? nameRunFolder(plans)
   const folder = RunFolder.create(LIVE_DRILL, options.out, name, header, plans)
@@ -119,11 +119,7 @@ async function plan(cleared: PreflightResult, names: readonly string[], options:
   return { header, jobs, live, selection, runbook }
 }
 
-function describePlan(
-  cleared: PreflightResult,
-  jobs: readonly Job[],
-  live: readonly LiveJob[],
-): readonly string[] {
+function describePlan(cleared: PreflightResult, jobs: readonly Job[], live: readonly LiveJob[]) {
   const { name, address, clusterId, consent, backups, entry } = cleared
   const stops = [
     `an outage of ${formatMs(consent.longest_outage)}`,
@@ -141,10 +137,13 @@ function describePlan(
     ['Backup', backups.newest],
     [
       'Clients',
-      `${write + read + fresh + register} requests a second, and ${burst} writes a second around a fault. They write below ${entry.path}/, and remove that`,
+      `${write + read + fresh + register} requests a second, and ${burst} writes a second around a fault. They write below ${entry.path}/, and remove that folder afterwards`,
     ],
     ['Stops at', stops.join(', ')],
-    ['', 'Once a repair has begun, these only rule out further faults. Ctrl-C ends a repair too'],
+    [
+      '',
+      'Once a repair has begun, these conditions only prevent further faults. Ctrl-C ends a repair too',
+    ],
   ]
   const warnings = [
     'Procedures are not confined. They run on this host with your rights, and the consent does not limit them. Read each command above.',
@@ -154,9 +153,7 @@ function describePlan(
     ...align(rows),
     ...jobs.flatMap((job, i) => [
       '',
-      ...describeJob(job, SSH, {
-        Rehearsal: describeRehearsal(live[i] as LiveJob),
-      }),
+      ...describeJob(job, SSH, { Rehearsal: describeRehearsal(live[i] as LiveJob) }),
     ]),
     '',
     ...warnings.map((text) => chalk.yellow(text)),
@@ -165,20 +162,13 @@ function describePlan(
 
 function describeRehearsal({ rehearsal, procedures: [first] }: LiveJob): readonly string[] {
   if (rehearsal === undefined) return []
-  const line = 'restarts one standby first. If it does not come back, no fault is injected'
+  const line = 'restarts one standby first. If that node does not come back, no fault is injected'
   if (!rehearsal.procedure || !first) return [line]
-  return [
-    `${line}. This procedure starts and unseals it:`,
-    ...describeProcedure(first, { isReal: true }),
-  ]
+  return [`${line}. This procedure starts and unseals it:`, ...describeProcedure(first, true)]
 }
 
 /** In a terminal, asks once more before nodes lose their data. Returns whether it has asked. */
-async function confirmDataLoss(
-  { name }: PreflightResult,
-  jobs: readonly Job[],
-  signal: AbortSignal,
-) {
+async function confirmDataLoss(name: string, jobs: readonly Job[], signal: AbortSignal) {
   const kinds = jobs.flatMap(({ scenario }) => scenario.fault ?? []).map(({ kind }) => kind)
   if (!process.stdin.isTTY || !kinds.some(({ isRepairable, heal }) => isRepairable && !heal))
     return false

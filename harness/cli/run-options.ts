@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import type { Overrides } from '../drill/plan/system.ts'
 import { suites } from '../drill/scenario.ts'
 import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
+import { parseMs } from '../lib/time.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { type Amounts, syntheticData } from '../verdict/record/amounts.ts'
 
@@ -30,7 +31,7 @@ export type Options = Overrides & {
  * Normalizes a version such as `v2.0.1+ent` to `2.0.1`. Refuses `2.0` and `latest`, because
  * procedures compare the version with the server's exact output.
  */
-export function parseReleaseOption(text: string): string {
+export function parseVersion(text: string): string {
   const version = text.replace(/^v(?=\d)/, '').replace(/^([\d.]+)\+.*/, '$1')
   if (!/^(\d+(\.\d+)?|latest)$/.test(version)) return version
   throw new InvalidArgumentError('Write all three numbers, such as 2.0.1.')
@@ -39,7 +40,7 @@ export function parseReleaseOption(text: string): string {
 export const VERSION = new Option(
   '--vault-version <version>',
   'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
-).argParser(parseReleaseOption)
+).argParser(parseVersion)
 
 export const ON = new Option(
   '--on <target>',
@@ -50,6 +51,14 @@ export const PROJECT = new Option(
   '--project <file>',
   'the project file (default: the nearest vault-drill.yaml)',
 )
+
+/** Builds an option whose value is a duration. `usual` is its default, such as `8h`. */
+export const buildDurationOption = (flag: string, description: string, usual: string): Option =>
+  new Option(`${flag} <duration>`, description).argParser(parseMs).default(parseMs(usual), usual)
+
+/** Builds `--product`. The choices are both products, and `others`. */
+export const buildProductOption = (description: string, ...others: readonly string[]): Option =>
+  new Option('--product <product>', description).choices(['openbao', 'vault', ...others])
 
 /** Builds `./drill run` with its options, but without an action. */
 export const buildRunCommand = (): Command =>
@@ -65,24 +74,15 @@ export const buildRunCommand = (): Command =>
       `all scenarios of a suite: ${Object.keys(suites).join(', ')}, or one of the project`,
     )
     .addOption(
-      new Option(
-        '--product <product>',
+      buildProductOption(
         'auto: server.product, or else Vault where it is available, or else OpenBao',
-      )
-        .choices(['openbao', 'vault', 'both', 'auto'])
-        .default('auto'),
+        'both',
+        'auto',
+      ).default('auto'),
     )
     .addOption(VERSION)
-    .addOption(
-      new Option('--upgrade-to <version>', 'the target release of upgrade scenarios').argParser(
-        parseReleaseOption,
-      ),
-    )
-    .option(
-      '--parallel <n>',
-      'scenarios at the same time (default: by cores and memory)',
-      buildCountParser(32),
-    )
+    .option('--upgrade-to <version>', 'the target release of upgrade scenarios', parseVersion)
+    .option('--parallel <n>', 'concurrent scenarios (default: by cores and memory)', parseCount(32))
     .addOption(
       buildPairsOption(
         '--limit <objective=value>',
@@ -97,7 +97,7 @@ export const buildRunCommand = (): Command =>
     )
     .option('--bandwidth <rate>', 'in place of backups.bandwidth: 100Mbit/s', parseBandwidth)
     .option('--seed <text>', 'repeat the random choices of a run')
-    .option('--repeat <n>', 'how many times each scenario runs', buildCountParser(1000), 1)
+    .option('--repeat <n>', 'how many times each scenario runs', parseCount(1000), 1)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(
       new Option('--shard <i/n>', 'run only this shard, for several CI runners')
@@ -108,10 +108,7 @@ export const buildRunCommand = (): Command =>
     .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
     .option('--fail-fast', 'start no further scenario after one that did not pass')
     .option('--offline', 'pull nothing from a container registry')
-    .option(
-      '--operator <person>',
-      'who is responsible for the run: "Ada Lovelace <ada@example.com>"',
-    )
+    .option('--operator <person>', 'the responsible person: "Ada Lovelace <ada@example.com>"')
     .option('--attended', 'stop at each manual step, and ask who did it')
     .option(
       '--on <target>',
@@ -119,7 +116,7 @@ export const buildRunCommand = (): Command =>
     )
     .option('--yes <code>', 'confirm the plan for your own cluster')
     .addOption(
-      new Option('--keep <which>', 'keep the first cluster that fails as the sandbox').choices([
+      new Option('--keep <which>', 'keep the first failed cluster as the sandbox').choices([
         'failed',
       ]),
     )
@@ -135,7 +132,7 @@ export const findGivenOption = (command: Command, matches: (key: string) => bool
   })?.long
 
 /** Returns a parser for an integer from 1 to `max`. */
-export function buildCountParser(max: number): (text: string) => number {
+export function parseCount(max: number): (text: string) => number {
   return (text) => {
     const number = Number(text)
     if (!Number.isInteger(number) || number < 1 || number > max) {

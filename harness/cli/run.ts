@@ -4,12 +4,12 @@ import { chooseParallelism } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { type PreparedRun, runAll } from '../drill/run.ts'
 import { prepareReview } from '../evidence/sign.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { readResultsBefore, readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { suggestName } from '../runbook/user-runbook.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
 import { getTarget, TARGETS } from '../sandbox/targets.ts'
 import { describeReplacements } from '../verdict/caveats.ts'
@@ -50,7 +50,7 @@ async function dispatch(names: readonly string[], options: Options, command: Com
     return runAndReport(options, run, on)
   }
   if (options.yes !== undefined) {
-    throw new WrongInput('--yes confirms a plan for your own cluster; name that with --on')
+    throw new WrongInput('--yes confirms a plan for your own cluster; name the cluster with --on')
   }
   if (options.dryRun) return showPlans(project, names, options)
   return runInSandbox(options, async (signal) =>
@@ -71,8 +71,7 @@ async function showPlans(project: Project, names: readonly string[], options: Op
   const system = await readSystem(project, options)
   const jobs = await planDry(system, names, options)
   printUserInputs(jobs)
-  const replacements = describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? []))
-  if (replacements.length > 0) print(...replacements)
+  print(...describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
   print(...describePlans(system, jobs))
   return jobs.map(({ plan }) => filterPlan(plan, DRILL))
 }
@@ -105,11 +104,10 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
     print(`to continue: ./drill run --resume ${path}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
-  const results = run.scenarios.map(
-    ({ entry, verdict: { because, product, objectives, caveats } }) => {
-      return { ...entry, because, product, objectives, caveats }
-    },
-  )
+  const results = run.scenarios.map(({ entry, verdict }) => {
+    const { because, product, objectives, caveats } = verdict
+    return { ...entry, because, product, objectives, caveats }
+  })
   return { ...run.file, scenarios: results, folder: path, report }
 }
 
@@ -130,23 +128,19 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
   // The status line would overwrite the user's input.
   const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended && !isGameDay)
-  try {
-    return await runAll({
-      ...work,
-      getLoadImage: () => resolveImages(work.engine, ['k6'], { ...options, signal }),
-      keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
-      // One person can attend only one scenario at a time.
-      parallel:
-        isAttended || isGameDay ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
-      failFast: options.failFast,
-      ...(isAttended && { askWho: askWho(signal) }),
-      signal,
-      onEvent: screen.event,
-      onVerdict: screen.verdict,
-    })
-  } finally {
-    screen.close()
-  }
+  return runAll({
+    ...work,
+    getLoadImage: () => resolveImages(work.engine, ['k6'], { ...options, signal }),
+    keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
+    // One person can attend only one scenario at a time.
+    parallel:
+      isAttended || isGameDay ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
+    failFast: options.failFast,
+    ...(isAttended && { askWho: askWho(signal) }),
+    signal,
+    onEvent: screen.event,
+    onVerdict: screen.verdict,
+  }).finally(() => screen.close())
 }
 
 function keepFailed(cluster: Cluster): boolean {

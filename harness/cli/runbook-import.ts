@@ -6,6 +6,7 @@ import { findUnmetNeed } from '../drill/plan/needs.ts'
 import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { align } from '../lib/columns.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
 import { listProcedureNames } from '../runbook/built-in.ts'
@@ -13,12 +14,7 @@ import { formatStepNote } from '../runbook/describe-procedure.ts'
 import { formatProposedEntries, mergeProposedEntries } from '../runbook/import/findings.ts'
 import { type FileImport, importFile } from '../runbook/import/import-file.ts'
 import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
-import {
-  resolveRunbook,
-  SNAPSHOT_CHECKS,
-  splitHeading,
-  suggestName,
-} from '../runbook/user-runbook.ts'
+import { resolveRunbook, SNAPSHOT_CHECKS, splitHeading } from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
 import { print, printJson } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
@@ -36,7 +32,7 @@ export const importCommand = (): Command =>
     .description('classify each line of your Markdown, and propose entries for the project file')
     .argument('<file>', 'FILE, or FILE#HEADING for one procedure')
     .addOption(PROJECT)
-    .option('--as <procedure>', 'the built-in procedure that it replaces')
+    .option('--as <procedure>', 'the built-in procedure that your procedure replaces')
     .addOption(ON)
     .option('--write', 'add the proposals to the project file; its values and comments stay')
     .option('--json', 'print JSON')
@@ -45,9 +41,8 @@ export const importCommand = (): Command =>
 async function runImport(reference: string, options: Options): Promise<void> {
   const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
   if (options.as !== undefined && !known.includes(options.as)) {
-    throw new WrongInput(
-      `--as: there is no procedure "${options.as}"; ${suggestName(options.as, known)}`,
-    )
+    const hint = suggestName(options.as, known)
+    throw new WrongInput(`--as: there is no procedure "${options.as}"; ${hint}`)
   }
   const { file } = splitHeading(reference)
   if (isBuiltInFormat(readMarkdown(file))) {
@@ -56,10 +51,8 @@ async function runImport(reference: string, options: Options): Promise<void> {
     )
   }
   const project = loadProject(options.project)
-  const imported = importFile(reference, project, {
-    as: options.as,
-    operator: getTarget(options.on).operator,
-  })
+  const { operator } = getTarget(options.on)
+  const imported = importFile(reference, project, { as: options.as, operator })
   const { pieces, sections, findings, needsSection, procedure } = imported
   if (options.write) write(imported, project)
   if (options.json) {
@@ -80,7 +73,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
     )
     return
   }
-  printFindings(imported, project, options)
+  printFindings(imported, project.file ?? PROJECT_FILE, options)
   await printScenarios(imported, project, options)
 }
 
@@ -127,11 +120,7 @@ function printLines({ pieces, procedure: { steps } }: FileImport): void {
   print(kinds.map(([kind, all]) => `${all.length} ${kind}`).join(', '))
 }
 
-function printFindings(
-  { findings }: FileImport,
-  { file = PROJECT_FILE }: Project,
-  options: Options,
-): void {
+function printFindings({ findings }: FileImport, file: string, options: Options): void {
   const section = (title: string, lines: readonly string[]) => {
     if (lines.length > 0) print('', chalk.bold(title), ...lines)
   }

@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError } from 'commander'
+import { align } from '../lib/columns.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
@@ -16,89 +17,68 @@ import { openSandbox } from './sandbox.ts'
 
 type Options = { readonly project?: string; readonly set: Values }
 
-export const runbookCommand = (): Command =>
-  new Command('runbook')
+export function runbookCommand(): Command {
+  const runbook = new Command('runbook')
     .description('import, list, show and run the procedures of the runbook')
     .addCommand(importCommand())
-    .addCommand(listCommand())
-    .addCommand(showCommand())
-    .addCommand(runCommand())
-
-const listCommand = (): Command =>
-  subcommand('list', 'list the procedures, and say which of them are yours').action(
-    ({ project }: Options) => {
-      const rows = listProcedures(resolveRunbook(loadProject(project)))
-      const width = (key: 'name' | 'title') => Math.max(...rows.map((row) => row[key].length))
-      for (const { name, title, file } of rows) {
-        const origin = file ?? chalk.dim('built-in')
-        print(
-          `${chalk.bold(name.padEnd(width('name')))}  ${title.padEnd(width('title'))}  ${origin}`,
-        )
-      }
-    },
-  )
-
-const showCommand = (): Command =>
-  addProcedureArguments(
-    subcommand('show', 'print the numbered steps of a procedure, as they would run'),
-  )
+  const add = (name: string, description: string) =>
+    runbook.command(name).description(description).addOption(PROJECT)
+  add('list', 'list the procedures, and say which of them are yours').action(list)
+  add('show', 'print the numbered steps of a procedure, as they would run')
+    .argument('<procedure>', PROCEDURE)
+    .addOption(SET)
     .addOption(ON)
-    .action((name: string, { project, set, on }: Options & { readonly on?: string }) => {
-      const loaded = loadProject(project)
-      const procedure = findProcedure(name, {
-        runbook: resolveRunbook(loaded),
-        seal: loaded.server.seal,
-        values: set,
-        operator: getTarget(on).operator,
-      })
-      const { title, origin, path, isFreeForm, before, steps, secrets } = procedure
-      print(`${chalk.bold(title)}  ${origin === 'user' ? shortenPath(path) : 'built-in'}`)
-      if (!isFreeForm) {
-        const commands = maskSecrets(before.join('\n'), secrets).replaceAll(/^/gm, '   ')
-        print(`\n${chalk.cyan('Before you start')}\n${commands}`)
-      }
-      for (const step of steps) print(`\n${describeStep(step, procedure).join('\n')}`)
-    })
-
-const runCommand = (): Command =>
-  addProcedureArguments(
-    subcommand('run', 'run a procedure in the sandbox of "up", from its first step'),
-  )
+    .action(show)
+  add('run', 'run a procedure in the sandbox of "up", from its first step')
+    .argument('<procedure>', PROCEDURE)
+    .addOption(SET)
     .option('--step', 'wait for Enter before each step')
     .option('--last-step <n>', 'stop after this step', parseStepNumber)
-    .action(runProcedure)
-
-async function runProcedure(
-  name: string,
-  options: Options & { readonly step?: true; readonly lastStep?: number },
-): Promise<void> {
-  const sandbox = await openSandbox({ runbook: resolveRunbook(loadProject(options.project)) })
-  const terminal = createInterface({ input: process.stdin, output: process.stdout })
-  try {
-    await sandbox.runProcedure(name, {
-      values: options.set,
-      lastStep: options.lastStep,
-      onStep: async (step, procedure) => {
-        print(describeStep(step, procedure).join('\n'))
-        const isManual = step.blocks.length === 0 && process.stdin.isTTY
-        if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
-      },
-    })
-    print('done')
-  } finally {
-    terminal.close()
-  }
+    .action(run)
+  return runbook
 }
 
-const subcommand = (name: string, description: string): Command =>
-  new Command(name).description(description).addOption(PROJECT)
+const PROCEDURE = 'a name from "runbook list", or a Markdown file: FILE or FILE#HEADING'
+const SET = buildPairsOption('--set <name=value>', 'a variable of the procedure', 'node=vault-2')
 
-const addProcedureArguments = (command: Command): Command =>
-  command
-    .argument('<procedure>', 'a name from "runbook list", or a Markdown file: FILE or FILE#HEADING')
-    .addOption(
-      buildPairsOption('--set <name=value>', 'a variable of the procedure', 'node=vault-2'),
-    )
+function list({ project }: Options): void {
+  const all = listProcedures(resolveRunbook(loadProject(project)))
+  const builtIn = chalk.dim('built-in')
+  const rows = all.map(({ name, title, file }) => [chalk.bold(name), title, file ?? builtIn])
+  print(...align(rows, Infinity))
+}
+
+function show(name: string, { project, set, on }: Options & { readonly on?: string }): void {
+  const loaded = loadProject(project)
+  const procedure = findProcedure(name, {
+    runbook: resolveRunbook(loaded),
+    seal: loaded.server.seal,
+    values: set,
+    operator: getTarget(on).operator,
+  })
+  const { title, origin, path, isFreeForm, before, steps, secrets } = procedure
+  print(`${chalk.bold(title)}  ${origin === 'user' ? shortenPath(path) : 'built-in'}`)
+  if (!isFreeForm) {
+    const commands = maskSecrets(before.join('\n'), secrets).replaceAll(/^/gm, '   ')
+    print('', chalk.cyan('Before you start'), commands)
+  }
+  for (const step of steps) print('', ...describeStep(step, procedure))
+}
+
+async function run(name: string, options: Options & { step?: true; lastStep?: number }) {
+  const sandbox = await openSandbox({ runbook: resolveRunbook(loadProject(options.project)) })
+  using terminal = createInterface({ input: process.stdin, output: process.stdout })
+  await sandbox.runProcedure(name, {
+    values: options.set,
+    lastStep: options.lastStep,
+    onStep: async (step, procedure) => {
+      print(describeStep(step, procedure).join('\n'))
+      const isManual = step.blocks.length === 0 && process.stdin.isTTY
+      if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
+    },
+  })
+  print('done')
+}
 
 function parseStepNumber(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Give the number of a step.')

@@ -49,7 +49,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['inject region-lost', 0, /^undo it/m],
   ['heal', 0, /^healed: "region-lost /m],
   ['inject job-fails', 64, /^"job-fails" needs .*up --monitoring$/m],
-  ['inject step-down', 0, /^.\/drill heal cannot undo it; see what happens/m],
+  ['inject step-down', 0, /^.\/drill heal cannot undo this fault; see what happens/m],
   ['inject host-destroyed standby', 0, /^only a procedure repairs this fault/m],
   ['status', 0, /^vault-\d +not running .*^active fault: "host-destroyed vault-\d" /ms],
   ['heal', 0, /^still active: "host-destroyed vault-\d"; only a procedure/m],

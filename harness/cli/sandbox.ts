@@ -12,7 +12,6 @@ import { print } from './print.ts'
 import { describeEvent } from './print-run.ts'
 
 /** The private folder that holds the sandbox's state and secrets from `up` until `down`. */
-
 export const FOLDER = dirname(SANDBOX)
 
 /** Saves a cluster as the sandbox for later commands. Returns false if a sandbox exists. */

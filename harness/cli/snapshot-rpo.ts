@@ -6,19 +6,9 @@ import { parseMs } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
 import { renderMetrics } from '../report/metrics.ts'
-import { readEvents, readRun } from '../report/read-run.ts'
-import { writeReport } from '../report/report.ts'
-import type { ScenarioRun } from '../report/run-kind.ts'
-import { chooseExitCode } from '../verdict/record/run-file.ts'
-import { KINDS } from './kinds.ts'
-import {
-  ENDPOINT,
-  IDENTITY_FD,
-  type LocationFlags,
-  locationOf,
-  locationOptionsOf,
-  PASSPHRASE_FD,
-} from './location-options.ts'
+import { readEvents } from '../report/read-run.ts'
+import { reportSingleRun } from './kinds.ts'
+import { getLocation, type LocationFlags, readAccess } from './location-options.ts'
 import { print, printJson } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { PROJECT } from './run-options.ts'
@@ -29,7 +19,6 @@ type Options = LocationFlags & {
   readonly metrics?: string
   readonly project?: string
   readonly out: string
-  readonly json?: true
 }
 
 export const snapshotRpoCommand = (): Command =>
@@ -37,9 +26,6 @@ export const snapshotRpoCommand = (): Command =>
     .description('measure the RPO from the files of a backup location; needs no keys and no Docker')
     .argument('[location]', 'a folder or a bucket (default: backups.location of the project)')
     .option('--period <duration>', 'how far back to look for gaps (default: 7d)', parseMs)
-    .addOption(ENDPOINT)
-    .addOption(PASSPHRASE_FD)
-    .addOption(IDENTITY_FD)
     .option('--metrics <file>', 'also write Prometheus metrics')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
@@ -49,25 +35,13 @@ export const snapshotRpoCommand = (): Command =>
 async function measure(named: string | undefined, options: Options): Promise<void> {
   const { period: periodMs, metrics, out, json } = options
   const project = loadProject(options.project)
-  const location = named ?? locationOf(project)
-  const access = locationOptionsOf(location, options, project)
+  const location = named ?? getLocation(project)
+  const access = readAccess(location, options, project)
   const signal = createStopSignal()
-  const run = await readRun(
-    await measureRpo({
-      location,
-      access,
-      project,
-      periodMs,
-      out,
-      options: process.argv.slice(2),
-      signal,
-    }),
-    KINDS,
-  )
-  const report = await writeReport(run)
+  const request = { location, access, project, periodMs, out, options: process.argv.slice(2) }
+  const folder = await measureRpo({ ...request, signal })
+  const { run, scenario, verdict, report } = await reportSingleRun(folder, signal)
   if (metrics !== undefined) replaceFile(metrics, renderMetrics(run))
-  const [scenario] = run.scenarios as [ScenarioRun]
-  const { verdict } = scenario
   if (json) {
     const { result, because, reasons, objectives, caveats } = verdict
     const { downloads } = findRecoveryPoints(await readEvents(scenario), 'primary')?.listing ?? {}
@@ -76,5 +50,4 @@ async function measure(named: string | undefined, options: Options): Promise<voi
     const sections = await readSections(scenario)
     print(...describeVerdict(location, verdict, { sections }), '', `report ${report}`)
   }
-  process.exitCode = signal.aborted ? signal.reason.exitCode : chooseExitCode([verdict], 1)
 }

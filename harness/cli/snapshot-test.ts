@@ -1,4 +1,4 @@
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
 import { resolveExpectations } from '../backup/expectations.ts'
 import { type CheckProcedure, testSnapshot } from '../backup/snapshot-test.ts'
@@ -13,29 +13,17 @@ import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
-import { readRun } from '../report/read-run.ts'
-import { writeReport } from '../report/report.ts'
-import type { ScenarioRun } from '../report/run-kind.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { resolveRunbook, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
-import { chooseExitCode } from '../verdict/record/run-file.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
-import { KINDS } from './kinds.ts'
-import {
-  ENDPOINT,
-  IDENTITY_FD,
-  type LocationFlags,
-  locationOf,
-  locationOptionsOf,
-  PASSPHRASE_FD,
-  PLACE,
-} from './location-options.ts'
+import { reportSingleRun } from './kinds.ts'
+import { getLocation, type LocationFlags, PLACE, readAccess } from './location-options.ts'
 import { print, printJson } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { PROJECT, parseReleaseOption } from './run-options.ts'
+import { buildProductOption, PROJECT, parseVersion } from './run-options.ts'
 import { createStopSignal } from './stop-signal.ts'
 
 type Options = LocationFlags & {
@@ -52,24 +40,18 @@ type Options = LocationFlags & {
   readonly accept?: string
   readonly offline?: boolean
   readonly out: string
-  readonly json?: true
 }
 
 export const snapshotTestCommand = (): Command =>
   new Command('test')
     .description('restore the latest snapshot in an isolated server, and read its secrets')
     .argument('[location]', `${PLACE} (default: backups.location of the project)`)
-    .addOption(
-      new Option('--product <product>', 'default: the one that wrote the snapshot').choices([
-        'openbao',
-        'vault',
-      ]),
-    )
+    .addOption(buildProductOption('default: the product that wrote the snapshot'))
     .option('--image <reference>', 'the container image of your servers')
     .option(
       '--upgrade-to <release>',
       'then start this version or image on the same data',
-      (text) => (/[:/]/.test(text) ? text : parseReleaseOption(text)),
+      (text) => (/[:/]/.test(text) ? text : parseVersion(text)),
     )
     .option(
       '--vault-config <file>',
@@ -80,11 +62,7 @@ export const snapshotTestCommand = (): Command =>
       'file descriptor with unseal or recovery keys: one per line, or the output of "operator init"',
       Number,
     )
-    .option(
-      '--token-fd <n>',
-      'file descriptor with a token that is older than the snapshot',
-      Number,
-    )
+    .option('--token-fd <n>', 'file descriptor with a token older than the snapshot', Number)
     .option(
       '--procedure <file>',
       `your checks of the restored data (default: ${SNAPSHOT_CHECKS} of the project's runbook)`,
@@ -96,9 +74,6 @@ export const snapshotTestCommand = (): Command =>
     )
     .option('--random', 'test a random older backup instead of the newest')
     .option('--accept <run>', 'accept the change of data that failed this earlier test')
-    .addOption(ENDPOINT)
-    .addOption(PASSPHRASE_FD)
-    .addOption(IDENTITY_FD)
     .option('--offline', 'pull nothing from a container registry')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
@@ -109,14 +84,13 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const { product, image, upgradeTo, sharesFd, tokenFd, offline = false, out } = options
   const { vaultConfig, json } = options
   const project = loadProject(options.project)
-  const place = named ?? locationOf(project)
+  const place = named ?? getLocation(project)
   const config = vaultConfig ?? project.server.config
-  const limits = readListenerLimits(
-    config === undefined ? undefined : readFile(config, readUserConfig),
-  )
-  const access = locationOptionsOf(place, options, project)
+  const userConfig = config === undefined ? undefined : readFile(config, readUserConfig)
+  const limits = readListenerLimits(userConfig)
+  const access = readAccess(place, options, project)
   const signal = createStopSignal()
-  const procedure = findCheckProcedure(options.procedure, project)
+  const procedure = findUserChecks(options.procedure, project)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
     const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
@@ -148,23 +122,17 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       signal,
       onEvent: json ? () => {} : printEvent,
     })
-    const run = await readRun(folder, KINDS)
-    const report = await writeReport(run)
+    const { scenario, report } = await reportSingleRun(folder, signal)
     if (json) {
       const { result, because, objectives: checks, caveats } = verdict
       const { name: file, snapshot } = backup
       printJson({ file, ...snapshot, result, because, checks, caveats, report })
     } else {
-      const explained = { ...(run.scenarios[0] as ScenarioRun), verdict: explain() }
+      const explained = { ...scenario, verdict: explain() }
       const sections = await readSections(explained)
-      print(
-        ...describeVerdict(formatSnapshotTitle(backup.name, verdict), explained.verdict, {
-          sections,
-        }),
-      )
-      print('', `report ${report}`)
+      const title = formatSnapshotTitle(backup.name, verdict)
+      print(...describeVerdict(title, explained.verdict, { sections }), '', `report ${report}`)
     }
-    process.exitCode = signal.aborted ? signal.reason.exitCode : chooseExitCode([verdict], 1)
   })
 }
 
@@ -198,10 +166,7 @@ function formatSnapshotTitle(name: string, { objectives }: Verdict): string {
  * Returns the user's checks: the named file, or else the project's procedure for them, if it has one.
  * @throws {WrongInput} when the procedure is missing or invalid
  */
-function findCheckProcedure(
-  file: string | undefined,
-  project: Project,
-): CheckProcedure | undefined {
+function findUserChecks(file: string | undefined, project: Project): CheckProcedure | undefined {
   const runbook = resolveRunbook(project)
   if (file === undefined && runbook.procedures[SNAPSHOT_CHECKS] === undefined) return undefined
   const name = file ?? SNAPSHOT_CHECKS

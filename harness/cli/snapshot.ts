@@ -14,14 +14,7 @@ import { formatBytes } from '../lib/bytes.ts'
 import { count } from '../lib/count.ts'
 import { hideFromChildren } from '../lib/descriptors.ts'
 import { formatMs } from '../lib/time.ts'
-import {
-  ENDPOINT,
-  IDENTITY_FD,
-  type LocationFlags,
-  locationOptionsOf,
-  PASSPHRASE_FD,
-  PLACE,
-} from './location-options.ts'
+import { addLocationOptions, type LocationFlags, PLACE, readAccess } from './location-options.ts'
 import { print, printJson } from './print.ts'
 import { snapshotRpoCommand } from './snapshot-rpo.ts'
 import { snapshotTestCommand } from './snapshot-test.ts'
@@ -35,28 +28,23 @@ export const snapshotCommand = (): Command =>
       const options = Object.entries(command.opts())
       hideFromChildren(options.filter(([name]) => name.endsWith('Fd')).map(([, fd]) => fd))
     })
-    .addCommand(snapshotTestCommand())
-    .addCommand(snapshotRpoCommand())
-    .addCommand(
-      new Command('inspect')
-        .description('check that snapshots are valid, and show their contents; needs no keys')
-        .argument('<location>', PLACE)
-        .addOption(ENDPOINT)
-        .addOption(PASSPHRASE_FD)
-        .addOption(IDENTITY_FD)
-        .option('--json', 'print JSON: a list, or one object for a single file')
-        .action(inspect),
-    )
+    .addCommand(addLocationOptions(snapshotTestCommand()))
+    .addCommand(addLocationOptions(snapshotRpoCommand()))
+    .addCommand(addLocationOptions(inspectCommand()))
 
-async function inspect(
-  place: string,
-  { json, ...flags }: LocationFlags & { readonly json?: true },
-): Promise<void> {
+const inspectCommand = (): Command =>
+  new Command('inspect')
+    .description('check that snapshots are valid, and show their contents; needs no keys')
+    .argument('<location>', PLACE)
+    .option('--json', 'print JSON: a list, or one object for a single file')
+    .action(inspect)
+
+async function inspect(place: string, { json, ...flags }: LocationFlags) {
   const all: Seen[] = []
-  const listed = await listLocation(place, locationOptionsOf(place, flags))
+  const listed = await listLocation(place, readAccess(place, flags))
   const sources = listed.toSorted((a, b) => a.name.localeCompare(b.name))
   // A folder may have hundreds of snapshots.
-  const describe = sources.length > 1 ? summary : details
+  const describe = sources.length > 1 ? summarize : describeInFull
   await inNewFolder(async (folder) => {
     for (const source of sources) {
       for await (const item of unpackSource(source, folder)) {
@@ -93,22 +81,22 @@ function isBad(seen: Seen, all: readonly Seen[]): boolean {
     : seen.snapshot.problem !== undefined
 }
 
-function summary({ problem, warning, savedAt, seal }: Snapshot): string {
+function summarize({ problem, warning, savedAt, seal }: Snapshot): string {
   if (problem !== undefined) return chalk.red(problem)
   const facts = `saved ${formatMs(Date.now() - Date.parse(savedAt ?? ''))} ago, needs ${seal ? describeKeys(seal) : 'unknown keys'}`
   return `${chalk.green('valid')}, ${facts}${warning ? `. ${chalk.yellow(`But it has ${warning}`)}` : ''}`
 }
 
-function details(snapshot: Snapshot): string {
+function describeInFull(snapshot: Snapshot): string {
   const { product, version, peers, mounts, policies, amounts } = snapshot
   const { bytes, secrets, leases, entities } = amounts
-  if (product === undefined) return summary(snapshot)
+  if (product === undefined) return summarize(snapshot)
   const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
   const contents = mounts.map(({ id, entries, secrets }) => {
     const kv = secrets ? `, ${count(secrets, 'KV v2 secret')}` : ''
     return `\n            ${id}: ${count(entries, 'entry', 'entries')}${kv}`
   })
-  return `${summary(snapshot)}
+  return `${summarize(snapshot)}
   server    ${products[product].title} ${version}
   peers     ${names.join(', ')}
   policies  ${policies.join(', ')}

@@ -10,7 +10,7 @@ import { SANDBOX } from '../sandbox/engine/sweep.ts'
 import { COMPOSE_USAGE, writeCompose } from '../sandbox/targets.ts'
 import type { ClusterOptions } from '../verdict/record/plan.ts'
 import { print, printResultAsJson } from './print.ts'
-import { ON, PROJECT, VERSION } from './run-options.ts'
+import { buildProductOption, ON, PROJECT, VERSION } from './run-options.ts'
 import { FOLDER, findSandbox, keepCluster } from './sandbox.ts'
 import { createStopSignal } from './stop-signal.ts'
 
@@ -19,15 +19,10 @@ type UpOptions = StartOptions & { readonly json?: true; readonly compose?: true 
 export const upCommand = (): Command =>
   new Command('up')
     .description('start a sandbox cluster, which stays until "down"')
-    .addOption(
-      new Option('--product <product>', 'default: server.product').choices(['openbao', 'vault']),
-    )
+    .addOption(buildProductOption('default: server.product'))
     .addOption(VERSION)
     .option('--offline', 'pull nothing from a container registry')
-    .option(
-      '--monitoring',
-      'with Prometheus and Alertmanager; built-in alerts fire ten times sooner',
-    )
+    .option('--monitoring', 'add Prometheus and Alertmanager; built-in alerts fire 10 times sooner')
     .option('--compose [folder]', 'start nothing, and write the stack for Docker Compose')
     .addOption(ON)
     .addOption(PROJECT)
@@ -42,9 +37,8 @@ async function up({ compose, ...given }: UpOptions) {
   if (compose !== undefined) {
     const { engine, parts, cluster } = await prepareSandbox(options, print, checkCompose)
     const folder = compose === true ? composeFolder : compose
-    print(
-      `cd ${await writeCompose(engine, folder, parts, resolveSiteNames(cluster))}\n${COMPOSE_USAGE}`,
-    )
+    const path = await writeCompose(engine, folder, parts, resolveSiteNames(cluster))
+    print(`cd ${path}`, COMPOSE_USAGE)
     return undefined
   }
   const present = await findSandbox()

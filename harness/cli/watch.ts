@@ -1,7 +1,7 @@
 import { clearLine, createInterface, cursorTo } from 'node:readline'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
-import { formatMs, hours, parseMs, seconds } from '../lib/time.ts'
+import { formatMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { WATCH } from '../live/kinds.ts'
 import type { WatchPlan } from '../live/record/plan.ts'
@@ -10,17 +10,13 @@ import { KEYS } from '../live/watch/probes.ts'
 import { watch } from '../live/watch/watch.ts'
 import type { WatchStatus } from '../live/watch/watcher.ts'
 import { loadProject } from '../project/project.ts'
-import { readRun } from '../report/read-run.ts'
-import { writeReport } from '../report/report.ts'
-import type { ScenarioRun } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Event } from '../verdict/record/record.ts'
-import { chooseExitCode } from '../verdict/record/run-file.ts'
-import { KINDS } from './kinds.ts'
+import { reportSingleRun } from './kinds.ts'
 import { print } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { buildCountParser, PROJECT } from './run-options.ts'
+import { buildDurationOption, PROJECT, parseCount } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
 import { createStopSignal } from './stop-signal.ts'
 
@@ -39,15 +35,11 @@ export const watchCommand = (): Command =>
     .addOption(
       new Option(
         '--expect <event>',
-        'failover: judge by that limit, and not the RTO; restore: writes may be lost, within the RPO',
+        'failover: apply the failover limit instead of the RTO; restore: writes may be lost, within the RPO',
       ).choices(['failover', 'restore']),
     )
-    .addOption(
-      new Option('--for <duration>', 'end after this time')
-        .argParser(parseMs)
-        .default(hours(8), '8h'),
-    )
-    .option('--rate <n>', 'probes a second; each is a read and a write', buildCountParser(500), 2)
+    .addOption(buildDurationOption('--for', 'end after this time', '8h'))
+    .option('--rate <n>', 'probes a second; each is a read and a write', parseCount(500), 2)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
     .action(run)
@@ -78,17 +70,13 @@ async function run(name: string, options: Options): Promise<void> {
   )
   const screen = new WatchScreen()
   const timer = setTimeout(screen.end, options.for)
+  const afterwards = 'the secrets of the watch then stay, and "./drill report" judges the record'
   const path = await watch({
     ...request,
     name,
     watched,
     options: process.argv.slice(2),
-    end: AbortSignal.any([
-      createStopSignal(
-        'the secrets of the watch then stay, and "./drill report" judges the record',
-      ),
-      screen.ended,
-    ]),
+    end: AbortSignal.any([createStopSignal(afterwards), screen.ended]),
     onStart: screen.readNotes,
     onStatus: screen.show,
     onEvent: screen.event,
@@ -96,10 +84,8 @@ async function run(name: string, options: Options): Promise<void> {
     clearTimeout(timer)
     screen.end()
   })
-  const result = await readRun(path, KINDS)
-  const [{ verdict }] = result.scenarios as [ScenarioRun]
-  print(...describeVerdict(name, verdict), '', `report ${await writeReport(result)}`)
-  process.exitCode = chooseExitCode([verdict], 1)
+  const { verdict, report } = await reportSingleRun(path)
+  print(...describeVerdict(name, verdict), '', `report ${report}`)
 }
 
 /** Prints each change. In a terminal, the prompt for notes shows the nodes and the running outage. */

@@ -12,9 +12,9 @@ import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { type CorrectiveAction, listOpenActions } from './corrective-actions.ts'
-import type { Reviewed } from './page.ts'
+import type { Reviewed } from './review.ts'
 import { readReview } from './review.ts'
-import { isEvidenceFor, STANDARDS } from './standards.ts'
+import { STANDARDS, supportsStandard } from './standards.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'corrections-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -190,7 +190,7 @@ describe('a drill', () => {
   const supportedBy = async (record: RunRecord, header?: Partial<RunHeader>) => {
     const { run, review } = await drillOf(record, header)
     const drill = { run, review: { ...review, ...said } }
-    return STANDARDS.filter((each) => isEvidenceFor(each, drill)).map(({ name }) => name)
+    return STANDARDS.filter((each) => supportsStandard(each, drill)).map(({ name }) => name)
   }
   const game = (change: object = {}, holds = true) =>
     checkRecord('gameday:level-1', {

@@ -4,7 +4,7 @@ import { resolveScenarioObjectives } from '../drill/plan/plan-applications.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { buildSystem, type System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
-import { findSimilarNames } from '../lib/nearest.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed, TIMED } from '../project/objectives.ts'
@@ -101,7 +101,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
 function buildInformationalRows({ objectives, file = '' }: Project): readonly CoverageRow[] {
   const { rto, rpo, failover, alert, latency } = objectives
   const all = { RTO: rto, RPO: rpo, Failover: failover, 'Time to alert': alert, SLO: latency }
-  const notTested = 'it is informational in the project file, so no run enforces it'
+  const notTested = 'the objective is informational in the project file, so no run enforces it'
   return Object.entries(all).flatMap(([title, stated]) => {
     if (!(stated && 'informational' in stated && stated.informational)) return []
     const target = 'limit' in stated ? formatMs(stated.limit) : undefined
@@ -126,12 +126,8 @@ function buildObjectiveRows(
   const described = stated.map(({ objective, test }) => {
     const { label, target } = describeObjective(objective)
     // Each alert has its own label, and so has a planned failover.
-    const title =
-      objective.kind === 'alert'
-        ? 'Time to alert'
-        : objective.id === 'failover'
-          ? 'Failover'
-          : label
+    const usual = objective.id === 'failover' ? 'Failover' : label
+    const title = objective.kind === 'alert' ? 'Time to alert' : usual
     const rank = ORDER.includes(objective.id) ? ORDER.indexOf(objective.id) : ORDER.length
     return { about: { title, target, source: objective.source ?? '' }, rank, objective, test }
   })
@@ -157,11 +153,8 @@ function buildRequirementRow(requirement: Requirement, all: readonly Test[]): Co
   const tests = requirement.scenarios.map((name) => {
     const test = all.find(({ scenario }) => scenario === name)
     if (test === undefined) {
-      const [near] = findSimilarNames(
-        name,
-        all.map(({ scenario }) => scenario),
-      )
-      const advice = near ? `did you mean "${near}"?` : '"./drill list" shows all'
+      const names = all.map(({ scenario }) => scenario)
+      const advice = suggestName(name, names, '"./drill list" shows all')
       throw new WrongInput(`${place}: there is no scenario "${name}"; ${advice}`)
     }
     if (limit === undefined || notTested !== undefined) return { ...test, objectives: [] }
@@ -214,7 +207,7 @@ export function findLastResults(
     drill.run.scenarios
       .flatMap((run): readonly Evidence[] => {
         const { name: scenario, result } = run.entry
-        const test = tests.find((each) => isRunOf(run, each))
+        const test = tests.find((each) => matchesTest(run, each))
         if (test === undefined || test.notApplicable !== undefined) return []
         const about = { scenario, product: run.plan.product, drill }
         if (isInvalid(drill)) return [{ ...about, result: 'invalid' }]
@@ -232,11 +225,11 @@ export function findLastResults(
 /** Returns whether a scenario ran with a looser limit or less data than the project demands. */
 export const wasLooser = (run: ScenarioRun, { objectives, project }: Coverage): boolean =>
   objectives
-    .flatMap(({ tests }) => tests.filter((test) => isRunOf(run, test)))
+    .flatMap(({ tests }) => tests.filter((test) => matchesTest(run, test)))
     .some((test) => !isAsStrict(run, test, project))
 
 /** Compares the origin too, because a user's scenario may have the name of a built-in one. */
-const isRunOf = (run: ScenarioRun, test: Test): boolean =>
+const matchesTest = (run: ScenarioRun, test: Test): boolean =>
   run.entry.name === test.scenario && isBuiltIn(run) === test.isBuiltIn
 
 /** Returns whether a run had enough data and strict enough limits. Live clusters have real data. */

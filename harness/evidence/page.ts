@@ -9,10 +9,7 @@ import { countSubstitutions, describeSubstitution, findCaveats } from '../verdic
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
-import type { Review } from './review.ts'
-
-/** A run with its review. */
-export type Reviewed = { readonly run: Run; readonly review: Review }
+import type { Review, Reviewed } from './review.ts'
 
 /** The head of an audit page. Such a page runs no script. */
 export const AUDIT_HEAD = html`<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
@@ -60,16 +57,18 @@ export function renderAnswers(answers: readonly Answer[]) {
 }
 
 /** Answers the usual questions of an auditor from the records. */
-export function listAuditAnswers(
-  drills: readonly Reviewed[],
-  open: readonly unknown[],
-): readonly Answer[] {
+export function listAuditAnswers(drills: readonly Reviewed[], open: number): readonly Answer[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
   const skipped = collectManualSteps(scenarios).filter(({ by }) => by === undefined).length
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
   const substitutions = findCaveats(collectCaveats(scenarios), 'substitution')
+  const differences: Answer = [
+    'What ran differently than our runbook says?',
+    `The procedures ran with ${countSubstitutions(substitutions)}:`,
+    ...substitutions.map(describeSubstitution),
+  ]
   return [
     ['How long did recovery take (RTO)?', describeWorstOutage(scenarios)],
     ['How much data was lost (RPO)?', describeWorstLoss(scenarios)],
@@ -79,25 +78,17 @@ export function listAuditAnswers(
       [...new Set(procedures)].join(', ') ||
         'None. vault-drill ran only built-in procedures, if any, and does not see what people run.',
     ],
-    ...(substitutions.length > 0
-      ? [
-          [
-            'What ran differently than our runbook says?',
-            `The procedures ran with ${countSubstitutions(substitutions)}:`,
-            ...substitutions.map(describeSubstitution),
-          ] as const,
-        ]
-      : []),
+    ...(substitutions.length > 0 ? [differences] : []),
     [
       'What is still open?',
-      `${open.length === 0 ? 'No corrective action' : count(open.length, 'corrective action')}.${skipped > 0 ? ` ${count(skipped, 'manual step')} skipped.` : ''}`,
+      `${open === 0 ? 'No corrective action' : count(open, 'corrective action')}.${skipped > 0 ? ` ${count(skipped, 'manual step')} skipped.` : ''}`,
     ],
     [
       'Which system is in scope?',
       `${summarizeReviews(drills, ({ system }) => system) || 'Not stated'}. ${describeSubjects(scenarios)}`,
     ],
     [
-      'Could it be forged?',
+      'Could a drill be forged?',
       'Any change to a signed drill is detected: "./drill evidence verify" derives each result again from the raw files. But the holder of an allowed key could sign an invented drill. That is harder when CI runs it.',
     ],
   ]
@@ -122,10 +113,11 @@ function describeWorstLoss(scenarios: readonly ScenarioRun[]): string {
   const numbers = scenarios.map(({ verdict }) => verdict.numbers)
   const written = numbers.reduce((sum, { writesAcknowledged }) => sum + writesAcknowledged, 0)
   if (written === 0) return 'No drill has measured it.'
-  const badIn = ({ verdict: { numbers } }: ScenarioRun) => numbers.writesLost + numbers.writesUnread
+  const countBad = ({ verdict: { numbers } }: ScenarioRun) =>
+    numbers.writesLost + numbers.writesUnread
   const bad = scenarios
-    .filter((scenario) => badIn(scenario) > 0)
-    .toSorted((a, b) => badIn(b) - badIn(a))
+    .filter((scenario) => countBad(scenario) > 0)
+    .toSorted((a, b) => countBad(b) - countBad(a))
   if (bad.length === 0) return `None: 0 of ${written} writes.`
   return [...Map.groupBy(bad, ({ lostWrites }) => lostWrites?.result).values()]
     .flatMap(([worst]) => worst ?? [])

@@ -11,8 +11,8 @@ import { KINDS } from '../cli/kinds.ts'
 import { readRun } from '../report/read-run.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import { assessStanding, readDrills } from './drills.ts'
-import { listAuditAnswers, type Reviewed } from './page.ts'
-import { readReview } from './review.ts'
+import { listAuditAnswers } from './page.ts'
+import { type Reviewed, readReview } from './review.ts'
 import type { VerifiedRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'quarter-'))
@@ -139,7 +139,7 @@ describe('an auditor reads', () => {
       `3.26–3.61 s, in leader-crash. ${data}`,
     ],
   ])('%s', async (_, records, question, answer) => {
-    expect(listAuditAnswers([await drillOf(...records)], [])).toContainEqual([question, answer])
+    expect(listAuditAnswers([await drillOf(...records)], 0)).toContainEqual([question, answer])
   })
 })
 

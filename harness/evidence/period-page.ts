@@ -2,6 +2,7 @@ import { relative } from 'node:path'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { toSentence } from '../lib/sentence.ts'
+import { formatDate } from '../lib/time.ts'
 import { buildOverview, collectManualSteps, nameReleases } from '../report/overview.ts'
 import { collectCaveats, isMeasurement, type Run } from '../report/read-run.ts'
 import {
@@ -33,7 +34,7 @@ import {
   renderLimitations,
   summarizeReviews,
 } from './page.ts'
-import { ABOUT_STANDARDS, isEvidenceFor, listConclusive, STANDARDS } from './standards.ts'
+import { ABOUT_STANDARDS, listConclusive, STANDARDS, supportsStandard } from './standards.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
 
 export type Period = {
@@ -73,7 +74,7 @@ export function renderPeriodPage(
   // Only drills that count are listed. With a list of signers, each of their signatures was checked.
   const name = (person: string) => person && describePerson(person, signers !== undefined)
   const answers = [
-    ...listAuditAnswers([...drills, ...measurements], open),
+    ...listAuditAnswers([...drills, ...measurements], open.length),
     [
       'Who approved?',
       summarizeReviews(drills, ({ approver }) => name(approver)) || 'No approver is named.',
@@ -199,11 +200,7 @@ const renderCoverageTable = (name: string, rows: Audit['objectives']) =>
     }),
   )
 
-const renderDrillTable = (
-  drills: readonly VerifiedRun[],
-  link: Link,
-  name: (person: string) => string,
-) =>
+const renderDrillTable = (drills: Audit['drills'], link: Link, name: (person: string) => string) =>
   renderTable(
     ['Date', 'Drill', 'Conditions', 'Result', 'Manual steps', 'Operator', 'Approver', 'SHA-256'],
     drills.map((drill) => {
@@ -261,7 +258,7 @@ const renderStandardsTable = (passed: readonly VerifiedRun[], link: Link) =>
   renderTable(
     ['Standard', 'Requirement', 'Newest passed drill that is evidence'],
     STANDARDS.map((standard) => {
-      const newest = passed.findLast((drill) => isEvidenceFor(standard, drill))
+      const newest = passed.findLast((drill) => supportsStandard(standard, drill))
       const shown = newest && html`${link(newest)}, ${formatAuditDay(newest.run.file.started)}`
       return [standard.name, standard.requires, shown ?? html`<b>none</b>`]
     }),
@@ -283,10 +280,7 @@ const nameSubjects = ({ scenarios }: Pick<Run, 'scenarios'>): readonly string[] 
 ]
 
 /** Lists the months without a drill, such as `November 2026`. */
-function listEmptyMonths(
-  { since, until }: Period,
-  drills: readonly VerifiedRun[],
-): readonly string[] {
+function listEmptyMonths({ since, until }: Period, drills: readonly VerifiedRun[]): string[] {
   const today = new Date().toISOString()
   const last = (until < today ? until : today).slice(0, 7)
   const months: string[] = []
@@ -294,15 +288,9 @@ function listEmptyMonths(
     const month = day.toISOString().slice(0, 7)
     if (month > last) return months
     if (!drills.some(({ run }) => run.file.started.startsWith(month))) {
-      months.push(monthName.format(day))
+      months.push(formatDate(day, { month: 'long', year: 'numeric' }))
     }
   }
 }
 
-const monthName = new Intl.DateTimeFormat('en-GB', {
-  month: 'long',
-  year: 'numeric',
-  timeZone: 'UTC',
-})
-const formatAuditDay = (date: string): string => dayName.format(new Date(date))
-const dayName = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeZone: 'UTC' })
+const formatAuditDay = (date: string): string => formatDate(date, { dateStyle: 'medium' })

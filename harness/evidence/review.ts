@@ -7,22 +7,15 @@ import { readText } from '../verdict/record/files.ts'
 import { type CorrectiveAction, draftActions } from './corrective-actions.ts'
 
 /** The review of a run: its file `review.md`, filled in before the run is signed. */
-export type Review = {
-  /** `Ada Lovelace <ada@example.com>`; empty when the review has no name. */
-  readonly operator: string
-  readonly approver: string
-  readonly others: string
-  /** The risk or the incident behind the drill. */
-  readonly reason: string
-  /** The production system that the drill represents. */
-  readonly system: string
-  /** Who in management was told of the result. */
-  readonly reportedTo: string
+export type Review = Readonly<Record<keyof typeof LINES, string>> & {
   /** An action for each failure of the run, plus any that were added by hand. */
-  readonly actions: readonly CorrectiveAction[]
+  readonly actions: Actions
 }
+type Actions = readonly CorrectiveAction[]
 
-/** The label of each field in `review.md`. */
+export type Reviewed = { readonly run: Run; readonly review: Review }
+
+/** The label of each field in `review.md`. A field that is not filled in is an empty string. */
 const LINES = {
   operator: 'Operator',
   approver: 'Approver',
@@ -42,11 +35,7 @@ const MAX_BYTES = 1e6
  * @param earlier corrective actions that earlier drills have left open
  * @param operator replaces the operator in the review
  */
-export function writeReview(
-  run: Run,
-  earlier: readonly CorrectiveAction[],
-  operator?: string,
-): void {
+export function writeReview(run: Run, earlier: Actions, operator?: string): void {
   const path = join(run.folder, REVIEW)
   const text = existsSync(path) ? readText(path, MAX_BYTES) : draftReview(run, earlier)
   const line = (old: string) => (operator === undefined ? old : `- Operator: ${operator}`)
@@ -55,7 +44,7 @@ export function writeReview(
 
 const draftReview = (
   run: Run,
-  earlier: readonly CorrectiveAction[],
+  earlier: Actions,
 ): string => `# Review of ${escapeMarkdown(run.file.id)}
 
 Fill in the empty fields. Write names as \`Ada Lovelace <ada@example.com>\`. Do not change an ID.
@@ -70,7 +59,7 @@ ${Object.values(LINES)
 ${withFailures(run, earlier).map(formatActionRow).join('')}`
 
 /** Adds the failures of a run that have no row. */
-const withFailures = (run: Run, rows: readonly CorrectiveAction[]): readonly CorrectiveAction[] => [
+const withFailures = (run: Run, rows: Actions): Actions => [
   ...rows,
   ...draftActions(run).filter(({ id }) => !rows.some((row) => row.id === id)),
 ]

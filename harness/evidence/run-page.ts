@@ -9,12 +9,12 @@ import {
   AUDIT_HEAD,
   describeCode,
   listAuditAnswers,
-  type Reviewed,
   renderActions,
   renderAnswers,
   renderLimitations,
 } from './page.ts'
-import { ABOUT_STANDARDS, isEvidenceFor, STANDARDS } from './standards.ts'
+import type { Reviewed } from './review.ts'
+import { ABOUT_STANDARDS, STANDARDS, supportsStandard } from './standards.ts'
 
 /**
  * Renders `evidence.html`, the page about one run that an auditor reads first.
@@ -31,7 +31,7 @@ export async function renderRunPage(drill: Reviewed, writer: RunFile['code']): P
 ${result !== 'passed' && html`<p>${because}</p>`}
 ${renderHtml(await readSections(scenario))}`)
   }
-  const supported = STANDARDS.filter((standard) => isEvidenceFor(standard, drill))
+  const supported = STANDARDS.filter((standard) => supportsStandard(standard, drill))
   const others = STANDARDS.filter((standard) => !supported.includes(standard))
   const standards = supported.map(({ name, requires, shown, needs }) => {
     return [name, requires, shown, needs.map(({ where }) => html`<code>${where}</code> `)]
@@ -42,7 +42,7 @@ ${renderHtml(await readSections(scenario))}`)
 <p>These names are not verified here, because this page is written before anyone signs it.
 <code>./drill evidence verify</code> shows whose keys have signed.
 <a href="report.html">Report of the run</a> · <a href="review.md">Review</a></p>
-${renderAnswers(listAuditAnswers([drill], listOpenActions([drill])))}
+${renderAnswers(listAuditAnswers([drill], listOpenActions([drill]).length))}
 ${renderHtml(listRunSections(run))}
 ${scenarios}
 <h2>Corrective actions</h2>

@@ -1,7 +1,8 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Run } from '../report/read-run.ts'
+import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
 import { isSigned, type Role, requireEmail, signList } from '../verdict/record/signature.ts'
@@ -16,11 +17,7 @@ import { findWrongSigners, renderPages, type VerifiedRun, verifyRun } from './ve
  * @param operator replaces the operator in the review
  * @throws {WrongInput} when the operator has no address
  */
-export async function prepareReview(
-  run: Run,
-  kinds: readonly RunKind[],
-  operator?: string,
-): Promise<void> {
+export async function prepareReview(run: Run, kinds: readonly RunKind[], operator?: string) {
   if (operator !== undefined) requireEmail(operator)
   const signed = existsSync(join(run.folder, REVIEW))
     ? []
@@ -33,22 +30,15 @@ export async function prepareReview(
 
 /**
  * Writes the review of a run unless it exists, and then the pages.
- * @param operator replaces the operator in the review
+ * @param name replaces the operator in the review
  * @throws {WrongInput} when the run is already signed, or does not count
  */
-export async function prepareEvidence(
-  folder: string,
-  kinds: readonly RunKind[],
-  operator?: string,
-): Promise<void> {
-  await writePages((await openReview(folder, kinds, operator)).run)
+export async function prepareEvidence(folder: string, kinds: readonly RunKind[], name?: string) {
+  const { run } = await openReview(folder, kinds, name)
+  writePages(folder, await renderPages(run))
 }
 
-async function openReview(
-  folder: string,
-  kinds: readonly RunKind[],
-  operator: string | undefined,
-): Promise<VerifiedRun> {
+async function openReview(folder: string, kinds: readonly RunKind[], operator?: string) {
   if (isSigned(folder)) {
     throw new WrongInput(`${folder} is signed; remove its files SHA256SUMS* to sign it again`)
   }
@@ -62,15 +52,7 @@ async function openReview(
 
 function refuse(folder: string, reasons: readonly string[]): void {
   if (reasons.length === 0) return
-  throw new WrongInput(
-    `${folder} cannot be signed:\n${reasons.map((line) => `  ${line}`).join('\n')}`,
-  )
-}
-
-async function writePages(run: Run): Promise<void> {
-  for (const [name, page] of Object.entries(await renderPages(run))) {
-    writeFileSync(join(run.folder, name), page)
-  }
+  throw new WrongInput([`${folder} cannot be signed:`, ...reasons].join('\n  '))
 }
 
 type Signer = {
@@ -109,7 +91,7 @@ export async function signRun(
     )
   }
   refuse(folder, problems)
-  if (role === 'operator') await writePages(run)
+  if (role === 'operator') writePages(folder, await renderPages(run))
   return { hash: signList(folder, role, key), review, notCompared }
 }
 

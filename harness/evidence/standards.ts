@@ -4,7 +4,7 @@ import { parseTableRows } from '../lib/markdown-table.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isBuiltIn } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
-import type { Reviewed } from './page.ts'
+import type { Reviewed } from './review.ts'
 
 const FILE = readFileSync(join(import.meta.dirname, 'standards.md'), 'utf8')
 
@@ -27,8 +27,11 @@ type Fact = {
   readonly holds: (scenario: ScenarioRun, drill: Reviewed) => boolean
 }
 
-const isMet = ({ verdict }: ScenarioRun, wanted: string): boolean =>
-  verdict.objectives.some(({ id, result }) => id === wanted && result === 'met')
+const met = (wanted: string): Fact => ({
+  where: `verdict.objectives (${wanted})`,
+  holds: ({ verdict }) =>
+    verdict.objectives.some(({ id, result }) => id === wanted && result === 'met'),
+})
 
 const builtIn = (name: string): Fact => ({
   where: `plan.name (built-in ${name})`,
@@ -59,11 +62,8 @@ const FACTS: Readonly<Record<string, Fact>> = {
     where: 'plan.backup',
     holds: ({ kind, plan }) => kind.describeSubject?.(plan).sha256 !== undefined,
   },
-  isolated: { where: 'verdict.objectives (isolated)', holds: (each) => isMet(each, 'isolated') },
-  'secrets-read': {
-    where: 'verdict.objectives (secrets-read)',
-    holds: (each) => isMet(each, 'secrets-read'),
-  },
+  isolated: met('isolated'),
+  'secrets-read': met('secrets-read'),
   'user-procedure': {
     where: 'events.step.origin',
     holds: ({ verdict }) =>
@@ -115,5 +115,5 @@ export const listConclusive = ({ run }: Reviewed): readonly ScenarioRun[] =>
   )
 
 /** Returns whether a single scenario shows all facts. Facts from several scenarios do not add up. */
-export const isEvidenceFor = ({ needs }: Standard, drill: Reviewed): boolean =>
+export const supportsStandard = ({ needs }: Standard, drill: Reviewed): boolean =>
   listConclusive(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))

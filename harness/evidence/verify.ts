@@ -7,9 +7,6 @@ import { fingerprint, readCodeVersion } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { renderHtmlReport } from '../report/html.ts'
-import { renderJunitReport } from '../report/junit.ts'
-import { renderMarkdownReport } from '../report/markdown.ts'
 import {
   buildRun,
   listAdmittedProblems,
@@ -17,6 +14,7 @@ import {
   type RunProblem,
   readResultsBefore,
 } from '../report/read-run.ts'
+import { renderReports } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
@@ -81,9 +79,8 @@ type Demands = {
 export async function verifyRun(
   folder: string,
   kinds: readonly RunKind[],
-  demands: Demands = {},
+  { signers, suites = [] }: Demands = {},
 ): Promise<VerifiedRun> {
-  const { signers, suites = [] } = demands
   if (signers !== undefined && !existsSync(signers)) {
     throw new WrongInput(`there is no list of signers ${signers}`)
   }
@@ -140,10 +137,8 @@ type Judged = Omit<Attempt<RunKind>, 'outcome'> & {
 }
 
 /** Derives the verdict of an attempt again, and compares it with the one that is stored. */
-async function judgeAgain(
-  runFolder: string,
-  { kind, folder, plan, outcome: stored }: Attempt<RunKind>,
-): Promise<Judged> {
+async function judgeAgain(runFolder: string, attempt: Attempt<RunKind>): Promise<Judged> {
+  const { kind, folder, plan, outcome: stored } = attempt
   if (stored === undefined) return { kind, folder, plan }
   try {
     const path = join(runFolder, folder)
@@ -299,15 +294,10 @@ function identifyWriter(): Writer {
 }
 
 /** Renders all pages about a run, keyed by file name. */
-export const renderPages = async (
-  run: Run,
-  writer = identifyWriter(),
-): Promise<Readonly<Record<string, string>>> => ({
+export const renderPages = async (run: Run, writer = identifyWriter()) => ({
   [FIRST_PAGE]: await renderRunPage({ run, review: readReview(run) }, writer.code),
   [WRITER]: `${JSON.stringify(writer)}\n`,
-  'report.html': await renderHtmlReport(run),
-  'report.md': await renderMarkdownReport(run),
-  'junit.xml': await renderJunitReport(run),
+  ...(await renderReports(run)),
 })
 
 /** Renders all pages again, and compares them with the stored pages. */

@@ -5,15 +5,9 @@ export async function allOrNone<Results extends readonly unknown[]>(
 ): Promise<Results> {
   const failed = new AbortController()
   const stop = AbortSignal.any([failed.signal, ...(signal === undefined ? [] : [signal])])
-  const results = tasks.map(async (task) => {
-    try {
-      return await task(stop)
-    } catch (error) {
-      failed.abort(error)
-      throw error
-    }
-  })
-  await Promise.allSettled(results)
+  const results = await Promise.all(
+    tasks.map((task) => Promise.try(task, stop).catch((error) => failed.abort(error))),
+  )
   failed.signal.throwIfAborted()
-  return (await Promise.all(results)) as unknown as Results
+  return results as unknown as Results
 }

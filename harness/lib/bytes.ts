@@ -1,21 +1,17 @@
 import { WrongInput } from './wrong-input.ts'
 
 /** Formats a size with decimal units and three significant digits: `14 kB`, `1.25 GB`. */
-export const formatBytes = (bytes: number): string => formatWithPrefix(bytes, 'B')
+export const formatBytes = (bytes: number): string => formatScaled(bytes, 'B')
 
 /** Formats the rate of a transfer of `bytes` in `ms`: `34.4 Mbit/s`. */
 export const formatBandwidth = (bytes: number, ms: number): string =>
-  formatWithPrefix((bytes * 8000) / ms, 'bit/s')
+  formatScaled((bytes * 8000) / ms, 'bit/s')
 
-function formatWithPrefix(
-  value: number,
-  unit: string,
-  prefixes = ['', 'k', 'M', 'G', 'T'],
-): string {
+function formatScaled(value: number, unit: string, prefixes = ['', 'k', 'M', 'G', 'T']): string {
   const [prefix, ...larger] = prefixes
   const rounded = Number(value.toPrecision(3))
   if (rounded < 1000 || larger.length === 0) return `${rounded} ${prefix}${unit}`
-  return formatWithPrefix(value / 1000, unit, larger)
+  return formatScaled(value / 1000, unit, larger)
 }
 
 const FACTORS: Readonly<Record<string, number>> = {

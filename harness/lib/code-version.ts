@@ -57,9 +57,10 @@ export function fingerprint(userPath?: string): string {
 const IGNORED_FILES = /(^|\/)(\.|node_modules\/)|\.test\./
 
 /** Inputs of a run that are not paths: the built-in files, and the images that the user chose. */
-export const HARNESS_INPUT = 'vault-drill itself'
-export const RUNBOOK_INPUT = 'the runbook of vault-drill'
-export const IMAGES_INPUT = 'DRILL_IMAGE_*'
+const HARNESS_INPUT = 'vault-drill itself'
+const RUNBOOK_INPUT = 'the runbook of vault-drill'
+const IMAGES_INPUT = 'DRILL_IMAGE_*'
+export const BUILT_IN_INPUTS = [HARNESS_INPUT, RUNBOOK_INPUT, IMAGES_INPUT]
 
 /** Returns the current fingerprint of a run's input, or `undefined` if the file is missing. */
 export function hashInput(name: string): string | undefined {

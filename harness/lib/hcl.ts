@@ -36,8 +36,7 @@ const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0
 export function readHcl(text: string): readonly Setting[] {
   if (text.length > MAX_LENGTH) throw new HclSyntaxError(1, 'the file is larger than 1 MB')
   const tokens = new Tokens(text)
-  if (!tokens.is('{')) return readSettings(tokens, '', 0)
-  tokens.next()
+  if (!tokens.skip('{')) return readSettings(tokens, '', 0)
   const settings = readSettings(tokens, '}', 0)
   if (!tokens.is(''))
     throw new HclSyntaxError(tokens.line, 'unexpected text after the closing brace')
@@ -58,6 +57,13 @@ class Tokens {
 
   is(token: string | RegExp): boolean {
     return typeof token === 'string' ? this.#token === token : token.test(this.#token)
+  }
+
+  /** Advances if the current token is `token`, and returns whether it was. */
+  skip(token: string): boolean {
+    const isThere = this.is(token)
+    if (isThere) this.next()
+    return isThere
   }
 
   /** Advances, and returns the previous token. */
@@ -82,15 +88,14 @@ class Tokens {
 function readSettings(tokens: Tokens, end: '}' | '', depth: number): readonly Setting[] {
   const from = tokens.line
   const settings: Setting[] = []
-  while (!tokens.is(end)) {
+  while (!tokens.skip(end)) {
     if (tokens.is('')) throw new HclSyntaxError(from, 'the block that begins here is not closed')
     const { value, ...rest } = readSetting(tokens, depth)
     // The JSON form writes repeated blocks as a list.
     const isList = Array.isArray(value) && value.length > 0 && value.every(isBlock)
     for (const each of isList ? value : [value]) settings.push({ ...rest, value: each })
-    if (tokens.is(',')) tokens.next()
+    tokens.skip(',')
   }
-  tokens.next()
   return settings
 }
 
@@ -118,24 +123,17 @@ function readValue(tokens: Tokens, name: string, depth: number): Value {
   if (depth > MAX_DEPTH) {
     throw new HclSyntaxError(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
   }
-  if (tokens.is('{')) {
-    tokens.next()
-    return { settings: readSettings(tokens, '}', depth + 1) }
-  }
-  if (!tokens.is('[')) {
+  if (tokens.skip('{')) return { settings: readSettings(tokens, '}', depth + 1) }
+  if (!tokens.skip('[')) {
     if (tokens.is(SCALAR)) return tokens.next()
-    throw new HclSyntaxError(
-      tokens.line,
-      `the value of ${name} must be a number or a quoted string`,
-    )
+    const problem = `the value of ${name} must be a number or a quoted string`
+    throw new HclSyntaxError(tokens.line, problem)
   }
-  tokens.next()
   const list: Value[] = []
-  while (!tokens.is(']')) {
+  while (!tokens.skip(']')) {
     list.push(readValue(tokens, name, depth + 1))
-    if (tokens.is(',')) tokens.next()
+    tokens.skip(',')
   }
-  tokens.next()
   return list
 }
 

@@ -134,16 +134,12 @@ export class HttpClient {
           })
         },
       )
-      const timer = setTimeout(
-        () => fail(new TimedOut(`no response within ${withinMs} ms`)),
-        withinMs,
-      )
+      const timeOut = () => fail(new TimedOut(`no response within ${withinMs} ms`))
+      const timer = setTimeout(timeOut, withinMs)
       // The server can have received the request only if the connection was established.
       request.on('socket', (socket) => {
-        if (!socket.connecting) {
-          isSent = true
-          return
-        }
+        isSent = !socket.connecting
+        if (isSent) return
         socket.once(ca === undefined ? 'connect' : 'secureConnect', () => {
           isSent = true
         })
@@ -167,10 +163,8 @@ export class HttpClient {
  */
 function buildLengthHeader(body: Request['body']): Readonly<Record<string, string | number>> {
   if (body === undefined) return {}
-  const isStream = typeof body !== 'string' && !Buffer.isBuffer(body)
-  return isStream
-    ? { 'Transfer-Encoding': 'chunked' }
-    : { 'Content-Length': Buffer.byteLength(body) }
+  if (typeof body !== 'string' && !Buffer.isBuffer(body)) return { 'Transfer-Encoding': 'chunked' }
+  return { 'Content-Length': Buffer.byteLength(body) }
 }
 
 /** No complete response arrived. If `isSent`, the server may still have applied the request. */

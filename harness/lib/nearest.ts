@@ -15,3 +15,9 @@ export function findSimilarNames(written: string, names: readonly string[]): rea
     .toSorted((a, b) => a.distance - b.distance)
     .map(({ name }) => name)
 }
+
+/** Returns `did you mean "NAME"?`, or else `hint`, which by default lists all names. */
+export function suggestName(written: string, names: readonly string[], hint?: string): string {
+  const [near] = findSimilarNames(written, names)
+  return near ? `did you mean "${near}"?` : (hint ?? `there are: ${names.join(', ') || 'none'}`)
+}

@@ -16,28 +16,22 @@ export function decodeFields(message: Buffer = Buffer.alloc(0), wanted: number):
 }
 
 /** Reads the length-delimited value at an offset. Returns `undefined` if it is truncated. */
-export function decodeBytes(
-  buffer: Buffer,
-  at: number,
-): { bytes: Buffer; end: number } | undefined {
+export function decodeBytes(buffer: Buffer, at: number) {
   const span = decodeSpan(buffer, at)
   return span && { bytes: buffer.subarray(span.start, span.end), end: span.end }
 }
 
-export type Span = { readonly start: number; readonly end: number }
+export type ByteRange = { readonly start: number; readonly end: number }
 
 /** Returns the offsets of a length-delimited value, or `undefined` if it is truncated. */
-export function decodeSpan(buffer: Buffer, at: number): Span | undefined {
+export function decodeSpan(buffer: Buffer, at: number): ByteRange | undefined {
   const length = decodeVarint(buffer, at)
   if (length === undefined || !(length.end + length.number <= buffer.length)) return undefined
   return { start: length.end, end: length.end + length.number }
 }
 
 /** Reads a varint. Returns `undefined` if it is truncated or exceeds 10 bytes (64 bits). */
-export function decodeVarint(
-  buffer: Buffer,
-  at: number,
-): { number: number; end: number } | undefined {
+export function decodeVarint(buffer: Buffer, at: number) {
   let number = 0
   for (let i = 0; i < 10 && at + i < buffer.length; i++) {
     const byte = buffer[at + i] as number

@@ -49,6 +49,10 @@ export function formatInterval(lowMs: number, highMs: number): string {
   return `${Number((lowMs / 1000).toFixed(highMs < 10_000 ? 2 : 1))}–${high}`
 }
 
+/** Formats a date in British English and UTC. */
+export const formatDate = (date: string | Date, style: Intl.DateTimeFormatOptions): string =>
+  new Intl.DateTimeFormat('en-GB', { ...style, timeZone: 'UTC' }).format(new Date(date))
+
 /** One or more numbers with units. The library alone would also accept `5`, `-5s` and `x5s`. */
 export const DURATION = /^(\d+(\.\d+)? ?(ms|s|min|m|h|d) ?)+$/
 

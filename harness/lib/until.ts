@@ -40,12 +40,9 @@ export async function until<T>(
  * @example await pause(seconds(2), drill.signal)
  */
 export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  try {
-    await sleep(ms, undefined, signal === undefined ? {} : { signal })
-  } catch (error) {
-    signal?.throwIfAborted()
-    throw error
-  }
+  await sleep(ms, undefined, { signal }).catch((error) => {
+    throw signal?.aborted ? signal.reason : error
+  })
 }
 
 /**
@@ -67,7 +64,7 @@ export class TimedOut extends Error {
 export class WaitTimeoutError extends TimedOut {
   override readonly name = 'WaitTimeoutError'
   constructor(what: string, waitedMs: number, cause: unknown) {
-    const seen = cause instanceof Error ? cause.message : String(cause)
+    const seen = getErrorMessage(cause)
     super(`waited ${formatMs(waitedMs)} for "${what}"; last seen: ${seen}`, { cause })
   }
 }

@@ -28,7 +28,7 @@ export const listProjectApplications = ({ applications, file = '.', placeOf }: L
         : refuse('"compose" has its own command and health check; remove "command" and "url"')
     const onHost = (): Application => {
       if (command === undefined) return refuse('expected "compose", or "command" and "url"')
-      if (services !== undefined) return refuse('it needs "compose"', 'services')
+      if (services !== undefined) return refuse('this key needs "compose"', 'services')
       if (url !== undefined && LOCAL_URL.test(url))
         return { name, ...scripts, command, url, folder: dirname(file) }
       return refuse(

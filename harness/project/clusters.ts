@@ -1,4 +1,4 @@
-import { findSimilarNames } from '../lib/nearest.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NodeCount } from '../verdict/record/plan.ts'
 import type { Project } from './project.ts'
@@ -10,10 +10,8 @@ export type ClusterEntry = Project['clusters'][string]
 export function getClusterEntry(name: string, { clusters, file }: Project): ClusterEntry {
   const entry = Object.hasOwn(clusters, name) ? clusters[name] : undefined
   if (entry !== undefined) return entry
-  const [near] = findSimilarNames(name, Object.keys(clusters))
-  const hint = near
-    ? `did you mean "${near}"?`
-    : 'add it below "clusters", with its address and a path: see docs/watch.md'
+  const howToAdd = 'add it below "clusters", with its address and a path: see docs/watch.md'
+  const hint = suggestName(name, Object.keys(clusters), howToAdd)
   throw new WrongInput(`${file ?? 'the project file'} has no cluster "${name}"; ${hint}`)
 }
 

@@ -1,8 +1,8 @@
 import { Document, stringify } from 'yaml'
 import { ProjectFile } from './schema.ts'
 
-/** Settings of a new project file by their dotted keys: `{ 'objectives.rto': '10min' }`. */
-export type Settings = Readonly<Record<string, string | number | undefined>>
+/** InitialSettings of a new project file by their dotted keys: `{ 'objectives.rto': '10min' }`. */
+export type InitialSettings = Readonly<Record<string, string | number | undefined>>
 
 /** A setting that one of the user's files implies. */
 export type ImpliedSetting = {
@@ -45,7 +45,7 @@ export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
  * Returns the text of a new `vault-drill.yaml`. Keys without a setting are commented out.
  * @param schemaPath the path of the JSON Schema, for editors
  */
-export function formatProjectFile(settings: Settings, schemaPath: string): string {
+export function formatProjectFile(settings: InitialSettings, schemaPath: string): string {
   const isSet = (key: string) => settings[key] !== undefined || REQUIRED_KEYS.includes(key)
   const lines = KEYS.flatMap(([key, example, comment], i) => {
     const [previous = ''] = KEYS[i - 1] ?? []

@@ -15,7 +15,7 @@ type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'pla
 export function resolveNetwork(project: Parts): NetworkNames {
   const { site, server, placeOf } = project
   const listener = server.config === undefined ? undefined : readListener(server.config)
-  const choose = <Key extends keyof Listener>(key: Key) => {
+  const choose = <Key extends 'port' | 'cluster-port' | 'tls'>(key: Key) => {
     const [wanted, found] = [site[key], listener?.[key]]
     if (wanted !== undefined && found !== undefined && wanted !== found.value) {
       throw new WrongInput(
@@ -39,8 +39,7 @@ export function resolveNetwork(project: Parts): NetworkNames {
     publicTls,
     balancerHost: site.balancer,
   }
-  checkPorts(network, project)
-  checkHosts(network, project)
+  checkNetwork(network, project)
   return network
 }
 
@@ -51,28 +50,21 @@ export const fitHosts = (hosts: readonly string[], count: NodeCount = 3): readon
 /** The port of Toxiproxy's API on each host. */
 const RESERVED_PORT = 8474
 
-function checkPorts({ port, clusterPort, publicPort }: NetworkNames, { placeOf }: Parts): void {
-  if (port === clusterPort) {
-    throw new WrongInput(
-      `${placeOf(['site', 'cluster-port'])}: the API has the port ${port} too; choose another one`,
-    )
-  }
-  const ports = { port, 'cluster-port': clusterPort, address: publicPort }
-  const [key] = Object.entries(ports).find(([, each]) => each === RESERVED_PORT) ?? []
-  if (key === undefined) return
-  throw new WrongInput(
-    `${placeOf(['site', key])}: the sandbox needs the port ${RESERVED_PORT} itself; choose another one`,
-  )
-}
-
 /** The sandbox's other hosts, and the words that select nodes in a fault. */
 const RESERVED_NAME =
   /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|all|down|survivor|first|second|third)$/
 
-function checkHosts({ hosts, hostname, balancerHost }: NetworkNames, project: Parts): void {
+function checkNetwork(network: NetworkNames, project: Parts): void {
+  const { hosts, hostname, balancerHost, port, clusterPort, publicPort } = network
   const refuse = (keys: readonly (string | number)[], why: string) => {
     throw new WrongInput(`${project.placeOf(['site', ...keys])}: ${why}`)
   }
+  if (port === clusterPort) {
+    refuse(['cluster-port'], `the API has the port ${port} too; choose another one`)
+  }
+  const ports = { port, 'cluster-port': clusterPort, address: publicPort }
+  const [key] = Object.entries(ports).find(([, each]) => each === RESERVED_PORT) ?? []
+  if (key) refuse([key], `the sandbox needs the port ${RESERVED_PORT} itself; choose another one`)
   const { nodes = hosts.length } = project.server
   if (project.site.hosts !== undefined && nodes !== hosts.length) {
     refuse(['hosts'], `it has ${hosts.length} names, but server.nodes is ${nodes}; remove that key`)
@@ -142,17 +134,11 @@ export const chooseScheme = (hasTls: boolean): 'https' | 'http' => (hasTls ? 'ht
 
 const stripDomain = (host: string): string => host.replace(/\..*/, '')
 
-type Found<T> = { readonly value: T; readonly line: number } | undefined
-
-/** Listener settings, named like the keys of `site`. A templated value is `undefined`. */
-type Listener = {
-  readonly port: Found<number>
-  readonly 'cluster-port': Found<number>
-  readonly tls: Found<boolean>
-}
-
-/** Reads the client listener of a configuration. Omitted settings get the server's defaults. */
-function readListener(file: string): Listener | undefined {
+/**
+ * Reads the client listener of a configuration, by the keys of `site`. Omitted settings get the
+ * server's defaults, and a templated value is `undefined`.
+ */
+function readListener(file: string) {
   const listener = findClientListener(readHclOrNothing(readText(file)))
   if (listener === undefined) return undefined
   const read = <T>(name: string, usual: T | undefined, parse: (text: string) => T | undefined) => {

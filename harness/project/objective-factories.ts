@@ -9,11 +9,13 @@ import { type ProjectObjective, TIMED } from './objectives.ts'
 export type ObjectiveOptions = {
   /** Where the number comes from, such as `DR policy 4.2`. Reports quote it. */
   readonly source?: string
-  /** Measure and report it, and fail no run. */
+  /** The objective is measured and reported, but cannot fail a run. */
   readonly informational?: boolean
   /** The objective's name for `--limit`. Required if a scenario has two objectives of one kind. */
   readonly id?: string
 }
+
+type LatencyOptions = ObjectiveOptions & { readonly operation?: 'read' | 'write' | 'list' }
 
 /** An objective factory. Without arguments, it uses the project's limit. */
 type Timed = {
@@ -26,6 +28,11 @@ const about = (usualId: string, { source, informational, id = usualId }: Objecti
   ...(source !== undefined && { source }),
   ...(informational && { isInformational: true }),
 })
+
+/** Builds the factory of an objective without a limit. */
+const untimed =
+  (kind: 'no-lost-writes' | 'consistency' | 'no-empty-vault' | 'no-alert', id: string) =>
+  (options: ObjectiveOptions = {}): Objective => ({ kind, ...about(id, options) })
 
 const timed = (name: keyof typeof TIMED) =>
   ((withinMs?: number, options: ObjectiveOptions = {}) =>
@@ -100,10 +107,7 @@ export const slo = ({
 export const latency = (
   percentile: number,
   withinMs: number,
-  {
-    operation,
-    ...options
-  }: ObjectiveOptions & { readonly operation?: 'read' | 'write' | 'list' } = {},
+  { operation, ...options }: LatencyOptions = {},
 ): Objective => ({
   kind: 'latency',
   percentile,
@@ -127,20 +131,14 @@ export const errorRate = (atMost: number, options: ObjectiveOptions = {}): Objec
  * No acknowledged write is missing or damaged after the run.
  * @example noLostWrites()
  */
-export const noLostWrites = (options: ObjectiveOptions = {}): Objective => ({
-  kind: 'no-lost-writes',
-  ...about('lost-writes', options),
-})
+export const noLostWrites = untimed('no-lost-writes', 'lost-writes')
 
 /**
  * Reads are consistent: all responses agree with a single copy of the data. Every run checks it.
  * Where the standbys of OpenBao serve reads, these reads may be stale, and are counted.
  * @example consistency({ informational: true }) // a stale read does not fail this scenario
  */
-export const consistency = (options: ObjectiveOptions = {}): Objective => ({
-  kind: 'consistency',
-  ...about('consistency', options),
-})
+export const consistency = untimed('consistency', 'consistency')
 
 /**
  * No client request fails.
@@ -161,10 +159,7 @@ export const noOutage = ({
  * and none of its writes is accepted.
  * @example noEmptyVault()
  */
-export const noEmptyVault = (options: ObjectiveOptions = {}): Objective => ({
-  kind: 'no-empty-vault',
-  ...about('empty-vault', options),
-})
+export const noEmptyVault = untimed('no-empty-vault', 'empty-vault')
 
 /**
  * For a procedure with a planned step-down: no outage is longer than the project's failover
@@ -209,7 +204,4 @@ export const alertWithin = (
  * No alert is delivered. The scenario needs `cluster.monitoring`.
  * @example noAlert()
  */
-export const noAlert = (options: ObjectiveOptions = {}): Objective => ({
-  kind: 'no-alert',
-  ...about('no-alert', options),
-})
+export const noAlert = untimed('no-alert', 'no-alert')

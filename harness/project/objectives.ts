@@ -47,7 +47,7 @@ export function applyProjectLimits(
   project: Project,
 ): readonly Objective[] {
   const { objectives, backups } = project
-  const entries = findScenarioEntries(scenario, project).map((entry) =>
+  const entries = findEntries(scenario, project).map((entry) =>
     entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry,
   )
   const chooseLimitName = ({ name, restartsLeader }: ProjectObjective): Name =>
@@ -62,21 +62,17 @@ export function applyProjectLimits(
     if (name === 'latency') return buildSloObjectives(entry.latency, source)
     const { limit, ...about }: Limit = entry[name] ?? (name === 'application' ? USUAL_DELAY : rto)
     if (planned.includes(name)) {
-      return [
-        { id: name, kind: 'no-outage', ignoreBelowMs: limit, ...buildAttribution(about, source) },
-      ]
+      return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...attribute(about, source) }]
     }
     const backupEveryMs = name === 'rpo' ? (entry['backup-every'] ?? backups.every) : undefined
-    const timed = { id: name, ...TIMED[name], withinMs: limit, ...buildAttribution(about, source) }
+    const timed = { id: name, ...TIMED[name], withinMs: limit, ...attribute(about, source) }
     return [{ ...timed, ...(backupEveryMs && { backupEveryMs }) }]
   }
   const general = listed.flatMap((each) => {
     if (each.kind !== 'project') return each
     const about = each.isInformational && { isInformational: true }
-    return resolve(chooseLimitName(each), objectives).map((objective) => ({
-      ...objective,
-      ...about,
-    }))
+    const resolved = resolve(chooseLimitName(each), objectives)
+    return resolved.map((objective) => ({ ...objective, ...about }))
   })
   const specific = entries.flatMap((entry) =>
     NAMES.filter((name) => entry[name] !== undefined).flatMap((name) => {
@@ -85,7 +81,7 @@ export function applyProjectLimits(
   )
   const forAlert = (objective: Objective, alert: Limit | undefined): readonly Objective[] => {
     if (objective.kind !== 'alert' || alert === undefined) return []
-    return [{ ...objective, withinMs: alert.limit, ...buildAttribution(alert, project.file ?? '') }]
+    return [{ ...objective, withinMs: alert.limit, ...attribute(alert, project.file ?? '') }]
   }
   const alerts = entries.flatMap(({ alert }) => general.flatMap((each) => forAlert(each, alert)))
   const limited = general.map((each) => forAlert(each, objectives.alert)[0] ?? each)
@@ -101,11 +97,9 @@ const NAMES = [...Object.keys(TIMED), 'latency'] as readonly Name[]
 
 /** Whether a project sets the limit for the alerts of a scenario. */
 export const hasAlertLimit = (scenario: string, project: Project): boolean =>
-  [project.objectives, ...findScenarioEntries(scenario, project)].some(
-    ({ alert }) => alert !== undefined,
-  )
+  [project.objectives, ...findEntries(scenario, project)].some(({ alert }) => alert !== undefined)
 
-const findScenarioEntries = (scenario: string, project: Project): readonly Entry[] =>
+const findEntries = (scenario: string, project: Project): readonly Entry[] =>
   project.objectives['per-scenario'].filter(
     ({ scenarios, target = project.target }) =>
       target === project.target && scenarios.some((name) => isNamed(scenario, name)),
@@ -122,7 +116,7 @@ function addObjective(all: readonly Objective[], added: Objective): readonly Obj
   return all.map((each) => (each.id === added.id ? added : each))
 }
 
-const buildAttribution = ({ source, informational }: About, file: string) => ({
+const attribute = ({ source, informational }: About, file: string) => ({
   source: source ?? file,
   ...(informational && { isInformational: true }),
 })
@@ -131,8 +125,7 @@ const buildAttribution = ({ source, informational }: About, file: string) => ({
 const USUAL_SLO = { p99: 50, errors: 0.001, about: { source: 'default', isInformational: true } }
 
 function buildSloObjectives(slo: Entry['latency'] = {}, file: string): readonly Objective[] {
-  const about = (stated?: number) =>
-    stated === undefined ? USUAL_SLO.about : buildAttribution(slo, file)
+  const about = (stated?: number) => (stated === undefined ? USUAL_SLO.about : attribute(slo, file))
   const { p99: withinMs = USUAL_SLO.p99, errors: atMost = USUAL_SLO.errors } = slo
   const byOperation = (['read', 'write', 'list'] as const).flatMap((operation): Objective[] => {
     const withinMs = slo[operation]
@@ -152,6 +145,6 @@ const isStated = (id: string, { latency = {} }: Entry): boolean =>
 
 /** Returns the requests per second that a project sets for a scenario, if it sets any. */
 export const findRate = (scenario: string, project: Project): number | undefined =>
-  [project.objectives, ...findScenarioEntries(scenario, project)]
+  [project.objectives, ...findEntries(scenario, project)]
     .map(({ latency }) => latency?.rate)
     .findLast((rate) => rate !== undefined)

@@ -60,25 +60,18 @@ export const isExample = ({ file }: Project): boolean =>
 export function loadProject(named?: string): Project {
   if (named === undefined) {
     const found = listProjectCandidates(resolve('.')).find(existsSync)
-    return found === undefined ? DEFAULT_PROJECT : checkSite(readProject(fromHere(found)))
+    return found === undefined ? DEFAULT_PROJECT : readProject(fromHere(found))
   }
   const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
   const file = isFolder ? join(named, PROJECT_FILE) : named
   if (!existsSync(file)) throw new WrongInput(`there is no ${file}; "./drill init" writes one`)
-  return checkSite(readProject(file))
+  return readProject(file)
 }
 
 /** Returns the project with a target's own objectives applied. */
 export function applyTargetObjectives(target: string, project: Project): Project {
   const { objectives } = project.targets[target as keyof Project['targets']]
   return { ...project, target, objectives: Object.assign({}, project.objectives, objectives) }
-}
-
-/** Refuses contradictory settings at load time, so that every command reports them. */
-function checkSite(project: Project): Project {
-  resolveSiteNames(project)
-  listProjectApplications(project)
-  return project
 }
 
 const listProjectCandidates = (folder: string): readonly string[] => [
@@ -88,9 +81,10 @@ const listProjectCandidates = (folder: string): readonly string[] => [
 
 const fromHere = (path: string): string => relative('.', path) || '.'
 
+/** Reads a project file, and makes its paths relative to the working directory. */
 function readProject(file: string): Project {
   const { value, placeOf } = readYamlFile(file, ProjectFile)
-  const { server, data, backups, runbook, alerts, targets, requirements, scenarios } = value
+  const { server, data, backups, runbook, alerts, targets, scenarios } = value
   const locate = (path: string) =>
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
   /** Resolves a path that must exist. Without `kind`, it may be a file or a folder. */
@@ -102,59 +96,41 @@ function readProject(file: string): Project {
     }
     return locate(path)
   }
-  const applications = Object.entries(value.applications).map(([name, entry]) => {
-    const files = (['compose', 'setup', 'deploy'] as const).flatMap((key) => {
+  const locateStore = (location: string) => (isUrl(location) ? location : locate(location))
+  for (const [name, entry] of Object.entries(value.applications)) {
+    for (const key of ['compose', 'setup', 'deploy'] as const) {
       const path = entry[key]
-      return path === undefined ? [] : [[key, existing(path, ['applications', name, key], 'file')]]
-    })
-    return [name, { ...entry, ...Object.fromEntries(files) }] as const
-  })
-  const clusters = Object.entries(value.clusters).map(([name, entry]) => {
-    const ca = entry.ca && existing(entry.ca, ['clusters', name, 'ca'], 'file')
-    const config =
-      entry.ssh?.config && existing(entry.ssh.config, ['clusters', name, 'ssh', 'config'], 'file')
-    const ssh = entry.ssh && { ...entry.ssh, config }
-    const backups = entry.backups && (isUrl(entry.backups) ? entry.backups : locate(entry.backups))
-    return [name, { ...entry, ca, ssh, backups }] as const
-  })
-  const { values, chart } = targets.kubernetes
-  const runbooks = [runbook, ...Object.values(value.clusters).map((entry) => entry.runbook)]
-  const hasProcedures = runbooks.some(({ procedures }) => Object.keys(procedures).length > 0)
-  const folder = runbook.folder ?? (hasProcedures ? '.' : undefined)
-  return {
-    ...value,
-    file,
-    placeOf,
-    server: {
-      ...server,
-      nodes: server.nodes ?? (value.site.hosts?.length as NodeCount | undefined),
-      config: server.config && existing(server.config, ['server', 'config'], 'file'),
-      policies: server.policies && existing(server.policies, ['server', 'policies']),
-    },
-    data: data?.like ? { ...data, like: existing(data.like, ['data', 'like'], 'file') } : data,
-    backups: {
-      ...backups,
-      location: isUrl(backups.location) ? backups.location : locate(backups.location),
-      ...(backups.copy && !isUrl(backups.copy) && { copy: locate(backups.copy) }),
-    },
-    runbook: { ...runbook, folder: folder && existing(folder, ['runbook', 'folder'], 'folder') },
-    alerts: alerts && { ...alerts, rules: existing(alerts.rules, ['alerts', 'rules'], 'file') },
-    targets: {
-      ...targets,
-      kubernetes: {
-        ...targets.kubernetes,
-        values: values && existing(values, ['targets', 'kubernetes', 'values'], 'file'),
-        chart:
-          !chart || isUrl(chart)
-            ? chart
-            : existing(chart, ['targets', 'kubernetes', 'chart'], 'folder'),
-      },
-    },
-    applications: Object.fromEntries(applications),
-    clusters: Object.fromEntries(clusters),
-    requirements: requirements && existing(requirements, ['requirements'], 'file'),
-    scenarios: scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i]))),
+      if (path) entry[key] = existing(path, ['applications', name, key], 'file')
+    }
   }
+  for (const [name, entry] of Object.entries(value.clusters)) {
+    const { ssh } = entry
+    entry.ca &&= existing(entry.ca, ['clusters', name, 'ca'], 'file')
+    if (ssh) ssh.config &&= existing(ssh.config, ['clusters', name, 'ssh', 'config'], 'file')
+    entry.backups &&= locateStore(entry.backups)
+  }
+  server.nodes ??= value.site.hosts?.length as NodeCount | undefined
+  server.config &&= existing(server.config, ['server', 'config'], 'file')
+  server.policies &&= existing(server.policies, ['server', 'policies'])
+  if (data) data.like &&= existing(data.like, ['data', 'like'], 'file')
+  backups.location = locateStore(backups.location)
+  backups.copy &&= locateStore(backups.copy)
+  const runbooks = [runbook, ...Object.values(value.clusters).map((entry) => entry.runbook)]
+  if (runbooks.some(({ procedures }) => Object.keys(procedures).length > 0)) runbook.folder ??= '.'
+  runbook.folder &&= existing(runbook.folder, ['runbook', 'folder'], 'folder')
+  if (alerts) alerts.rules = existing(alerts.rules, ['alerts', 'rules'], 'file')
+  const helm = targets.kubernetes
+  helm.values &&= existing(helm.values, ['targets', 'kubernetes', 'values'], 'file')
+  if (helm.chart && !isUrl(helm.chart)) {
+    helm.chart = existing(helm.chart, ['targets', 'kubernetes', 'chart'], 'folder')
+  }
+  value.requirements &&= existing(value.requirements, ['requirements'], 'file')
+  const files = scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i])))
+  const project = { ...value, scenarios: files, file, placeOf }
+  // These throw for contradictory settings, so that every command reports them.
+  resolveSiteNames(project)
+  listProjectApplications(project)
+  return project
 }
 
 const isUrl = (text: string): boolean => /^[a-z0-9]+:\/\//.test(text)

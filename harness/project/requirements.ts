@@ -1,29 +1,22 @@
-import parseDuration from 'parse-duration'
 import { z } from 'zod'
-import { DURATION, parseMs } from '../lib/time.ts'
 import type { Project } from './project.ts'
+import { Duration, Percentage, Text } from './schema.ts'
 import { readYamlFile } from './yaml-file.ts'
 
-const Text = z.string().min(1, 'expected a text')
-
 const A_LIMIT = 'expected a duration such as 15min, or an error rate such as 0.1%'
-const PERCENTAGE = /^\d{1,2}(\.\d+)? ?%$/
+const Quantity = z.union([
+  Duration.transform((value) => ({ unit: 'ms', value }) as const),
+  Percentage.transform((value) => ({ unit: 'share', value }) as const),
+])
 const Limit = z
   .string(A_LIMIT)
-  .refine((text) => PERCENTAGE.test(text) || (DURATION.test(text) && parseDuration(text) !== 0), {
-    error: A_LIMIT,
-    abort: true,
-  })
-  .transform((text) =>
-    PERCENTAGE.test(text)
-      ? ({ unit: 'share', value: Number.parseFloat(text) / 100 } as const)
-      : ({ unit: 'ms', value: parseMs(text) } as const),
-  )
+  .refine((text) => Quantity.safeParse(text).success, { error: A_LIMIT, abort: true })
+  .pipe(Quantity)
 
 const Entry = z
   .strictObject({
     title: Text.describe('What your DR plan requires.'),
-    source: Text.describe('Where it says so, such as `DR policy 4.2`.'),
+    source: Text.describe('Where the requirement is written, such as `DR policy 4.2`.'),
     limit: Limit.optional().describe('A duration or an error rate. Each scenario must enforce it.'),
     'limit-source': Text.optional().describe('Where the limit comes from, if not from `source`.'),
     scenarios: z.array(Text).default([]).describe('The scenarios that test it.'),
@@ -32,7 +25,7 @@ const Entry = z
       .default([])
       .describe('Names of your negative controls: broken inputs that make these scenarios fail.'),
     'not-tested': Text.optional().describe(
-      'Why no scenario tests it. `scenarios` then only come near it, and are no evidence.',
+      'Why no scenario tests the requirement. Any `scenarios` are then not evidence for it.',
     ),
   })
   .refine((entry) => entry.scenarios.length > 0 || entry['not-tested'] !== undefined, {

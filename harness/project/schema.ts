@@ -30,32 +30,31 @@ function isAboveZero(text: string, parse: (text: string) => number): boolean {
   }
 }
 
+/** Builds the schema of a string. `error` explains both a wrong type and a wrong form. */
+const matching = (pattern: RegExp, error: string) =>
+  z.string(error).regex(pattern, { error, abort: true })
+
 /** Builds the schema of a positive number with a unit. */
 const quantity = (title: string, pattern: RegExp, parse: (text: string) => number, error: string) =>
-  z
-    .string(error)
-    .regex(pattern, { error, abort: true })
+  matching(pattern, error)
     .refine((text) => isAboveZero(text, parse), { error, abort: true })
     .transform(parse)
     .meta({ title })
 
 const A_DURATION = 'expected a duration such as 500ms, 5s, 10min or 1h'
-const Duration = quantity('duration', DURATION, parseMs, A_DURATION)
+export const Duration = quantity('duration', DURATION, parseMs, A_DURATION)
 const Size = quantity('size', SIZE, parseBytes, 'expected a size such as 500MB or 2GiB')
 const A_BANDWIDTH = 'expected a bandwidth such as 500kbit/s, 100Mbit/s or 1Gbit/s'
 const Bandwidth = quantity('bandwidth', BANDWIDTH, parseBandwidth, A_BANDWIDTH)
 
-const A_PERCENTAGE = 'expected a percentage such as 0.1%'
-const Percentage = z
-  .string(A_PERCENTAGE)
-  .regex(/^\d{1,2}(\.\d+)? ?%$/, A_PERCENTAGE)
+export const Percentage = matching(/^\d{1,2}(\.\d+)? ?%$/, 'expected a percentage such as 0.1%')
   .transform((text) => Number.parseFloat(text) / 100)
   .meta({ title: 'percentage' })
 
 const AN_AMOUNT = 'expected a whole number such as 100000'
 const Amount = z.int(AN_AMOUNT).min(0, AN_AMOUNT)
 
-const Text = z.string().min(1, 'expected a text')
+export const Text = z.string().min(1, 'expected a text')
 const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
 const Value = z
   .union([
@@ -73,6 +72,7 @@ const ChangeRule = z
     `expected "adds", "changes" or "removes", a part, and optionally a name, such as "adds policies app-*"; the parts are ${Part.options.join(', ')}`,
   )
 
+const Count = z.int().min(0)
 const KeyCount = z.int().min(1).max(255)
 const SecretPath = z
   .string()
@@ -82,11 +82,11 @@ const SecretPath = z
   )
 
 const A_VERSION = 'expected all three numbers, such as 2.0.1'
-const Version = z.string(A_VERSION).regex(/^(\d+\.\d+\.\d+[\w.-]*|previous|current)$/, A_VERSION)
+const Version = matching(/^(\d+\.\d+\.\d+[\w.-]*|previous|current)$/, A_VERSION)
 
-const checkedBy = (problemOf: (text: string) => string | undefined) =>
-  Text.refine((text) => problemOf(text) === undefined, {
-    error: ({ input }) => problemOf(String(input)),
+const checkedBy = (findProblem: (text: string) => string | undefined) =>
+  Text.refine((text) => findProblem(text) === undefined, {
+    error: ({ input }) => findProblem(String(input)),
   })
 const Location = checkedBy(findProjectLocationProblem)
 
@@ -94,22 +94,14 @@ const Location = checkedBy(findProjectLocationProblem)
 const HOST = /(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z](?:[a-z0-9-]*[a-z0-9])?/.source
 const A_HOST =
   'expected a host name in lower case, such as kv-a or kv-a.example.com; map an IP address to it in runbook.substitutions'
-const HostName = z
-  .string(A_HOST)
-  .regex(new RegExp(`^${HOST}$`), A_HOST)
-  .max(63, 'expected at most 63 characters')
+const HostName = matching(new RegExp(`^${HOST}$`), A_HOST).max(63, 'expected at most 63 characters')
 
 const AN_ADDRESS =
   'expected an address such as https://vault.example.com:8200, with a host name in lower case that has a domain, and no path'
-const Address = z
-  .string(AN_ADDRESS)
-  .regex(new RegExp(`^https?://(?=.*\\.)${HOST}(:[1-9]\\d*)?/?$`), {
-    error: AN_ADDRESS,
-    abort: true,
-  })
-  .refine(URL.canParse, AN_ADDRESS)
+const ADDRESS = new RegExp(`^https?://(?=.*\\.)${HOST}(:[1-9]\\d*)?/?$`)
+const Address = matching(ADDRESS, AN_ADDRESS).refine(URL.canParse, AN_ADDRESS)
 
-const AN_ID = 'expected an ID such as node1; put a number in quotes'
+const NodeId = matching(/^[\w.-]+$/, 'expected an ID such as node1; put a number in quotes')
 
 const A_PORT = 'expected a port from 1 to 65534'
 const Port = z.int(A_PORT).min(1, A_PORT).max(65_534, A_PORT)
@@ -119,14 +111,12 @@ const Unit = z
   .regex(/^\w[\w@:.-]*$/, 'expected the name of a systemd unit, such as vault')
   .transform((name) => name.replace(/\.service$/, ''))
 
-const A_USER = 'expected a user name such as svc-vault'
-const User = z.string(A_USER).regex(/^[a-z_][a-z0-9_.-]{0,31}$/, A_USER)
+const User = matching(/^[a-z_][a-z0-9_.-]{0,31}$/, 'expected a user name such as svc-vault')
 
-const ON_NODE = 'expected an absolute path of letters, digits and . _ - /'
-const NodePath = z
-  .string(ON_NODE)
-  .regex(/^\/[\w./-]+$/, { error: ON_NODE, abort: true })
-  .overwrite((path) => normalize(path).replace(/\/$/, ''))
+const NodePath = matching(
+  /^\/[\w./-]+$/,
+  'expected an absolute path of letters, digits and . _ - /',
+).overwrite((path) => normalize(path).replace(/\/$/, ''))
 const OWN_FOLDER =
   "a node's server and its shell cannot share a system folder such as /etc; use a folder below it, and a substitution for the path"
 const NodeFile = NodePath.refine((path) => !isSystemFolder(dirname(path)), OWN_FOLDER)
@@ -144,18 +134,12 @@ const Service = z.strictObject({
     .max(3600)
     .default(OFFICIAL_SERVICE.restartSec)
     .describe('`RestartSec=`: the seconds between an exit and the restart.'),
-  'start-limit-burst': z
-    .int()
-    .min(0)
-    .optional()
-    .describe(
-      `\`StartLimitBurst=\`: further starts in one interval are refused. 0: no limit. Default: ${OFFICIAL_SERVICE.startLimitBurst}, and 0 with \`site.container\`, because Docker has no limit.`,
-    ),
-  'start-limit-interval-sec': z
-    .int()
-    .min(0)
-    .default(OFFICIAL_SERVICE.startLimitIntervalSec)
-    .describe('`StartLimitIntervalSec=`: the length of that interval.'),
+  'start-limit-burst': Count.optional().describe(
+    `\`StartLimitBurst=\`: further starts in one interval are refused. 0: no limit. Default: ${OFFICIAL_SERVICE.startLimitBurst}, and 0 with \`site.container\`, because Docker has no limit.`,
+  ),
+  'start-limit-interval-sec': Count.default(OFFICIAL_SERVICE.startLimitIntervalSec).describe(
+    '`StartLimitIntervalSec=`: the length of that interval.',
+  ),
   'timeout-stop-sec': z
     .int()
     .min(1)
@@ -163,23 +147,18 @@ const Service = z.strictObject({
     .describe('`TimeoutStopSec=`: `systemctl stop` kills a server that has not exited by then.'),
 })
 
+const describeDefault = (name: keyof typeof DEFAULT_PATHS) =>
+  `Default: the path in \`server.config\`, else \`${DEFAULT_PATHS[name]}\`.`
+
 export const ProjectPaths = z.strictObject({
   data: NodePath.refine((path) => !isSystemFolder(path), OWN_FOLDER)
     .meta({ title: 'path' })
     .optional()
-    .describe(
-      `The folder of the Raft data. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.data}\`.`,
-    ),
+    .describe(`The folder of the Raft data. ${describeDefault('data')}`),
   config: nodeFile(`The server's configuration file. Default: \`${DEFAULT_PATHS.config}\`.`),
-  ca: nodeFile(
-    `The CA certificate, also on the operator's host. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.ca}\`.`,
-  ),
-  cert: nodeFile(
-    `The node's certificate. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.cert}\`.`,
-  ),
-  key: nodeFile(
-    `The private key of the node. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.key}\`.`,
-  ),
+  ca: nodeFile(`The CA certificate, also on the operator's host. ${describeDefault('ca')}`),
+  cert: nodeFile(`The node's certificate. ${describeDefault('cert')}`),
+  key: nodeFile(`The private key of the node. ${describeDefault('key')}`),
   audit: nodeFile(`The audit log. Default: \`${DEFAULT_PATHS.audit}\`.`),
   program: NodePath.regex(/\/(vault|bao)$/, 'expected a path that ends in /vault or /bao')
     .meta({ title: 'path' })
@@ -191,7 +170,10 @@ export const ProjectPaths = z.strictObject({
 
 const ABOUT_OBJECTIVE = {
   source: Text.optional().describe('Where the number comes from. Reports quote it.'),
-  informational: z.boolean().optional().describe('Measure and report it, and fail no run.'),
+  informational: z
+    .boolean()
+    .optional()
+    .describe('The objective is measured and reported, but cannot fail a run.'),
 }
 
 /** Builds the schema of a limit: `30min`, or `{ limit: 30min, source: DR policy 4.2 }`. */
@@ -307,10 +289,10 @@ const StepEntry = z
   .strictObject({
     hosts: Hosts.optional(),
     commands: Text.optional().describe(
-      'Run these in place of the step. It counts as a substitution.',
+      'Commands that run in place of the step. They count as a substitution.',
     ),
     takes: z
-      .union([z.string(A_DURATION).regex(DURATION, A_DURATION), z.literal(0)], A_DURATION)
+      .union([matching(DURATION, A_DURATION), z.literal(0)], A_DURATION)
       .meta({ title: 'duration' })
       .optional()
       .describe('How long a manual step takes. It is added to the RTO. 0 is allowed.'),
@@ -364,10 +346,7 @@ const ApplicationEntry = z.strictObject({
 })
 
 const A_URL = 'expected a URL without a path, such as https://vault.example.com:8200'
-const ClusterUrl = z
-  .string(A_URL)
-  .regex(/^https?:\/\/[^/?#@\s]+\/?$/, { error: A_URL, abort: true })
-  .refine(URL.canParse, A_URL)
+const ClusterUrl = matching(/^https?:\/\/[^/?#@\s]+\/?$/, A_URL).refine(URL.canParse, A_URL)
 
 /** The path of a Vault namespace. */
 export const Namespace = z
@@ -375,17 +354,17 @@ export const Namespace = z
   .regex(/^[\w-]+(\/[\w-]+)*$/, 'expected a namespace such as team/app')
 
 const A_KV_PATH = 'expected MOUNT/PATH of a KV engine, such as secret/vault-drill'
-const KvPath = z.string(A_KV_PATH).regex(/^[\w-]+(\/[\w@-][\w.@-]*)+$/, A_KV_PATH)
+const KvPath = matching(/^[\w-]+(\/[\w@-][\w.@-]*)+$/, A_KV_PATH)
 
-const Variables = z.record(
-  z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'),
-  Value,
-)
+const VariableName = z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable')
+const Variables = z.record(VariableName, Value)
+const Procedures = z.record(Text, Procedure).default({})
+const Substitutions = z.record(Text, Value).default({})
 
 const A_DESTINATION = 'expected a destination of ssh, such as drill@vault-a.example.com'
 const SshEntry = z.strictObject({
   hosts: z
-    .record(Text, z.string(A_DESTINATION).regex(/^\w[\w@:/.[\]-]*$/, A_DESTINATION))
+    .record(Text, matching(/^\w[\w@:/.[\]-]*$/, A_DESTINATION))
     .default({})
     .describe('The destination of `ssh` for each node. Default: the name of the node.'),
   config: Path.optional().describe('A file for `ssh -F`. Default: your own configuration.'),
@@ -396,12 +375,14 @@ const SshEntry = z.strictObject({
 })
 
 const ClusterEntry = z.strictObject({
-  address: ClusterUrl.describe('Where clients reach it. Only `http` sends the token without TLS.'),
+  address: ClusterUrl.describe(
+    'Where clients reach the cluster. Only `http` sends the token without TLS.',
+  ),
   ca: Path.optional().describe(
-    'Its CA certificate. Default: `VAULT_CACERT`, `VAULT_CAPATH`, or the CAs of the system.',
+    'The CA certificate of the cluster. Default: `VAULT_CACERT`, `VAULT_CAPATH`, or the CAs of the system.',
   ),
   'token-command': Text.optional().describe(
-    'Prints the token. It runs again when that is refused or ends. Default: `VAULT_TOKEN`.',
+    'A command that prints the token. It runs again when the token is refused or expires. Default: `VAULT_TOKEN`.',
   ),
   path: KvPath.describe('A folder in a KV engine of version 2. Clients write only below it.'),
   namespace: Namespace.optional().describe(
@@ -418,7 +399,7 @@ const ClusterEntry = z.strictObject({
   consent: KvPath.optional().describe("For `run`: the secret with the owner's consent."),
   ssh: SshEntry.optional().describe('For `run`: the nodes are hosts with systemd.'),
   backups: Location.optional().describe(
-    'For `run`: where its snapshots are. Default: `backups.location`.',
+    'For `run`: where the snapshots of the cluster are. Default: `backups.location`.',
   ),
   'stop-command': Text.optional().describe(
     'For `run`: a command that runs every 5 s. When it fails, the drill undoes its fault and injects no further one.',
@@ -426,14 +407,10 @@ const ClusterEntry = z.strictObject({
   objectives: TargetObjectives,
   runbook: z
     .strictObject({
-      procedures: z
-        .record(Text, Procedure)
-        .default({})
-        .describe('Entries that replace those of `runbook.procedures`.'),
-      substitutions: z
-        .record(Text, Value)
-        .default({})
-        .describe('In place of `runbook.substitutions`, which apply only in the sandbox.'),
+      procedures: Procedures.describe('Entries that replace those of `runbook.procedures`.'),
+      substitutions: Substitutions.describe(
+        'In place of `runbook.substitutions`, which apply only in the sandbox.',
+      ),
       environment: Variables.default({}).describe('In place of `runbook.environment`.'),
     })
     .prefault({})
@@ -455,7 +432,7 @@ export const ProjectFile = z.strictObject({
       'key-shares': KeyCount.optional().describe(
         'Number of unseal keys with `shamir`. Default: 5.',
       ),
-      'key-threshold': KeyCount.optional().describe('How many of them unseal a node. Default: 3.'),
+      'key-threshold': KeyCount.optional().describe('How many keys unseal a node. Default: 3.'),
       secrets: z
         .record(SecretPath, z.record(Text, z.union([z.string(), z.number(), z.boolean()])))
         .optional()
@@ -478,7 +455,7 @@ export const ProjectFile = z.strictObject({
         .optional()
         .describe('The nodes, short or fully qualified. Default: `vault-1`, `vault-2` and so on.'),
       'node-ids': z
-        .array(z.string(AN_ID).regex(/^[\w.-]+$/, AN_ID))
+        .array(NodeId)
         .optional()
         .describe('The Raft `node_id` of each host, in their order. Default: the host names.'),
       address: Address.optional().describe(
@@ -548,7 +525,7 @@ export const ProjectFile = z.strictObject({
       ),
       paths: ProjectPaths.prefault({}).describe('Where the files are on a node.'),
       environment: z
-        .record(z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'), z.string())
+        .record(VariableName, z.string())
         .optional()
         .describe(
           'The variables that a login on a node has, as in `/etc/environment`. Default: `VAULT_ADDR` for that node, and `VAULT_CACERT`.',
@@ -611,12 +588,12 @@ export const ProjectFile = z.strictObject({
             .array(Text.transform((path) => path.replace(/^\/|\/$/g, '').concat('/')))
             .meta({ title: 'list of paths' })
             .optional()
-            .describe('Engines and auth methods that it must have: `[secret/, auth/approle/]`.'),
-          secrets: z
-            .int()
-            .min(0)
-            .optional()
-            .describe('The least number of KV secrets. 0 allows an empty snapshot.'),
+            .describe(
+              'Engines and auth methods that a snapshot must have: `[secret/, auth/approle/]`.',
+            ),
+          secrets: Count.optional().describe(
+            'The least number of KV secrets. 0 allows an empty snapshot.',
+          ),
         })
         .optional()
         .describe('What `snapshot test` expects of each snapshot.'),
@@ -626,20 +603,14 @@ export const ProjectFile = z.strictObject({
   runbook: z
     .strictObject({
       folder: Path.optional().describe(
-        'Your procedures, in Markdown. One with the name of a built-in procedure replaces it.',
+        'Your procedures, in Markdown. A file replaces the built-in procedure of the same name.',
       ),
-      procedures: z
-        .record(Text, Procedure)
-        .default({})
-        .describe(
-          'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
-        ),
-      substitutions: z
-        .record(Text, Value)
-        .default({})
-        .describe(
-          'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-secret root-token)`. The verdict lists those that were applied.',
-        ),
+      procedures: Procedures.describe(
+        'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
+      ),
+      substitutions: Substitutions.describe(
+        'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-secret root-token)`. The verdict lists those that were applied.',
+      ),
       environment: Variables.default({}).describe(
         "Variables that an operator's shell has at your site. A value is expanded as in double quotes. Each counts as a substitution.",
       ),
@@ -716,6 +687,8 @@ export const ProjectFile = z.strictObject({
   suites: z
     .record(z.string().regex(/^[\w-]+$/, 'expected a name such as quarterly'), ScenarioNames)
     .default({})
-    .describe('Your suites for `run --suite`. One with the name of a built-in suite replaces it.'),
+    .describe(
+      'Your suites for `run --suite`. A suite replaces the built-in suite of the same name.',
+    ),
 })
 export type ProjectFile = z.output<typeof ProjectFile>

@@ -19,7 +19,6 @@ const IN_CONFIG = [
  * @throws {WrongInput} with both lines, if the two files contradict each other
  */
 export function resolveSitePaths({ site, server, placeOf }: Parts): SitePaths {
-  const { data, config, ca, cert, key, audit, program } = site.paths
   const settings = server.config === undefined ? [] : readHclOrNothing(readText(server.config))
   const found: Partial<Record<keyof SitePaths, string>> = {}
   for (const [name, block, setting] of IN_CONFIG) {
@@ -43,13 +42,6 @@ export function resolveSitePaths({ site, server, placeOf }: Parts): SitePaths {
     }
     found[name] = first.path
   }
-  return {
-    data: data ?? found.data ?? DEFAULT_PATHS.data,
-    config: config ?? DEFAULT_PATHS.config,
-    ca: ca ?? found.ca ?? DEFAULT_PATHS.ca,
-    cert: cert ?? found.cert ?? DEFAULT_PATHS.cert,
-    key: key ?? found.key ?? DEFAULT_PATHS.key,
-    audit: audit ?? DEFAULT_PATHS.audit,
-    ...(program !== undefined && { program }),
-  }
+  const declared = Object.entries(site.paths).filter(([, path]) => path !== undefined)
+  return { ...DEFAULT_PATHS, ...found, ...Object.fromEntries(declared) }
 }

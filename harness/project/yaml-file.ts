@@ -10,7 +10,7 @@ import {
   visit,
 } from 'yaml'
 import { z } from 'zod'
-import { findSimilarNames } from '../lib/nearest.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
@@ -31,22 +31,20 @@ export type YamlFile<Value> = {
 export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): YamlFile<Value> {
   const lineCounter = new LineCounter()
   const document = parseDocument(readText(path), { lineCounter, prettyErrors: false, merge: true })
-  const formatFileLine = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
+  const nameLine = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
   const [error] = document.errors
   if (error !== undefined) {
     const why = error.code === 'MULTIPLE_DOCS' ? 'expected one YAML document' : error.message
-    throw new WrongInput(`${formatFileLine(error.pos[0])}: ${why}`)
+    throw new WrongInput(`${nameLine(error.pos[0])}: ${why}`)
   }
   const unquoted = findUnquoted(document)
   if (unquoted !== undefined) {
     // The value may be a secret, so the message does not quote it.
-    throw new WrongInput(
-      `${formatFileLine(unquoted)}: put a value that begins with * or ! in quotes`,
-    )
+    throw new WrongInput(`${nameLine(unquoted)}: put a value that begins with * or ! in quotes`)
   }
   keepNumbersAsWritten(document)
   const placeOf = (keys: KeyPath) => {
-    const line = formatFileLine(findKeyOffset(document.contents, keys))
+    const line = nameLine(findKeyOffset(document.contents, keys))
     return keys.length === 0 ? line : `${line}: ${z.core.toDotPath([...keys])}`
   }
   let content: unknown
@@ -123,8 +121,7 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
   if (issue.code === 'unrecognized_keys') {
     const valid = listAllowedKeys(shape, keys)
     return issue.keys.map((key) => {
-      const [near] = findSimilarNames(key, valid)
-      const advice = near ? `did you mean "${near}"?` : `valid keys: ${valid.join(', ')}`
+      const advice = suggestName(key, valid, `valid keys: ${valid.join(', ')}`)
       return { keys: [...keys, key], why: `unknown key; ${advice}` }
     })
   }

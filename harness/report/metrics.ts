@@ -51,48 +51,31 @@ export function renderMetrics(run: Run): string {
   const byResult = scenarios.toSorted(
     (a, b) => RESULTS.indexOf(a.entry.result) - RESULTS.indexOf(b.entry.result),
   )
-  const worst = [
-    ...new Map(byResult.map((each) => [formatSeries('', getScenarioLabels(each)), each])).values(),
-  ]
+  const byLabels = new Map(byResult.map((each) => [formatLabels(getLabels(each)), each]))
+  const worst = [...byLabels.values()]
+  const missing = new Set([...listMissingScenarios(run), ...(file.leftOut ?? [])])
   const results = [
-    ...worst.map((each) => {
+    ...worst.flatMap((each) => {
       const isUnverified = each.entry.result === 'passed' && problems.length > 0
-      return {
-        labels: getScenarioLabels(each),
-        actual: isUnverified ? 'unverified' : each.entry.result,
-      }
+      return listResultSamples(getLabels(each), isUnverified ? 'unverified' : each.entry.result)
     }),
-    ...[...new Set([...listMissingScenarios(run), ...(file.leftOut ?? [])])].map((scenario) => ({
-      labels: { scenario, product: '' },
-      actual: 'missing',
-    })),
+    ...[...missing].flatMap((scenario) => listResultSamples({ scenario, product: '' }, 'missing')),
   ]
   // node_exporter rejects a series that appears in two files.
   const ofRun = scenarios[0]?.kind.labelMetrics?.(scenarios[0].plan) ?? {}
   const metrics = [...METRICS, ...groupByKind(scenarios).flatMap(([kind]) => kind.metrics ?? [])]
   const lines = [
-    ...formatMetricHeader('result', 'How the scenario ended: 1 for its result, 0 for the others.'),
-    ...results.flatMap(({ labels, actual }) =>
-      RESULTS.map((result) => {
-        return `${formatSeries('result', { ...labels, result })} ${Number(result === actual)}`
-      }),
-    ),
-    ...metrics.flatMap(({ name, help, read }) => [
-      ...formatMetricHeader(name, help),
-      ...worst.flatMap((each) => {
-        const value = read(each)
-        return value === undefined
-          ? []
-          : [`${formatSeries(name, getScenarioLabels(each))} ${value}`]
-      }),
+    ...toGauge('result', 'How the scenario ended: 1 for its result, 0 for the others.', results),
+    ...metrics.flatMap(({ name, help, read }) => {
+      const samples = worst.map((each): Sample => [getLabels(each), read(each)])
+      return toGauge(name, help, samples)
+    }),
+    ...toGauge('run_problems', 'Reasons why the run does not count, such as a missing shard.', [
+      [ofRun, problems.length],
     ]),
-    ...formatMetricHeader(
-      'run_problems',
-      'Reasons why the run does not count, such as a missing shard.',
-    ),
-    `${formatSeries('run_problems', ofRun)} ${problems.length}`,
-    ...formatMetricHeader('run_started_timestamp_seconds', 'When the run started.'),
-    `${formatSeries('run_started_timestamp_seconds', ofRun)} ${Date.parse(file.started) / 1000}`,
+    ...toGauge('run_started_timestamp_seconds', 'When the run started.', [
+      [ofRun, Date.parse(file.started) / 1000],
+    ]),
   ]
   return `${lines.join('\n')}\n`
 }
@@ -101,22 +84,31 @@ export function renderMetrics(run: Run): string {
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
 /** Returns a scenario's labels. The version is left out, so that series survive an upgrade. */
-const getScenarioLabels = ({ entry, kind, plan, verdict }: ScenarioRun) => ({
+const getLabels = ({ entry, kind, plan, verdict }: ScenarioRun) => ({
   scenario: entry.name,
   // Only --data becomes a label. The project's data may grow, which must not start a new series.
   ...(plan.run?.settings.data !== undefined && { data: verdict.data?.setting ?? '' }),
   ...(kind.labelMetrics?.(plan) ?? { product: plan.product }),
 })
 
-const formatMetricHeader = (name: string, help: string): readonly string[] => [
+type Labels = Readonly<Record<string, string>>
+type Sample = readonly [Labels, value: number | undefined]
+
+const listResultSamples = (labels: Labels, actual: string): readonly Sample[] =>
+  RESULTS.map((result) => [{ ...labels, result }, Number(result === actual)])
+
+const toGauge = (name: string, help: string, samples: readonly Sample[]): readonly string[] => [
   `# HELP vault_drill_${name} ${help}`,
   `# TYPE vault_drill_${name} gauge`,
+  ...samples
+    .filter(([, value]) => value !== undefined)
+    .map(([labels, value]) => `vault_drill_${name}${formatLabels(labels)} ${value}`),
 ]
 
-function formatSeries(name: string, labels: Readonly<Record<string, string>>): string {
+function formatLabels(labels: Labels): string {
   // JSON escapes backslash, quote and line break as Prometheus does, which allows no other escape.
   const pairs = Object.entries(labels).map(
     ([label, text]) => `${label}=${JSON.stringify(escapeControls(text).replaceAll('\t', ' '))}`,
   )
-  return `vault_drill_${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`}`
+  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`
 }

@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from 'node:path'
 import { writeJson } from '../lib/replace-file.ts'
 import { say } from '../lib/say.ts'
-import { formatMs, hours } from '../lib/time.ts'
+import { formatDate, formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   buildTrends,
@@ -10,6 +10,7 @@ import {
   type PastResult,
   readPastResults,
   sortPastResults,
+  toPastResult,
 } from './history.ts'
 import { BEFORE, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
@@ -17,9 +18,7 @@ import type { ScenarioRun } from './run-kind.ts'
 /** Stores and returns earlier results of the same scenarios, from the sibling run folders. */
 export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {
   const all = sortPastResults(listRunFolders(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
-    // A scenario whose process died at once has no start time.
-    ({ started, scenario }) =>
-      started !== '' && started < file.started && file.asked.includes(scenario),
+    ({ started, scenario }) => started < file.started && file.asked.includes(scenario),
   )
   const runs = [...new Set(all.map(({ run }) => run))].slice(-COMPARED)
   const last = all.filter(({ run }) => runs.includes(run))
@@ -48,18 +47,13 @@ export type News = {
   readonly recoveriesMs: readonly number[]
 }
 
-export function compareWithEarlier(
-  { entry, verdict, recovery }: ScenarioRun,
-  all: readonly PastResult[],
-): News {
-  const { name: scenario, result, attempts = [] } = entry
-  const { product, version, started } = verdict
-  const setting = verdict.data?.setting
+export function compareWithEarlier(latest: ScenarioRun, all: readonly PastResult[]): News {
+  const { name, attempts = [] } = latest.entry
+  const now = toPastResult('', name, latest.verdict)
+  const { scenario, product, setting, started, result } = now
   const before = all.filter(
     (past) => past.scenario === scenario && past.product === product && past.setting === setting,
   )
-  const recoveryMs = recovery?.value
-  const now = { run: '', scenario, product, version, started, result, recoveryMs, setting }
   const [{ slower, changes } = {}] = buildTrends([...before, now])
   const last = before.at(-1)
   const isPassed = result === 'passed'
@@ -88,10 +82,8 @@ const ageMs = (then: string, now: string): number => Date.parse(now) - Date.pars
 function formatRelativeDay(then: string, now: string): string {
   const days = Math.round(ageMs(then.slice(0, 10), now.slice(0, 10)) / hours(24))
   if (days === 0) return `${then.slice(11, 16)} UTC`
-  return days === 1 ? 'yesterday' : date.format(new Date(then))
+  return days === 1 ? 'yesterday' : formatDate(then, { day: 'numeric', month: 'long' })
 }
-
-const date = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'long', timeZone: 'UTC' })
 
 const formatOrdinal = (count: number): string =>
   `${count}${{ one: 'st', two: 'nd', few: 'rd' }[ordinals.select(count) as 'one'] ?? 'th'}`

@@ -1,7 +1,7 @@
 import { products } from '../cluster/vault/products.ts'
 import { count } from '../lib/count.ts'
 import { quoteIfNeeded } from '../lib/quoted.ts'
-import { formatMs } from '../lib/time.ts'
+import { formatDate, formatMs } from '../lib/time.ts'
 import {
   countSubstitutions,
   findCaveats,
@@ -18,7 +18,7 @@ import { collectCaveats, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 
 /** What the first screen of every report says. */
-type Overview = {
+type Headline = {
   readonly result: Result
   /** The run passed, but scenarios, manual steps or checks were skipped. */
   readonly isPartial: boolean
@@ -28,10 +28,6 @@ type Overview = {
   readonly sentence: string
   /** Sentences that count the results, retries and omissions. */
   readonly counts: string
-  /** The suite, versions, date and duration. */
-  readonly about: string
-  /** Sorted from worst to best. */
-  readonly rows: readonly OverviewRow[]
 }
 
 export type OverviewRow = {
@@ -70,7 +66,8 @@ export const resultNames: Readonly<Record<Result, string>> = {
   passed: 'Passed',
 }
 
-export function buildOverview(run: Run): Overview {
+/** Returns the headline, a line `about` the run, and its `rows`, sorted from worst to best. */
+export function buildOverview(run: Run) {
   const order = Object.keys(resultNames)
   const rows = run.scenarios
     .map((scenario) => buildOverviewRow(scenario, run))
@@ -81,10 +78,7 @@ export function buildOverview(run: Run): Overview {
   return { ...buildHeadline(run, rows), about: describeRunContext(run), rows }
 }
 
-function buildHeadline(
-  { file, problems, scenarios }: Run,
-  rows: readonly OverviewRow[],
-): Pick<Overview, 'result' | 'isPartial' | 'title' | 'sentence' | 'counts'> {
+function buildHeadline({ file, problems, scenarios }: Run, rows: readonly OverviewRow[]): Headline {
   const all = file.asked.length
   const missing = all - rows.length
   const [worst] = rows
@@ -211,20 +205,15 @@ export const nameReleases = (file: RunFile): readonly string[] =>
 
 /** Formats the start of a run: `18 January 2026 at 02:00 UTC`. */
 export const formatRunDate = ({ started }: RunFile): string =>
-  `${dateTime.format(new Date(started))} UTC`
-
-const dateTime = new Intl.DateTimeFormat('en-GB', {
-  dateStyle: 'long',
-  timeStyle: 'short',
-  timeZone: 'UTC',
-})
+  `${formatDate(started, { dateStyle: 'long', timeStyle: 'short' })} UTC`
 
 function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
   const { entry, kind, verdict, recovery, noOutage, lostWrites } = scenario
   const { name, result } = entry
-  const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
+  const outage = recovery ?? noOutage
+  const loss = lostWrites ?? verdict.objectives.find(isBackupGap)
   // For a pass, the reason would only repeat the figures in the same row.
-  const because = result === 'passed' && hasFigures ? verdict.title : verdict.because
+  const because = result === 'passed' && (outage || lostWrites) ? verdict.title : verdict.because
   const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
   const more = [
     findAdvice(verdict),
@@ -238,20 +227,15 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
     server: verdict.version ? `${verdict.product} ${verdict.version}` : undefined,
     news: compareWithEarlier(scenario, before),
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
-    recovery: buildFigure(recovery ?? noOutage, result, verdict.data?.text),
-    lostWrites: buildFigure(lostWrites ?? verdict.objectives.find(isBackupGap), result),
+    recovery: outage && buildFigure(outage, result, verdict.data?.text),
+    lostWrites: loss && buildFigure(loss, result),
     command: ['./drill', ...kind.listArguments(scenario, inputs).map(quoteIfNeeded)].join(' '),
   }
 }
 
 const isBackupGap = ({ kind, id }: ObjectiveResult): boolean => kind === 'location' && id === 'gap'
 
-function buildFigure(
-  objective: ObjectiveResult | undefined,
-  of: Result,
-  data?: string,
-): Figure | undefined {
-  if (objective === undefined) return undefined
+function buildFigure(objective: ObjectiveResult, of: Result, data?: string): Figure {
   const { kind, label, measured, target, limit, result } = objective
   const withoutLimit = kind === 'restore' ? 'restore of one server; not an RTO' : undefined
   // Where the harness failed, "no outage" says nothing about the cluster.

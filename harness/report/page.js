@@ -44,12 +44,8 @@ async function start(scenario) {
     figure?.style.setProperty('--chosen', at)
     const nearest = closest(moments, at)
     for (const moment of moments) moment.ariaCurrent = moment === nearest ? 'true' : null
-    scrollTo(
-      closest(
-        lines.filter((line) => !line.hidden),
-        at,
-      ),
-    )
+    const visible = lines.filter((line) => !line.hidden)
+    scrollTo(closest(visible, at))
   }
   for (const moment of moments) moment.onclick = () => choose(Number(moment.dataset.at))
   if (figure !== null) drawTimeline(figure, choose)
@@ -58,14 +54,10 @@ async function start(scenario) {
   choose(Number(first?.dataset.at ?? 0))
 }
 
-const closest = (elements, at) =>
-  elements.reduce(
-    (best, element) =>
-      best === undefined || Math.abs(element.dataset.at - at) < Math.abs(best.dataset.at - at)
-        ? element
-        : best,
-    undefined,
-  )
+function closest(elements, at) {
+  const distance = (element) => Math.abs(element.dataset.at - at)
+  return elements.toSorted((a, b) => distance(a) - distance(b))[0]
+}
 
 /** Scrolls the log view to a line, without scrolling the page. */
 function scrollTo(line) {
@@ -87,11 +79,8 @@ async function showLogs(scenario) {
     line.dataset.at = at
     line.dataset.source = source
     line.className = /\[(WARN|ERROR)/.exec(message)?.[1].toLowerCase() ?? ''
-    for (const [name, content] of Object.entries({
-      time: inSeconds(at, 2),
-      b: source,
-      samp: message,
-    })) {
+    const cells = { time: inSeconds(at, 2), b: source, samp: message }
+    for (const [name, content] of Object.entries(cells)) {
       line.appendChild(document.createElement(name)).textContent = content
     }
     return line
@@ -132,8 +121,8 @@ function drawTimeline(figure, choose) {
     holder.style.color = `var(${name})`
     return getComputedStyle(holder).color
   }
-  const responseAxis = responseAxisOf(responses)
-  const latencyAxis = latencyAxisOf(latency)
+  const responseAxis = buildResponseAxis(responses)
+  const latencyAxis = buildLatencyAxis(latency)
   const band = ({ place, ticks }) => ({
     range: () => {
       const [low, high] = [ticks[0].value, ticks.at(-1).value]
@@ -235,7 +224,7 @@ function drawTimeline(figure, choose) {
 }
 
 /** Builds the axis of the response chart, from 0 to a round number. */
-function responseAxisOf(responses) {
+function buildResponseAxis(responses) {
   const half = Math.max(2, ...responses.map(([, good, bad]) => good + bad)) / 2
   const power = 10 ** Math.floor(Math.log10(half))
   const step = power * Math.ceil(half / power)
@@ -244,7 +233,7 @@ function responseAxisOf(responses) {
 }
 
 /** Builds a logarithmic latency axis, because an election takes 1,000 times as long as a read. */
-function latencyAxisOf(latency) {
+function buildLatencyAxis(latency) {
   const values = latency.flatMap(([, p50, p99]) => (p99 === null ? [] : [log10(p50), log10(p99)]))
   const low = Math.floor(Math.min(1, ...values))
   const high = Math.ceil(Math.max(low + 1, ...values))
@@ -290,9 +279,9 @@ const longTime = (seconds) => {
 
 /** Returns the readout for the second that contains `at`. */
 function readout(at, responses, latency) {
-  const rowIn = (rows) => rows.find(([from]) => from <= at && at < from + 1) ?? []
-  const [, good = 0, bad = 0] = rowIn(responses)
-  const [, p50, p99] = rowIn(latency)
+  const findRow = (rows) => rows.find(([from]) => from <= at && at < from + 1) ?? []
+  const [, good = 0, bad = 0] = findRow(responses)
+  const [, p50, p99] = findRow(latency)
   const times = p99 == null ? '' : `, p50 ${p50} ms, p99 ${p99} ms`
   return `${inSeconds(at, 1)}: ${good} successful and ${bad} failed responses${times}`
 }

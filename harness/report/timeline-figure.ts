@@ -5,7 +5,7 @@ import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
 import { LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
 import type { FaultOnTimeline, InstanceOnTimeline, Timeline } from '../verdict/record/verdict.ts'
-import { findTimeOrigin, INSTANCE_NAMES, mergeClientOutages } from './moments.ts'
+import { findTimeOrigin, INSTANCE_NAMES, joinOutages } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
@@ -33,12 +33,11 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
     latency: seconds.map(({ at, p50, p99 }) => [inSeconds(at), p50, p99]),
   }
   const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
+  const limit =
+    limitMs !== undefined &&
+    html`<span class="limit" style="--at:${limitMs / 1000}">target ${formatMs(limitMs)}</span>`
   return html`<figure class="timeline${timeline.instances ? ' with-instances' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
-  <div class="plot"></div><div class="chosen-at">${
-    limitMs === undefined
-      ? ''
-      : html`<span class="limit" style="--at:${limitMs / 1000}">target ${formatMs(limitMs)}</span>`
-  }</div>
+  <div class="plot"></div><div class="chosen-at">${limit}</div>
   <div class="rows">${Object.entries(buildBars(timeline, end)).map(([name, bars]) =>
     stackBars(bars).map(
       (line, i) =>
@@ -102,15 +101,17 @@ type Bar = ReturnType<typeof bar>
 function buildBars(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
   const { faults, steps, leaders, outages, regions, instances = [], remarks = [] } = timeline
   /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
-  const endOf = ({ kind, effective, healed = end }: FaultOnTimeline) =>
+  const findEnd = ({ kind, effective, healed = end }: FaultOnTimeline) =>
     (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
-  const outagesOf = (lane: string): readonly Bar[] =>
-    mergeClientOutages(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
+  const listOutages = (lane: string): readonly Bar[] =>
+    joinOutages(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
       bar(from, to, formatMs(to - from), 'bad'),
     )
   const nodes = [...new Set(leaders.map(({ node }) => node))]
   return {
-    Faults: faults.map((fault) => bar(fault.issued, endOf(fault), formatFaultName(fault), 'fault')),
+    Faults: faults.map((fault) =>
+      bar(fault.issued, findEnd(fault), formatFaultName(fault), 'fault'),
+    ),
     Runbook: steps.map(({ number, title, from, to, outcome }) =>
       bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
     ),
@@ -121,9 +122,9 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
     Region: regions.map(({ text, from, to }) =>
       bar(from, to, text, text === regions[0]?.text ? 'node-0' : 'node-1'),
     ),
-    'Writes fail': outagesOf('write'),
-    'Reads fail': outagesOf('read'),
-    'Connects fail': outagesOf('fresh'),
+    'Writes fail': listOutages('write'),
+    'Reads fail': listOutages('read'),
+    'Connects fail': listOutages('fresh'),
     ...Object.fromEntries(
       instances.map((each) => [
         `${each.application}, ${INSTANCE_NAMES[each.instance]}`,

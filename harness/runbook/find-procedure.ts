@@ -2,6 +2,7 @@ import { globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { OperatorHost } from '../cluster/target.ts'
 import { type File, HOME } from '../lib/files.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -35,7 +36,7 @@ import { checkSettings } from './settings.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, type Values } from './substitutions.ts'
 import { findUnchecked } from './unchecked.ts'
-import { resolveRunbook, splitHeading, suggestName, type UserRunbook } from './user-runbook.ts'
+import { resolveRunbook, splitHeading, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
   /** The user's runbook: procedures that replace the built-in ones, and their substitutions. */

@@ -1,6 +1,6 @@
 import { existsSync, globSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { findSimilarNames } from '../lib/nearest.ts'
+import { suggestName } from '../lib/nearest.ts'
 import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project.ts'
@@ -119,12 +119,6 @@ const readProcedureTitle = ({ path, heading }: UserProcedure): string =>
 export function splitHeading(reference: string): { file: string; heading?: string } {
   const [file = '', ...rest] = reference.split('#')
   return rest.length === 0 ? { file } : { file, heading: rest.join('#') }
-}
-
-/** Returns `did you mean "start-nodes"?`, or lists all valid names if none is similar. */
-export function suggestName(written: string, names: readonly string[]): string {
-  const [near] = findSimilarNames(written, names)
-  return near === undefined ? `there are: ${names.join(', ') || 'none'}` : `did you mean "${near}"?`
 }
 
 /** Lists the procedures that can be run by name, sorted. Built-in procedures have no `file`. */

@@ -1,6 +1,6 @@
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
-import type { Replacement } from './record/plan.ts'
+import { REPLACEMENT_REASONS, type Replacement } from './record/plan.ts'
 import type { Substitution } from './record/record.ts'
 
 /**
@@ -220,24 +220,6 @@ export function countSubstitutions(all: readonly Substitution[]): string {
   return [...Map.groupBy(nouns.sort(), String)]
     .map(([noun, { length }]) => count(length, noun))
     .join(' and ')
-}
-
-/** Why the sandbox differs from a user's file. */
-const REPLACEMENT_REASONS: Readonly<Record<Replacement['reason'], string>> = {
-  address: 'address',
-  certificate: 'certificate',
-  clients: "it would reject the drill's clients",
-  compose: 'the drill does not use this key',
-  logs: 'the drill reads the log',
-  mlock: 'a container cannot lock memory',
-  'node-id': 'each host has its own',
-  'outside-service': 'needs what the sandbox lacks',
-  path: 'path',
-  sandbox: 'needed by the sandbox',
-  scenario: 'needed by the scenario',
-  seal: "the sandbox's seal",
-  secret: 'a secret',
-  unread: 'with Raft, the chart reads only server.ha.raft.config',
 }
 
 /** Every sandbox needs these replacements, and they do not affect how a cluster recovers. */

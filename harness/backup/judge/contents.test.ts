@@ -9,7 +9,7 @@ import { writeRun } from '../../../tests/support/write-run.ts'
 import { KINDS } from '../../cli/kinds.ts'
 import { describeVerdict } from '../../cli/print-verdict.ts'
 import { readReview } from '../../evidence/review.ts'
-import { isEvidenceFor, STANDARDS } from '../../evidence/standards.ts'
+import { STANDARDS, supportsStandard } from '../../evidence/standards.ts'
 import { buildOverview } from '../../report/overview.ts'
 import { readRun } from '../../report/read-run.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
@@ -118,7 +118,7 @@ test.each<[string, Partial<Contents>, string, boolean]>([
     const run = await readRun(writeRun(home, [record]), KINDS)
     expect(buildOverview(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
     const supported = STANDARDS.filter((each) =>
-      isEvidenceFor(each, { run, review: readReview(run) }),
+      supportsStandard(each, { run, review: readReview(run) }),
     )
     expect(supported.some(({ name }) => name === 'SOC 2, A1.3, backups')).toBe(isEvidence)
   },

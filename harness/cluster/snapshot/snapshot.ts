@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { decodeFields, decodeSpan, decodeVarint, type Span } from '../../lib/protobuf.ts'
+import { type ByteRange, decodeFields, decodeSpan, decodeVarint } from '../../lib/protobuf.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import type { Amounts } from '../../verdict/record/amounts.ts'
 import type { Product } from '../../verdict/record/plan.ts'
@@ -297,7 +297,7 @@ class StateParser {
    * Counts one entry, whose key and value each follow a one-byte tag. This runs millions of times,
    * so it avoids allocating buffers.
    */
-  #add(buffer: Buffer, entry: Span): void {
+  #add(buffer: Buffer, entry: ByteRange): void {
     this.#size.entries++
     const name = decodeSpan(buffer, entry.start + 1)
     if (name === undefined || name.end > Math.min(entry.end, name.start + LONGEST_KEY)) {

@@ -8,26 +8,19 @@ import { NotYet, until } from '../until.ts'
 const LOCKS = join(STATE, 'locks')
 
 /** Waits for a lock that all users of the state folder share. Returns the unlock function. */
-export async function lockBuild(
-  name: string,
-  onWait: () => void = () => {},
-  signal?: AbortSignal,
-): Promise<() => void> {
+export async function lockBuild(name: string, onWait?: () => void, signal?: AbortSignal) {
   mkdirSync(LOCKS, { recursive: true })
   const path = join(LOCKS, name.replace(/\W/g, '-'))
   // Another process may be waiting on this file, so it is not deleted.
   const lock = () => lockFile(path, { isKept: true })
   const unlock = lock()
   if (unlock !== undefined) return unlock
-  onWait()
+  onWait?.()
   const tryLock = () => {
     const free = lock()
-    if (free === undefined) throw new NotYet('it is still running')
+    if (free === undefined) throw new NotYet('the build is still running')
     return free
   }
-  return until(`end of another build of ${name}`, tryLock, {
-    withinMs: hours(1),
-    everyMs: 500,
-    signal,
-  })
+  const wait = { withinMs: hours(1), everyMs: 500, signal }
+  return until(`end of another build of ${name}`, tryLock, wait)
 }

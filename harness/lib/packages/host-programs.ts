@@ -31,12 +31,8 @@ export async function ensureHostProgram(name: 'age' | 'rclone'): Promise<string>
     await extract(await download(name, version), `bin/${name}`, path)
     return path
   } catch (cause) {
-    throw new Error(
-      `${name} is missing, and cannot be downloaded (${getErrorMessage(cause)}): install it`,
-      {
-        cause,
-      },
-    )
+    const why = getErrorMessage(cause)
+    throw new Error(`${name} is missing, and cannot be downloaded (${why}): install it`, { cause })
   }
 }
 

@@ -14,7 +14,8 @@ export function judgeChecks(
 ): readonly ObjectiveResult[] {
   const postconditions = findChecks(events, 'postcondition').map((check) => {
     const { id, procedure, title, outcome, saw, at } = check
-    const result = judgeCheck(check, `postcondition:${id}`, `after ${procedure}, ${title}`)
+    const label = `after ${procedure}, ${title}`
+    const result = { ...judgeCheck(check), id: `postcondition:${id}`, label }
     if (outcome === 'met' && isByPlatform(check)) {
       const measured = `${saw}; the platform may have done that by itself`
       return { ...result, measured, isInformational: true }
@@ -24,15 +25,11 @@ export function judgeChecks(
     return { ...result, isInformational: outcome === 'not-checked' && isPreparation }
   })
   const facts = findChecks(events, 'fact').filter(({ outcome }) => outcome !== 'not-checked')
-  return [...postconditions, ...judgeSideEffects(events), ...facts.map((fact) => judgeCheck(fact))]
+  return [...postconditions, ...judgeSideEffects(events), ...facts.map(judgeCheck)]
 }
 
-function judgeCheck(
-  check: CheckResult,
-  id = check.id ?? 'check',
-  label = check.title,
-): ObjectiveResult {
-  const { kind, outcome, saw } = check
+function judgeCheck(check: CheckResult): ObjectiveResult {
+  const { id = 'check', title: label, kind, outcome, saw } = check
   const source = kind === 'fact' ? 'the scenario' : 'every run'
   const about = { id, kind: 'check', label, source, isInformational: false, measured: saw } as const
   if (outcome === 'met') return { ...about, result: 'met' }
@@ -48,7 +45,7 @@ function judgeSideEffects(events: readonly Event[]): readonly ObjectiveResult[] 
   const missed = all.filter(({ outcome }) => outcome === 'missed')
   const worst = missed[0] ?? all.find(({ outcome }) => outcome === 'not-checked') ?? all[0]
   if (worst === undefined) return []
-  const result = judgeCheck(worst, 'side-effects')
+  const result = { ...judgeCheck(worst), id: 'side-effects' }
   if (worst.outcome === 'not-checked') return [result]
   if (worst.outcome === 'met') {
     return [{ ...result, measured: all.flatMap(({ saw }) => saw || []).join('; ') || 'none' }]

@@ -1,5 +1,5 @@
 import { formatMs } from '../../lib/time.ts'
-import type { Objective, ObjectiveOf } from '../record/objectives.ts'
+import type { Objective } from '../record/objectives.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
 
 type Description = Pick<ObjectiveResult, 'label' | 'target' | 'limit'>
@@ -36,51 +36,40 @@ const MEASURES = {
   retention: 'Retention',
 }
 
+/** The labels that depend only on the kind of objective. */
+const LABELS = {
+  repair: 'Repair time',
+  application: 'Applications after Vault',
+  'no-lost-writes': 'Lost writes',
+  consistency: 'Consistency',
+  'shared-writes': 'Lost updates',
+  'same-data': 'Replicas',
+  'no-empty-vault': 'Answers of an empty Vault',
+  dns: 'DNS failover',
+  errors: 'Error rate',
+  'no-alert': 'False alerts',
+  restore: 'Restore',
+  'snapshot-age': 'Snapshot age',
+  'expected-data': 'Data',
+}
+
 function getObjectiveLabel(objective: Objective): string {
   switch (objective.kind) {
     case 'recovery':
-      return getRecoveryLabel(objective)
-    case 'repair':
-      return 'Repair time'
-    case 'application':
-      return 'Applications after Vault'
+      if (objective.isFailover) return 'Failover'
+      if (objective.from === 'alert') return 'RTO after the alert'
+      return objective.includesManualSteps ? 'RTO' : 'Automated RTO'
     case 'rpo':
       return Number.isFinite(objective.withinMs) ? 'RPO' : 'Data loss'
-    case 'no-lost-writes':
-      return 'Lost writes'
-    case 'consistency':
-      return 'Consistency'
-    case 'shared-writes':
-      return 'Lost updates'
-    case 'same-data':
-      return 'Replicas'
     case 'no-outage':
       return objective.ignoreBelowMs === 0 ? 'Availability' : 'Longest outage'
-    case 'no-empty-vault':
-      return 'Answers of an empty Vault'
-    case 'dns':
-      return 'DNS failover'
     case 'latency':
       return `p${objective.percentile} ${objective.operation ? `${objective.operation} ` : ''}latency`
-    case 'errors':
-      return 'Error rate'
     case 'alert':
       return `Alert ${objective.alert}`
-    case 'no-alert':
-      return 'False alerts'
-    case 'restore':
-      return 'Restore'
-    case 'snapshot-age':
-      return 'Snapshot age'
-    case 'expected-data':
-      return 'Data'
     case 'location':
       return MEASURES[objective.measure]
+    default:
+      return LABELS[objective.kind]
   }
-}
-
-function getRecoveryLabel({ from, includesManualSteps, isFailover }: ObjectiveOf<'recovery'>) {
-  if (isFailover) return 'Failover'
-  if (from === 'alert') return 'RTO after the alert'
-  return includesManualSteps ? 'RTO' : 'Automated RTO'
 }

@@ -21,12 +21,10 @@ export const listRecordedDoubts = ({ events }: RunRecord): Doubt[] =>
   })
 
 /** Detects a suspended host: its monotonic clock stops, while a remote cluster keeps running. */
-export const findSuspension = (record: RunRecord): readonly Doubt[] =>
-  findClockJump(
-    record,
-    2000,
-    'the host may have been suspended, and that time is missing from the record',
-  )
+export function findSuspension(record: RunRecord): readonly Doubt[] {
+  const consequence = 'the host may have been suspended, and that time is missing from the record'
+  return findClockJump(record, 2000, consequence)
+}
 
 /** Returns a doubt if the wall clock and the monotonic clock drift apart by more than `atMostMs`. */
 export function findClockJump(

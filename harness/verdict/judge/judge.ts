@@ -30,10 +30,8 @@ export type Assessment = Pick<Verdict, 'timeline' | 'objectives'> & {
  * Derives the result from an assessment. A run passes only if it completed, met every objective and
  * check, and left no doubt about the measurement.
  */
-export function buildVerdict(
-  { plan, events, history }: RunRecord,
-  assessment: Assessment,
-): Verdict {
+export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict {
+  const { plan, events, history } = record
   const { timeline, objectives, doubts, writes, staleReads } = assessment
   const { name, title, source, product } = plan
   const times = ofType(events, 'clock').map(({ utc }) => utc)
@@ -140,9 +138,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
     ['error', endings('error')],
     ['inconclusive', [...unclear, ...endings('failed')]],
   ]
-  const reasons = [
-    ...new Set(groups.flatMap(([, objections]) => objections.map(({ reason }) => reason))),
-  ]
+  const reasons = [...new Set(groups.flatMap(([, all]) => all.map(({ reason }) => reason)))]
   const worst = groups.find(([, objections]) => objections.length > 0)
   if (worst !== undefined) {
     const [result, [first]] = worst
@@ -152,11 +148,8 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
     const because = 'The scenario has no enforced objective, so it proves nothing.'
     return { result: 'inconclusive', because, reasons: ['no-objective'] }
   }
-  return {
-    result: 'passed',
-    because: toSentence([...summary, ...listHeadlinePhrases(caveats)].join('; ')),
-    reasons,
-  }
+  const because = toSentence([...summary, ...listHeadlinePhrases(caveats)].join('; '))
+  return { result: 'passed', because, reasons }
 }
 
 /** A recovery limit that was exceeded before the stop is final. A retry must not replace it. */

@@ -16,9 +16,10 @@ export function buildTimeline(
   requests: readonly ServiceRequest[] = [],
 ): Timeline {
   const phases = listPhases(events)
+  const from = findPhaseStart({ phases }, 'steady') ?? 0
   return {
     phases,
-    watched: findWatchedSpan(phases, requests),
+    watched: { from, to: requests.at(-1)?.at ?? phases.at(-1)?.to ?? from },
     faults: listInjectedFaults(events),
     leaders: listLeaderTerms(history),
     outages: [],
@@ -33,7 +34,7 @@ export function buildTimeline(
       return { name, status, receiver, at }
     }),
     regions: listRegionShares(history),
-    service: countResponsesPerSecond(requests, listInjectedFaults(events)[0]?.issued ?? 0),
+    service: countResponses(requests, listInjectedFaults(events)[0]?.issued ?? 0),
   }
 }
 
@@ -60,14 +61,6 @@ export const findPhaseStart = (
   { phases }: Pick<Timeline, 'phases'>,
   phase: Phase,
 ): number | undefined => phases.find(({ name }) => name === phase)?.from
-
-function findWatchedSpan(
-  phases: Timeline['phases'],
-  requests: readonly ServiceRequest[],
-): Timeline['watched'] {
-  const from = findPhaseStart({ phases }, 'steady') ?? 0
-  return { from, to: requests.at(-1)?.at ?? phases.at(-1)?.to ?? from }
-}
 
 export type ServiceRequest = {
   readonly lane: ServiceLane
@@ -180,16 +173,11 @@ function listLeaderTerms(history: readonly Operation[]): Timeline['leaders'] {
 }
 
 /** Counts responses per second. Buckets align with the fault, so no failure appears before it. */
-function countResponsesPerSecond(
-  requests: readonly ServiceRequest[],
-  fault: number,
-): Timeline['service'] {
-  const seconds = new Map<number, { at: number; good: number; bad: number }>()
-  for (const { end, isGood } of requests) {
-    const start = fault + 1000 * Math.floor((end - fault) / 1000)
-    const second = seconds.get(start) ?? { at: start, good: 0, bad: 0 }
-    second[isGood ? 'good' : 'bad']++
-    seconds.set(start, second)
-  }
-  return [...seconds.values()].sort((a, b) => a.at - b.at)
+function countResponses(requests: readonly ServiceRequest[], fault: number): Timeline['service'] {
+  const bySecond = Map.groupBy(requests, ({ end }) => Math.floor((end - fault) / 1000))
+  const seconds = [...bySecond].map(([second, all]) => {
+    const good = all.filter(({ isGood }) => isGood).length
+    return { at: fault + 1000 * second, good, bad: all.length - good }
+  })
+  return seconds.sort((a, b) => a.at - b.at)
 }

@@ -15,12 +15,8 @@ export type WritesFound = {
 }
 
 export function findWrites({ history }: RunRecord): WritesFound {
-  const reads = new Map<string, Operation>()
-  for (const operation of history) {
-    if (operation.lane === 'read-back' && operation.outcome === 'ok') {
-      reads.set(operation.key, operation)
-    }
-  }
+  const readBack = history.filter(({ lane, outcome }) => lane === 'read-back' && outcome === 'ok')
+  const reads = new Map(readBack.map((read) => [read.key, read]))
   const writes = history.filter(({ lane }) => lane === 'write')
   const acknowledged = writes.filter(({ outcome }) => outcome === 'ok')
   const isBack = ({ key, value }: Operation) => reads.get(key)?.value === value

@@ -15,12 +15,7 @@ export class EventLog {
   readonly #kind: RecordKind | undefined
   readonly #listen: (event: Event) => void
 
-  constructor(
-    folder: string,
-    clock: Clock,
-    listen: (event: Event) => void = () => {},
-    kind?: RecordKind,
-  ) {
+  constructor(folder: string, clock: Clock, listen = (_: Event) => {}, kind?: RecordKind) {
     this.#kind = kind
     this.clock = clock
     this.isRestricted = isRestrictedFolder(folder)
@@ -40,17 +35,11 @@ export class EventLog {
     this.#listen(shown)
   }
 
-  /** Records whether something is as expected. `found` is missing when it is. */
+  /** Records a check. Without `found`, the check is met. */
   check(about: CheckTitle, expected: string, found = expected): void {
     const outcome = found === expected ? 'met' : 'missed'
-    this.add({
-      type: 'check',
-      kind: 'fact',
-      ...normalizeCheckTitle(about),
-      expected,
-      outcome,
-      saw: found,
-    })
+    const title = normalizeCheckTitle(about)
+    this.add({ type: 'check', kind: 'fact', ...title, expected, outcome, saw: found })
   }
 
   /** Records that something could not be checked. The verdict names it, and can still pass. */

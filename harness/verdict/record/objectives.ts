@@ -94,7 +94,4 @@ export const Objective = z.discriminatedUnion('kind', [
 ])
 export type Objective = z.infer<typeof Objective>
 
-export type ObjectiveOf<Kind extends Objective['kind']> = Extract<
-  Objective,
-  { readonly kind: Kind }
->
+export type ObjectiveOf<Kind extends Objective['kind']> = Extract<Objective, { kind: Kind }>

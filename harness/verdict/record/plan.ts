@@ -59,6 +59,24 @@ const ConfigSetting: z.ZodType<ConfigSetting> = z.strictObject({
 const UserConfig = z.strictObject({ file: z.string(), settings: list(ConfigSetting) })
 export type UserConfig = z.infer<typeof UserConfig>
 
+/** Why the sandbox differs from a user's file. */
+export const REPLACEMENT_REASONS = {
+  address: 'address',
+  certificate: 'certificate',
+  clients: "it would reject the drill's clients",
+  compose: 'the drill does not use this key',
+  logs: 'the drill reads the log',
+  mlock: 'a container cannot lock memory',
+  'node-id': 'each host has its own',
+  'outside-service': 'needs what the sandbox lacks',
+  path: 'path',
+  sandbox: 'needed by the sandbox',
+  scenario: 'needed by the scenario',
+  seal: "the sandbox's seal",
+  secret: 'a secret',
+  unread: 'with Raft, the chart reads only server.ha.raft.config',
+}
+
 /** A difference between one of the user's files and what the sandbox runs. */
 export const Replacement = z.strictObject({
   file: z.string(),
@@ -69,22 +87,7 @@ export const Replacement = z.strictObject({
   written: z.string().optional(),
   /** The sandbox's text, with `<host>` and `<ip>` as placeholders. Unset if it is omitted. */
   used: z.string().optional(),
-  reason: z.enum([
-    'address',
-    'certificate',
-    'clients',
-    'compose',
-    'logs',
-    'mlock',
-    'node-id',
-    'outside-service',
-    'path',
-    'sandbox',
-    'scenario',
-    'seal',
-    'secret',
-    'unread',
-  ]),
+  reason: z.enum(Object.keys(REPLACEMENT_REASONS) as (keyof typeof REPLACEMENT_REASONS)[]),
 })
 export type Replacement = z.infer<typeof Replacement>
 

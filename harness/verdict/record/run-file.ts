@@ -39,7 +39,7 @@ const Names = list(z.string())
 
 /**
  * The contents of `run.json`. One call of `./drill run` creates `reports/<UTC time>-<name>/`, with
- * this file, the reports, and a folder for each scenario (see `record.ts`). `describeRun` derives
+ * this file, the reports, and a folder for each scenario (see `record.ts`). `buildRunFile` derives
  * the file from the plans and verdicts of the scenarios.
  */
 const RunFile = z.strictObject({
@@ -222,11 +222,10 @@ function listRunReleases(all: readonly Attempt[]): RunFile['products'] {
     [...seen, ...planned],
     ({ product, version }) => `${product} ${version}`,
   )
-  return [...byRelease.values()].map((same) => ({
-    product: (same[0] as StoredVerdict).product,
-    version: (same[0] as StoredVerdict).version,
-    images: [...new Set(same.flatMap(({ images }) => images))],
-  }))
+  return [...byRelease.values()].map((same) => {
+    const { product, version } = same[0] as StoredVerdict
+    return { product, version, images: [...new Set(same.flatMap(({ images }) => images))] }
+  })
 }
 
 /** Returns 0 (passed), 1 (failed), 2 (inconclusive), 10 (harness or host error) or 64 (bad input). */
@@ -243,13 +242,14 @@ export function chooseExitCode(
 
 /** Lists missing, surplus and inconsistent attempts, using the scenario's number in each plan. */
 export function findGaps(attempts: readonly Attempt[]): readonly string[] {
-  const planOf = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
+  const getPlan = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
   // The host may have been upgraded before the run was resumed.
-  const headerOf = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
+  const getHeader = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
   const gaps = groupByScenario(attempts).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
       const { folder } = each
-      if (planOf(each) !== planOf(all[0])) return `${folder} has another plan than ${all[0].folder}`
+      if (getPlan(each) !== getPlan(all[0]))
+        return `${folder} has another plan than ${all[0].folder}`
       if (getScenarioState(all.slice(0, i + 1)) !== 'done') return []
       return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
     }),
@@ -258,7 +258,7 @@ export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   for (const same of calls) {
     const [first] = same as [Attempt, ...Attempt[]]
     const { id, of } = first.plan.run
-    for (const each of same.filter((other) => headerOf(other) !== headerOf(first))) {
+    for (const each of same.filter((other) => getHeader(other) !== getHeader(first))) {
       gaps.push(`${each.folder} and ${first.folder} disagree about the run ${id}`)
     }
     const there = new Set(same.map(({ plan }) => plan.run.number))

@@ -7,7 +7,7 @@ import { listRegularFiles } from './signature.ts'
 
 /**
  * Returns the files of a run that contain a secret: as it is, or in base64 or hex. Packed files
- * are unpacked, and so are the logs in `report.html`. A run calls it at its end, because the
+ * are unpacked, and so are the logs in `report.html`. A run must search before it ends, because the
  * secrets are unknown afterwards.
  */
 export const findSecrets = (
@@ -93,10 +93,8 @@ export function unpackInline(text: string): string {
   let maxOutputLength = MAX_TEXT_BYTES
   return text.replace(/\bH4sI[\w+/]+=*/g, (packed) => {
     try {
-      const bytes = gunzipSync(Buffer.from(packed, 'base64'), {
-        ...MAY_BE_TRUNCATED,
-        maxOutputLength,
-      })
+      const options = { ...MAY_BE_TRUNCATED, maxOutputLength }
+      const bytes = gunzipSync(Buffer.from(packed, 'base64'), options)
       maxOutputLength -= bytes.length
       return bytes.toString()
     } catch (cause) {

@@ -134,7 +134,7 @@ const findBrokenSignatures = (folder: string): readonly string[] =>
   roles
     .filter((role) => isSigned(folder, role))
     .filter((role) => {
-      const isValid = sshKeygen(['check-novalidate', ...listSignatureOptions(folder, role)], folder)
+      const isValid = checkSignature(folder, role, 'check-novalidate')
       const text = readText(join(folder, signatureFile(role)), 1e5)
       return isValid.status !== 0 || !ARMOR.test(text)
     })
@@ -156,10 +156,9 @@ export function checkSigner(
   signers: string,
 ): string | undefined {
   const identity = requireEmail(person)
-  const signature = listSignatureOptions(folder, role)
-  const verified = sshKeygen(['verify', '-f', signers, '-I', identity, ...signature], folder)
+  const verified = checkSignature(folder, role, 'verify', '-f', signers, '-I', identity)
   if (verified.status === 0) return undefined
-  const known = sshKeygen(['find-principals', '-f', signers, ...signature], folder)
+  const known = checkSignature(folder, role, 'find-principals', '-f', signers)
   const signer = known.stdout.trim()
   if (known.status !== 0) return `the key that signed as ${role} is not in ${signers}`
   if (signer === identity) return `${signers} does not allow ${person} to sign as ${role}`
@@ -182,12 +181,11 @@ export function requireEmail(person: string): string {
 export const parseEmail = (person: string): string | undefined =>
   /^(?:[^<>]*<)?([^\s<>@]+@[^\s<>]+)>?$/.exec(person)?.[1]
 
-const listSignatureOptions = (folder: string, role: Role): readonly string[] => [
-  '-n',
-  getSignatureNamespace(role),
-  '-s',
-  join(folder, signatureFile(role)),
-]
+/** Runs an `ssh-keygen -Y` command on the signature of one role. */
+function checkSignature(folder: string, role: Role, ...args: readonly string[]) {
+  const path = join(folder, signatureFile(role))
+  return sshKeygen([...args, '-n', getSignatureNamespace(role), '-s', path], folder)
+}
 
 /**
  * Reads the public key from a signature. The key and its length follow "SSHSIG" and a version of

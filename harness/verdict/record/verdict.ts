@@ -122,8 +122,8 @@ const SloPhase = z.strictObject({
 })
 export type SloPhase = z.infer<typeof SloPhase>
 
-/** One objective or check, and what was measured. Code reads the numbers; the texts are for display. */
-const ObjectiveResult = z.strictObject({
+/** One objective or check, and what was measured. */
+const StoredObjective = z.strictObject({
   id: z.string(),
   /** The objective's kind, `check`, or `fault-repaired` (a procedure has undone a fault). */
   kind: z.enum([
@@ -131,17 +131,8 @@ const ObjectiveResult = z.strictObject({
     'check',
     'fault-repaired',
   ]),
-  /** `RTO`, `p99 latency`, or the title of a check. */
-  label: z.string(),
-  /** `limit` as text: `30 min`, `0.1 %`. */
-  target: z.string().optional(),
-  source: z.string().optional(),
   isInformational: z.boolean(),
   result: z.enum(['met', 'missed', 'inconclusive']),
-  /** `2.1–2.24 s`, `0 of 916 writes`. */
-  measured: z.string(),
-  /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
-  detail: z.string().optional(),
   /** The unit of `value` and `low`. A share is between 0 and 1. */
   unit: z.enum(['ms', 'count', 'share']).optional(),
   /** The measurement. For an interval, this is the upper bound, and `low` the lower bound. */
@@ -152,9 +143,22 @@ const ObjectiveResult = z.strictObject({
   /** In milliseconds, or a share for the error rate. */
   limit: z.number().optional(),
   phases: list(SloPhase).optional(),
+  reason: Reason.optional(),
+})
+
+/** Adds the texts, which are only for display. */
+const ObjectiveResult = StoredObjective.extend({
+  /** `RTO`, `p99 latency`, or the title of a check. */
+  label: z.string(),
+  /** `limit` as text: `30 min`, `0.1 %`. */
+  target: z.string().optional(),
+  source: z.string().optional(),
+  /** `2.1–2.24 s`, `0 of 916 writes`. */
+  measured: z.string(),
+  /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
+  detail: z.string().optional(),
   /** Why the objective is missed or inconclusive. */
   because: z.string().optional(),
-  reason: Reason.optional(),
 })
 export type ObjectiveResult = z.infer<typeof ObjectiveResult>
 
@@ -225,26 +229,20 @@ export type Timeline = z.infer<typeof Timeline>
 /** ISO 8601, UTC. Empty when the process died before it had written the time. */
 const Time = z.union([z.iso.datetime(), z.literal('')])
 
-/** The result of a run, derived from its record alone. Only a `StoredVerdict` is written to disk. */
-export const Verdict = z.strictObject({
+/**
+ * The contents of `verdict.json`: codes, names and numbers. It has no sentences, so a change of
+ * wording cannot invalidate a signed record. Reports judge the record again to get their text.
+ */
+export const StoredVerdict = z.strictObject({
   format: Format,
   name: z.string(),
-  title: z.string(),
-  source: z.string().optional(),
   product: Product,
   /** The version that the servers reported, or several if they differed or changed. */
   version: z.string(),
   /** The key of the live cluster below `clusters` in the project file. Unset for a sandbox. */
   cluster: z.string().optional(),
-  /** The amount of data with which the times were measured. Unset if no recovery was measured. */
-  data: z
-    .strictObject({
-      /** `500 MB: 106,000 secrets (synthetic)`, `an unknown amount`. */
-      text: z.string(),
-      /** The synthetic data and the bandwidth. Only times with the same setting can be compared. */
-      setting: z.string().optional(),
-    })
-    .optional(),
+  /** The synthetic data and the bandwidth. Only times with the same setting can be compared. */
+  data: z.object({ setting: z.string().optional() }).optional(),
   /** Ids of the servers' images. */
   images: list(z.string()),
   seed: z.string(),
@@ -252,19 +250,14 @@ export const Verdict = z.strictObject({
   clusterUsedBy: list(z.string()).optional(),
   started: Time,
   ended: Time,
-  /** The procedures that ran, if the project has a runbook: `RECOVERY.md; backup (built-in)`. */
-  procedures: z.string().optional(),
   /**
    * An `inconclusive` run proves neither success nor failure. An `error` is a failure of the
    * harness or the host, and says nothing about the cluster.
    */
   result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
-  /** The sentence for the headline: why the run did not pass, or its main results. */
-  because: z.string(),
   /** All reasons why the run did not pass. `because` describes the first. */
   reasons: list(Reason),
-  objectives: list(ObjectiveResult),
-  timeline: Timeline,
+  objectives: list(StoredObjective),
   numbers: z.strictObject({
     writesAcknowledged: z.number(),
     writesLost: z.number(),
@@ -275,39 +268,29 @@ export const Verdict = z.strictObject({
     staleReads: z.strictObject({ count: z.number(), maxAgeMs: Ms }).optional(),
   }),
   gameDay: GameDay.optional(),
-  caveats: list(z.custom<Caveat>()),
+  caveats: list(z.looseObject({ code: z.string() })),
   /** The attempt was stopped or its process died, so the scenario has to run again. */
   wasInterrupted: z.boolean(),
   /** Only a busy host made the attempt inconclusive, so the scenario runs again alone. */
   runAgainAlone: z.boolean(),
 })
-export type Verdict = z.infer<typeof Verdict>
-
-const StoredObjective = ObjectiveResult.omit({
-  label: true,
-  target: true,
-  source: true,
-  measured: true,
-  detail: true,
-  because: true,
-})
-
-/**
- * The contents of `verdict.json`: codes, names and numbers. It has no sentences, so a change of
- * wording cannot invalidate a signed record. Reports judge the record again to get their text.
- */
-export const StoredVerdict = Verdict.omit({
-  title: true,
-  source: true,
-  procedures: true,
-  because: true,
-  timeline: true,
-}).extend({
-  data: z.object({ setting: z.string().optional() }).optional(),
-  objectives: list(StoredObjective),
-  caveats: list(z.looseObject({ code: z.string() })),
-})
 export type StoredVerdict = z.infer<typeof StoredVerdict>
+
+/** The result of a run, with its wording and timeline. It is derived from the record alone. */
+export const Verdict = StoredVerdict.extend({
+  title: z.string(),
+  source: z.string().optional(),
+  /** The procedures that ran, if the project has a runbook: `RECOVERY.md; backup (built-in)`. */
+  procedures: z.string().optional(),
+  /** The sentence for the headline: why the run did not pass, or its main results. */
+  because: z.string(),
+  timeline: Timeline,
+  /** The amount of data, such as `500 MB: 106,000 secrets`. Unset if no recovery was measured. */
+  data: z.strictObject({ text: z.string(), setting: z.string().optional() }).optional(),
+  objectives: list(ObjectiveResult),
+  caveats: list(z.custom<Caveat>()),
+})
+export type Verdict = z.infer<typeof Verdict>
 
 /** Removes the wording and the timeline from a verdict. */
 export function toStoredVerdict(verdict: Verdict): StoredVerdict {
