@@ -41,7 +41,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
   const { copy } = backups
   if (copy !== undefined && normalizeLocation(copy) === normalizeLocation(location)) {
-    const place = project.placeOf(['backups', 'copy'])
+    const place = project.citeKey(['backups', 'copy'])
     throw new WrongInput(`${place}: backups.copy is the location itself; name the second location`)
   }
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)

@@ -34,7 +34,7 @@ export async function readSystem(written: Project, overrides: Overrides): Promis
   const { project, target, cluster } = system
   const warnings = findContradictions(project).concat(describeMissingStore(project) ?? [])
   if (cluster.nodes !== (project.server.nodes ?? cluster.nodes)) {
-    const place = project.placeOf(['server', 'nodes'])
+    const place = project.citeKey(['server', 'nodes'])
     warnings.push(`${place}: in ${target.title}, the cluster has ${count(cluster.nodes, 'node')}`)
   }
   for (const line of warnings) say(`${chalk.yellow('warning')} ${line}`)
@@ -46,7 +46,7 @@ export function checkAlertEntries({ project, cluster }: System, scenarios: strin
   if (cluster.alerts === undefined) return
   const { withinMs } = cluster.alerts
   for (const [scenario, alert] of Object.entries(project.alerts?.scenarios ?? {})) {
-    const place = project.placeOf(['alerts', 'scenarios', scenario])
+    const place = project.citeKey(['alerts', 'scenarios', scenario])
     if (!scenarios.includes(scenario)) {
       const hint = suggestName(scenario, scenarios, '"./drill list" shows all')
       throw new WrongInput(`${place}: there is no scenario "${scenario}"; ${hint}`)

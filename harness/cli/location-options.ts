@@ -30,7 +30,7 @@ export type LocationFlags = {
  */
 export function getLocation(project: Project): string {
   const { location } = project.backups
-  const place = project.placeOf(['backups', 'location'])
+  const place = project.citeKey(['backups', 'location'])
   if (isExample(project)) {
     throw new WrongInput(`${place}: ${location} is only an example; name ${PLACE}`)
   }

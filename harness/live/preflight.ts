@@ -52,7 +52,7 @@ export async function preflight(name: string, project: Project): Promise<Preflig
   const { consent: place, path, namespace } = entry
   if (place === undefined || !NodeCount.safeParse(Object.keys(entry.nodes).length).success) {
     throw new WrongInput(
-      `${project.placeOf(['clusters', name])}: a live drill needs "consent", and all 1, 3 or 5 "nodes": see docs/own-cluster.md`,
+      `${project.citeKey(['clusters', name])}: a live drill needs "consent", and all 1, 3 or 5 "nodes": see docs/own-cluster.md`,
     )
   }
   const connection = await connect(name, project)

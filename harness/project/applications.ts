@@ -6,7 +6,7 @@ import type { KeyPath } from './yaml-file.ts'
 
 type Listed = Pick<ProjectFile, 'applications'> & {
   readonly file?: string
-  readonly placeOf: (keys: KeyPath) => string
+  readonly citeKey: (keys: KeyPath) => string
 }
 
 /** All instances run at once, so each needs its own port. */
@@ -16,11 +16,11 @@ const LOCAL_URL = /^http:\/\/(localhost|127\.0\.0\.1|\[::1\]):(\$PORT|\$\{PORT\}
  * Lists the applications of a project, each with its `scenarios` filter.
  * @throws {WrongInput} for an entry that is neither a Compose file nor a command with a URL
  */
-export const listProjectApplications = ({ applications, file = '.', placeOf }: Listed) =>
+export const listProjectApplications = ({ applications, file = '.', citeKey }: Listed) =>
   Object.entries(applications).map(([name, entry]) => {
     const { compose, services, command, url, scenarios, ...scripts } = entry
     const refuse = (why: string, ...keys: KeyPath): never => {
-      throw new WrongInput(`${placeOf(['applications', name, ...keys])}: ${why}`)
+      throw new WrongInput(`${citeKey(['applications', name, ...keys])}: ${why}`)
     }
     const inCompose = (path: string): Application =>
       (command ?? url) === undefined

@@ -5,7 +5,7 @@ import { parseAddressPort, rankListeners } from './listeners.ts'
 import type { ProjectFile } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'
 
-type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'placeOf'>
+type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'citeKey'>
 
 /**
  * Resolves a project's host names, public address, ports and TLS. `site` takes precedence, then the
@@ -13,13 +13,13 @@ type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'pla
  * @throws {WrongInput} with file and line, if two settings contradict each other
  */
 export function resolveNetwork(project: Parts): NetworkNames {
-  const { site, server, placeOf } = project
+  const { site, server, citeKey } = project
   const listener = server.config === undefined ? undefined : readListener(server.config)
   const choose = <Key extends 'port' | 'cluster-port' | 'tls'>(key: Key) => {
     const [wanted, found] = [site[key], listener?.[key]]
     if (wanted !== undefined && found !== undefined && wanted !== found.value) {
       throw new WrongInput(
-        `${placeOf(['site', key])}: it is ${wanted}, but ${found.value} in the listener at ${server.config}:${found.line}; correct one of them, or remove this key`,
+        `${citeKey(['site', key])}: it is ${wanted}, but ${found.value} in the listener at ${server.config}:${found.line}; correct one of them, or remove this key`,
       )
     }
     return (wanted ?? found?.value) as Parts['site'][Key]
@@ -57,7 +57,7 @@ const RESERVED_NAME =
 function checkNetwork(network: NetworkNames, project: Parts): void {
   const { hosts, hostname, balancerHost, port, clusterPort, publicPort } = network
   const refuse = (keys: readonly (string | number)[], why: string) => {
-    throw new WrongInput(`${project.placeOf(['site', ...keys])}: ${why}`)
+    throw new WrongInput(`${project.citeKey(['site', ...keys])}: ${why}`)
   }
   if (port === clusterPort) {
     refuse(['cluster-port'], `the API has the port ${port} too; choose another one`)

@@ -26,7 +26,7 @@ export type Project = ProjectFile & {
   /** The path of the project file. Unset for {@link DEFAULT_PROJECT}. */
   readonly file?: string
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
-  readonly placeOf: (keys: KeyPath) => string
+  readonly citeKey: (keys: KeyPath) => string
   /** The target whose objectives were applied by {@link applyTargetObjectives}. */
   readonly target?: string
 }
@@ -44,7 +44,7 @@ export const DEFAULT_PROJECT: Project = {
       latency: { p99: '50ms', errors: '0.1%', source },
     },
   }),
-  placeOf: (keys) => keys.join('.'),
+  citeKey: (keys) => keys.join('.'),
 }
 
 /** Whether this is the example project of a checkout. The package has none. */
@@ -83,16 +83,16 @@ const fromHere = (path: string): string => relative('.', path) || '.'
 
 /** Reads a project file, and makes its paths relative to the working directory. */
 function readProject(file: string): Project {
-  const { value, placeOf } = readYamlFile(file, ProjectFile)
+  const { value, citeKey } = readYamlFile(file, ProjectFile)
   const { server, data, backups, runbook, alerts, targets, scenarios } = value
   const locate = (path: string) =>
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
   /** Resolves a path that must exist. Without `kind`, it may be a file or a folder. */
   const existing = (path: string, keys: KeyPath, kind?: 'file' | 'folder') => {
     if (!existsSync(locate(path)))
-      throw new WrongInput(`${placeOf(keys)}: there is no ${locate(path)}`)
+      throw new WrongInput(`${citeKey(keys)}: there is no ${locate(path)}`)
     if (kind !== undefined && statSync(locate(path)).isDirectory() !== (kind === 'folder')) {
-      throw new WrongInput(`${placeOf(keys)}: ${locate(path)} must be a ${kind}`)
+      throw new WrongInput(`${citeKey(keys)}: ${locate(path)} must be a ${kind}`)
     }
     return locate(path)
   }
@@ -126,7 +126,7 @@ function readProject(file: string): Project {
   }
   value.requirements &&= existing(value.requirements, ['requirements'], 'file')
   const files = scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i])))
-  const project = { ...value, scenarios: files, file, placeOf }
+  const project = { ...value, scenarios: files, file, citeKey }
   // These throw for contradictory settings, so that every command reports them.
   resolveSiteNames(project)
   listProjectApplications(project)
@@ -154,10 +154,10 @@ function resolveBackupNames({ backups: { location, every } }: Project) {
 }
 
 /** Returns a warning if the sandbox cannot emulate the project's backup store. */
-export function describeMissingStore({ backups, placeOf }: Project): string | undefined {
+export function describeMissingStore({ backups, citeKey }: Project): string | undefined {
   const store = detectStore(backups.location)
   if (store === 's3' || store === 'folder') return undefined
-  return `${placeOf(['backups', 'location'])}: the sandbox has no emulator of this store. Scenarios keep backups in s3://${DEFAULT_NAMES.bucket}/ in LocalStack, so they do not test uploads to it or downloads from it`
+  return `${citeKey(['backups', 'location'])}: the sandbox has no emulator of this store. Scenarios keep backups in s3://${DEFAULT_NAMES.bucket}/ in LocalStack, so they do not test uploads to it or downloads from it`
 }
 
 /** Returns the site's hosts, ports, users and paths, for `ClusterOptions.names`. */
@@ -188,7 +188,7 @@ function resolveServicePolicy({ site: { service, container } }: Project): Servic
 }
 
 /** Returns a warning for each general objective that contradicts another project setting. */
-export function findContradictions({ objectives, backups, site, placeOf }: Project): string[] {
+export function findContradictions({ objectives, backups, site, citeKey }: Project): string[] {
   const { rto, rpo, failover } = objectives
   const problems = {
     rpo: whyRpoIsImpossible(rpo.limit, backups.every),
@@ -199,7 +199,7 @@ export function findContradictions({ objectives, backups, site, placeOf }: Proje
         : undefined,
   }
   return Object.entries(problems).flatMap(([name, why]) =>
-    why === undefined ? [] : `${placeOf(['objectives', name])}: ${why}`,
+    why === undefined ? [] : `${citeKey(['objectives', name])}: ${why}`,
   )
 }
 

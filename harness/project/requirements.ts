@@ -43,6 +43,6 @@ export type Requirement = z.output<typeof Entry> & { readonly place: string }
  */
 export function readRequirements({ requirements: file }: Project): readonly Requirement[] {
   if (file === undefined) return []
-  const { value, placeOf } = readYamlFile(file, RequirementsFile)
-  return value.map((entry, i) => ({ ...entry, place: placeOf([i]) }))
+  const { value, citeKey } = readYamlFile(file, RequirementsFile)
+  return value.map((entry, i) => ({ ...entry, place: citeKey([i]) }))
 }

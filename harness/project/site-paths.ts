@@ -4,7 +4,7 @@ import { DEFAULT_PATHS, type SitePaths } from '../verdict/record/plan.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'
 
-type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'placeOf'>
+type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'citeKey'>
 
 /** The paths that a server configuration names, each with its block and its setting. */
 const IN_CONFIG = [
@@ -18,7 +18,7 @@ const IN_CONFIG = [
  * Resolves the paths on a node. `site.paths` takes precedence, then `server.config`, then defaults.
  * @throws {WrongInput} with both lines, if the two files contradict each other
  */
-export function resolveSitePaths({ site, server, placeOf }: Parts): SitePaths {
+export function resolveSitePaths({ site, server, citeKey }: Parts): SitePaths {
   const settings = server.config === undefined ? [] : readHclOrNothing(readText(server.config))
   const found: Partial<Record<keyof SitePaths, string>> = {}
   for (const [name, block, setting] of IN_CONFIG) {
@@ -37,7 +37,7 @@ export function resolveSitePaths({ site, server, placeOf }: Parts): SitePaths {
     const declared = site.paths[name]
     if (declared !== undefined && !written.some(({ path }) => path === declared)) {
       throw new WrongInput(
-        `${placeOf(['site', 'paths', name])}: it is ${declared}, but ${server.config}:${first.line} has ${setting} = "${first.path}"; correct one of them, or remove this key`,
+        `${citeKey(['site', 'paths', name])}: it is ${declared}, but ${server.config}:${first.line} has ${setting} = "${first.path}"; correct one of them, or remove this key`,
       )
     }
     found[name] = first.path

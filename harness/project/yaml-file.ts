@@ -20,8 +20,8 @@ export type KeyPath = readonly PropertyKey[]
 export type YamlFile<Value> = {
   readonly value: Value
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
-  readonly placeOf: (keys: KeyPath) => string
-  readonly lineOf: (keys: KeyPath) => number
+  readonly citeKey: (keys: KeyPath) => string
+  readonly findLine: (keys: KeyPath) => number
 }
 
 /**
@@ -43,7 +43,7 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
     throw new WrongInput(`${nameLine(unquoted)}: put a value that begins with * or ! in quotes`)
   }
   keepNumbersAsWritten(document)
-  const placeOf = (keys: KeyPath) => {
+  const citeKey = (keys: KeyPath) => {
     const line = nameLine(findKeyOffset(document.contents, keys))
     return keys.length === 0 ? line : `${line}: ${z.core.toDotPath([...keys])}`
   }
@@ -54,12 +54,12 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
     throw new WrongInput(`${path}: ${getErrorMessage(cause)}`, { cause }) // too many aliases
   }
   const parsed = schema.safeParse(content, { reportInput: true })
-  const lineOf = (keys: KeyPath) =>
+  const findLine = (keys: KeyPath) =>
     lineCounter.linePos(findKeyOffset(document.contents, keys) ?? 0).line
-  if (parsed.success) return { value: parsed.data, placeOf, lineOf }
+  if (parsed.success) return { value: parsed.data, citeKey, findLine }
   const shape = z.toJSONSchema(schema, { io: 'input' })
   const mistakes = parsed.error.issues.flatMap((issue) => explain(issue, [], shape))
-  throw new WrongInput(mistakes.map(({ keys, why }) => `${placeOf(keys)}: ${why}`).join('\n'))
+  throw new WrongInput(mistakes.map(({ keys, why }) => `${citeKey(keys)}: ${why}`).join('\n'))
 }
 
 /** @throws {WrongInput} with the path and the reason */

@@ -20,7 +20,7 @@ export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
   readonly names: SiteNames
   /** `server.secrets`, by path. */
   readonly seeded: NonNullable<Project['server']['secrets']>
-  readonly placeOf: Project['placeOf']
+  readonly citeKey: Project['citeKey']
 }
 
 /** The name of the user's procedure that `snapshot test` runs on a restored snapshot. */
@@ -45,14 +45,14 @@ export function resolveRunbook(project: Project): UserRunbook {
     secrets: [substitutions, environment].flatMap(listSecrets),
     names: resolveSiteNames(project),
     seeded: project.server.secrets ?? {},
-    placeOf: project.placeOf,
+    citeKey: project.citeKey,
   }
   if (folder === undefined) return runbook
   const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
   const inFolder = known.filter((name) => existsSync(join(folder, `${name}.md`)))
   const found = [...new Set([...inFolder, ...Object.keys(procedures)])].map((name) => {
     const refuse: Refuse = (why) => {
-      const place = project.placeOf(['runbook', 'procedures', name])
+      const place = project.citeKey(['runbook', 'procedures', name])
       throw new WrongInput(`${place}: ${why}`)
     }
     if (!known.includes(name)) refuse(`unknown procedure; ${suggestName(name, known)}`)

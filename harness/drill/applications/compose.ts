@@ -92,7 +92,7 @@ const ComposeFile = z.looseObject({ services: z.record(z.string(), WrittenServic
  * @throws {WrongInput} with the file, the line and a hint
  */
 export function readCompose({ compose, services: wanted }: InCompose, given: Variables) {
-  const { value, placeOf, lineOf } = readYamlFile(compose, ComposeFile)
+  const { value, citeKey, findLine } = readYamlFile(compose, ComposeFile)
   const names = wanted ?? Object.keys(value.services)
   const dotEnv = join(dirname(compose), '.env')
   const ofFile = existsSync(dotEnv) ? parseEnv(readText(dotEnv)) : {}
@@ -101,12 +101,12 @@ export function readCompose({ compose, services: wanted }: InCompose, given: Var
     const written = value.services[name]
     if (written === undefined) {
       const all = Object.keys(value.services).join(', ')
-      throw new WrongInput(`${placeOf(['services'])}: there is no "${name}", only ${all}`)
+      throw new WrongInput(`${citeKey(['services'])}: there is no "${name}", only ${all}`)
     }
-    const place = (...keys: KeyPath) => placeOf(['services', name, ...keys])
+    const place = (...keys: KeyPath) => citeKey(['services', name, ...keys])
     const leftOut = findLeftOut(written, names).map((keys): Replacement => {
       const path = ['services', name, ...keys]
-      const about = { file: compose, line: lineOf(path), setting: path.join('.') }
+      const about = { file: compose, line: findLine(path), setting: path.join('.') }
       return { ...about, written: keys.join('.'), reason: 'compose' }
     })
     return { service: readService(name, written, { place, variables, names }), leftOut }
@@ -114,7 +114,7 @@ export function readCompose({ compose, services: wanted }: InCompose, given: Var
   const services = read.map(({ service }) => service)
   if (services.every(({ check }) => check === undefined)) {
     throw new WrongInput(
-      `${placeOf(['services'])}: no service has a health check. Add one that fails without Vault: healthcheck: { test: COMMAND }`,
+      `${citeKey(['services'])}: no service has a health check. Add one that fails without Vault: healthcheck: { test: COMMAND }`,
     )
   }
   checkMounts(services)

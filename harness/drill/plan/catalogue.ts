@@ -113,19 +113,19 @@ function checkNames(
       // If the scenario's file is unreadable, that error is reported instead.
       const isBroken = broken.some(({ file }) => isNamed(name, getFileStem(file)))
       if (isBroken || expandName(name, scenarios).length > 0) continue
-      throw new WrongInput(`${project.placeOf([...keys, i])}: ${describeUnknown(name, scenarios)}`)
+      throw new WrongInput(`${project.citeKey([...keys, i])}: ${describeUnknown(name, scenarios)}`)
     }
   }
 }
 
 /** A limit for an alert or for latency needs a scenario that measures it. */
-function checkEntries({ objectives, placeOf }: Project, scenarios: Catalogue['scenarios']): void {
+function checkEntries({ objectives, citeKey }: Project, scenarios: Catalogue['scenarios']): void {
   for (const [i, entry] of objectives['per-scenario'].entries()) {
     for (const name of entry.scenarios) {
       const named = expandName(name, scenarios).flatMap((each) => scenarios.get(each) ?? [])
       if (named.length === 0) continue // its file is unreadable
       const refuse = (key: string, why: string): never => {
-        const place = placeOf(['objectives', 'per-scenario', i, key])
+        const place = citeKey(['objectives', 'per-scenario', i, key])
         throw new WrongInput(`${place}: "${name}" ${why}, so nothing would judge this limit`)
       }
       const hasAlert = named.some((each) => each.objectives.some(({ kind }) => kind === 'alert'))

@@ -95,7 +95,7 @@ const SEAL_OF_PROCEDURE: Readonly<Record<string, readonly Seal[]>> = {
 
 function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: System) {
   if (seal === undefined) return undefined
-  const yours = `your servers have ${SEAL_TITLES[seal]} (${project.placeOf(['server', 'seal'])})`
+  const yours = `your servers have ${SEAL_TITLES[seal]} (${project.citeKey(['server', 'seal'])})`
   const needed = scenario.cluster?.seal ?? seal
   if (needed !== seal) return `needs ${SEAL_TITLES[needed]}, and ${yours}`
   const unfit = listBuiltInProcedures(scenario, runbook).find(

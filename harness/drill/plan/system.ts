@@ -146,17 +146,17 @@ function applyConfiguredSeal(config: UserConfig | undefined, project: Project): 
   const autoUnseal = stanza?.labels[0] === 'transit' ? 'transit' : 'awskms'
   const seal = stanza === undefined ? 'shamir' : autoUnseal
   const place = stanza ? `${config.file}:${stanza.line}` : `${config.file} has no seal stanza`
-  const { server, placeOf } = project
+  const { server, citeKey } = project
   if (server.seal === seal) return project
   if (server.seal !== undefined) {
     throw new WrongInput(
-      `${placeOf(['server', 'seal'])}: it is ${server.seal}, but your servers have ${SEAL_TITLES[seal]} (${place}); correct one of them, or remove this key`,
+      `${citeKey(['server', 'seal'])}: it is ${server.seal}, but your servers have ${SEAL_TITLES[seal]} (${place}); correct one of them, or remove this key`,
     )
   }
   return {
     ...project,
     server: { ...server, seal },
-    placeOf: (keys) => (keys.join('.') === 'server.seal' ? place : placeOf(keys)),
+    citeKey: (keys) => (keys.join('.') === 'server.seal' ? place : citeKey(keys)),
   }
 }
 
@@ -176,10 +176,10 @@ function readPolicies(path: string): Readonly<Record<string, string>> {
   return Object.fromEntries(policies)
 }
 
-function readKeyShares({ server, placeOf }: Project): Pick<ClusterOptions, 'keyShares'> {
+function readKeyShares({ server, citeKey }: Project): Pick<ClusterOptions, 'keyShares'> {
   const { 'key-shares': shares, 'key-threshold': threshold } = server
   if ((shares ?? threshold) === undefined) return {}
-  const place = placeOf(['server', shares === undefined ? 'key-threshold' : 'key-shares'])
+  const place = citeKey(['server', shares === undefined ? 'key-threshold' : 'key-shares'])
   if (server.seal !== 'shamir') throw new WrongInput(`${place}: this needs "seal: shamir"`)
   if (shares === undefined || threshold === undefined) {
     throw new WrongInput(`${place}: set both key-shares and key-threshold`)

@@ -66,7 +66,7 @@ export async function connect(name: string, project: Project): Promise<LiveConne
   const step: LiveConnection['step'] = (key, act) =>
     act().catch((cause) => {
       if (isBug(cause)) throw cause
-      const place = project.placeOf(['clusters', name, ...(key ? [key] : [])])
+      const place = project.citeKey(['clusters', name, ...(key ? [key] : [])])
       throw new WrongInput(`${place}: ${getErrorMessage(cause)}${suggestSetting(cause)}`, { cause })
     })
   const { endpoint, nodes } = resolveEndpoints(name, project)
@@ -74,7 +74,7 @@ export async function connect(name: string, project: Project): Promise<LiveConne
   const api = new VaultApi(address, new HttpClient(endpoint))
   const { clusterId, ...server } = await step('address', () => identify(api))
   if (clusterId !== (entry['cluster-id'] ?? clusterId)) {
-    const place = project.placeOf(['clusters', name, 'cluster-id'])
+    const place = project.citeKey(['clusters', name, 'cluster-id'])
     throw new WrongInput(`${place}: ${address} is another cluster, with the ID ${clusterId}`)
   }
   const folder = dirname(project.file ?? '.')
@@ -139,7 +139,7 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
     throw new WrongInput(
-      `${project.placeOf(['clusters', name])}: the objective "${optional.id}" is informational, so it cannot judge the drill; set a limit in the cluster's "objectives"`,
+      `${project.citeKey(['clusters', name])}: the objective "${optional.id}" is informational, so it cannot judge the drill; set a limit in the cluster's "objectives"`,
     )
   }
   return objectives.filter(({ kind }) => KINDS.includes(kind))

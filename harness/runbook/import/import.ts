@@ -186,7 +186,7 @@ function findUnused(
   return Object.keys(entries ?? {}).flatMap((key) => {
     if (valid.includes(key)) return []
     const [near] = findSimilarNames(key, valid)
-    const place = context.runbook.placeOf(buildProcedureKeys(context, kind, key))
+    const place = context.runbook.citeKey(buildProcedureKeys(context, kind, key))
     const says = `${place} matches nothing here; ${near ? `did you mean "${near}"?` : 'remove it'}`
     return { line: 1, says, stops: true }
   })

@@ -10,12 +10,12 @@ import { type Amounts, syntheticData } from '../../verdict/record/amounts.ts'
  * override the amounts counted in the snapshot `data.like`.
  * @throws {WrongInput} with file and line, if `data.like` is not a valid snapshot
  */
-export async function resolveAmounts({ data, placeOf }: Project): Promise<Amounts | undefined> {
+export async function resolveAmounts({ data, citeKey }: Project): Promise<Amounts | undefined> {
   const { like, ...stated } = data ?? {}
   const snapshot = like === undefined ? undefined : await readFirstSnapshot(like)
   if (typeof snapshot === 'string') {
     throw new WrongInput(
-      `${placeOf(['data', 'like'])}: ${like} is ${snapshot}. Name a Raft snapshot, or state the amounts`,
+      `${citeKey(['data', 'like'])}: ${like} is ${snapshot}. Name a Raft snapshot, or state the amounts`,
     )
   }
   const amounts = syntheticData({ ...snapshot?.amounts, ...stated })
