@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
-import type { Seal } from '../cluster/snapshot/snapshot.ts'
+import type { StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { extractKeys, extractRootTokens, parseSecretList } from '../cluster/vault/init-output.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
 import { Secret } from '../lib/secret.ts'
@@ -25,7 +25,7 @@ const tooFewKeys = (threshold: number, given: number): Error =>
   new Error(`the snapshot needs ${threshold} keys, and got ${given}: ${howToGive('--shares-fd')}`)
 
 /** @throws if unseal keys are needed, and there is no descriptor or terminal to read them from */
-export function checkKeySource({ type, threshold }: Seal, { sharesFd }: KeySource): void {
+export function checkKeySource({ type, threshold }: StoredSeal, { sharesFd }: KeySource): void {
   const hasSource = sharesFd !== undefined || process.stdin.isTTY
   if (type === 'shamir' && !hasSource) throw tooFewKeys(threshold, 0)
 }
@@ -36,7 +36,7 @@ export function checkKeySource({ type, threshold }: Seal, { sharesFd }: KeySourc
  * @throws with a hint, if a key or token is missing or unreadable
  */
 export async function askForKeys(
-  { type, threshold }: Seal,
+  { type, threshold }: StoredSeal,
   { sharesFd, tokenFd }: KeySource,
   isTokenNeeded: boolean,
   signal: AbortSignal,

@@ -1,4 +1,4 @@
-import type { Seal, Snapshot } from '../cluster/snapshot/snapshot.ts'
+import type { Snapshot, StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { health, initialize, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { compareVersions } from '../cluster/vault/products.ts'
 import type { Progress } from '../lib/progress.ts'
@@ -25,7 +25,7 @@ export class RestoreFailed extends Error {
 export async function restore(
   server: IsolatedServer,
   path: string,
-  { seal, version: needed = '' }: Snapshot & { readonly seal: Seal },
+  { seal, version: needed = '' }: Snapshot & { readonly seal: StoredSeal },
   shares: readonly Secret[],
   progress: Progress = () => {},
 ): Promise<void> {
@@ -81,7 +81,7 @@ export async function restore(
 /** Waits for a restarted server to become leader. Under Shamir, unseals it first. */
 export async function resumeAfterRestart(
   server: IsolatedServer,
-  { type }: Seal,
+  { type }: StoredSeal,
   shares: readonly Secret[],
 ): Promise<void> {
   if (type === 'shamir') await unseal(server.api, shares)

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname, platform, userInfo } from 'node:os'
-import { describeKeys, type Seal } from '../cluster/snapshot/snapshot.ts'
+import { describeKeys, type StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { generateRootToken } from '../cluster/vault/root-token.ts'
 import { buildErrorEvent } from '../drill/describe-error.ts'
 import { describeRunHost } from '../drill/run.ts'
@@ -115,7 +115,7 @@ type Context = SnapshotTest &
     readonly secrets: Secret[]
     step: Step
     file: NonNullable<Backup['file']>
-    seal: Seal
+    seal: StoredSeal
     /** Unset for a Shamir seal. */
     autoUnseal?: SealAccess | undefined
     engine: Engine

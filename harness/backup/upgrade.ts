@@ -1,4 +1,4 @@
-import type { Seal } from '../cluster/snapshot/snapshot.ts'
+import type { StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { compareVersions } from '../cluster/vault/products.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { readHcl } from '../lib/hcl.ts'
@@ -25,7 +25,7 @@ type Upgrade = {
   readonly engine: Engine
   readonly old: OldRelease
   readonly newer: Image
-  readonly seal: Seal
+  readonly seal: StoredSeal
   readonly shares: readonly Secret[]
   readonly events: EventLog
 }

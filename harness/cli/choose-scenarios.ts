@@ -1,6 +1,6 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
-import type { Release } from '../cluster/target.ts'
+import type { Release } from '../cluster/vault/products.ts'
 import { splitIntoShards } from '../drill/durations.ts'
 import { type Catalogue, readCatalogue, select } from '../drill/plan/catalogue.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'

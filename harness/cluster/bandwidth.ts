@@ -1,5 +1,5 @@
 import { getErrorMessage } from '../lib/until.ts'
-import type { Shell } from './shell.ts'
+import type { ScriptRunner } from './shell.ts'
 
 /**
  * Limits the bandwidth of a host in each direction. Parallel connections share the limit, as on a
@@ -7,10 +7,7 @@ import type { Shell } from './shell.ts'
  * @param shell must have `NET_ADMIN` in the host's network namespace
  * @throws if the kernel cannot shape traffic
  */
-export async function limitBandwidth(
-  shell: Pick<Shell, 'script'>,
-  bitsPerSecond: number,
-): Promise<void> {
+export async function limitBandwidth(shell: ScriptRunner, bitsPerSecond: number): Promise<void> {
   await limitUploads(shell, bitsPerSecond)
   // tc can shape only egress traffic, so incoming packets are redirected through an IFB device.
   await shape(
@@ -24,16 +21,14 @@ export async function limitBandwidth(
 }
 
 /** Like {@link limitBandwidth}, but limits only outgoing traffic. */
-export const limitUploads = (
-  shell: Pick<Shell, 'script'>,
-  bitsPerSecond: number,
-): Promise<unknown> => shape(shell, `tc qdisc replace dev eth0 ${tokenBucket(bitsPerSecond)}`)
+export const limitUploads = (shell: ScriptRunner, bitsPerSecond: number): Promise<unknown> =>
+  shape(shell, `tc qdisc replace dev eth0 ${tokenBucket(bitsPerSecond)}`)
 
 /** The burst size fits a whole offloaded TCP segment, and at least 10 ms of traffic. */
 const tokenBucket = (bitsPerSecond: number): string =>
   `root tbf rate ${bitsPerSecond}bit burst ${Math.max(2 ** 17, Math.round(bitsPerSecond / 800))} latency 100ms`
 
-const shape = (shell: Pick<Shell, 'script'>, script: string): Promise<unknown> =>
+const shape = (shell: ScriptRunner, script: string): Promise<unknown> =>
   shell.script(`set -e; ${script}`).catch((cause) => {
     throw new Error(
       `the bandwidth cannot be limited: ${getErrorMessage(cause)}. The Docker host needs these kernel modules: modprobe -a sch_tbf sch_ingress cls_u32 act_mirred ifb`,

@@ -4,16 +4,16 @@ import type { Secret } from '../lib/secret.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
 import type { Pod, PodSpec } from './pod.ts'
 import type { Region } from './regions.ts'
-import type { Login, Shell } from './shell.ts'
-import type { VaultApi } from './vault/api.ts'
+import type { Login, ScriptRunner, Shell } from './shell.ts'
+import type { Initialized, VaultApi } from './vault/api.ts'
 
 /**
  * The operations that only some targets offer. Other code asks for a capability, never for a target.
  * A `host` is a node, `balancer` or `operator`. An `id` identifies a fault, so that several faults
  * can affect one host. Each method that undoes something is idempotent.
  */
-export type CapabilitiesOf<Cluster> = {
-  readonly admin: Admin
+export type CapabilityTable<Cluster> = {
+  readonly admin: Initialized
   readonly rootShell: {
     /**
      * Opens a root shell on a node's host, whether its server runs or not. The shell has iptables,
@@ -54,7 +54,7 @@ export type CapabilitiesOf<Cluster> = {
      * new namespace, without the old rules.
      * @throws while the host has no network namespace
      */
-    shell(host: string): Promise<Pick<Shell, 'script'>>
+    shell(host: string): Promise<ScriptRunner>
     /** Returns the host's address as nodes see it. A new pod gets a new address. */
     ip(host: string): Promise<string>
     /** The address from which the harness polls the nodes. */
@@ -232,7 +232,7 @@ export type CapabilitiesOf<Cluster> = {
   }
 }
 
-export type Capability = keyof CapabilitiesOf<unknown>
+export type Capability = keyof CapabilityTable<unknown>
 
 /** What a target has to have for each capability, for error messages. */
 export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
@@ -262,12 +262,6 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   regions: 'a second region',
   database: 'PostgreSQL beside the nodes',
   transit: 'an unsealing server, as with "seal: transit"',
-}
-
-export type Admin = {
-  readonly rootToken: Secret
-  /** Unseal keys, or recovery keys with auto-unseal. */
-  readonly keys: readonly Secret[]
 }
 
 type LoginContext = {

@@ -27,17 +27,15 @@ export async function waitForNodeHealth(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const server = cluster.server(node)
+  const probe = async () => {
+    const seen = (await cluster.healths()).get(node)
+    if (seen === wanted) return false
+    if (seen === undefined && (await server.state())?.running === false) return true
+    throw new NotYet(`${node} is ${seen ?? 'unreachable'}`)
+  }
+  const wait = { withinMs: 60_000 + cluster.loadMs, everyMs: cluster.loadMs > 0 ? 250 : 20, signal }
   await withLastLines(cluster, node, signal, async () => {
-    const hasExited = await until(
-      `${node} is ${wanted}`,
-      async () => {
-        const seen = (await cluster.healths()).get(node)
-        if (seen === wanted) return false
-        if (seen === undefined && (await server.state())?.running === false) return true
-        throw new NotYet(`it is ${seen ?? 'unreachable'}`)
-      },
-      { withinMs: 60_000 + cluster.loadMs, everyMs: cluster.loadMs > 0 ? 250 : 20, signal },
-    )
+    const hasExited = await until(`${node} is ${wanted}`, probe, wait)
     if (hasExited) throw new Error(`the server of ${node} has exited`)
   })
 }
@@ -103,7 +101,7 @@ export async function waitUntilNodeServes(
     if (state === 'sealed' && type === 'shamir' && !migration) {
       await unseal(api, cluster.need('admin').keys, wait.signal)
     }
-    throw new NotYet(`it is ${state}`)
+    throw new NotYet(`${node} is ${state}`)
   }
   await until(`${node} serves again`, serves, { ...wait, withinMs: wait.withinMs + cluster.loadMs })
 }
@@ -115,21 +113,16 @@ export async function unsealJoined(
   keys: readonly Secret[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  await until(
-    `${node} is unsealed with key shares`,
-    async () => {
-      await unseal(cluster.vault(node), keys, signal)
-      await until(
-        `${node} is a standby`,
-        async () => {
-          if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet('it is sealed')
-        },
-        // Allow time for the data: a retry during the transfer would unseal the node twice.
-        { withinMs: 5000 + cluster.loadMs, signal },
-      )
-    },
-    { withinMs: 60_000 + 2 * cluster.loadMs, signal },
-  )
+  const isStandby = async () => {
+    if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet(`${node} is sealed`)
+  }
+  const attempt = async () => {
+    await unseal(cluster.vault(node), keys, signal)
+    // Allow time for the data: a retry during the transfer would unseal the node twice.
+    await until(`${node} is a standby`, isStandby, { withinMs: 5000 + cluster.loadMs, signal })
+  }
+  const withinMs = 60_000 + 2 * cluster.loadMs
+  await until(`${node} is unsealed with key shares`, attempt, { withinMs, signal })
 }
 
 /** Submits key shares to a node until the threshold is reached. */

@@ -1,6 +1,6 @@
 import { Secret } from '../lib/secret.ts'
 import { seconds } from '../lib/time.ts'
-import { describeLastSeen, NotYet, until, WaitTimeoutError } from '../lib/until.ts'
+import { findLastingProblem, NotYet, until } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Cluster } from './cluster.ts'
 import type { VaultApi } from './vault/api.ts'
@@ -41,13 +41,7 @@ export async function checkNamespace(
   if (!hasFeature(cluster.data, 'namespaces')) return
   const root = cluster.vault(await cluster.waitForLeader(signal))
   const wait = { withinMs: seconds(10), everyMs: 500, signal }
-  const found = await until('the namespace is read', () => readNamespace(root), wait).then(
-    () => 'yes',
-    (error: unknown) => {
-      if (error instanceof WaitTimeoutError) return describeLastSeen(error)
-      throw error
-    },
-  )
+  const found = (await findLastingProblem(() => readNamespace(root), wait)) ?? 'yes'
   const title = `A token of the namespace ${NAMESPACE}/ reads its secrets`
   events.check({ id: 'namespace', title }, 'yes', found)
 }

@@ -1,24 +1,19 @@
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
-import type { ClusterOptions, Product } from '../verdict/record/plan.ts'
+import type { ClusterData } from './cluster.ts'
 import { seedNamespace } from './namespace.ts'
 import type { VaultApi } from './vault/api.ts'
 import { hasFeature, products } from './vault/products.ts'
 
-type VaultSetup = Pick<ClusterOptions, 'policies'> & {
-  readonly product: Product
-  readonly version: string
-  /** Audit devices: name → file on each node. */
-  readonly audit: Readonly<Record<string, string>>
-}
-
 /**
  * Enables audit devices, mounts `secret/`, writes policies, and seeds a namespace if the release
  * supports namespaces. Returns the clients' token.
+ * @param audit the audit devices: name → file on each node
  */
 export async function prepareVault(
   root: VaultApi,
-  { product, version, audit, policies }: VaultSetup,
+  { product, version, options }: ClusterData,
+  audit: Readonly<Record<string, string>>,
   signal: AbortSignal | undefined,
 ): Promise<Secret> {
   const verbs = await root.verbs({ withinMs: 10_000, signal })
@@ -36,7 +31,7 @@ export async function prepareVault(
   })
   await verbs.addPolicy({ name: 'tenant-access', policy: TENANT_POLICY })
   await verbs.addPolicy({ name: 'drill-clients', policy: CLIENTS_POLICY })
-  for (const [name, policy] of Object.entries(policies ?? {})) {
+  for (const [name, policy] of Object.entries(options.policies ?? {})) {
     await verbs.addPolicy({ name, policy })
   }
   const { auth } = await verbs.tokenCreate({

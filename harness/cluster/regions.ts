@@ -1,4 +1,5 @@
-import type { NetworkNames } from '../verdict/record/plan.ts'
+import { listHostAliases } from '../project/network.ts'
+import type { NetworkNames, SiteNames } from '../verdict/record/plan.ts'
 import { REGION, REPLICA_REGION } from './aws/aws.ts'
 
 /** An AWS region, and the name of the container of its load balancer. */
@@ -9,12 +10,19 @@ export type Region = {
 
 export const FIRST_REGION: Region = { name: REGION, balancer: 'balancer' }
 export const SECOND_REGION: Region = { name: REPLICA_REGION, balancer: 'west-balancer' }
+export const REGIONS = [FIRST_REGION, SECOND_REGION]
 
 const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
 
 /** Lists the nodes of a region. The first region uses `site.hosts`. */
 export const listRegionNodes = (region: Region, { hosts }: NetworkNames): readonly string[] =>
   region === SECOND_REGION ? WEST_NODES : hosts
+
+export const listRegions = (hasSecondRegion: boolean | undefined): readonly Region[] =>
+  hasSecondRegion ? REGIONS : [FIRST_REGION]
+
+/** Lists the nodes of both regions, whether a cluster has the second region or not. */
+export const listAllNodes = ({ hosts }: NetworkNames) => [...hosts, ...WEST_NODES]
 
 export const getHostRegion = (netns: string): Region =>
   [...WEST_NODES, SECOND_REGION.balancer].includes(netns) ? SECOND_REGION : FIRST_REGION
@@ -26,3 +34,22 @@ export const getDnsZone = ({ hostname }: NetworkNames): string =>
 /** Returns the DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
 export const getBalancerName = (region: Region, names: NetworkNames): string =>
   `lb.${region.name}.${getDnsZone(names)}`
+
+/** Maps each host name that `ssh` accepts in the sandbox to its node or load balancer. */
+export function mapSshHosts(names: SiteNames): ReadonlyMap<string, string> {
+  const named = (host: string, place = host) =>
+    listHostAliases(host, names).map((alias) => [alias, place] as const)
+  return new Map([
+    ...listAllNodes(names).flatMap((node) => named(node)),
+    ...named(names.balancerHost, FIRST_REGION.balancer),
+    ...REGIONS.map((region) => [getBalancerName(region, names), region.balancer] as const),
+  ])
+}
+
+/** Lists every host name that resolves in the sandbox of a project. */
+export const listSandboxAddresses = (names: SiteNames): readonly string[] => [
+  ...mapSshHosts(names).keys(),
+  names.hostname,
+  'localhost',
+  '127.0.0.1',
+]

@@ -7,9 +7,9 @@ const END = '\u0100'
 const part = (after: string, last: string, sum = 'same') => ({ after, last, sum, entries: 10 })
 
 /** @param exchanges each request that the comparison must make, and the items of each node */
-function compare(...exchanges: [decide.Request, ...unknown[][]][]) {
+function compare(...exchanges: [decide.DiskRequest, ...unknown[][]][]) {
   const nodes = ['a', 'b', 'c'].slice(0, exchanges[0]?.slice(1).length)
-  return decide.compare(nodes, async <Item>(request: decide.Request) => {
+  return decide.compare(nodes, async <Item>(request: decide.DiskRequest) => {
     const [wanted, ...items] = exchanges.shift() ?? []
     expect(request).toEqual(wanted)
     return items as Item[][]

@@ -10,13 +10,16 @@ type Comparison = {
 }
 
 /** Asks for the checksums of the parts `after` a key, the entries in `ranges`, or just the position. */
-export type Request = { readonly after?: string; readonly ranges?: readonly Range[] }
+export type DiskRequest = { readonly after?: string; readonly ranges?: readonly Range[] }
 
 /** A write by the server truncates `items`. `position` is null if a write interrupted its read. */
-export type Response<Item> = { readonly position: string | null; readonly items: readonly Item[] }
+export type DiskResponse<Item> = {
+  readonly position: string | null
+  readonly items: readonly Item[]
+}
 
 /** Returns at least one item for each node, all read at the same Raft index. */
-type ReadAll = <Item>(request: Request) => Promise<(readonly Item[])[]>
+type ReadAll = <Item>(request: DiskRequest) => Promise<(readonly Item[])[]>
 
 /** The keys are read as Latin-1. */
 type Range = { readonly after: string; readonly last: string }
@@ -93,7 +96,10 @@ const isUnlikeMost = (i: number, values: readonly (string | undefined)[]): boole
   values.filter((value) => value === values[i]).length <= values.length / 2
 
 /** Returns the items of each node. @throws {NotYet} unless all nodes are at the same position */
-export function atSameIndex<Item>(nodes: readonly string[], responses: readonly Response<Item>[]) {
+export function atSameIndex<Item>(
+  nodes: readonly string[],
+  responses: readonly DiskResponse<Item>[],
+) {
   const positions = Map.groupBy(nodes, (_, i) => responses[i]?.position)
   if (positions.size === 1) return responses.map(({ items }) => items)
   const seen = [...positions].map(([position, on]) => `${on.join(' and ')} ${describe(position)}`)

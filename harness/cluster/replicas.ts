@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { minutes, seconds } from '../lib/time.ts'
 import { until } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Request, Response } from './replicas.decide.ts'
+import type { DiskRequest, DiskResponse } from './replicas.decide.ts'
 import * as decide from './replicas.decide.ts'
 import type { Shell } from './shell.ts'
 
@@ -39,9 +39,13 @@ export async function compareReplicas(cluster: Nodes, signal?: AbortSignal) {
   return decide.compare(cluster.nodes, (request) => readAll(disks, request, signal))
 }
 
-function readAll<Item>(disks: readonly Disk[], request: Request, signal: AbortSignal | undefined) {
+function readAll<Item>(
+  disks: readonly Disk[],
+  request: DiskRequest,
+  signal: AbortSignal | undefined,
+) {
   const nodes = disks.map(({ node }) => node)
-  const atSameIndex = async (request: Request) =>
+  const atSameIndex = async (request: DiskRequest) =>
     decide.atSameIndex(nodes, await Promise.all(disks.map((disk) => readDisk<Item>(disk, request))))
   return until(
     'all nodes have applied the same writes',
@@ -56,8 +60,8 @@ function readAll<Item>(disks: readonly Disk[], request: Request, signal: AbortSi
 /** Runs `read-disk.py` on a node. @throws {Error} for a corrupt file */
 export async function readDisk<Item>(
   { node, file, shell }: Disk,
-  request: Request,
-): Promise<Response<Item>> {
+  request: DiskRequest,
+): Promise<DiskResponse<Item>> {
   const script = readFileSync(join(import.meta.dirname, 'read-disk.py'), 'utf8')
   const options = { input: JSON.stringify(request), withinMs: minutes(2) }
   const { exitCode, output } = await shell.exec(['python3', '-IS', '-c', script, file], options)

@@ -4,10 +4,10 @@ import { NotYet } from '../lib/until.ts'
 export async function haveApplied(
   wanted: number,
   nodes: readonly string[],
-  indexOf: (node: string) => Promise<number>,
+  readIndex: (node: string) => Promise<number>,
 ): Promise<void> {
   for (const node of nodes) {
-    const missing = wanted - (await indexOf(node))
+    const missing = wanted - (await readIndex(node))
     if (missing > 0) throw new NotYet(`${node} is at least ${missing} entries behind`)
   }
 }

@@ -1,5 +1,5 @@
 import { seconds } from '../lib/time.ts'
-import { describeLastSeen, NotYet, until, WaitTimeoutError } from '../lib/until.ts'
+import { findLastingProblem, NotYet } from '../lib/until.ts'
 import type { Cluster } from './cluster.ts'
 import * as decide from './replication.decide.ts'
 
@@ -21,9 +21,8 @@ export async function checkReplication(
   const wanted = await readAppliedIndex(cluster, leader)
   const haveApplied = () =>
     decide.haveApplied(wanted, nodes, (node) => readAppliedIndex(cluster, node))
-  await until('they follow', haveApplied, { withinMs: seconds(2), signal }).catch((error) => {
-    throw error instanceof WaitTimeoutError ? new NotYet(describeLastSeen(error)) : error
-  })
+  const lag = await findLastingProblem(haveApplied, { withinMs: seconds(2), signal })
+  if (lag !== undefined) throw new NotYet(lag)
 }
 
 /** Returns the last Raft index that a node has applied. @throws {NotYet} if it reports none */

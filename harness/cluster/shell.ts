@@ -12,15 +12,7 @@ export type Shell = {
    * Runs a command. `output` combines stdout and stderr; use `latin1` for binary output.
    * @throws after `withinMs`; the command may still be running
    */
-  exec(
-    command: readonly string[],
-    options: {
-      readonly withinMs: number
-      readonly env?: Readonly<Record<string, string>>
-      readonly input?: string | Buffer
-      readonly encoding?: 'utf8' | 'latin1'
-    },
-  ): Promise<{ readonly exitCode: number; readonly output: string }>
+  exec(command: readonly string[], options: ExecOptions): Promise<ExecResult>
   /** Runs an `sh` script, with a default timeout of 15 s. @throws on a non-zero exit status */
   script(script: string, withinMs?: number): Promise<string>
   /** Starts a process in a new process group, and keeps its standard input open. */
@@ -35,7 +27,18 @@ export type Shell = {
   openFile(path: string): Promise<Readable>
 }
 
-type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
+export type ExecOptions = {
+  readonly withinMs: number
+  readonly env?: Readonly<Record<string, string>>
+  readonly input?: string | Buffer
+  readonly encoding?: 'utf8' | 'latin1'
+}
+
+type ExecResult = { readonly exitCode: number; readonly output: string }
+
+export type ScriptRunner = Pick<Shell, 'script'>
+
+export type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
 
 export type OpenProcess = {
   /** The standard input of the process. */

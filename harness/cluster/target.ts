@@ -10,6 +10,7 @@ import type {
 import type { Capability } from './capabilities.ts'
 import type { Stub } from './stubs/stub.ts'
 import type { NodeOverrides } from './vault/adapt-config.ts'
+import type { Release } from './vault/products.ts'
 
 /** What manages the servers. The runbook has the verbs of each in `lib/<platform>.sh`. */
 export const PLATFORMS = ['systemd', 'kubernetes'] as const
@@ -42,8 +43,6 @@ export type Servers = {
   /** The user's values that the sandbox has replaced. */
   readonly replacements?: readonly Replacement[] | undefined
 }
-
-export type Release = { readonly product: Product; readonly version: string }
 
 /** The container engine of this host. */
 type Engine = { readonly isLocal: boolean; readonly isRootless: boolean; readonly arch: string }
@@ -100,3 +99,18 @@ export type SandboxTarget = Target & {
   readonly images: readonly string[]
   readonly cores: number
 }
+
+/** The capabilities that every sandbox target offers. */
+export const SANDBOX_OFFERS: readonly Capability[] = [
+  'admin',
+  'rootShell',
+  'process',
+  'machine',
+  'firewall',
+  'partitions',
+  'awsLink',
+  'load',
+  'applications',
+  'release',
+  'transit',
+]

@@ -1,8 +1,9 @@
 import type { File } from '../lib/files.ts'
-import type { Endpoint } from '../lib/http.ts'
+import { type Endpoint, HttpClient } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { ClusterOptions } from '../verdict/record/plan.ts'
 import type { AutoUnseal, KmsSeal } from './vault/adapt-config.ts'
+import { VaultApi } from './vault/api.ts'
 import { TRANSIT, type TransitSeal } from './vault/transit.ts'
 
 /** The unsealing server of a cluster with a transit seal. */
@@ -32,10 +33,9 @@ export function chooseAutoUnseal(
   return { awskms: kms, transit, shamir: undefined }[seal]
 }
 
-/** Lists the tokens and keys of the unsealing server, which must not appear in a run's files. */
-export const listTransitSecrets = (transit: TransitData | undefined): readonly Secret[] =>
-  transit ? [transit.rootToken, transit.token, transit.issuerToken, ...transit.keys] : []
-
 /** Lists the files that a host needs to trust the unsealing server. */
 export const listTransitFiles = (transit: TransitData | undefined): readonly File[] =>
   transit ? [{ path: TRANSIT.caFile, content: transit.endpoint.ca }] : []
+
+export const createTransitApi = (endpoint: Endpoint): VaultApi =>
+  new VaultApi('the unsealing server', new HttpClient(endpoint, { keepAlive: false }))

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Release } from '../cluster/target.ts'
+import type { Release } from '../cluster/vault/products.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'

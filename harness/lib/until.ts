@@ -73,6 +73,17 @@ export class WaitTimeoutError extends TimedOut {
 export const describeLastSeen = (error: unknown): string =>
   getErrorMessage(error instanceof WaitTimeoutError ? error.cause : error)
 
+/** Waits like {@link until}. Returns `undefined` on success, and the last observation on timeout. */
+export async function findLastingProblem(probe: () => unknown, wait: Wait) {
+  try {
+    await until('the probe succeeds', probe, wait)
+    return undefined
+  } catch (error) {
+    if (error instanceof WaitTimeoutError) return describeLastSeen(error)
+    throw error
+  }
+}
+
 /** Whether an error is a programming error, which says nothing about the cluster. */
 export function isBug(error: unknown): boolean {
   return (

@@ -11,12 +11,9 @@ import { DOCKER } from './docker/target.ts'
 import type { Engine } from './engine/engine.ts'
 import { removeRun } from './engine/sweep.ts'
 import { LocalCluster } from './kubernetes/local/local-cluster.ts'
-import {
-  reinstallVault,
-  type StartOptions,
-  startKubernetesCluster,
-} from './kubernetes/local/start.ts'
+import { reinstallVault, startKubernetesCluster } from './kubernetes/local/start.ts'
 import { KUBERNETES } from './kubernetes/target.ts'
+import type { SandboxOptions } from './stack.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
@@ -25,11 +22,11 @@ export { inferSettingsFromValues } from './kubernetes/values-findings.ts'
 /** A target, with the functions that create its clusters. */
 type Row = {
   readonly target: SandboxTarget
-  readonly start: (engine: Engine, options: StartOptions) => Promise<Cluster>
+  readonly start: (engine: Engine, options: SandboxOptions) => Promise<Cluster>
   /** Reconnects to a running cluster from its saved `data`. */
   readonly load: (docker: Engine['docker'], data: never) => Cluster
   /** Reinstalls Vault on a used cluster's infrastructure, if that is faster than `start`. */
-  readonly replace?: (used: never, options: StartOptions) => Promise<Cluster>
+  readonly replace?: (used: never, options: SandboxOptions) => Promise<Cluster>
 }
 
 const ROWS: readonly [Row, ...Row[]] = [
@@ -58,7 +55,7 @@ function getTargetRow(name: string = TARGETS[0].name): Row {
 export const getTarget = (name?: string): SandboxTarget => getTargetRow(name).target
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
-export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {
+export async function startAnyCluster(engine: Engine, options: SandboxOptions): Promise<Cluster> {
   try {
     return await getTargetRow(options.cluster.target).start(engine, options)
   } catch (error) {
@@ -77,13 +74,13 @@ export const isReplaceable = ({ target }: Cluster): boolean =>
  */
 export async function replaceCluster(
   used: Cluster,
-  options: Omit<StartOptions, 'run'>,
+  options: Omit<SandboxOptions, 'run'>,
 ): Promise<Cluster | undefined> {
   const { replace } = getTargetRow(used.target.name)
   // If the options are at fault, such as the user's Helm values, the new start reports that.
   return replace?.(used as never, { ...options, run: used.data.run }).catch((error) => {
     if (!options.signal?.aborted)
-      say(`a new ${used.target.title} is started, because: ${getErrorMessage(error)}`)
+      say(`${used.target.title} cannot be reused, and is started again: ${getErrorMessage(error)}`)
     return undefined
   })
 }

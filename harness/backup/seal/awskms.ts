@@ -1,5 +1,5 @@
 import { DescribeKeyCommand, type KeyMetadata, KMSClient } from '@aws-sdk/client-kms'
-import type { Seal } from '../../cluster/snapshot/snapshot.ts'
+import type { StoredSeal } from '../../cluster/snapshot/snapshot.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { RestoreFailed } from '../restore.ts'
@@ -17,7 +17,7 @@ const KEY_ID = /^(arn:aws[a-z-]*:kms:[a-z]+(-[a-z]+)+-\d+:\d{12}:)?\w[\w/-]*$/
  * Connects to an AWS KMS seal. Settings that the stanza omits are resolved as in the AWS CLI.
  * @throws {RestoreFailed} when the key of the snapshot is disabled, pending deletion, or deleted
  */
-export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<SealConnection> {
+export async function connectKms(stanza: Stanza, { keyIds }: StoredSeal): Promise<SealConnection> {
   const [named = ''] = keyIds
   if (!KEY_ID.test(named)) {
     throw new Error('the snapshot names no valid KMS key. Check who can write to its location')

@@ -1,5 +1,5 @@
 import { homedir } from 'node:os'
-import { describeKeys, type Seal } from '../../cluster/snapshot/snapshot.ts'
+import { describeKeys, type StoredSeal } from '../../cluster/snapshot/snapshot.ts'
 import { listScalars, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { SealAccess } from '../isolated-server.ts'
@@ -15,7 +15,7 @@ type SealType = {
   readonly files?: readonly string[]
   /** Settings whose value or file must not appear in a record. */
   readonly secrets: readonly string[]
-  readonly connect: (stanza: Stanza, seal: Seal) => SealConnection | Promise<SealConnection>
+  readonly connect: (stanza: Stanza, seal: StoredSeal) => SealConnection | Promise<SealConnection>
 }
 
 /** The variables are those that the servers read. docs/seals.md has this table for users. */
@@ -106,7 +106,7 @@ const SEALS: Readonly<Record<string, SealType>> = {
  * @throws with a hint, if a setting or file is missing
  */
 export async function resolveSealAccess(
-  seal: Seal,
+  seal: StoredSeal,
   config: string,
 ): Promise<SealAccess | undefined> {
   if (seal.type === 'shamir') return undefined
@@ -140,7 +140,11 @@ export async function resolveSealAccess(
 }
 
 /** Adds what a server would take from its host: environment variables and files. */
-function complete(stanza: Stanza, { variables, required, files = [] }: SealType, seal: Seal): void {
+function complete(
+  stanza: Stanza,
+  { variables, required, files = [] }: SealType,
+  seal: StoredSeal,
+): void {
   for (const [name, names] of Object.entries(variables)) {
     for (const variable of names) stanza.fill(name, process.env[variable], variable)
   }

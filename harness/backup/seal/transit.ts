@@ -4,7 +4,7 @@ import { request as httpsRequest } from 'node:https'
 import { posix } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
-import type { Seal } from '../../cluster/snapshot/snapshot.ts'
+import type { StoredSeal } from '../../cluster/snapshot/snapshot.ts'
 import { isTrue } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
@@ -16,7 +16,7 @@ import type { SealConnection, Stanza } from './stanza.ts'
 const LOOPBACK = /^(localhost|127\.[\d.]+)$/
 
 /** Connects to a transit seal, whose key is in another Vault. */
-export function connectTransit(stanza: Stanza, { keyIds }: Seal): SealConnection {
+export function connectTransit(stanza: Stanza, { keyIds }: StoredSeal): SealConnection {
   const route = parseRoute(stanza.get('address'))
   const url = new URL(route.url)
   stanza.set('disable_renewal', 'true', 'is true: the test must not extend your token')

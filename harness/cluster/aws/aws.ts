@@ -1,8 +1,6 @@
-import type { KMSClient } from '@aws-sdk/client-kms'
-import type { S3Client } from '@aws-sdk/client-s3'
-import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { minutes } from '../../lib/time.ts'
-import { BACKUP_KEY, type SiteNames } from '../../verdict/record/plan.ts'
+import { BACKUP_KEY, type ClusterOptions, type SiteNames } from '../../verdict/record/plan.ts'
+import type { ScriptRunner } from '../shell.ts'
 
 /**
  * LocalStack provides the AWS services of a stack. Nothing here reads the user's profile or
@@ -10,6 +8,7 @@ import { BACKUP_KEY, type SiteNames } from '../../verdict/record/plan.ts'
  */
 export const REGION = 'us-east-1'
 export const REPLICA_REGION = 'us-west-2'
+export const AWS_PORT = 4566
 
 /** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
@@ -33,18 +32,12 @@ const makeDisposable = <Client extends { destroy(): void }>(client: Client): Cli
   Object.assign(client, { [Symbol.dispose]: () => client.destroy() })
 
 /** Creates a KMS client for the URL `endpoint`. The SDK is imported lazily: that takes 0.2 s. */
-export async function createKmsClient(
-  endpoint: string,
-  region = REGION,
-): Promise<KMSClient & Disposable> {
+export async function createKmsClient(endpoint: string, region = REGION) {
   const { KMSClient } = await import('@aws-sdk/client-kms')
   return makeDisposable(new KMSClient(settings(endpoint, region)))
 }
 
-export async function createS3Client(
-  endpoint: string,
-  region = REGION,
-): Promise<S3Client & Disposable> {
+export async function createS3Client(endpoint: string, region = REGION) {
   const { S3Client } = await import('@aws-sdk/client-s3')
   return makeDisposable(
     new S3Client({
@@ -58,10 +51,7 @@ export async function createS3Client(
   )
 }
 
-export async function createSecretsClient(
-  endpoint: string,
-  region = REGION,
-): Promise<SecretsManagerClient & Disposable> {
+export async function createSecretsClient(endpoint: string, region = REGION) {
   const { SecretsManagerClient } = await import('@aws-sdk/client-secrets-manager')
   return makeDisposable(new SecretsManagerClient(settings(endpoint, region)))
 }
@@ -100,12 +90,8 @@ async function prepareRegion(
   using kms = await createKmsClient(endpoint, region)
   using s3 = await createS3Client(endpoint, region)
   const { KeyMetadata } = await kms.send(new CreateKeyCommand({}))
-  for (const [AliasName, TargetKeyId] of [
-    [kmsAlias, sealKey],
-    [BACKUP_KEY, KeyMetadata?.KeyId],
-  ]) {
-    await kms.send(new CreateAliasCommand({ AliasName, TargetKeyId }))
-  }
+  await kms.send(new CreateAliasCommand({ AliasName: kmsAlias, TargetKeyId: sealKey }))
+  await kms.send(new CreateAliasCommand({ AliasName: BACKUP_KEY, TargetKeyId: KeyMetadata?.KeyId }))
   // S3 rejects us-east-1 as a location constraint.
   const LocationConstraint = region === REGION ? undefined : (region as 'us-west-2')
   await s3.send(
@@ -210,14 +196,10 @@ async function callRoute53(endpoint: string, path: string, body?: string): Promi
   return text
 }
 
-export const AWS_PORT = 4566
+// --- containers --------------------------------------------------------------------------------
 
 /** Returns the environment variables of the LocalStack container. */
-export const buildLocalStackEnvironment = ({
-  secondRegion,
-}: {
-  readonly secondRegion?: boolean | undefined
-}) => ({
+export const buildLocalStackEnvironment = ({ secondRegion }: ClusterOptions) => ({
   SERVICES: `kms,s3,secretsmanager,sts${secondRegion ? ',route53' : ''}`,
   EAGER_SERVICE_LOADING: '0',
   GATEWAY_LISTEN: `0.0.0.0:${AWS_PORT}`,
@@ -230,3 +212,38 @@ export const buildLocalStackEnvironment = ({
   API_ENDPOINT: 'http://127.0.0.1:9',
   ANALYTICS_API: 'http://127.0.0.1:9',
 })
+
+/**
+ * Simulates an EC2 instance role. Returns the environment variables for a server and for the AWS
+ * CLI, and a file from which `runbook/bin/aws` restores the CLI's variables.
+ * @param host the host name of LocalStack
+ */
+export function buildInstanceRole(host: string) {
+  const url = `http://${host}:${AWS_PORT}`
+  const server = {
+    AWS_KMS_ENDPOINT: url,
+    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+  }
+  const cli = { AWS_ENDPOINT_URL: url, AWS_DEFAULT_REGION: REGION, ...server }
+  const content = Object.entries(cli)
+    .map(([name, value]) => `export ${name}="\${${name}:-${value}}"\n`)
+    .join('')
+  return { server, cli, file: { path: '/opt/drill/role', content } }
+}
+
+/**
+ * Calls LocalStack from a host that has Python.
+ * @param address where that host reaches LocalStack
+ * @returns the HTTP status line, or the name of the socket error
+ */
+export async function probeAws(host: ScriptRunner, address: string): Promise<string> {
+  const code = `import socket
+try:
+    c = socket.create_connection(("${address}", ${AWS_PORT}), 2); c.settimeout(2)
+    c.sendall(b"GET /_localstack/health HTTP/1.0\\r\\n\\r\\n")
+    print(c.recv(200).decode().split("\\r\\n")[0] or "closed")
+except OSError as error:
+    print(type(error).__name__)`
+  return (await host.script(`python3 -c '${code}'`)).trim()
+}

@@ -26,7 +26,7 @@ export type Snapshot = {
   readonly product?: Product | undefined
   /** The newest server version that has led this cluster. */
   readonly version?: string | undefined
-  readonly seal?: Seal | undefined
+  readonly seal?: StoredSeal | undefined
   /** The Raft index of the last entry. */
   readonly index?: number | undefined
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
@@ -45,7 +45,7 @@ export type Snapshot = {
 /** The size of the unpacked storage. */
 export type StateSize = { readonly bytes: number; readonly entries: number }
 
-export type Seal = {
+export type StoredSeal = {
   /** `shamir`, `awskms`, `transit`, … */
   readonly type: string
   /** The number of unseal keys with a Shamir seal, or of recovery keys with auto-unseal. */
@@ -66,17 +66,15 @@ type StoredMount = {
 }
 
 /** Returns the result for a file that is not a snapshot. `problem` says what the file is. */
-export const describeNonSnapshot = (problem: string): Snapshot => {
-  return {
-    problem,
-    peers: [],
-    mounts: [],
-    policies: [],
-    plugins: [],
-    size: { bytes: 0, entries: 0 },
-    amounts: { bytes: 0, secrets: 0, leases: 0, entities: 0 },
-  }
-}
+export const describeNonSnapshot = (problem: string): Snapshot => ({
+  problem,
+  peers: [],
+  mounts: [],
+  policies: [],
+  plugins: [],
+  size: { bytes: 0, entries: 0 },
+  amounts: { bytes: 0, secrets: 0, leases: 0, entities: 0 },
+})
 
 const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
 /** The members of the archive that were read completely, by name. */
@@ -109,13 +107,12 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     problem = await readArchive(all, files, state)
   } catch (error) {
     if (isIoError(error)) throw error
-    if (error instanceof OfConsul)
-      return { ...describeNonSnapshot(error.message), isOfConsul: true }
     const hasMore = getErrorMessage(error).includes('trailing garbage')
     if (hasMore) warning = 'log output of the job at its end: remove "2>&1" from the job'
     else problem = describeDamage(error as Error, head)
     isTruncated = ENDS_EARLY.test(getErrorMessage(error))
   }
+  if (problem === OF_CONSUL) return { ...describeNonSnapshot(problem), isOfConsul: true }
   problem ??= findDamage(files)
   const ofFile = {
     ...(isTruncated && { isTruncated }),
@@ -142,13 +139,11 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
 const describeForgery = (reason: string): string =>
   `a damaged or forged snapshot: ${reason}. Check who can write to its location`
 
-class OfConsul extends Error {
-  override readonly name = 'OfConsul'
-}
+const OF_CONSUL = 'a snapshot of Consul or Nomad, not of Vault'
 
 /**
  * Reads the archive into `files` and `state`. Returns the problem, if it finds one.
- * @throws {OfConsul}, or an error of gzip or tar
+ * @throws an error of gzip or tar
  */
 async function readArchive(
   content: Content,
@@ -180,9 +175,7 @@ async function readArchive(
       else text += chunk.toString('latin1')
       if (text.length > MAX_PART_BYTES) return describeForgery(`${name} is too large`)
     }
-    if (name === 'meta.json' && !text.includes('"ID":"bolt-snapshot"')) {
-      throw new OfConsul('a snapshot of Consul or Nomad, not of Vault')
-    }
+    if (name === 'meta.json' && !text.includes('"ID":"bolt-snapshot"')) return OF_CONSUL
     files.set(name, { sha256: hash.digest('hex'), text, at })
   }
   if (failure !== undefined) throw failure
@@ -335,10 +328,7 @@ class StateParser {
   }
 
   /** @throws {Malformed} */
-  facts(): Pick<
-    Snapshot,
-    'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'plugins' | 'size' | 'amounts'
-  > {
+  facts() {
     const system = this.#system
     const below = (folder: string) =>
       [...system.keys()]
@@ -356,9 +346,9 @@ class StateParser {
     return {
       // OpenBao renamed the root key.
       product: system.has('core/root-key')
-        ? 'openbao'
+        ? ('openbao' as const)
         : system.has('core/master')
-          ? 'vault'
+          ? ('vault' as const)
           : undefined,
       version: versions.sort(compareVersions).at(-1),
       seal: !seal?.type
@@ -407,7 +397,7 @@ function parse<T>(name: string, json: Buffer | string | undefined, schema: z.Zod
 }
 
 /** Describes the keys that unseal a snapshot, such as `3 of 5 unseal keys`. */
-export function describeKeys({ type, threshold, shares, keyIds }: Seal): string {
+export function describeKeys({ type, threshold, shares, keyIds }: StoredSeal): string {
   const ids = keyIds.join(', ')
   if (type === 'shamir') return `${threshold} of ${shares} unseal keys`
   if (type === 'awskms') return `the KMS key ${ids}`

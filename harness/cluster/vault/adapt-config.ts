@@ -1,8 +1,9 @@
 import { unquoteHcl } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { LOOPBACK } from '../../project/listeners.ts'
-import type { ConfigSetting, Product, Replacement, UserConfig } from '../../verdict/record/plan.ts'
-import { compareVersions, products } from './products.ts'
+import { chooseScheme } from '../../project/network.ts'
+import type { ConfigSetting, Replacement, UserConfig } from '../../verdict/record/plan.ts'
+import { compareVersions, products, type Release } from './products.ts'
 import { buildTransitSettings, type TransitSeal } from './transit.ts'
 import {
   findAutoUnseal,
@@ -31,10 +32,10 @@ export type AutoUnseal = KmsSeal | TransitSeal
 const asKmsSeal = (seal: AutoUnseal | undefined): KmsSeal | undefined =>
   seal && 'keyId' in seal ? seal : undefined
 
+type KmsPlugin = Readonly<Record<'folder' | 'command' | 'sha256', string>>
+
 /** The values that the sandbox imposes on the configuration of one node. */
-export type NodeOverrides = {
-  readonly product: Product
-  readonly version: string
+export type NodeOverrides = Release & {
   /** The node's name in `api_addr` and `cluster_addr`. */
   readonly host: string
   /** The address to listen on. */
@@ -50,11 +51,11 @@ export type NodeOverrides = {
   /** The load balancer's name. */
   readonly publicHost?: string
   /** Maps a `retry_join` host to a node. If it returns `undefined`, the next free node is used. */
-  readonly nameOf?: (host: string) => string | undefined
+  readonly findPeer?: (host: string) => string | undefined
   /** Unset for a Shamir seal. */
   readonly seal?: AutoUnseal | undefined
   /** The KMS plugin, for a release of OpenBao that needs it. */
-  readonly plugin?: Readonly<Record<'folder' | 'command' | 'sha256', string>> | undefined
+  readonly plugin?: KmsPlugin | undefined
   /** Audit devices: name → file. The first is the default device; scenarios may add others. */
   readonly audit: Readonly<Record<string, string>>
   /** Whether the servers can reach the service of their `service_registration` block. */
@@ -124,15 +125,15 @@ const leaveOutIf =
 
 /** Creates a rule that replaces the value of a setting. */
 const to =
-  (textFor: (sandbox: NodeOverrides) => string | undefined): Replace =>
+  (getText: (sandbox: NodeOverrides) => string | undefined): Replace =>
   (setting, { sandbox }) => {
-    const text = textFor(sandbox)
+    const text = getText(sandbox)
     return text === undefined ? undefined : [scalar(setting.name, text)]
   }
 
 /** Each row has a pattern for the path of a setting. The first row that applies wins. */
 const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
-  [/^api_addr$/, 'address', to((it) => `${formatSchemePrefix(it.hasTls)}${it.host}:${it.port}`)],
+  [/^api_addr$/, 'address', to((it) => `${chooseScheme(it.hasTls)}://${it.host}:${it.port}`)],
   [/^cluster_addr$/, 'address', to((it) => `https://${it.host}:${it.clusterPort}`)],
   [/^listener$/, 'address', leaveOutIf(isUnusable)],
   [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
@@ -215,8 +216,6 @@ function adaptListenerAddress(
   return [scalar(name, `${sandbox.ip}:${name === 'address' ? port : clusterPort}`)]
 }
 
-const formatSchemePrefix = (hasTls: boolean): string => (hasTls ? 'https://' : 'http://')
-
 const LEADER = /^(?<scheme>\w+:\/\/)?(?<host>.*?)(?<port>:\d+)?\/?$/
 
 const parseLeaderAddress = (join: ConfigSetting) => {
@@ -236,7 +235,7 @@ function expandRetryJoin(...[join, context]: Parameters<Replace>) {
         port: `:${findSettingValue(join, 'auto_join_port') ?? 8200}`,
       }
     : parseLeaderAddress(join)
-  const isLoop = TEMPLATE.test(host) && sandbox.nameOf?.(host) === undefined
+  const isLoop = TEMPLATE.test(host) && sandbox.findPeer?.(host) === undefined
   if (!isAuto && !isLoop) return host && mapHostToPeer(host, context) === undefined ? [] : undefined
   const others = (join.settings ?? []).filter(({ name }) => !/^(auto_join|leader_api)/.test(name))
   return sandbox.peers.map((peer) =>
@@ -255,9 +254,9 @@ function adaptLeaderAddress(...[{ name }, context]: Parameters<Replace>) {
 
 /** Maps the user's hosts to nodes, one to one. A name that exists in the sandbox is kept. */
 function mapHostToPeer(host: string, { config, sandbox }: Context): string | undefined {
-  const { peers, publicHost, nameOf } = sandbox
+  const { peers, publicHost, findPeer } = sandbox
   const known = (each: string) =>
-    [...peers, publicHost].includes(each) || LOOPBACK.test(each) ? each : nameOf?.(each)
+    [...peers, publicHost].includes(each) || LOOPBACK.test(each) ? each : findPeer?.(each)
   const hosts = findSettings(findStorageBlock(config), 'retry_join').map(
     (join) => parseLeaderAddress(join).host,
   )
@@ -306,10 +305,7 @@ function adaptKmsPlugin(...[setting, { sandbox }]: Parameters<Replace>) {
   return sandbox.plugin && !isOpaque(setting) ? [buildPluginBlock(sandbox.plugin)] : undefined
 }
 
-const buildPluginBlock = ({
-  command,
-  sha256,
-}: NonNullable<NodeOverrides['plugin']>): ConfigSetting =>
+const buildPluginBlock = ({ command, sha256 }: KmsPlugin): ConfigSetting =>
   block('plugin', ['kms', 'awskms'], [scalar('command', command), scalar('sha256sum', sha256)])
 
 /** Sets a quieter log level to `info`, because the drill detects restores in the log. */

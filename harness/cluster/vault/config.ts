@@ -1,18 +1,16 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import { formatNodeAddress, getNodeId, listHostAliases } from '../../project/network.ts'
-import type { ClusterOptions, NetworkNames, Product, SitePaths } from '../../verdict/record/plan.ts'
+import type { ClusterOptions, Product, SiteNames, SitePaths } from '../../verdict/record/plan.ts'
 import {
   type AutoUnseal,
   adaptConfig,
   formatSealStanza,
   type NodeOverrides,
 } from './adapt-config.ts'
-import { products } from './products.ts'
+import { products, type Release } from './products.ts'
 
-type ServerConfig = {
-  readonly product: Product
-  readonly version: string
+type ServerConfig = Release & {
   readonly clusterName: string
   /** All nodes in the server's region. */
   readonly peers: readonly string[]
@@ -20,8 +18,7 @@ type ServerConfig = {
   readonly node: string
   /** The address to listen on. `0.0.0.0` would collide with Toxiproxy on the loopback addresses. */
   readonly ip: string
-  readonly paths: SitePaths
-  readonly network: NetworkNames
+  readonly site: SiteNames
   /** Unset for a Shamir seal. */
   readonly seal?: AutoUnseal | undefined
   /** The KMS plugin binary, if OpenBao needs it. Also set with Shamir, to allow a seal migration. */
@@ -43,15 +40,15 @@ export function buildServerConfig(server: ServerConfig): string {
 
 /** Collects the values that replace the user's settings on one node. */
 export function buildNodeOverrides(server: ServerConfig): NodeOverrides {
-  const { product, version, paths, network, peers, node, ip, seal, plugin, audit } = server
-  const { port, clusterPort, tls: hasTls } = network
+  const { product, version, site, peers, node, ip, seal, plugin, audit } = server
+  const { port, clusterPort, tls: hasTls } = site
   return {
     ...{ product, version, ip, port, clusterPort, hasTls, peers, seal, audit },
     host: node,
-    nodeId: getNodeId(node, network),
-    publicHost: network.hostname,
-    nameOf: (host) => peers.find((peer) => listHostAliases(peer, network).includes(host)),
-    files: paths,
+    nodeId: getNodeId(node, site),
+    publicHost: site.hostname,
+    findPeer: (host) => peers.find((peer) => listHostAliases(peer, site).includes(host)),
+    files: site.paths,
     plugin: describeKmsPlugin(plugin),
   }
 }
@@ -67,18 +64,18 @@ export const describeKmsPlugin = (content: string | Buffer | undefined): NodeOve
       }
 
 function formatBuiltInConfig(config: ServerConfig): string {
-  const { product, paths, node, ip, network, seal, plugin, audit } = config
+  const { product, node, ip, site, seal, plugin, audit } = config
   const { raftMultiplier = 1, settings = {} } = config.options
   return `cluster_name  = "${config.clusterName}"
 disable_mlock = true
-api_addr      = "${formatNodeAddress(node, network)}"
-cluster_addr  = "https://${node}:${network.clusterPort}"
+api_addr      = "${formatNodeAddress(node, site)}"
+cluster_addr  = "https://${node}:${site.clusterPort}"
 log_level     = "info"
 log_format    = "json"
 
 storage "raft" {
-  path                         = "${paths.data}"
-  node_id                      = "${getNodeId(node, network)}"
+  path                         = "${site.paths.data}"
+  node_id                      = "${getNodeId(node, site)}"
   performance_multiplier       = ${raftMultiplier}
   # A new node becomes a voter sooner than with the default 10 s and 2 s.
   autopilot_reconcile_interval = "500ms"
@@ -86,9 +83,9 @@ storage "raft" {
 ${settings.trailingLogs === undefined ? '' : formatShortLog(settings.trailingLogs)}}
 
 listener "tcp" {
-  address         = "${ip}:${network.port}"
-  cluster_address = "${ip}:${network.clusterPort}"
-${network.tls ? formatListenerTls(paths) : '  tls_disable     = true'}
+  address         = "${ip}:${site.port}"
+  cluster_address = "${ip}:${site.clusterPort}"
+${site.tls ? formatListenerTls(site.paths) : '  tls_disable     = true'}
   telemetry {
     unauthenticated_metrics_access = true
   }

@@ -31,9 +31,11 @@ export const products: Readonly<Record<Product, ProductFacts>> = {
   },
 }
 
+export type Release = { readonly product: Product; readonly version: string }
+
 /** Whether a release has a feature in its default configuration. */
 export function hasFeature(
-  { product, version }: { readonly product: Product; readonly version: string },
+  { product, version }: Release,
   feature: 'standbyReads' | 'namespaces',
 ): boolean {
   const first = products[product][`${feature}From`]

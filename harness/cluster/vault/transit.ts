@@ -23,7 +23,7 @@ export const buildTransitSettings = ({ address, token }: TransitSeal): Record<st
 })
 
 const ENCRYPT = `${TRANSIT.mount}/encrypt/${TRANSIT.key}`
-const DECRYPT = `${TRANSIT.mount}/decrypt/${TRANSIT.key}`
+export const DECRYPT = `${TRANSIT.mount}/decrypt/${TRANSIT.key}`
 const ISSUE = `auth/token/create/${TRANSIT.key}`
 
 /**

@@ -1,5 +1,6 @@
-import type { Release, SandboxTarget } from '../../cluster/target.ts'
+import type { SandboxTarget } from '../../cluster/target.ts'
 import { adaptConfig, type NodeOverrides } from '../../cluster/vault/adapt-config.ts'
+import type { Release } from '../../cluster/vault/products.ts'
 import { findSettings, findSettingValue, listListeners } from '../../cluster/vault/user-config.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { LOOPBACK } from '../../project/listeners.ts'

@@ -1,6 +1,5 @@
 import { resolveSiteNames } from '../../cluster/cluster.ts'
-import type { Release } from '../../cluster/target.ts'
-import { compareVersions, hasFeature } from '../../cluster/vault/products.ts'
+import { compareVersions, hasFeature, type Release } from '../../cluster/vault/products.ts'
 import { disablesStandbyReads } from '../../cluster/vault/user-config.ts'
 import { resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { minutes, seconds } from '../../lib/time.ts'

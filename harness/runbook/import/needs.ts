@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
-import { listSandboxAddresses } from '../../cluster/host-names.ts'
+import { listSandboxAddresses } from '../../cluster/regions.ts'
 import { readBash, type ShellCommand, unwrapCommand, type Variable } from '../bash.ts'
 import { listProcedureNames } from '../built-in.ts'
 import { ENVIRONMENT } from '../lint.ts'

@@ -7,18 +7,12 @@ import { createAuthority } from '../../lib/certificates.ts'
 import { type File, HOME } from '../../lib/files.ts'
 import { formatNodeAddress, formatPublicAddress } from '../../project/network.ts'
 import { BACKUP_KEY, type NodeCount, type SiteNames } from '../../verdict/record/plan.ts'
-import type { ContainerSpec } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
+import { buildStackData, type SandboxOptions, type StackSpec } from '../stack.ts'
 import { DockerCluster } from './docker-cluster.ts'
 import { layOutHosts } from './layout.ts'
 import { CLI } from './stack.ts'
-import {
-  buildBalancerSpec,
-  buildInitialClusterData,
-  buildNetnsSpec,
-  pickRandomSubnet,
-  type StartOptions,
-} from './start.ts'
+import { buildBalancerSpec, buildNetnsSpec, pickRandomSubnet } from './start.ts'
 
 const RUN = 'compose'
 const LINKS = '/etc/toxiproxy.json'
@@ -33,46 +27,48 @@ const CAPABILITIES = ['IPC_LOCK']
 export async function writeCompose(
   engine: Engine,
   folder: string,
-  wanted: Omit<StartOptions, 'run' | 'cluster'>,
+  wanted: Omit<SandboxOptions, 'run' | 'cluster'>,
   names: SiteNames,
 ): Promise<string> {
-  const options: StartOptions = {
+  const options: SandboxOptions = {
     ...wanted,
     run: RUN,
     cluster: { names, nodes: names.hosts.length as NodeCount },
   }
-  const { images } = options
-  const network = { name: 'default', address: pickRandomSubnet() }
+  const address = pickRandomSubnet()
   const namespaces = layOutHosts({
-    address: network.address,
+    address,
     aws: `localstack:${AWS_PORT}`,
     gateway: undefined,
     names,
     hasSecondRegion: false,
   })
-  const authority = await createAuthority()
-  const cluster = new DockerCluster(
-    engine.docker,
-    buildInitialClusterData(options, network, namespaces, authority),
-  )
-  const service: ToService = (spec) => toComposeService(spec, folder)
+  const cluster = new DockerCluster(engine.docker, {
+    ...buildStackData(options),
+    gateway: address(1),
+    namespaces,
+    addresses: {},
+    sealKeyId: '',
+    authority: await createAuthority(),
+  })
+  const { localstack } = options.images
   const services: Services = {
-    localstack: { image: images.localstack.reference, environment: buildLocalStackEnvironment({}) },
+    localstack: { image: localstack.reference, environment: buildLocalStackEnvironment({}) },
   }
   for (const netns of namespaces) {
-    const spec = buildNetnsSpec(engine, options, network.name, netns)
+    const spec = buildNetnsSpec(engine, options, netns)
     const links = netns.links.map((link) => ({ ...link, enabled: true }))
-    services[`${netns.name}-netns`] = service({
+    services[`${netns.name}-netns`] = writeService(folder, `${netns.name}-netns`, {
       ...spec,
       command: [...(spec.command ?? []), '-config', LINKS],
       files: [{ path: LINKS, content: JSON.stringify(links, null, 2) }],
     })
   }
-  Object.assign(services, await buildHostServices(cluster, service))
+  Object.assign(services, await buildHostServices(cluster, folder))
   const volumes = Object.values(services).flatMap((each) => each.volumes ?? [])
   const file = {
     services,
-    networks: { default: { ipam: { config: [{ subnet: `${network.address(0)}/20` }] } } },
+    networks: { default: { ipam: { config: [{ subnet: `${address(0)}/20` }] } } },
     volumes: Object.fromEntries(
       volumes.filter((each) => !each.startsWith('.')).map((each) => [each.split(':')[0], {}]),
     ),
@@ -84,7 +80,7 @@ export async function writeCompose(
 }
 
 /** Builds the services for the nodes, the load balancer, the operator's host and their set-up. */
-async function buildHostServices(cluster: DockerCluster, service: ToService): Promise<Services> {
+async function buildHostServices(cluster: DockerCluster, folder: string): Promise<Services> {
   const { names, product } = cluster
   const { images } = cluster.data
   const services: Services = {}
@@ -98,7 +94,7 @@ async function buildHostServices(cluster: DockerCluster, service: ToService): Pr
   }
   const host = cluster.buildOperatorSpec({ 'command-line': CLI })
   const hostRuns = (script: File) => ({
-    ...service({
+    ...writeService(folder, 'operator', {
       ...host,
       entrypoint: ['bash', script.path],
       env: {
@@ -116,9 +112,10 @@ async function buildHostServices(cluster: DockerCluster, service: ToService): Pr
     const spec = await cluster.buildServerSpec(node)
     // Compose creates a folder only as a mount point.
     const volumes = { ...spec.volumes, [cluster.volume(node, 'data')]: names.paths.data }
-    services[node] = { ...service({ ...spec, volumes }), depends_on: after('account') }
+    const service = writeService(folder, node, { ...spec, volumes })
+    services[node] = { ...service, depends_on: after('account') }
   }
-  services.balancer = service(await buildBalancerSpec(cluster))
+  services.balancer = writeService(folder, 'balancer', await buildBalancerSpec(cluster))
   const script = {
     path: '/opt/set-up.sh',
     content: buildSetUpScript(names, products[product].auditBy === 'api'),
@@ -132,12 +129,11 @@ const shortName = (name: string): string => name.replace(`drill-${RUN}-`, '')
 type Service = { readonly volumes?: readonly string[]; readonly [key: string]: unknown }
 
 type Services = Record<string, Service>
-type ToService = (spec: Omit<ContainerSpec, 'labels'>) => Service
 
 /** Converts a container spec to a Compose service, and writes its files below `folder`. */
-function toComposeService(spec: Omit<ContainerSpec, 'labels'>, folder: string): Service {
+function writeService(folder: string, name: string, spec: StackSpec): Service {
   const { network, volumes = {}, files = [], publish } = spec
-  const filesFolder = `files/${shortName(spec.name)}`
+  const filesFolder = `files/${name}`
   for (const { path, content, mode = 0o644 } of files) {
     mkdirSync(dirname(join(folder, filesFolder, path)), { recursive: true })
     writeFileSync(join(folder, filesFolder, path), content, { mode })
@@ -153,9 +149,9 @@ function toComposeService(spec: Omit<ContainerSpec, 'labels'>, folder: string): 
     extra_hosts: spec.hosts,
     sysctls: spec.sysctls,
     ports: publish?.map((port) => `127.0.0.1::${port}`),
-    ...('of' in network
+    ...(network && 'of' in network
       ? { network_mode: `service:${shortName(network.of)}` }
-      : { networks: { default: { ipv4_address: network.ip } } }),
+      : { networks: { default: { ipv4_address: network?.ip } } }),
     volumes: [
       ...Object.entries(volumes).map(([name, path]) => `${shortName(name)}:${path}`),
       ...files.map(({ path }) => `./${filesFolder}${path}:${path}`),

@@ -1,4 +1,5 @@
 import { until } from '../../lib/until.ts'
+import { requireImage } from '../stack.ts'
 import { DATABASE_ADMIN, type DockerStack } from './stack.ts'
 
 /** The schema of a sample application that keeps credentials of its tenants in Vault. */
@@ -27,9 +28,8 @@ export async function startDatabase(
   cluster: DockerStack,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const database = cluster.container('database')
-  await cluster.create({ name: database.name, image: cluster.requireImage('database') })
-  await database.start()
+  const image = requireImage(cluster.data, 'database')
+  const database = await cluster.launch('database', { image })
   const sql = (user: string, statements: string, name = 'postgres') =>
     database.script(
       `psql -qv ON_ERROR_STOP=1 -h /tmp -U ${user} ${name} << END\n${statements};\nEND`,

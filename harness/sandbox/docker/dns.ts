@@ -1,7 +1,14 @@
 import { Resolver } from 'node:dns/promises'
 import { createZone, readZone } from '../../cluster/aws/aws.ts'
-import { FIRST_REGION, getBalancerName, getDnsZone, SECOND_REGION } from '../../cluster/regions.ts'
+import {
+  FIRST_REGION,
+  getBalancerName,
+  getDnsZone,
+  REGIONS,
+  SECOND_REGION,
+} from '../../cluster/regions.ts'
 import { until } from '../../lib/until.ts'
+import { requireImage } from '../stack.ts'
 import type { DockerStack } from './stack.ts'
 
 /** In seconds. */
@@ -13,17 +20,15 @@ export async function startDns(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { network, dns, awsUrl } = cluster.data
-  const container = await cluster.create({
-    name: cluster.container('dns').name,
-    image: cluster.requireImage('dns'),
+  const container = await cluster.create('dns', {
+    image: requireImage(cluster.data, 'dns'),
     network: { name: network, ...(dns && { ip: dns }) },
   })
+  const { names } = cluster
   const record = (name: string, host: string) => ({ name, ttl: TTL, address: cluster.ip(host) })
-  const zone = createZone(awsUrl, getDnsZone(cluster.names), [
-    record(cluster.names.hostname, FIRST_REGION.balancer),
-    ...[FIRST_REGION, SECOND_REGION].map((region) =>
-      record(getBalancerName(region, cluster.names), region.balancer),
-    ),
+  const zone = createZone(awsUrl, getDnsZone(names), [
+    record(names.hostname, FIRST_REGION.balancer),
+    ...REGIONS.map((region) => record(getBalancerName(region, names), region.balancer)),
   ])
   await Promise.all([zone, container.start()])
   await until('the DNS server serves the zone', () => serveZone(cluster), {
@@ -45,14 +50,9 @@ export async function serveZone(cluster: DockerStack): Promise<void> {
 }
 
 /** Returns the region that the public host name resolves to. */
-export async function findServingRegion(cluster: DockerStack): Promise<DockerStack> {
-  const { dns, namespaces } = cluster.data
-  if (dns === undefined) return cluster
+export async function findServingRegion(cluster: DockerStack, dns: string): Promise<DockerStack> {
   const resolver = new Resolver({ timeout: 2000 })
   resolver.setServers([dns])
   const [address] = await resolver.resolve4(cluster.names.hostname)
-  const isSecond = namespaces.some(
-    ({ name, ip }) => name === SECOND_REGION.balancer && ip === address,
-  )
-  return isSecond ? cluster.secondRegion : cluster
+  return address === cluster.ip(SECOND_REGION.balancer) ? cluster.secondRegion : cluster
 }

@@ -1,19 +1,20 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { emptyBucket } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { getDataDisk } from '../../cluster/disks.ts'
+import { waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
-import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
+import { listRegions, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
 import { listScalars, readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
+import { seconds } from '../../lib/time.ts'
 import { formatPublicAddress } from '../../project/network.ts'
 import { ignore } from '../engine/containers.ts'
-import { buildDockerAwsLink } from './aws-link.ts'
 import { findServingRegion, serveZone } from './dns.ts'
+import { buildDockerAwsLink, buildShaping } from './link-faults.ts'
 import { receiveAlerts } from './monitoring.ts'
 import { buildApplicationsCapability } from './pod.ts'
-import { resetCluster } from './reset.ts'
-import { buildShaping } from './shaping.ts'
 import { DockerStack } from './stack.ts'
 import { logIn } from './stubs/login.ts'
 import { DOCKER } from './target.ts'
@@ -30,8 +31,34 @@ export class DockerCluster extends DockerStack {
     return new DockerCluster(this.docker, this.data, SECOND_REGION)
   }
 
-  override reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
-    return resetCluster(this, restart)
+  /** Removes the operator's host and the backups. A changed configuration prevents the reuse. */
+  override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
+    const { dns, monitoring, options } = this.data
+    // An alert, a DNS record or a database user of this scenario could affect the next one.
+    const hasMoreState = dns !== undefined || monitoring !== undefined || options.database === true
+    const hasExpiredLeases = options.synthetic?.leaseTtlMs !== undefined
+    if (hasMoreState || hasExpiredLeases || this.wasChanged) return false
+    try {
+      if (!(await this.hasOriginalConfig())) return false
+      for (const node of this.nodes) {
+        if ((await this.server(node).memoryLimit()) !== undefined) return false
+      }
+      if (restart) {
+        // Stop all servers first. One that starts while others stop may lose an election, and would
+        // carry that state into the next scenario.
+        await Promise.all(this.nodes.map((node) => this.server(node).stop()))
+        await Promise.all(this.nodes.map((node) => this.server(node).start()))
+        const wait = { withinMs: seconds(20) }
+        await Promise.all(this.nodes.map((node) => waitUntilNodeServes(this, node, wait)))
+      }
+      await Promise.all(this.nodes.map((node) => this.server(node).resetFailed()))
+      await this.container('operator').remove()
+      await emptyBucket(this.data.awsUrl, this.names.bucket)
+      await this.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })
+      return (await this.findLeftovers()).length === 0
+    } catch {
+      return false // the caller starts a new cluster
+    }
   }
 }
 
@@ -90,15 +117,12 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
       kill: () => cluster.balancer.kill('SIGKILL'),
       start: () => cluster.balancer.start(),
     },
-    logins: buildLogins(cluster),
+    logins: { logIn: (host, context, user) => logIn(host, { ...context, cluster }, user) },
     release: { install: (node, version) => cluster.install(node, version) },
     load: buildLoadCapability(cluster),
     applications: buildApplicationsCapability(cluster, {
       url: formatPublicAddress(cluster.names),
-      balancerIps: [
-        cluster.ip(FIRST_REGION.balancer),
-        ...(options.secondRegion ? [cluster.ip(SECOND_REGION.balancer)] : []),
-      ],
+      balancerIps: listRegions(options.secondRegion).map(({ balancer }) => cluster.ip(balancer)),
       dns,
     }),
     ...(monitoring && {
@@ -128,8 +152,7 @@ function buildDisk(cluster: DockerStack): Capabilities['disk'] {
   return {
     async holdWrites(node, id) {
       const content = readFileSync(join(import.meta.dirname, 'hang-writes.py'))
-      const container = await cluster.create({
-        name: getWriteBlocker(node, id).name,
+      await cluster.launch(`${node}-hangs-${id}`, {
         image: cluster.data.images.toolbox,
         entrypoint: ['python3', '/hang-writes.py', cluster.paths.data],
         network: { of: cluster.netns(node).name },
@@ -138,7 +161,6 @@ function buildDisk(cluster: DockerStack): Capabilities['disk'] {
         isUnconfined: true,
         files: [{ path: '/hang-writes.py', content }],
       })
-      await container.start()
     },
     // hang-writes.py exits at once on a kernel without userfaultfd.
     async whyNotHeld(node, id) {
@@ -149,41 +171,26 @@ function buildDisk(cluster: DockerStack): Capabilities['disk'] {
   }
 }
 
-const buildLogins = (cluster: DockerStack): Capabilities['logins'] => ({
-  logIn: (host, context, user) => logIn(host, { ...context, cluster }, user),
-})
-
 function buildLoadCapability(cluster: DockerStack): Capabilities['load'] {
-  const { network, authority } = cluster.data
+  const url = formatPublicAddress({ ...cluster.names, hostname: 'balancer' })
   const ip = cluster.ip('balancer')
+  const network = { name: cluster.data.network, ip: ip.replace(/\d+$/, '249') }
   return {
-    balancer: {
-      url: formatPublicAddress({ ...cluster.names, hostname: 'balancer' }),
-      ip,
-      ca: authority.ca,
-    },
-    create: (spec) =>
-      cluster.create({
-        ...spec,
-        name: cluster.container('k6').name,
-        network: { name: network, ip: ip.replace(/\d+$/, '249') },
-      }),
+    balancer: { url, ip, ca: cluster.data.authority.ca },
+    create: (spec) => cluster.create('k6', { ...spec, network }),
   }
 }
 
 function buildRegions(cluster: DockerStack, server: string): Capabilities['regions'] {
   const findIp = (balancer: string) =>
     cluster.data.namespaces.find(({ name }) => name === balancer)?.ip
-  const regions = [FIRST_REGION, SECOND_REGION].map(({ name, balancer }) => [
-    findIp(balancer),
-    name,
-  ])
+  const regions = REGIONS.map(({ name, balancer }) => [findIp(balancer), name])
   return {
     own: cluster.region,
     sealKeyId: cluster.data.sealKeyId,
     dns: { server, regions: Object.fromEntries(regions) },
     second: () => cluster.secondRegion,
-    serving: () => findServingRegion(cluster),
+    serving: () => findServingRegion(cluster, server),
     publishZone: () => serveZone(cluster),
     freezeDns: () => cluster.container('dns').pause(),
     thawDns: () => cluster.container('dns').unpause(),

@@ -1,11 +1,5 @@
 import { AWS_PORT } from '../../cluster/aws/aws.ts'
-import {
-  FIRST_REGION,
-  getHostRegion,
-  listRegionNodes,
-  type Region,
-  SECOND_REGION,
-} from '../../cluster/regions.ts'
+import { FIRST_REGION, listRegionNodes, listRegions, type Region } from '../../cluster/regions.ts'
 import { listHostAliases } from '../../project/network.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
 import type { Link } from './links.ts'
@@ -56,127 +50,81 @@ const FIRST_ADDRESS = 1000
 
 /** Returns the layout of each host, beginning with the node that is started first. */
 export function layOutHosts(options: LayoutOptions): readonly NetnsLayout[] {
-  const network = new Network(options)
-  const layOutRegion = (region: Region) => [
-    ...listRegionNodes(region, options.names).map((node) => network.node(node)),
-    network.balancer(region),
-  ]
-  return [...network.regions.flatMap(layOutRegion), network.operator()]
+  const { address, aws, gateway, names, hasSecondRegion } = options
+  const regions = listRegions(hasSecondRegion)
+  const allNodes = regions.flatMap((region) => listRegionNodes(region, names))
+  const order = [...regions.map(({ balancer }) => balancer), ...allNodes, 'operator', 'dns']
+  const getIp = (name: string) => address(FIRST_ADDRESS + order.indexOf(name))
+  const resolver = hasSecondRegion && { dns: getIp('dns') }
+  const place = (name: string, port: number) => ({ name, ip: getIp(name), port, ...resolver })
+
+  const link = (name: string, { host, ip }: Route, port: number): Link => ({
+    name,
+    listen: `${ip}:${port}`,
+    upstream: `${getIp(host)}:${port}`,
+  })
+  const linkApi = (route: Route) => link(`api-${route.host}`, route, names.port)
+  const linkAws = (name: string, ip: string) => ({
+    name,
+    listen: `${ip}:${AWS_PORT}`,
+    upstream: aws,
+  })
+  // /etc/hosts has every alias of a node, so that none resolves to the user's real cluster.
+  const mapAliases = ({ host, ip }: Route) =>
+    listHostAliases(host, names).map((alias) => `${alias}:${ip}`)
+  // With two regions, the DNS server resolves the public name.
+  const mapPublicName = (ip: string) => (hasSecondRegion ? [] : [`${names.hostname}:${ip}`])
+
+  function layOutRegion(region: Region): readonly NetnsLayout[] {
+    const routes = assignRoutes(listRegionNodes(region, names))
+    const publicName = mapPublicName(getIp(region.balancer))
+    const nodes = routes.map(({ host }) => {
+      const others = routes.filter((other) => other.host !== host)
+      const aliases = [{ host, ip: getIp(host) }, ...others].flatMap(mapAliases)
+      return {
+        ...place(host, names.port),
+        hosts: [...aliases, `aws:${AWS_LINK}`, ...publicName],
+        links: [
+          ...others.map(linkApi),
+          ...others.map((other) => link(`raft-${other.host}`, other, names.clusterPort)),
+          linkAws('aws', AWS_LINK),
+          // The server listens only on the node's address, but operators on a node use localhost.
+          link(OWN_LINK, { host, ip: '127.0.0.1' }, names.port),
+        ],
+      }
+    })
+    const balancer = {
+      ...place(region.balancer, names.publicPort),
+      hosts: [...routes.flatMap(mapAliases), ...publicName],
+      links: routes.map(linkApi),
+    }
+    return [...nodes, balancer]
+  }
+
+  // The operator's host has links to both regions.
+  const toGateway = { name: 'pushgateway', listen: `${GATEWAY_LINK}:${GATEWAY_PORT}` }
+  const operator = {
+    ...place('operator', names.port),
+    hosts: [
+      ...assignRoutes(allNodes).flatMap(mapAliases),
+      ...mapPublicName(BALANCER_LINK),
+      ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
+      `aws:${AWS_LINK}`,
+      `pushgateway:${GATEWAY_LINK}`,
+    ],
+    links: [
+      ...assignRoutes(allNodes).map(linkApi),
+      ...(gateway === undefined ? [] : [{ ...toGateway, upstream: gateway }]),
+      link('balancer', { host: FIRST_REGION.balancer, ip: BALANCER_LINK }, names.publicPort),
+      linkAws('aws', AWS_LINK),
+      ...(hasSecondRegion ? [linkAws('aws-west', SECOND_AWS_LINK)] : []),
+    ],
+  }
+  return [...regions.flatMap(layOutRegion), operator]
 }
 
-/** Assigns the addresses of a stack, and describes each kind of host. */
-class Network {
-  readonly regions: readonly Region[]
-  readonly #options: LayoutOptions
-  readonly #allNodes: readonly string[]
+/** A destination, and the address at which a host reaches it. */
+type Route = { readonly host: string; readonly ip: string }
 
-  constructor(options: LayoutOptions) {
-    this.#options = options
-    this.regions = options.hasSecondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
-    this.#allNodes = this.regions.flatMap((region) => listRegionNodes(region, options.names))
-  }
-
-  node(name: string): NetnsLayout {
-    const { port, clusterPort } = this.#options.names
-    const region = getHostRegion(name)
-    const others = listRegionNodes(region, this.#options.names).filter((other) => other !== name)
-    return {
-      ...this.#host(name, port),
-      hosts: [
-        ...this.#buildHostEntries(name, this.#getIp(name)),
-        ...others.flatMap((other) => this.#buildHostEntries(other, this.#linkIp(other))),
-        `aws:${AWS_LINK}`,
-        ...this.#publicName(this.#getIp(region.balancer)),
-      ],
-      links: [
-        ...others.map((other) => this.#toNode(other, this.#linkIp(other))),
-        ...others.map((other) => ({
-          name: `raft-${other}`,
-          listen: `${this.#linkIp(other)}:${clusterPort}`,
-          upstream: `${this.#getIp(other)}:${clusterPort}`,
-        })),
-        this.#toAws('aws', AWS_LINK),
-        // The server listens only on the node's address, but operators on a node use localhost.
-        { ...this.#toNode(name, '127.0.0.1'), name: OWN_LINK },
-      ],
-    }
-  }
-
-  balancer(region: Region): NetnsLayout {
-    const nodes = listRegionNodes(region, this.#options.names)
-    return {
-      ...this.#host(region.balancer, this.#options.names.publicPort),
-      hosts: [
-        ...nodes.flatMap((node) => this.#buildHostEntries(node, this.#linkIp(node))),
-        ...this.#publicName(this.#getIp(region.balancer)),
-      ],
-      links: nodes.map((node) => this.#toNode(node, this.#linkIp(node))),
-    }
-  }
-
-  /** The operator's host has links to both regions. */
-  operator(): NetnsLayout {
-    const { gateway, names, hasSecondRegion } = this.#options
-    const toGateway = { name: 'pushgateway', listen: `${GATEWAY_LINK}:${GATEWAY_PORT}` }
-    return {
-      ...this.#host('operator', names.port),
-      hosts: [
-        ...this.#allNodes.flatMap((node, i) => this.#buildHostEntries(node, getLinkIp(i))),
-        ...this.#publicName(BALANCER_LINK),
-        ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
-        `aws:${AWS_LINK}`,
-        `pushgateway:${GATEWAY_LINK}`,
-      ],
-      links: [
-        ...this.#allNodes.map((node, i) => this.#toNode(node, getLinkIp(i))),
-        ...(gateway === undefined ? [] : [{ ...toGateway, upstream: gateway }]),
-        {
-          name: 'balancer',
-          listen: `${BALANCER_LINK}:${names.publicPort}`,
-          upstream: `${this.#getIp(FIRST_REGION.balancer)}:${names.publicPort}`,
-        },
-        this.#toAws('aws', AWS_LINK),
-        ...(hasSecondRegion ? [this.#toAws('aws-west', SECOND_AWS_LINK)] : []),
-      ],
-    }
-  }
-
-  #host(name: string, port: number): Omit<NetnsLayout, 'hosts' | 'links'> {
-    const resolver = this.#options.hasSecondRegion && { dns: this.#getIp('dns') }
-    return { name, ip: this.#getIp(name), port, ...resolver }
-  }
-
-  #getIp(name: string): string {
-    const balancers = this.regions.map(({ balancer }) => balancer)
-    const order = [...balancers, ...this.#allNodes, 'operator', 'dns']
-    return this.#options.address(FIRST_ADDRESS + order.indexOf(name))
-  }
-
-  #linkIp(node: string): string {
-    return getLinkIp(listRegionNodes(getHostRegion(node), this.#options.names).indexOf(node))
-  }
-
-  #toNode(node: string, ip: string): Link {
-    const { port } = this.#options.names
-    return {
-      name: `api-${node}`,
-      listen: `${ip}:${port}`,
-      upstream: `${this.#getIp(node)}:${port}`,
-    }
-  }
-
-  #toAws(name: string, ip: string): Link {
-    return { name, listen: `${ip}:${AWS_PORT}`, upstream: this.#options.aws }
-  }
-
-  /** Maps every alias of a node in /etc/hosts, so that none resolves to the user's real cluster. */
-  #buildHostEntries(node: string, ip: string): readonly string[] {
-    return listHostAliases(node, this.#options.names).map((alias) => `${alias}:${ip}`)
-  }
-
-  /** Maps the public name in /etc/hosts. With two regions, the DNS server resolves it instead. */
-  #publicName(ip: string): readonly string[] {
-    const { hasSecondRegion, names } = this.#options
-    return hasSecondRegion ? [] : [`${names.hostname}:${ip}`]
-  }
-}
+const assignRoutes = (nodes: readonly string[]): readonly Route[] =>
+  nodes.map((host, i) => ({ host, ip: getLinkIp(i) }))

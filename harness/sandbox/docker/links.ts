@@ -1,4 +1,5 @@
 import { Toxiproxy } from 'toxiproxy-node-client'
+import type { Endpoint } from '../../lib/http.ts'
 import { until } from '../../lib/until.ts'
 
 /** A proxy in a host's Toxiproxy, through which the host reaches one destination. */
@@ -22,12 +23,13 @@ export type Toxic = {
 export const nameToxic = (id: number): string => `drill-${id}`
 
 type LinkState = Link & { readonly enabled: boolean; readonly toxics: readonly Toxic[] }
+type LinkStates = Readonly<Record<string, LinkState>>
 
 /** The links of one host. They live as long as its network namespace. */
 export class Links {
   readonly #client: Toxiproxy
 
-  constructor(host: string, port: number) {
+  constructor({ host, port }: Endpoint) {
     this.#client = new Toxiproxy(`http://${host}:${port}`)
   }
 
@@ -36,15 +38,11 @@ export class Links {
     for (const link of links) await this.#client.createProxy({ ...link, enabled: true })
   }
 
-  /** A disabled link refuses connections. */
-  async setEnabled(name: string, enabled: boolean): Promise<void> {
+  /** Changes a link. A disabled link refuses connections. */
+  async update(name: string, change: { enabled: boolean } | { upstream: string }): Promise<void> {
     const proxy = await this.#client.get(name)
-    await proxy.update({ enabled, listen: proxy.listen, upstream: proxy.upstream })
-  }
-
-  async setUpstream(name: string, upstream: string): Promise<void> {
-    const proxy = await this.#client.get(name)
-    await proxy.update({ enabled: proxy.enabled, listen: proxy.listen, upstream })
+    const { enabled, listen, upstream } = proxy
+    await proxy.update({ enabled, listen, upstream, ...change })
   }
 
   async addToxic(link: string, toxic: Toxic): Promise<void> {
@@ -61,11 +59,8 @@ export class Links {
   }
 
   /** Links by name. The client library's `getAll` drops the toxics. */
-  async all(): Promise<Readonly<Record<string, LinkState>>> {
-    const { data } = await this.#client
-      .getApi()
-      .get<Readonly<Record<string, LinkState>>>(`${this.#client.host}/proxies`)
-    return data
+  async all(): Promise<LinkStates> {
+    return (await this.#client.getApi().get<LinkStates>(`${this.#client.host}/proxies`)).data
   }
 
   /** Describes each link that was changed since it was created. */

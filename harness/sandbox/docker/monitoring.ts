@@ -12,8 +12,8 @@ import { parseMs } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { chooseScheme } from '../../project/network.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
-import type { ContainerSpec } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
+import { requireImage, type StackSpec } from '../stack.ts'
 import { GATEWAY_PORT } from './layout.ts'
 import type { DockerClusterData, DockerStack } from './stack.ts'
 
@@ -26,15 +26,27 @@ const ROOT = join(import.meta.dirname, '../../..')
 
 /** Starts monitoring for a healthy cluster. Returns when no alert is pending or firing. */
 export async function startMonitoring(
-  engine: Engine,
+  { isLocal }: Engine,
   cluster: DockerStack,
   signal: AbortSignal | undefined,
 ): Promise<NonNullable<DockerClusterData['monitoring']>> {
   const { options, images, namespaces, authority } = cluster.data
   const userAlerts = options.alerts
-  const image = cluster.requireImage('monitoring')
+  const image = requireImage(cluster.data, 'monitoring')
   const configuration = (path: string) => renderMonitoringFile(cluster, path)
-  const start = createServiceStarter(engine, cluster, signal)
+  /** Starts a service, polls `path` until the service is ready, and returns its URL. */
+  const start = async (service: string, port: number, path: string, spec: StackSpec) => {
+    const container = await cluster.launch(service, { ...spec, publish: isLocal ? [] : [port] })
+    const address = await container.endpoint(port)
+    const url = `http://${address.host}:${address.port}`
+    const probe = async () => {
+      const { ok, status } = await fetch(`${url}${path}`)
+      if (!ok) throw new NotYet(`${path} returns ${status}`)
+    }
+    await until(`${service} is ready`, probe, { withinMs: 60_000, signal })
+    return url
+  }
+  const receiver = readFileSync(join(import.meta.dirname, 'alert-receiver.py'))
   const resend = options.monitoring === 'quick' ? '6s' : '1m'
   const [prometheus, pushgateway] = await Promise.all([
     start('prometheus', 9090, '/-/ready', {
@@ -71,12 +83,7 @@ export async function startMonitoring(
     start('receiver', 8080, '/', {
       image: images.toolbox,
       entrypoint: ['python3', '/alert-receiver.py'],
-      files: [
-        {
-          path: '/alert-receiver.py',
-          content: readFileSync(join(import.meta.dirname, 'alert-receiver.py')),
-        },
-      ],
+      files: [{ path: '/alert-receiver.py', content: receiver }],
     }),
   ])
   const urls = { prometheus, pushgateway }
@@ -111,31 +118,6 @@ function renderMonitoringFile(cluster: DockerStack, path: string): File {
   return { path: `/etc/monitoring/${basename(path)}`, content }
 }
 
-/** Returns a function that starts a service, polls `path` until it is ready, and returns its URL. */
-function createServiceStarter(
-  { isLocal }: Engine,
-  cluster: DockerStack,
-  signal: AbortSignal | undefined,
-) {
-  return async (service: string, port: number, path: string, spec: Spec) => {
-    const publish = isLocal ? [] : [port]
-    const container = await cluster.create({
-      name: cluster.container(service).name,
-      publish,
-      ...spec,
-    })
-    await container.start()
-    const address = await container.endpoint(port)
-    const url = `http://${address.host}:${address.port}`
-    const probe = async () => {
-      const { ok, status } = await fetch(`${url}${path}`)
-      if (!ok) throw new NotYet(`it returns ${status}`)
-    }
-    await until(`${service} is ready`, probe, { withinMs: 60_000, signal })
-    return url
-  }
-}
-
 const listScrapeTargets = ({ nodes, names, data }: DockerStack): readonly string[] =>
   nodes.map((node) => `${node}:${findMetricsListener(data.options.config)?.port ?? names.port}`)
 
@@ -153,24 +135,19 @@ async function waitForNoAlerts(
   const hasUserRules = data.options.alerts !== undefined
   // If metrics require a token, some releases serve them only on the leader.
   const wanted = hidesMetrics(data.options.config) ? 1 : nodes.length
-  await until(
-    'Prometheus scrapes the nodes',
-    async () => {
-      const [up = 0] = await queryPrometheus(urls, `count(up{instance=~"${instances}"} == 1)`)
-      if (up < wanted) throw new NotYet(`${up} targets are up`)
-    },
-    { withinMs: 60_000, everyMs: 250, signal },
-  )
-  const noAlerts = until(
-    'no alert is pending or firing',
-    async () => {
-      const names = await listPendingAlerts(urls)
-      if (names.length > 0) throw new NotYet(names.join(', '))
-      return names
-    },
-    { withinMs: hasUserRules ? 30_000 : 60_000, everyMs: 250, signal },
-  )
-  return noAlerts.catch((error) => {
+  const wait = { withinMs: 60_000, everyMs: 250, signal }
+  const areScraped = async () => {
+    const [up = 0] = await queryPrometheus(urls, `count(up{instance=~"${instances}"} == 1)`)
+    if (up < wanted) throw new NotYet(`${up} targets are up`)
+  }
+  await until('Prometheus scrapes the nodes', areScraped, wait)
+  const isQuiet = async () => {
+    const names = await listPendingAlerts(urls)
+    if (names.length > 0) throw new NotYet(names.join(', '))
+    return names
+  }
+  const withinMs = hasUserRules ? 30_000 : 60_000
+  return until('no alert is pending or firing', isQuiet, { ...wait, withinMs }).catch((error) => {
     signal?.throwIfAborted()
     if (!hasUserRules) throw error
     return listPendingAlerts(urls)
@@ -198,8 +175,6 @@ const shortenIntervals = (yaml: string): string =>
     (_, key: string, time: string) => `${key}: ${parseMs(time) / 10}ms`,
   )
 
-type Spec = Pick<ContainerSpec, 'image' | 'entrypoint' | 'command' | 'files' | 'hosts'>
-
 /** Starts runbook/canary.sh on the operator's host, where the backup job runs too. */
 async function startCanary(cluster: DockerStack): Promise<void> {
   const host = await cluster.operator()
@@ -208,10 +183,9 @@ async function startCanary(cluster: DockerStack): Promise<void> {
     content: readFileSync(join(ROOT, 'runbook', name)),
     mode,
   })
+  const library = ['lib.sh', ...globSync('lib/*.sh', { cwd: join(ROOT, 'runbook') })]
   await host.put([
-    ...['lib.sh', ...globSync('lib/*.sh', { cwd: join(ROOT, 'runbook') })].map((name) =>
-      file(name, 0o644),
-    ),
+    ...library.map((name) => file(name, 0o644)),
     file('canary.sh', 0o755),
     {
       path: '/etc/vault.d/canary-token',

@@ -1,13 +1,12 @@
 /** The containers of an application. They run in Docker, beside a cluster of any target. */
 
 import { dirname } from 'node:path/posix'
-import type Dockerode from 'dockerode'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { type Pod, type PodContainerSpec, type PodSpec, SERVER_IMAGE } from '../../cluster/pod.ts'
 import type { File, Folder } from '../../lib/files.ts'
 import {
   Container,
-  createContainer,
+  formatEnv,
   ignore,
   NO_DNS,
   NO_HEALTH_CHECK,
@@ -15,45 +14,35 @@ import {
 } from '../engine/containers.ts'
 import { APPLICATION_LABEL } from '../engine/external-changes.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
-import type { ImageRef } from '../images/images.ts'
 import { PROGRAMS, provideProgram } from '../images/programs.ts'
-
-type Stack = {
-  readonly docker: Dockerode
-  readonly data: {
-    readonly run: string
-    readonly network: string
-    readonly images: Readonly<Record<'server' | 'toolbox' | 'operator', ImageRef>>
-  }
-}
+import type { SandboxStack } from '../stack.ts'
 
 /** How clients reach the load balancers. `dns`, if set, resolves the host name in `url`. */
 type Access = {
   readonly url: string
-  readonly balancerIps: readonly [string, ...string[]]
+  readonly balancerIps: readonly string[]
   readonly dns?: string | undefined
 }
 
 export function buildApplicationsCapability(
-  stack: Stack,
+  stack: SandboxStack,
   access: Access,
 ): Capabilities['applications'] {
   const { url, balancerIps, dns } = access
-  const hosts = dns === undefined ? { [new URL(url).hostname]: balancerIps[0] } : {}
+  const hosts = dns === undefined ? { [new URL(url).hostname]: balancerIps[0] ?? '' } : {}
   const createPod = (spec: PodSpec) => createConfinedPod(stack, { ...access, hosts }, spec)
   return { network: stack.data.network, url, hosts, createPod }
 }
 
 async function createConfinedPod(
-  stack: Stack,
+  stack: SandboxStack,
   access: Access & { readonly hosts: Readonly<Record<string, string>> },
   spec: PodSpec,
 ): Promise<Pod> {
   const { docker, data } = stack
   const prefix = `drill-${data.run}-app-${spec.name}`
-  const labels = buildRunLabels(data.run)
   const volumes = Object.keys(spec.volumes).map((name) => `${prefix}-${name}`)
-  for (const Name of volumes) await docker.createVolume({ Name, Labels: { ...labels } })
+  for (const Name of volumes) await docker.createVolume({ Name, Labels: buildRunLabels(data.run) })
   // An application may mount a volume read-only, so the namespace container writes the files.
   const filled = Object.entries(spec.volumes).flatMap(([name, files]) =>
     files === undefined ? [] : { volume: `${prefix}-${name}`, root: `/volumes/${name}`, files },
@@ -62,11 +51,8 @@ async function createConfinedPod(
     files.map((file) => ({ ...file, path: `${root}/${file.path}` })),
   )
   const roots = filled.map(({ root }) => root)
-  const netns = await createContainer(docker, {
-    name: prefix,
+  const netns = await stack.launch(`app-${spec.name}`, {
     image: data.images.toolbox,
-    labels,
-    network: { name: data.network },
     hosts: [
       ...Object.entries(access.hosts).map(([name, ip]) => `${name}:${ip}`),
       ...spec.containers.map(({ name }) => `${name}:127.0.0.1`),
@@ -78,7 +64,6 @@ async function createConfinedPod(
     folders: listWritableFolders(roots, files),
   })
   const containers = new Map<string, Container>()
-  await netns.start()
   await netns.script(buildFirewallScript(access), 60_000)
   for (const each of spec.containers) {
     containers.set(each.name, await createPodContainer(stack, netns, each))
@@ -129,21 +114,19 @@ const SERVER_ENTRYPOINT = [
 
 /** Creates a container of the pod. Unlike `createContainer`, keeps the image's user and entrypoint. */
 async function createPodContainer(
-  { docker, data }: Stack,
+  { docker, data }: SandboxStack,
   netns: Container,
   spec: PodContainerSpec,
-): Promise<Container> {
+) {
   const isServer = spec.image === SERVER_IMAGE
   const { entrypoint = isServer ? SERVER_ENTRYPOINT : undefined, command, user, workingDir } = spec
   const [Name = 'no', retries] = spec.restart.split(':')
-  const mounts = spec.mounts.map(({ volume, target, isReadOnly }): Dockerode.MountSettings => {
-    return {
-      Type: 'volume',
-      Source: `${netns.name}-${volume}`,
-      Target: target,
-      ReadOnly: isReadOnly,
-    }
-  })
+  const mounts = spec.mounts.map(({ volume, target, isReadOnly }) => ({
+    Type: 'volume' as const,
+    Source: `${netns.name}-${volume}`,
+    Target: target,
+    ReadOnly: isReadOnly,
+  }))
   const container = new Container(docker, `${netns.name}-${spec.name}`)
   await docker.createContainer({
     name: container.name,
@@ -152,7 +135,7 @@ async function createPodContainer(
     ...(command && { Cmd: [...command] }),
     ...(user && { User: user }),
     ...(workingDir && { WorkingDir: workingDir }),
-    Env: Object.entries(spec.env).map(([name, value]) => `${name}=${value}`),
+    Env: formatEnv(spec.env),
     Labels: { ...buildRunLabels(data.run), [APPLICATION_LABEL]: 'true' },
     Healthcheck: NO_HEALTH_CHECK,
     HostConfig: {

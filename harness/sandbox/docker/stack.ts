@@ -1,25 +1,19 @@
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { REGION } from '../../cluster/aws/aws.ts'
-import { buildInstanceRole } from '../../cluster/aws/instance-role.ts'
+import { buildInstanceRole, REGION } from '../../cluster/aws/aws.ts'
 import { limitBandwidth } from '../../cluster/bandwidth.ts'
-import {
-  buildNetworkEnvironment,
-  buildSiteEnvironment,
-  Cluster,
-  type RestartDecision,
-  type SandboxData,
-} from '../../cluster/cluster.ts'
+import { buildNetworkEnvironment, type RestartDecision } from '../../cluster/cluster.ts'
 import { listNodeDisks, listServiceFolders, SERVICE_UID } from '../../cluster/disks.ts'
+import type { MonitoringUrls } from '../../cluster/monitoring.ts'
 import {
   FIRST_REGION,
   getBalancerName,
   getHostRegion,
+  listAllNodes,
   listRegionNodes,
   type Region,
-  SECOND_REGION,
 } from '../../cluster/regions.ts'
-import { chooseAutoUnseal, listTransitFiles, listTransitSecrets } from '../../cluster/transit.ts'
+import { chooseAutoUnseal, listTransitFiles } from '../../cluster/transit.ts'
 import { buildServerConfig, listAuditFiles } from '../../cluster/vault/config.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
@@ -30,18 +24,12 @@ import { getErrorMessage } from '../../lib/until.ts'
 import { formatNodeAddress, listHostAliases } from '../../project/network.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
-import {
-  Container,
-  type ContainerSpec,
-  createContainer,
-  ignore,
-  isDockerError,
-} from '../engine/containers.ts'
-import { connectEngine, timeInContainers } from '../engine/engine.ts'
-import { watchExternalChanges } from '../engine/external-changes.ts'
+import { Container, ignore } from '../engine/containers.ts'
+import { connectEngine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
-import { type ImageRef, resolveImages } from '../images/images.ts'
+import { resolveImages } from '../images/images.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../images/programs.ts'
+import { SandboxStack, type StackData, type StackSpec, toInterference } from '../stack.ts'
 import { estimateNodeDiskBytes } from '../synthetic/capacity.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import type { NetnsLayout } from './layout.ts'
@@ -49,16 +37,7 @@ import { Links } from './links.ts'
 import { Service } from './service.ts'
 import { readStoredToken } from './transit.ts'
 
-/** Everything needed to use the cluster, also from another process. */
-export type DockerClusterData = SandboxData & {
-  readonly images: Readonly<
-    Record<'server' | 'toxiproxy' | 'haproxy' | 'toolbox' | 'operator', ImageRef>
-  > & {
-    readonly monitoring?: ImageRef | undefined
-    readonly dns?: ImageRef | undefined
-    readonly database?: ImageRef | undefined
-  }
-  readonly network: string
+export type DockerClusterData = StackData & {
   /** The IP address at which containers reach this process. */
   readonly gateway: string
   readonly namespaces: readonly NetnsLayout[]
@@ -67,11 +46,7 @@ export type DockerClusterData = SandboxData & {
   /** The DNS server's address. Set only with two regions. */
   readonly dns?: string | undefined
   /** Set if monitoring runs. `pending` names the alerts that are active on the healthy cluster. */
-  readonly monitoring?: {
-    readonly prometheus: string
-    readonly pushgateway: string
-    readonly pending: readonly string[]
-  }
+  readonly monitoring?: MonitoringUrls & { readonly pending: readonly string[] }
   readonly sealKeyId: string
   readonly authority: Authority
 }
@@ -90,14 +65,10 @@ const ROLE = buildInstanceRole('aws')
  * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
  * `nodes` and `balancer` refer to one region, but methods accept host names from both regions.
  */
-export abstract class DockerStack extends Cluster {
-  readonly data: DockerClusterData
-  readonly docker: Dockerode
+export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   readonly region: Region
   readonly nodes: readonly string[]
-  readonly secrets: Secret[]
-  readonly now = timeInContainers
-  readonly isPlatformError = isDockerError
+  readonly #cliPath = `${CLI}/${products[this.product].program}`
   /**
    * The image ID of the version that `install` put on each node. The value becomes `undefined` when
    * the host is replaced, because a new host has the original version.
@@ -109,13 +80,10 @@ export abstract class DockerStack extends Cluster {
   readonly #starting = new Map<string, Promise<Container>>()
 
   constructor(docker: Dockerode, data: DockerClusterData, region = FIRST_REGION) {
-    super()
-    this.docker = docker
-    this.data = data
+    super(docker, data)
     this.region = region
     this.nodes = listRegionNodes(region, this.names)
-    const { rootToken, clientsToken, keys, authority, transit } = data
-    this.secrets = [rootToken, clientsToken, ...keys, authority.key, ...listTransitSecrets(transit)]
+    this.secrets.push(data.authority.key)
   }
 
   /** The same stack, seen from its second region. */
@@ -123,18 +91,16 @@ export abstract class DockerStack extends Cluster {
 
   /** Nodes of all regions. */
   get allNodes(): readonly string[] {
-    const regions = this.data.options.secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
-    return regions.flatMap((region) => listRegionNodes(region, this.names))
+    return this.data.options.secondRegion ? listAllNodes(this.names) : this.names.hosts
   }
 
   // --- containers ----------------------------------------------------------------------------
 
-  /** Returns a handle for a container such as `operator` or `dns`, which need not exist. */
-  container = (name: string): Container =>
-    new Container(this.docker, `drill-${this.data.run}-${name}`)
-
   server = (node: string): Service => {
-    const { name } = this.container(this.#requireNode(node))
+    if (!this.allNodes.includes(node)) {
+      throw new RangeError(`there is no node "${node}", only ${this.allNodes.join(', ')}`)
+    }
+    const { name } = this.container(node)
     const { unit, service } = this.names
     const server = SERVERS.get(name) ?? new Service(this.docker, name, unit, service)
     SERVERS.set(name, server)
@@ -152,15 +118,7 @@ export abstract class DockerStack extends Cluster {
   }
 
   links(netns: string): Links {
-    const { host, port } = this.#address(netns, 'toxiproxy')
-    return new Links(host, port)
-  }
-
-  #requireNode(node: string): string {
-    if (!this.allNodes.includes(node)) {
-      throw new RangeError(`there is no node "${node}", only ${this.allNodes.join(', ')}`)
-    }
-    return node
+    return new Links(this.#address(netns, 'toxiproxy'))
   }
 
   #address(netns: string, port: 'api' | 'toxiproxy') {
@@ -183,18 +141,18 @@ export abstract class DockerStack extends Cluster {
   }
 
   async #startTools(netns: string): Promise<Container> {
-    const container = this.container(`${this.#resolveHost(netns)}-tools`)
+    const name = `${this.#resolveHost(netns)}-tools`
+    const container = this.container(name)
     const state = await container.state()
     if (state?.running) return container
     if (state !== undefined) await container.remove()
     const disks = this.#listDisks(this.#resolveHost(netns))
     const spec =
       Object.keys(disks).length > 0
-        ? this.buildOperatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()), ...disks }, netns)
+        ? this.buildOperatorSpec({ ...(await this.#provideSharedVolumes()), ...disks }, netns)
         : { image: this.data.images.toolbox, network: { of: this.netns(netns).name } }
-    await this.create({
+    await this.create(name, {
       ...spec,
-      name: container.name,
       capabilities: ['NET_ADMIN', 'NET_RAW'],
       cpuShares: 256, // it must not take CPU time from the servers
     }).catch(ignore(409)) // created concurrently
@@ -202,20 +160,17 @@ export abstract class DockerStack extends Cluster {
     return container
   }
 
-  /** Creates the volume for the sockets of the `ssh` stub, and returns its mount. */
-  async #sshSockets(): Promise<Readonly<Record<string, string>>> {
+  /** Returns the mounts that all shells share: the programs, and the sockets of the `ssh` stub. */
+  async #provideSharedVolumes(): Promise<Readonly<Record<string, string>>> {
     const Name = this.volume('ssh', 'sockets')
     await this.docker.createVolume({ Name, Labels: buildRunLabels(this.data.run) })
-    return { [Name]: '/run/drill-ssh' }
+    return { ...PROGRAMS, [Name]: '/run/drill-ssh' }
   }
 
   /** Returns a node's tools container, with the Vault CLI installed. */
   async provideNodeShell(node: string): Promise<Container> {
     const shell = await this.tools(node)
-    const { images, product } = this.data
-    if (!(await shell.has(`${CLI}/${products[product].program}`))) {
-      await this.#link(shell, images.server)
-    }
+    if (!(await shell.has(this.#cliPath))) await this.#link(shell)
     return shell
   }
 
@@ -227,29 +182,14 @@ export abstract class DockerStack extends Cluster {
     const container = this.container(`${node}-inside`)
     if ((await container.state())?.running) return container
     await container.remove()
-    const volumes = { ...PROGRAMS, ...(await this.#sshSockets()), ...this.#listDisks(node) }
-    await this.create({ ...this.buildOperatorSpec(volumes, node), name: container.name })
-    await this.#link(container, this.data.images.server)
+    const volumes = { ...(await this.#provideSharedVolumes()), ...this.#listDisks(node) }
+    await this.create(`${node}-inside`, this.buildOperatorSpec(volumes, node))
+    await this.#link(container)
     await container.start()
     return container
   }
 
   removeExecContainer = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
-
-  /** Creates a container with this run's labels, by default in the cluster's network. */
-  create = (
-    spec: Omit<ContainerSpec, 'labels' | 'network'> & Partial<Pick<ContainerSpec, 'network'>>,
-  ): Promise<Container> => {
-    const network = { name: this.data.network }
-    return createContainer(this.docker, { network, ...spec, labels: buildRunLabels(this.data.run) })
-  }
-
-  /** Returns the image of an optional component. @throws if this cluster lacks it */
-  requireImage(part: 'monitoring' | 'dns' | 'database'): ImageRef {
-    const image = this.data.images[part]
-    if (image === undefined) throw new Error(`this cluster was started without a ${part} image`)
-    return image
-  }
 
   volume = (node: string, what: string): string => `drill-${this.data.run}-${node}-${what}`
 
@@ -285,7 +225,25 @@ export abstract class DockerStack extends Cluster {
   /** Replaces a node with a new server that has empty disks. */
   async provideNode(node: string): Promise<void> {
     await this.destroyNode(node)
-    await this.createServer(node)
+    const { options } = this.data
+    const syntheticBytes = options.synthetic ? estimateNodeDiskBytes(options.synthetic) : 0
+    const sizes: Record<string, number | undefined> = {
+      data: options.dataMiB && options.dataMiB + Math.ceil(syntheticBytes / 2 ** 20),
+      audit: options.auditMiB,
+    }
+    for (const what of listNodeDisks(this.paths).values()) {
+      const mib = sizes[what]
+      await this.docker.createVolume({
+        Name: this.volume(node, what),
+        Labels: buildRunLabels(this.data.run),
+        ...(mib && { DriverOpts: { type: 'tmpfs', device: 'tmpfs', o: `size=${mib}m` } }),
+      })
+    }
+    if (this.#installed.has(node)) this.#installed.set(node, undefined)
+    // A tmpfs volume keeps its data only while a running container mounts it.
+    if (options.dataMiB || options.auditMiB) await this.tools(node)
+    const spec = await this.buildServerSpec(node)
+    await this.create(node, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
     await this.server(node).start()
   }
 
@@ -299,7 +257,7 @@ export abstract class DockerStack extends Cluster {
     const { product } = this.data
     const images = await resolveImages(await connectEngine(), [product], { version })
     const container = host === 'operator' ? await this.operator() : this.server(host)
-    const { id } = await this.#link(container, images[product])
+    const id = await this.#link(container, images[product])
     if (host === 'operator') return
     this.#installed.set(host, id)
     await this.#link(await this.tools(host), images[product])
@@ -321,40 +279,13 @@ export abstract class DockerStack extends Cluster {
     return (await Promise.all(same)).every(Boolean)
   }
 
-  /** Links the binary of an image into a container. */
-  async #link(container: Container, image: ImageRef): Promise<{ readonly id: string }> {
-    const { run, images, product } = this.data
-    const wanted = { ...images, server: image }
-    const { id, path: program } = await provideProgram(this.docker, run, wanted, container)
-    const isServer = this.allNodes.some((node) => this.server(node).name === container.name)
-    const path = isServer ? images.server.entrypoint[0] : `${CLI}/${products[product].program}`
-    await container.link(path ?? '', program)
-    return { id }
-  }
-
-  /** Creates a node's disks and its server, without starting it. */
-  async createServer(node: string): Promise<void> {
-    const { options } = this.data
-    const syntheticMiB = options.synthetic
-      ? Math.ceil(estimateNodeDiskBytes(options.synthetic) / 2 ** 20)
-      : 0
-    const sizes: Record<string, number | undefined> = {
-      data: options.dataMiB && options.dataMiB + syntheticMiB,
-      audit: options.auditMiB,
-    }
-    for (const what of listNodeDisks(this.paths).values()) {
-      const mib = sizes[what]
-      await this.docker.createVolume({
-        Name: this.volume(node, what),
-        Labels: buildRunLabels(this.data.run),
-        ...(mib && { DriverOpts: { type: 'tmpfs', device: 'tmpfs', o: `size=${mib}m` } }),
-      })
-    }
-    if (this.#installed.has(node)) this.#installed.set(node, undefined)
-    // A tmpfs volume keeps its data only while a running container mounts it.
-    if (options.dataMiB || options.auditMiB) await this.tools(node)
-    const spec = await this.buildServerSpec(node)
-    await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
+  /** Links the binary of a server image into a container. Returns the image's ID. */
+  async #link(container: Container, server = this.data.images.server): Promise<string> {
+    const { run, images } = this.data
+    const { id, path } = await provideProgram(this.docker, run, { ...images, server }, container)
+    const [serverPath = ''] = images.server.entrypoint
+    await container.link(container instanceof Service ? serverPath : this.#cliPath, path)
+    return id
   }
 
   /**
@@ -375,18 +306,14 @@ export abstract class DockerStack extends Cluster {
     ]
     return [...Map.groupBy(parts, ({ path }) => path)].map(([path, same]) => ({
       path,
-      content: same.map(({ content }) => `${String(content).trimEnd()}\n`).join(''),
+      content: same.map(({ content }) => `${content.trimEnd()}\n`).join(''),
       mode: path === this.paths.key ? 0o600 : 0o644,
       owner: SERVICE_UID,
     }))
   }
 
   /** Issues `cert.pem` and `key.pem` in `folder` for a node, valid for 30 days by default. */
-  async issueCertificateFiles(
-    node: string,
-    folder: string,
-    lifetimeMs?: number,
-  ): Promise<readonly [File, File]> {
+  async issueCertificateFiles(node: string, folder: string, lifetimeMs?: number) {
     const { cert, key } = await issueCertificate(this.data.authority, {
       names: [
         ...listHostAliases(node, this.names),
@@ -401,23 +328,21 @@ export abstract class DockerStack extends Cluster {
     return [
       { path: `${folder}/cert.pem`, content: cert },
       { path: `${folder}/key.pem`, content: key.reveal(), mode: 0o600 },
-    ]
+    ] as const
   }
 
-  async buildServerSpec(node: string): Promise<ContainerSpec> {
+  async buildServerSpec(node: string): Promise<StackSpec> {
     const { product, version, images, transit, awsUrl } = this.data
     const plugin = await loadKmsPlugin(product, version)
     const token = transit && (await readStoredToken(awsUrl, getHostRegion(node).name))
     const config = this.#serverConfig(node, plugin, token)
     const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
     return {
-      name: this.server(node).name,
       image: images.server,
       command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
       // Without AWS_REGION, a seal stanza that lacks `region` would query the instance metadata.
       env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: getHostRegion(node).name, ...ROLE.server },
-      labels: buildRunLabels(this.data.run),
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
       volumes: this.#listDisks(node),
@@ -436,17 +361,15 @@ export abstract class DockerStack extends Cluster {
   #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
     const { run, product, version, options, sealKeyId, transit } = this.data
     const region = getHostRegion(node).name
-    // The first region uses the key's alias, so that the key can be replaced. The second uses its
-    // ID.
+    // The first region uses the key's alias, so that the key can be replaced.
     const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
     return buildServerConfig({
       product,
       clusterName: `drill-${run}`,
       node,
       ip: this.ip(node),
-      paths: this.paths,
       version,
-      network: this.names,
+      site: this.names,
       peers: this.allNodes.filter((each) => getHostRegion(each).name === region),
       audit: this.auditFiles,
       options,
@@ -461,12 +384,10 @@ export abstract class DockerStack extends Cluster {
   }
 
   /** Returns a host's IP address in the stack's network. */
-  ip = (netns: string): string => this.#layout(netns).ip
-
-  #layout(netns: string): NetnsLayout {
+  ip(netns: string): string {
     const layout = this.data.namespaces.find(({ name }) => name === this.#resolveHost(netns))
     if (layout === undefined) throw new RangeError(`there is no host "${netns}"`)
-    return layout
+    return layout.ip
   }
 
   /** The container in which procedures run. It is created on first use. */
@@ -474,11 +395,8 @@ export abstract class DockerStack extends Cluster {
     const container = this.container('operator')
     if ((await container.state())?.running) return container
     await container.remove()
-    await createContainer(
-      this.docker,
-      this.buildOperatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()) }),
-    )
-    await this.#link(container, this.data.images.server)
+    await this.create('operator', this.buildOperatorSpec(await this.#provideSharedVolumes()))
+    await this.#link(container)
     // Snapshots are test-restored on this host, so it needs the KMS plugin too.
     const plugin = await loadKmsPlugin(this.product, this.data.version)
     if (plugin !== undefined) await container.put([plugin])
@@ -495,20 +413,14 @@ export abstract class DockerStack extends Cluster {
    * Builds the container spec for the operator's host, or for another host's tools.
    * @param netns the host whose network namespace the container joins
    */
-  buildOperatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
-    const { images, product, authority, options, transit } = this.data
-    const program = products[product].program
+  buildOperatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): StackSpec {
+    const { images, authority, options, transit } = this.data
     return {
-      name: this.container('operator').name,
       image: images.operator,
-      labels: buildRunLabels(this.data.run),
       network: { of: this.netns(netns).name },
       env: {
         ...ROLE.cli,
-        ...buildSiteEnvironment(this.names),
-        BUCKET: this.names.bucket,
-        VAULT_SEAL: options.seal ?? 'awskms',
-        ...(transit && { VAULT_TRANSIT_ADDR: transit.address }),
+        ...this.siteEnvironment,
         ...buildNetworkEnvironment(this.names),
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
@@ -528,7 +440,7 @@ export abstract class DockerStack extends Cluster {
           : []),
         ...['vault', 'bao'].map((name) => ({
           path: `${REAL_PROGRAMS}/${name}`,
-          content: `#!/bin/sh\nexec ${CLI}/${program} "$@"\n`,
+          content: `#!/bin/sh\nexec ${this.#cliPath} "$@"\n`,
           mode: 0o755,
         })),
       ],
@@ -567,9 +479,6 @@ export abstract class DockerStack extends Cluster {
     return Object.fromEntries(await Promise.all(all))
   }
 
-  watch = (onAct: (text: string) => void): Promise<() => void> =>
-    watchExternalChanges(this.docker, this.data.run, onAct)
-
   override watchRestarts(onDecision: (node: string, decision: RestartDecision) => void) {
     const watches = new DisposableStack()
     for (const node of this.allNodes) {
@@ -583,16 +492,10 @@ export abstract class DockerStack extends Cluster {
 
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const changes = this.data.namespaces.map(async ({ name }) =>
-      (await this.links(name).changes()).map(
-        (change) =>
-          ({
-            type: 'doubt',
-            kind: 'interference',
-            text: `on ${name}, ${change}`,
-          }) as const,
-      ),
+      (await this.links(name).changes()).map((change) => `on ${name}, ${change}`),
     )
-    return [...(await Promise.all(changes)).flat(), ...(await super.findLeftovers())]
+    const doubts = (await Promise.all(changes)).flat().map(toInterference)
+    return [...doubts, ...(await super.findLeftovers())]
   }
 
   async readRelease(node: string): Promise<{ readonly version: string; readonly image: string }> {

@@ -3,12 +3,19 @@ import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { AWS_PORT, buildLocalStackEnvironment, prepareAccount } from '../../cluster/aws/aws.ts'
 import { resolveSiteNames, type SandboxData } from '../../cluster/cluster.ts'
-import { initializeLeader, waitUntilClusterServes } from '../../cluster/form-cluster.ts'
+import {
+  initializeLeader,
+  unsealJoined,
+  waitForNodeHealth,
+  waitUntilClusterServes,
+} from '../../cluster/form-cluster.ts'
 import { prepareVault } from '../../cluster/prepare-vault.ts'
-import { type Authority, createAuthority } from '../../lib/certificates.ts'
+import type { Initialized } from '../../cluster/vault/api.ts'
+import { createAuthority } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
-import { Secret } from '../../lib/secret.ts'
-import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import { formatNodeAddress } from '../../project/network.ts'
 import {
   type ContainerSpec,
   createContainer,
@@ -18,6 +25,7 @@ import {
 import type { Engine } from '../engine/engine.ts'
 import { joinNetwork } from '../engine/own-container.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
+import { buildStackData, type SandboxOptions, type StackSpec } from '../stack.ts'
 import {
   BALANCER_CERTIFICATE,
   BALANCER_CONFIG,
@@ -28,24 +36,10 @@ import { startDatabase } from './database.ts'
 import { startDns } from './dns.ts'
 import { DockerCluster } from './docker-cluster.ts'
 import { fillFirstNode } from './fill.ts'
-import { joinLeader } from './join.ts'
 import { GATEWAY_PORT, layOutHosts, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
 import { Links } from './links.ts'
 import { startMonitoring } from './monitoring.ts'
-import type { DockerClusterData } from './stack.ts'
 import { startTransit, storeTransitSecrets } from './transit.ts'
-
-export type StartOptions = {
-  /** A unique ID for the names and labels of this stack's resources. */
-  readonly run: string
-  readonly product: Product
-  readonly version: string
-  readonly cluster: ClusterOptions
-  readonly images: DockerClusterData['images'] & {
-    readonly localstack: { readonly reference: string }
-  }
-  readonly signal?: AbortSignal | undefined
-}
 
 /**
  * Starts a stack: a network, LocalStack, the nodes, the load balancer and the operator's network
@@ -56,7 +50,10 @@ export type StartOptions = {
  * would retry unsealing only after 5 s. It asks each standby for the leader, which makes the
  * standby send a heartbeat at once.
  */
-export async function startCluster(engine: Engine, options: StartOptions): Promise<DockerCluster> {
+export async function startCluster(
+  engine: Engine,
+  options: SandboxOptions,
+): Promise<DockerCluster> {
   const { docker } = engine
   const { signal } = options
   const { empty, startOthers } = await startStack(engine, options)
@@ -77,7 +74,7 @@ export async function startCluster(engine: Engine, options: StartOptions): Promi
  * Starts the network, LocalStack and the first node's network namespace. The other namespaces are
  * not needed until that node is the leader, so `startOthers` starts them later.
  */
-async function startStack(engine: Engine, options: StartOptions) {
+async function startStack(engine: Engine, options: SandboxOptions) {
   const { run } = options
   const { secondRegion = false, monitoring } = options.cluster
   const network = await createNetwork(engine.docker, run)
@@ -89,9 +86,14 @@ async function startStack(engine: Engine, options: StartOptions) {
     names: resolveSiteNames(options.cluster),
     hasSecondRegion: secondRegion,
   })
-  const addresses: Record<string, { host: string; port: number }> = {}
+  const addresses: Record<string, Endpoint> = {}
   const startNetns = async (netns: NetnsLayout) => {
-    Object.assign(addresses, await createNetns(engine, options, network.name, netns))
+    const container = await createContainer(engine.docker, buildNetnsSpec(engine, options, netns))
+    await container.start()
+    const toxiproxy = await container.endpoint(TOXIPROXY_PORT)
+    addresses[`${netns.name}:toxiproxy`] = toxiproxy
+    addresses[`${netns.name}:api`] = await container.endpoint(netns.port)
+    await new Links(toxiproxy).create(netns.links, options.signal)
   }
   const [first, ...others] = namespaces as [NetnsLayout, ...NetnsLayout[]]
   const [authority, account, transit] = await Promise.all([
@@ -100,14 +102,17 @@ async function startStack(engine: Engine, options: StartOptions) {
     startTransit(options),
     startNetns(first),
   ])
-  await storeTransitSecrets(account.awsUrl, transit, options.cluster)
   const empty = new DockerCluster(engine.docker, {
-    ...buildInitialClusterData(options, network, namespaces, authority),
+    ...buildStackData(options),
     ...account,
+    gateway: network.own ?? network.address(1),
+    namespaces,
+    authority,
     transit,
     addresses, // `startOthers` adds the remaining hosts
     dns: namespaces.find(({ dns }) => dns !== undefined)?.dns,
   })
+  await storeTransitSecrets(empty.data)
   return { empty, startOthers: () => Promise.all(others.map(startNetns)) }
 }
 
@@ -126,20 +131,53 @@ async function formCluster(
   await cluster.provideNode(first)
   const initialized = await initializeLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
-  const { product, version, options } = cluster.data
-  const wanted = { product, version, audit: cluster.auditFiles, policies: options.policies }
-  const prepared = prepareVault(root, wanted, signal)
+  const prepared = prepareVault(root, cluster.data, cluster.auditFiles, signal)
   // Fill before the others join, so that they receive the data once and need no restart.
   const fill = () => {
     const single = new DockerCluster(cluster.docker, { ...cluster.data, ...initialized })
     return fillFirstNode(single, first, signal).finally(() => single.close())
   }
-  const filled = options.synthetic && prepared.then(fill)
+  const filled = cluster.data.options.synthetic && prepared.then(fill)
   const joined = Promise.all([others, filled]).then(() =>
     Promise.all(joiners.map((node) => joinLeader(cluster, node, initialized, signal))),
   )
   const [clientsToken] = await Promise.all([prepared, joined])
   return { ...initialized, clientsToken }
+}
+
+/** Joins a running, empty node to the first node. Waits until it is a standby that knows the leader. */
+async function joinLeader(
+  cluster: DockerCluster,
+  node: string,
+  { keys }: Initialized,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const api = cluster.vault(node)
+  const isShamir = cluster.data.options.seal === 'shamir'
+  // A restart skips the 5 s until the next auto-unseal retry, but would abort a large transfer.
+  const isRestarted = !isShamir && cluster.loadMs === 0
+  const body = {
+    leader_api_addr: formatNodeAddress(cluster.nodes[0] ?? '', cluster.names),
+    leader_ca_cert: cluster.data.authority.ca,
+  }
+  const join = async () => {
+    await api.call('POST', 'sys/storage/raft/join', { body, signal })
+    if (!isRestarted) return
+    // A node that restarts before it has the seal configuration can never join.
+    const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })
+    if (n === 0) throw new NotYet('the node has no seal configuration yet')
+  }
+  await until(`${node} joins`, join, { withinMs: 30_000, everyMs: 20, signal })
+  if (isShamir) await unsealJoined(cluster, node, keys, signal)
+  if (isRestarted) await cluster.server(node).restart()
+  await waitForNodeHealth(cluster, node, 'standby', signal)
+  const knowsLeader = async () => {
+    const leader = await api.call<{ leader_address?: string }>('GET', 'sys/leader', { signal })
+    if (!leader.leader_address) throw new NotYet('the node reports no leader')
+  }
+  // An OpenBao standby also loads all entities, and does not respond until it is done.
+  const withinMs = 30_000 + cluster.loadMs
+  await until(`${node} knows the leader`, knowsLeader, { withinMs, signal })
 }
 
 type Network = {
@@ -148,30 +186,6 @@ type Network = {
   /** The address of this process, when vault-drill runs in a container. */
   readonly own?: string | undefined
 }
-
-/** Builds a cluster's data before anything starts. Addresses, tokens and keys are still empty. */
-export const buildInitialClusterData = (
-  { run, product, version, cluster, images }: StartOptions,
-  network: Network,
-  namespaces: readonly NetnsLayout[],
-  authority: Authority,
-): DockerClusterData => ({
-  run,
-  product,
-  version,
-  options: cluster,
-  images,
-  network: network.name,
-  gateway: network.own ?? network.address(1),
-  namespaces,
-  addresses: {},
-  awsUrl: '',
-  sealKeyId: '',
-  authority,
-  rootToken: new Secret(''),
-  keys: [],
-  clientsToken: new Secret(''),
-})
 
 /**
  * Picks a random /20 subnet, and returns a function for its n-th address. Avoids ranges that must
@@ -187,13 +201,12 @@ export async function createNetwork(docker: Dockerode, run: string): Promise<Net
   const name = `drill-${run}`
   for (let attempt = 1; ; attempt++) {
     const address = pickRandomSubnet()
-    const Config = [{ Subnet: `${address(0)}/20`, Gateway: address(1) }]
+    const IPAM = {
+      Driver: 'default',
+      Config: [{ Subnet: `${address(0)}/20`, Gateway: address(1) }],
+    }
     try {
-      await docker.createNetwork({
-        Name: name,
-        Labels: { ...buildRunLabels(run) },
-        IPAM: { Driver: 'default', Config },
-      })
+      await docker.createNetwork({ Name: name, Labels: buildRunLabels(run), IPAM })
       return { name, address, own: await joinNetwork(docker, name) }
     } catch (error) {
       // Docker rejects overlapping subnets.
@@ -208,7 +221,7 @@ export async function createNetwork(docker: Dockerode, run: string): Promise<Net
  * directly, because published ports may be unreachable, as with Docker Desktop or ufw.
  */
 export async function startAws(
-  { run, images, cluster, signal }: StartOptions,
+  { run, images, cluster, signal }: SandboxOptions,
   own: string | undefined,
 ) {
   const { GenericContainer, Wait } = await import('testcontainers')
@@ -237,16 +250,13 @@ export async function startAws(
     own === undefined
       ? `http://127.0.0.1:${container.getMappedPort(AWS_PORT)}`
       : `http://${container.getIpAddress(`drill-${run}`)}:${AWS_PORT}`
-  return {
-    awsUrl,
-    sealKeyId: await prepareAccount(awsUrl, resolveSiteNames(cluster), cluster.secondRegion),
-  }
+  const sealKeyId = await prepareAccount(awsUrl, resolveSiteNames(cluster), cluster.secondRegion)
+  return { awsUrl, sealKeyId }
 }
 
 export const buildNetnsSpec = (
   engine: Engine,
-  { run, images }: StartOptions,
-  network: string,
+  { run, images }: SandboxOptions,
   { name, ip, port, hosts, dns }: NetnsLayout,
 ): ContainerSpec => ({
   name: `drill-${run}-${name}-netns`,
@@ -256,7 +266,7 @@ export const buildNetnsSpec = (
   env: { LOG_LEVEL: 'warn', GOMAXPROCS: '1' },
   hostname: name,
   labels: buildRunLabels(run),
-  network: { name: network, ip },
+  network: { name: `drill-${run}`, ip },
   hosts,
   // Toxiproxy dials upstream serially. After a partition heals, it would wait up to 8 s for the SYN
   // retry of an old connection, and the recovery would look slower than it is.
@@ -265,39 +275,15 @@ export const buildNetnsSpec = (
   ...(!engine.isLocal && { publish: [port, TOXIPROXY_PORT] }),
 })
 
-/** Starts a host's network namespace. Returns the addresses at which this process reaches it. */
-async function createNetns(
-  engine: Engine,
-  options: StartOptions,
-  network: string,
-  netns: NetnsLayout,
-): Promise<DockerClusterData['addresses']> {
-  const { name, port, links } = netns
-  const container = await createContainer(
-    engine.docker,
-    buildNetnsSpec(engine, options, network, netns),
-  )
-  await container.start()
-  const [api, toxiproxy] = await Promise.all([
-    container.endpoint(port),
-    container.endpoint(TOXIPROXY_PORT),
-  ])
-  await new Links(toxiproxy.host, toxiproxy.port).create(links, options.signal)
-  return { [`${name}:api`]: api, [`${name}:toxiproxy`]: toxiproxy }
-}
-
 async function startBalancer(cluster: DockerCluster) {
   // The configuration is on a volume, so that the load balancer's tools container can edit it.
   const Name = cluster.volume(cluster.region.balancer, 'config')
   await cluster.docker.createVolume({ Name, Labels: buildRunLabels(cluster.data.run) })
   const volumes = { [Name]: dirname(BALANCER_CONFIG) }
-  await cluster.create({ ...(await buildBalancerSpec(cluster)), volumes })
-  await cluster.balancer.start()
+  await cluster.launch(cluster.region.balancer, { ...(await buildBalancerSpec(cluster)), volumes })
 }
 
-export async function buildBalancerSpec(
-  cluster: DockerCluster,
-): Promise<Omit<ContainerSpec, 'labels'>> {
+export async function buildBalancerSpec(cluster: DockerCluster): Promise<StackSpec> {
   const { nodes, names, data } = cluster
   const files: File[] = [
     { path: BALANCER_CONFIG, content: buildBalancerConfig(cluster.ip('balancer'), nodes, names) },
@@ -307,7 +293,6 @@ export async function buildBalancerSpec(
     files.push({ path: BALANCER_CERTIFICATE, content: parts.map((each) => each.content).join('') })
   }
   return {
-    name: cluster.balancer.name,
     image: data.images.haproxy,
     command: ['-W', '-db', '-f', BALANCER_CONFIG],
     network: { of: cluster.netns('balancer').name },

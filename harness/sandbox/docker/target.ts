@@ -1,6 +1,6 @@
 import { REGION } from '../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../cluster/cluster.ts'
-import type { SandboxTarget } from '../../cluster/target.ts'
+import { SANDBOX_OFFERS, type SandboxTarget } from '../../cluster/target.ts'
 import { ANY_TRANSIT_ADDRESS, chooseAutoUnseal } from '../../cluster/transit.ts'
 import { buildNodeOverrides, listAuditFiles } from '../../cluster/vault/config.ts'
 import { readUserConfig } from '../../cluster/vault/user-config.ts'
@@ -13,26 +13,16 @@ export const DOCKER: SandboxTarget = {
   name: 'docker',
   title: 'Docker',
   offers: [
-    'admin',
-    'rootShell',
-    'process',
-    'machine',
-    'firewall',
-    'partitions',
+    ...SANDBOX_OFFERS,
     'shaping',
-    'awsLink',
     'disk',
     'memory',
     'certificates',
     'balancer',
     'logins',
-    'release',
-    'load',
-    'applications',
     'monitoring',
     'regions',
     'database',
-    'transit',
   ],
   operator: { platform: 'systemd', stubs: STUBS },
   dropsStandbyWithinMs: 3000, // two health checks of HAProxy that time out, and their intervals
@@ -49,8 +39,7 @@ export const DOCKER: SandboxTarget = {
     return buildNodeOverrides({
       ...release,
       clusterName: '',
-      network: names,
-      paths: names.paths,
+      site: names,
       peers: names.hosts,
       node: '<host>',
       ip: '<ip>',

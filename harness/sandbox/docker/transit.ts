@@ -3,23 +3,20 @@
  * it runs outside the cluster, so it survives the loss of a region or of Kubernetes.
  */
 
-import type Dockerode from 'dockerode'
 import { createSecretsClient, REGION } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { unseal } from '../../cluster/form-cluster.ts'
-import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
-import type { TransitData } from '../../cluster/transit.ts'
+import { listRegions } from '../../cluster/regions.ts'
+import { createTransitApi, type TransitData } from '../../cluster/transit.ts'
 import { health, initialize, VaultApi } from '../../cluster/vault/api.ts'
 import { prepareTransit } from '../../cluster/vault/transit.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
-import { type Endpoint, HttpClient } from '../../lib/http.ts'
 import { Secret } from '../../lib/secret.ts'
 import { NotYet, until } from '../../lib/until.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
-import { Container, createContainer, ignore } from '../engine/containers.ts'
+import { createContainer, ignore } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
-import type { ImageRef } from '../images/images.ts'
+import type { SandboxOptions, SandboxStack, StackData } from '../stack.ts'
 
 const PORT = 8200
 
@@ -42,36 +39,27 @@ listener "tcp" {
 }
 `
 
-type Options = {
-  readonly run: string
-  readonly cluster: ClusterOptions
-  readonly images: Readonly<Record<'server' | 'toolbox', ImageRef>>
-  readonly signal?: AbortSignal | undefined
-}
-
-const serverName = (run: string): string => `drill-${run}-transit`
-
 /** Starts the unsealing server in the run's network, if the cluster has a transit seal. */
-export async function startTransit(options: Options): Promise<TransitData | undefined> {
+export async function startTransit(options: SandboxOptions): Promise<TransitData | undefined> {
   const { run, cluster, images, signal } = options
   if (cluster.seal !== 'transit') return undefined
   const { docker, isLocal } = await connectEngine()
   const [labels, network] = [buildRunLabels(run), `drill-${run}`]
   // A separate container holds the address, so that connections to a killed server are refused.
   const netns = await createContainer(docker, {
-    name: `${serverName(run)}-netns`,
+    name: `drill-${run}-transit-netns`,
     image: images.toolbox,
     labels,
     network: { name: network },
     publish: isLocal ? [] : [PORT],
   })
   await netns.start()
-  const ip = (await netns.raw.inspect()).NetworkSettings.Networks[network]?.IPAddress ?? ''
+  const ip = await netns.readIp(network)
   const authority = await createAuthority()
   const ips = [ip, '127.0.0.1']
   const { cert, key } = await issueCertificate(authority, { names: ['transit'], ips })
   const server = await createContainer(docker, {
-    name: serverName(run),
+    name: `drill-${run}-transit`,
     image: images.server,
     command: ['server', '-config=/transit/server.hcl'],
     labels,
@@ -93,24 +81,17 @@ export async function startTransit(options: Options): Promise<TransitData | unde
   return { address: `https://${ip}:${PORT}`, endpoint, rootToken, keys, ...tokens }
 }
 
-const createTransitApi = (endpoint: Endpoint): VaultApi =>
-  new VaultApi('the unsealing server', new HttpClient(endpoint, { keepAlive: false }))
-
 function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSignal): Promise<void> {
   const serves = async () => {
     const state = await health(api)
     if (state === 'sealed') await unseal(api, keys, signal)
-    if (state !== 'leader') throw new NotYet(`it is ${state}`)
+    if (state !== 'leader') throw new NotYet(`the server is ${state}`)
   }
   return until('the unsealing server serves', serves, { withinMs: 60_000, signal })
 }
 
 /** Stores the nodes' seal token and the operator's credentials in each region's Secrets Manager. */
-export async function storeTransitSecrets(
-  awsUrl: string,
-  transit: TransitData | undefined,
-  { secondRegion }: ClusterOptions,
-): Promise<void> {
+export async function storeTransitSecrets({ awsUrl, transit, options }: StackData): Promise<void> {
   if (transit === undefined) return
   const { CreateSecretCommand } = await import('@aws-sdk/client-secrets-manager')
   const shares = transit.keys.map((key) => key.reveal())
@@ -118,7 +99,7 @@ export async function storeTransitSecrets(
     [TOKEN_SECRET]: transit.token.reveal(),
     [ACCESS_SECRET]: JSON.stringify({ shares, token: transit.issuerToken.reveal() }),
   }
-  for (const { name } of secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]) {
+  for (const { name } of listRegions(options.secondRegion)) {
     using aws = await createSecretsClient(awsUrl, name)
     for (const [Name, SecretString] of Object.entries(secrets)) {
       await aws.send(new CreateSecretCommand({ Name, SecretString }))
@@ -136,11 +117,11 @@ export async function readStoredToken(awsUrl: string, region = REGION): Promise<
 
 /** Builds the `transit` capability. @param getToken reads a node's seal token on this target */
 export function buildTransitCapability(
-  { docker, data }: { readonly docker: Dockerode; readonly data: { readonly run: string } },
+  stack: SandboxStack,
   { endpoint, rootToken, keys }: TransitData,
   getToken: Capabilities['transit']['getToken'],
 ): Capabilities['transit'] {
-  const server = new Container(docker, serverName(data.run))
+  const server = stack.container('transit')
   const api = createTransitApi(endpoint).withToken(rootToken)
   return {
     api,

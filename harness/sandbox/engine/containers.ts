@@ -2,6 +2,7 @@ import { pipeline, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
 import tar from 'tar-stream'
+import type { ExecOptions, OpenOptions } from '../../cluster/shell.ts'
 import type { File, Folder } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import { formatMs } from '../../lib/time.ts'
@@ -83,28 +84,6 @@ export type ContainerSpec = {
   readonly sysctls?: Readonly<Record<string, string>>
 }
 
-export type ContainerState = {
-  readonly running: boolean
-  readonly paused: boolean
-  readonly exitCode: number
-  readonly pid: number
-  /** ISO 8601. */
-  readonly startedAt: string
-  /** The image ID: `sha256:…`. */
-  readonly image: string
-}
-
-type ExecOptions = {
-  readonly withinMs: number
-  readonly env?: Readonly<Record<string, string>>
-  /** UID to run as. Defaults to the container's user. Only root has capabilities. */
-  readonly user?: number
-  readonly input?: string | Buffer
-  readonly encoding?: 'utf8' | 'latin1'
-}
-
-type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
-
 /**
  * A handle that refers to a container by name. A replacement container keeps the name, so the
  * handle stays valid, also in another process.
@@ -157,7 +136,7 @@ export class Container {
   }
 
   /** Returns `undefined` if the container does not exist. */
-  async state(): Promise<ContainerState | undefined> {
+  async state() {
     const seen = await this.raw.inspect().catch(ignore(404))
     if (seen === undefined) return undefined
     const { Running, Paused, ExitCode, Pid, StartedAt } = seen.State
@@ -166,8 +145,8 @@ export class Container {
       paused: Paused,
       exitCode: ExitCode,
       pid: Pid,
-      startedAt: StartedAt,
-      image: seen.Image,
+      startedAt: StartedAt, // ISO 8601
+      image: seen.Image, // the ID: `sha256:…`
     }
   }
 
@@ -181,6 +160,11 @@ export class Container {
     return (await this.raw.wait()).StatusCode
   }
 
+  /** Returns the container's IP address in a network. */
+  async readIp(network: string): Promise<string> {
+    return (await this.raw.inspect()).NetworkSettings.Networks[network]?.IPAddress ?? ''
+  }
+
   /** Returns the address at which this host reaches a port of the container. */
   async endpoint(port: number): Promise<Endpoint> {
     const { Ports, Networks } = (await this.raw.inspect()).NetworkSettings
@@ -191,19 +175,17 @@ export class Container {
 
   /**
    * Runs a command in the container. `output` has stdout and stderr; use `latin1` for binary data.
+   * `user` is a UID, and defaults to the container's user. Only root has capabilities.
    * @throws {ExecTimeoutError} after `withinMs`; the command may still be running
    */
   async exec(
     command: readonly string[],
-    { withinMs, env = {}, user, input, encoding = 'utf8' }: ExecOptions,
+    { withinMs, env = {}, user, input, encoding = 'utf8' }: ExecOptions & { user?: number },
   ): Promise<{ readonly exitCode: number; readonly output: string }> {
     const exec = await this.raw.exec({
-      Cmd: [...command],
-      Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+      ...buildExecOptions(command, { env }),
       ...(user && { User: `${user}:${user}` }),
       AttachStdin: input !== undefined,
-      AttachStdout: true,
-      AttachStderr: true,
     })
     const stream = await exec.start({ hijack: input !== undefined, stdin: input !== undefined })
     const timer = setTimeout(
@@ -318,21 +300,18 @@ export class Container {
   async remove(): Promise<void> {
     await this.raw.remove({ force: true, v: true }).catch(ignore(404, 409))
     // 409: removal is already in progress.
-    await until(
-      `${this.name} is removed`,
-      async () => {
-        if ((await this.state()) !== undefined) throw new NotYet('it is still there')
-      },
-      { withinMs: 30_000 },
-    )
+    const isGone = async () => {
+      if ((await this.state()) !== undefined) throw new NotYet('the container still exists')
+    }
+    await until(`${this.name} is removed`, isGone, { withinMs: 30_000 })
   }
 
   [Symbol.asyncDispose] = (): Promise<void> => this.remove()
 }
 
-const buildExecOptions = (command: readonly string[], { env, cwd }: OpenOptions) => ({
+const buildExecOptions = (command: readonly string[], { env, cwd }: Partial<OpenOptions>) => ({
   Cmd: [...command],
-  Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+  Env: formatEnv(env),
   WorkingDir: cwd,
   AttachStdin: true,
   AttachStdout: true,
@@ -361,7 +340,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     User: `${spec.user ?? 0}:${spec.user ?? 0}`,
     // systemd sends SIGTERM too. The stop signal of HAProxy's image would leave connections open.
     StopSignal: 'SIGTERM',
-    Env: Object.entries(spec.env ?? {}).map(([name, value]) => `${name}=${value}`),
+    Env: formatEnv(spec.env),
     Labels: { ...spec.labels },
     Healthcheck: NO_HEALTH_CHECK,
     ...(spec.hostname && { Hostname: spec.hostname }),
@@ -402,6 +381,10 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
   if (spec.files !== undefined) await container.put(spec.files, spec.folders)
   return container
 }
+
+/** Formats variables as `NAME=value`. */
+export const formatEnv = (env: ContainerSpec['env'] = {}): string[] =>
+  Object.entries(env).map(([name, value]) => `${name}=${value}`)
 
 /** Converts `volumes` of a {@link ContainerSpec} for Docker's API. */
 export const toMounts = (volumes: ContainerSpec['volumes'] = {}): Dockerode.MountSettings[] =>

@@ -113,11 +113,6 @@ export async function watchExternalChanges(
   /** Containers with a memory limit. Any other OOM kill means that the host ran out of memory. */
   const limited = new Set<string>()
 
-  const describeChange = async (event: DockerEvent): Promise<string | undefined> =>
-    event.Type === 'network'
-      ? describeNetworkChange(docker, run, event)
-      : describeContainerChange(event)
-
   const describeContainerChange = (event: DockerEvent): string | undefined => {
     const { ID, Attributes } = event.Actor
     const [action = '', command = ''] = event.Action.split(/: (.*)/s)
@@ -143,10 +138,27 @@ export async function watchExternalChanges(
     return `${act} ${name}${command && `: ${command.trim().slice(0, 80)}`}`
   }
 
+  /**
+   * Describes an external network disconnect. Docker also emits `disconnect` when a container exits
+   * (since version 23, before `die`), but such a container still lists the network.
+   */
+  async function describeNetworkChange({
+    Action,
+    Actor,
+  }: DockerEvent): Promise<string | undefined> {
+    const { name = '', container = '' } = Actor.Attributes
+    if (name !== `drill-${run}` || Action !== 'disconnect') return undefined
+    const seen = await docker.getContainer(container).inspect().catch(ignore(404))
+    if (seen === undefined || name in seen.NetworkSettings.Networks) return undefined
+    return `disconnected ${seen.Name.replace(`/drill-${run}-`, '')} from the network`
+  }
+
   let isWatching = true
   const follow = async () => {
     for await (const line of createInterface({ input: stream })) {
-      const act = await describeChange(JSON.parse(line))
+      const event: DockerEvent = JSON.parse(line)
+      const isNetwork = event.Type === 'network'
+      const act = await (isNetwork ? describeNetworkChange(event) : describeContainerChange(event))
       if (act !== undefined && isWatching) report(`another process ${act}`)
     }
   }
@@ -162,20 +174,4 @@ export async function watchExternalChanges(
     isWatching = false
     ;(stream as Readable).destroy()
   }
-}
-
-/**
- * Describes an external network disconnect. Docker also emits `disconnect` when a container exits
- * (since version 23, before `die`), but such a container still lists the network.
- */
-async function describeNetworkChange(
-  docker: Dockerode,
-  run: string,
-  { Action, Actor }: DockerEvent,
-): Promise<string | undefined> {
-  const { name = '', container = '' } = Actor.Attributes
-  if (name !== `drill-${run}` || Action !== 'disconnect') return undefined
-  const seen = await docker.getContainer(container).inspect().catch(ignore(404))
-  if (seen === undefined || name in seen.NetworkSettings.Networks) return undefined
-  return `disconnected ${seen.Name.replace(`/drill-${run}-`, '')} from the network`
 }

@@ -5,12 +5,7 @@ import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import { listScalars, readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
-import {
-  type ClusterOptions,
-  DEFAULT_NAMES,
-  DEFAULT_PATHS,
-  type Product,
-} from '../../verdict/record/plan.ts'
+import { type ClusterOptions, DEFAULT_NAMES, type Product } from '../../verdict/record/plan.ts'
 import { type Container, createContainer } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
@@ -49,24 +44,18 @@ export async function checkServerInput(
     product,
     version: image.version,
     clusterName: 'check',
-    network: { ...DEFAULT_NAMES, port, clusterPort, tls },
+    site: { ...DEFAULT_NAMES, port, clusterPort, tls },
     peers: DEFAULT_NAMES.hosts,
     node: 'localhost',
     ip: '127.0.0.1',
-    paths: DEFAULT_PATHS,
     audit: {},
     options: { config },
   })
   const files = Object.entries(policies).map(([name, policy]) => {
     return { path: `/policies/${name}.hcl`, content: policy }
   })
-  await using server = await createServer(
-    engine,
-    image,
-    content,
-    isComplete ? {} : ENVIRONMENT,
-    files,
-  )
+  const env = isComplete ? {} : ENVIRONMENT
+  await using server = await createServer(engine, image, content, env, files)
   await server.start()
   const address = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`
   const says = config && (await findInitError(server, image, address, signal))
@@ -91,7 +80,7 @@ export async function findStartupError(
     const isRunning = (await server.state())?.running
     const log = await server.logs()
     if (log.includes('server started!')) return undefined
-    if (isRunning) throw new NotYet('it is still starting')
+    if (isRunning) throw new NotYet('the server is still starting')
     return parseExitMessage(log)
   }
   return await until('a server starts or exits', probe, { withinMs: 30_000, everyMs: 200 })
@@ -165,20 +154,16 @@ const findInitError = (
   until(
     'a server starts with your configuration',
     async () => {
-      const options = [
-        '-key-shares=1',
-        '-key-threshold=1',
-        '-tls-skip-verify',
-        `-address=${address}`,
-      ]
-      const command = [...entrypoint, 'operator', 'init', ...options]
+      const shares = ['-key-shares=1', '-key-threshold=1']
+      const connection = ['-tls-skip-verify', `-address=${address}`]
+      const command = [...entrypoint, 'operator', 'init', ...shares, ...connection]
       const init = await server.exec(command, { withinMs: 30_000 }).catch(getErrorMessage)
       if (!(await server.state())?.running) return parseExitMessage(await server.logs())
       if (typeof init === 'string') throw new NotYet(init)
       if (init.exitCode === 0) return undefined
       // When the server exits, the command is killed and prints nothing.
       const says = init.output.split('\n* ').at(-1)?.trim()
-      if (!says || /connection refused/.test(says)) throw new NotYet('it is not listening')
+      if (!says || /connection refused/.test(says)) throw new NotYet('the server is not listening')
       return says
     },
     { withinMs: 60_000, everyMs: 200, signal },
@@ -192,7 +177,7 @@ function parseExitMessage(log: string): string {
   const lines = log.split('\n').filter((line) => !/^(\s*$|\{|\d{4}-)/.test(line))
   const errors = lines.filter((line) => /error/i.test(line))
   const says = errors.length > 0 ? errors : lines.slice(-1)
-  if (says.length === 0) throw new NotYet('it exited without a message')
+  if (says.length === 0) throw new NotYet('the server exited without a message')
   return says
     .join('; ')
     .replace(/^error(:| loading configuration from \S+) /i, '')

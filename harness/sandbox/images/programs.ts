@@ -6,6 +6,7 @@ import type { File } from '../../lib/files.ts'
 import { Container, createContainer, ignore } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
+import type { SandboxStack } from '../stack.ts'
 import { type ImageRef, resolveImages } from './images.ts'
 
 /**
@@ -70,24 +71,19 @@ export async function provideProgram(
 }
 
 /**
- * Copies `/usr` of an image into the volume, unless it is there.
+ * Copies `/usr` of the operator's image into the volume, unless it is there.
  * @param viewer any container that mounts the volume; it need not run
  * @returns its path in each container
  */
-export async function provideSystem(
-  docker: Dockerode,
-  run: string,
-  image: ImageRef,
-  viewer: Container,
-): Promise<string> {
-  const id = (await docker.getImage(image.reference).inspect()).Id.slice(7, 19)
+export async function provideSystem(stack: SandboxStack, viewer: Container): Promise<string> {
+  const { operator } = stack.data.images
+  const { Id } = await stack.docker.getImage(operator.reference).inspect()
+  const id = Id.slice(7) // the full ID, for the same reason as in `provideProgram`
   const path = `${FOLDER}/${id}/usr`
   if (await viewer.has(path)) return path
-  await using copier = await createContainer(docker, {
-    name: `drill-${run}-system-${id}`,
-    labels: buildRunLabels(run),
+  await using copier = await stack.create(`system-${id.slice(0, 12)}`, {
     network: { name: 'none' },
-    image,
+    image: { ...operator, reference: Id },
     volumes: WRITABLE,
   })
   await copier.start()
@@ -118,7 +114,10 @@ export async function loadKmsPlugin(product: string, version: string): Promise<F
     const content = await container.read(awskms.entrypoint[0] ?? '')
     return { path: KMS_PLUGIN, content, mode: 0o755 }
   }
-  plugin ??= read()
+  plugin ??= read().catch((error) => {
+    plugin = undefined // the next call retries
+    throw error
+  })
   return plugin
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { findExternalPodChanges, type Pod } from './others.ts'
+import { findExternalPodChanges, type PodObject } from './others.ts'
 
 type Change = {
   readonly uid?: string
@@ -8,7 +8,7 @@ type Change = {
   readonly reason?: string
 }
 
-const pod = (i: number, change: Change = {}, worker = i): Pod => {
+const pod = (i: number, change: Change = {}, worker = i): PodObject => {
   const { uid = `${i}`, restarts = 0, exitCode = 137, reason = 'Error' } = change
   const status = {
     restartCount: restarts,

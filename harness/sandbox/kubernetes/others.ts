@@ -1,9 +1,10 @@
 /** The fields of a Pod that we read. */
-export type Pod = {
+export type PodObject = {
   readonly metadata: { readonly name: string; readonly uid: string }
   readonly spec: {
     readonly nodeName?: string
-    readonly containers?: readonly { readonly readinessProbe?: Probe }[]
+    readonly serviceAccountName?: string
+    readonly containers?: readonly { readonly image: string; readonly readinessProbe?: Probe }[]
     readonly terminationGracePeriodSeconds?: number
   }
   readonly status: {
@@ -35,9 +36,9 @@ export type PodEvent = {
 }
 
 type PodObservation = {
-  readonly before: readonly (Pod | undefined)[]
+  readonly before: readonly (PodObject | undefined)[]
   /** The pods at the end of the run, in the order of `before`. */
-  readonly after: readonly (Pod | undefined)[]
+  readonly after: readonly (PodObject | undefined)[]
   readonly events: readonly PodEvent[]
   /** Nodes that the run has broken or restarted. */
   readonly touched: ReadonlySet<string>
@@ -47,12 +48,8 @@ type PodObservation = {
  * Finds external changes to pods, such as "killed vault-2". Reports only clear cases, so that a
  * server's own crash is never excused as interference.
  */
-export function findExternalPodChanges({
-  before,
-  after,
-  events,
-  touched,
-}: PodObservation): readonly string[] {
+export function findExternalPodChanges(seen: PodObservation): readonly string[] {
+  const { before, after, events, touched } = seen
   // With some values two pods share a host, and a host failure kills both.
   const workers = before
     .filter((pod) => touched.has(pod?.metadata.name ?? ''))

@@ -40,9 +40,9 @@ export function readHelmFiles(
 }
 
 const BUILT_IN_CHART =
-  'the chart is a small one of vault-drill; for the official one, set targets.kubernetes.chart'
+  'Vault was installed with the minimal Helm chart of vault-drill. To test the official chart, set targets.kubernetes.chart'
 const BUILT_IN_TIMING =
-  'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, set targets.kubernetes.values'
+  'the sandbox uses tuned Raft timing, so a leader election takes about 3 s, compared with 13 s at the default performance_multiplier of 5. To test your own timing, set targets.kubernetes.values'
 
 /**
  * Checks the chart's name, from which the names of pods and Services are derived.

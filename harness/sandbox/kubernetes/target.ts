@@ -1,4 +1,4 @@
-import type { SandboxTarget } from '../../cluster/target.ts'
+import { SANDBOX_OFFERS, type SandboxTarget } from '../../cluster/target.ts'
 import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../verdict/record/plan.ts'
 import { buildPodSandbox } from './local/install-vault.ts'
 import { listPodNames } from './nodes.ts'
@@ -8,25 +8,7 @@ import { checkRepository, readHelmFiles } from './read-files.ts'
 export const KUBERNETES: SandboxTarget = {
   name: 'kubernetes',
   title: 'Kubernetes',
-  offers: [
-    'admin',
-    'rootShell',
-    'process',
-    'machine',
-    'firewall',
-    'partitions',
-    'awsLink',
-    'load',
-    'applications',
-    'power',
-    'pods',
-    'drain',
-    'namespace',
-    'rebuild',
-    'workloads',
-    'release',
-    'transit',
-  ],
+  offers: [...SANDBOX_OFFERS, 'power', 'pods', 'drain', 'namespace', 'rebuild', 'workloads'],
   operator: { platform: 'kubernetes', stubs: [] },
   maxNodes: 3,
   listServerFiles: ({ targets: { kubernetes } }) => ({

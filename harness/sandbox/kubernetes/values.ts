@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
 import { z } from 'zod'
 import { block, scalar } from '../../cluster/vault/adapt-config.ts'
@@ -256,7 +256,7 @@ const countSandboxNodes = (user: Yaml): 1 | 3 =>
 const isRegistered = (config: UserConfig): boolean =>
   findSettings(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
 
-export const hashConfig = (text: string): string => createHash('sha256').update(text).digest('hex')
+export const hashConfig = (text: string): string => hash('sha256', text)
 
 /** The user's value at a path, such as `server.ha.enabled`. */
 type Get = (path: string) => Yaml

@@ -4,16 +4,8 @@ import { inNewFolder } from '../../cluster/snapshot/unpack.ts'
 import { type VaultApi, VaultError } from '../../cluster/vault/api.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { formatBytes } from '../../lib/bytes.ts'
-import type { Secret } from '../../lib/secret.ts'
 import { hours, minutes, seconds } from '../../lib/time.ts'
-import {
-  describeLastSeen,
-  getErrorMessage,
-  NotYet,
-  until,
-  type Wait,
-  WaitTimeoutError,
-} from '../../lib/until.ts'
+import { findLastingProblem, getErrorMessage, NotYet, until, type Wait } from '../../lib/until.ts'
 import { type Amounts, computeValueBytes, estimateLoadMs } from '../../verdict/record/amounts.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { type Entry, extendSnapshot, openSnapshot, type Storage } from './barrier.ts'
@@ -38,23 +30,18 @@ export async function fillCluster(
   const { synthetic: amounts } = options
   if (amounts === undefined) return
   const root = leader.withToken(rootToken)
-  const withinMs = minutes(1) + estimateLoadMs(amounts)
+  const wait = { withinMs: minutes(1) + estimateLoadMs(amounts), signal }
+  const headers = { 'X-Vault-Token': rootToken.reveal() }
   const refuse = (cause: unknown): never => {
     signal?.throwIfAborted()
     const release = `${products[product].title} ${version}`
     throw new Error(
-      `${release} cannot be filled with synthetic data: ${getErrorMessage(cause)}. Its storage format may be unknown to vault-drill: use another release, or remove "data" from the project file`,
+      `${release} cannot be filled with synthetic data: ${getErrorMessage(cause)}. vault-drill may not know the storage format of this release: use another release, or remove "data" from the project file`,
       { cause },
     )
   }
   const generateEntries = await prepareEntries(root, amounts)
-  const small = await root.http.send({
-    method: 'GET',
-    path: SNAPSHOT,
-    headers: buildTokenHeader(rootToken),
-    withinMs,
-    signal,
-  })
+  const small = await root.http.send({ method: 'GET', path: SNAPSHOT, headers, ...wait })
   await root.call('POST', MARKER, { body: { data: {} } })
   const opened = await openSnapshot(small.body, createUnwrap(data)).catch(refuse)
   await inNewFolder(async (folder) => {
@@ -64,12 +51,11 @@ export async function fillCluster(
         return refuse(error)
       },
     )
-    await upload(root, rootToken, large, { withinMs, signal })
+    await upload(root, headers, large, wait)
   })
   await until('the synthetic data is loaded', () => checkGone(root, MARKER), {
-    withinMs,
+    ...wait,
     everyMs: 250,
-    signal,
   })
   const problem = await findUnreadable(root, amounts, { ...READ_WAIT, signal })
   if (problem !== undefined) refuse(problem)
@@ -89,36 +75,28 @@ async function prepareEntries(root: VaultApi, amounts: Amounts) {
   )
   const getMountId = (path: string) => mounts[path]?.uuid ?? ''
   return function* (storage: Storage): Generator<Entry> {
-    const valueBytes = computeValueBytes(amounts)
-    yield* kinds.generateSecretEntries(storage, getMountId('secret/'), {
-      count: secrets,
-      valueBytes,
-    })
-    yield* kinds.generateEntityEntries(
-      getMountId('identity/'),
-      methods['token/']?.accessor ?? '',
-      entities,
-    )
+    const wanted = { count: secrets, valueBytes: computeValueBytes(amounts) }
+    const tokenMethod = methods['token/']?.accessor ?? ''
+    yield* kinds.generateSecretEntries(storage, getMountId('secret/'), wanted)
+    yield* kinds.generateEntityEntries(getMountId('identity/'), tokenMethod, entities)
     yield* kinds.generateLeaseEntries(storage, auth.accessor, leases)
   }
 }
 
-const buildTokenHeader = (token: Secret) => ({ 'X-Vault-Token': token.reveal() })
-
 async function upload(
   { http }: VaultApi,
-  token: Secret,
+  headers: Readonly<Record<string, string>>,
   { content, bytes }: { readonly content: Readable; readonly bytes: number },
-  wait: { readonly withinMs: number; readonly signal: AbortSignal | undefined },
+  wait: Wait,
 ): Promise<void> {
   try {
-    const request = { method: 'POST', path: `${SNAPSHOT}-force`, headers: buildTokenHeader(token) }
+    const request = { method: 'POST', path: `${SNAPSHOT}-force`, headers }
     const { status, body } = await http.send({ ...request, body: content, ...wait })
     if (status > 299) throw new Error(String(body).trim())
   } catch (cause) {
     wait.signal?.throwIfAborted()
     throw new Error(
-      `the upload of ${formatBytes(bytes)} of synthetic data has failed: ${getErrorMessage(cause)}. If it took too long or was too large, raise http_read_timeout, max_request_duration or max_request_size in the listener of server.config`,
+      `the upload of ${formatBytes(bytes)} of synthetic data has failed: ${getErrorMessage(cause)}. If the upload took too long or was too large, raise http_read_timeout, max_request_duration or max_request_size in the listener of server.config`,
       { cause },
     )
   } finally {
@@ -146,12 +124,8 @@ export async function checkSyntheticData(
   if (amounts === undefined) return
   const root = cluster.vault(await cluster.waitForLeader(signal))
   const title = 'A sample of the synthetic data is read back'
-  const problem = await findUnreadable(
-    root,
-    amounts,
-    { ...READ_WAIT, signal },
-    amounts.leaseTtlMs === undefined,
-  )
+  const hasLeases = amounts.leaseTtlMs === undefined
+  const problem = await findUnreadable(root, amounts, { ...READ_WAIT, signal }, hasLeases)
   events.check({ id: 'synthetic-data', title }, 'yes', problem)
 }
 
@@ -179,12 +153,8 @@ export async function findUnreadable(
       Math.round((n * (count - 1)) / (SAMPLE - 1)),
     )
     for (const i of new Set(numbers)) {
-      try {
-        await until('it is read', () => read(i), wait)
-      } catch (error) {
-        if (!(error instanceof WaitTimeoutError)) throw error
-        return `${kind} ${i + 1} of ${count} cannot be read: ${describeLastSeen(error)}`
-      }
+      const problem = await findLastingProblem(() => read(i), wait)
+      if (problem !== undefined) return `${kind} ${i + 1} of ${count} cannot be read: ${problem}`
     }
   }
   return undefined

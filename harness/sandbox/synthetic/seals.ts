@@ -1,9 +1,7 @@
 import { createKmsClient } from '../../cluster/aws/aws.ts'
 import type { SandboxData } from '../../cluster/cluster.ts'
-import type { TransitData } from '../../cluster/transit.ts'
-import { VaultApi } from '../../cluster/vault/api.ts'
-import { TRANSIT } from '../../cluster/vault/transit.ts'
-import { HttpClient } from '../../lib/http.ts'
+import { createTransitApi, type TransitData } from '../../cluster/transit.ts'
+import { DECRYPT } from '../../cluster/vault/transit.ts'
 import { decodeFields } from '../../lib/protobuf.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { decrypt, type Unwrap } from './barrier.ts'
@@ -45,12 +43,9 @@ const withKms =
 const withTransit =
   ({ endpoint, token }: TransitData): Unwrap =>
   async (blob) => {
-    const http = new HttpClient(endpoint, { keepAlive: false })
-    const { data } = await new VaultApi('the unsealing server', http, token).call<{
-      data: { plaintext: string }
-    }>('POST', `${TRANSIT.mount}/decrypt/${TRANSIT.key}`, {
-      body: { ciphertext: String(readBytesField(blob, BLOB.ciphertext)) },
-    })
+    const api = createTransitApi(endpoint).withToken(token)
+    const body = { ciphertext: String(readBytesField(blob, BLOB.ciphertext)) }
+    const { data } = await api.call<{ data: { plaintext: string } }>('POST', DECRYPT, { body })
     return Buffer.from(data.plaintext, 'base64')
   }
 

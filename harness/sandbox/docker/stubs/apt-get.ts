@@ -2,7 +2,7 @@ import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import { done, failed, Unsupported } from '../../../cluster/stubs/stub.ts'
 import { compareVersions } from '../../../cluster/vault/products.ts'
 import { REAL_PROGRAMS } from '../../images/programs.ts'
-import type { Stub } from './context.ts'
+import type { HostStub } from './context.ts'
 
 const OPTIONS = {
   yes: '-y --yes --assume-yes',
@@ -11,6 +11,10 @@ const OPTIONS = {
   plain: '-q --quiet --no-install-recommends --allow-change-held-packages --only-upgrade',
   option: '-o --option=',
 }
+
+const NOT_ROOT =
+  'E: Could not open lock file /var/lib/dpkg/lock-frontend - open (13: Permission denied)'
+const DOWNGRADE = 'E: Packages were downgraded and -y was used without --allow-downgrades.'
 
 type Call =
   | { readonly verb: 'update' }
@@ -23,7 +27,7 @@ type Call =
     }
 
 /** Installs a version of the server's package. Like the official package, it restarts nothing. */
-export const aptGet: Stub<Call> = {
+export const aptGet: HostStub<Call> = {
   names: ['apt-get', 'apt'],
   parse(args, { host }, program) {
     const { options, operands } = readOptions(program, args, OPTIONS)
@@ -34,18 +38,13 @@ export const aptGet: Stub<Call> = {
       /^(vault|openbao)=(\d+\.\d+\.\d+)(-\d+)?$/.exec(packages.join(' ')) ?? []
     if (verb === 'update' || name === undefined || version === undefined || host === 'balancer') {
       const known =
-        'it installs only vault=VERSION or openbao=VERSION, and not on the load balancer'
+        'the sandbox installs only vault=VERSION or openbao=VERSION, and not on the load balancer'
       throw new Unsupported(`"${program} ${operands.join(' ')}" is not supported; ${known}`)
     }
     return { verb, name, version, refusesDowngrade: 'yes' in options && !options.downgrades }
   },
   async run(call, { cluster, node, uid, shell }) {
-    if (uid !== 0) {
-      return failed(
-        'E: Could not open lock file /var/lib/dpkg/lock-frontend - open (13: Permission denied)',
-        100,
-      )
-    }
+    if (uid !== 0) return failed(NOT_ROOT, 100)
     if (call.verb === 'update') return done()
     const { name, version } = call
     if (name !== cluster.product) {
@@ -57,12 +56,7 @@ export const aptGet: Stub<Call> = {
         withinMs: 60_000,
       })
       const [installed = version] = /\d+\.\d+\.\d+/.exec(output) ?? []
-      if (compareVersions(version, installed) < 0) {
-        return failed(
-          'E: Packages were downgraded and -y was used without --allow-downgrades.',
-          100,
-        )
-      }
+      if (compareVersions(version, installed) < 0) return failed(DOWNGRADE, 100)
     }
     await cluster.install(node ?? 'operator', version)
     return done(`Setting up ${name} (${version}) ...\n`)

@@ -1,6 +1,11 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { posix } from 'node:path'
-import { readCount, readOptions, readVerb } from '../../../cluster/stubs/options.ts'
+import {
+  type OptionList,
+  readCount,
+  readOptions,
+  readVerb,
+} from '../../../cluster/stubs/options.ts'
 import {
   done,
   failed,
@@ -10,7 +15,7 @@ import {
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
-import type { Context, Stub } from './context.ts'
+import type { HostContext, HostStub } from './context.ts'
 import { createFollowError, formatPlainLog, readSince } from './journalctl.ts'
 import { enterContainer, SESSION } from './login.ts'
 import { getHostUnit, readSignal, type Unit } from './units.ts'
@@ -63,21 +68,15 @@ const FIELDS: Readonly<Partial<Record<Verb, readonly string[]>>> = {
 const FIELD = /\{\{.*?\}\}/g
 
 /** Imitates Docker, Compose and Podman on a node whose server runs in `site.container`. */
-export const docker: Stub<Call> = {
+export const docker: HostStub<Call> = {
   names: ['docker', 'docker-compose', 'podman'],
   parse(args, place, name) {
     const isCompose = name === 'docker-compose' || args[0] === 'compose'
     const own = args.slice(/^(compose|container)$/.test(args[0] ?? '') ? 1 : 0)
     const program = isCompose ? 'docker compose' : name
-    const [word, ...rest] = readOptions<string>(
-      program,
-      own,
-      isCompose ? PROJECT : {},
-      'operand',
-    ).operands
-    const lists: Readonly<Partial<Record<Verb, Record<string, string>>>> = isCompose
-      ? COMPOSE
-      : DOCKER
+    const global: OptionList<string> = isCompose ? PROJECT : {}
+    const [word, ...rest] = readOptions(program, own, global, 'operand').operands
+    const lists: Record<string, OptionList<string>> = isCompose ? COMPOSE : DOCKER
     const verb = readVerb(program, word, Object.keys(lists) as Verb[])
     const until = verb === 'exec' ? 'operand' : 'end'
     const { options, operands } = readOptions(`${program} ${verb}`, rest, lists[verb] ?? {}, until)
@@ -97,8 +96,8 @@ export const docker: Stub<Call> = {
     const name = context.cluster.names.container?.name ?? ''
     const isRunning = (await unit.status()).state === 'active'
     const { verb, options, isCompose } = call
-    if (verb === 'ps')
-      return list(call, removed.has(unit) ? undefined : buildTemplateFields(name, isRunning))
+    const fields = buildTemplateFields(name, isRunning)
+    if (verb === 'ps') return list(call, removed.has(unit) ? undefined : fields)
     if (removed.has(unit) && verb !== 'up') {
       if (isCompose && /^(down|stop|restart|logs)$/.test(verb)) return done()
       return failed(`Error response from daemon: No such container: ${name}`, 1)
@@ -112,15 +111,11 @@ export const docker: Stub<Call> = {
       case 'cp':
         return copy(call, context)
       case 'inspect':
-        return done(
-          fillTemplate(options.format?.at(-1) ?? '', buildTemplateFields(name, isRunning)),
-        )
+        return done(fillTemplate(options.format?.at(-1) ?? '', fields))
       case 'logs': {
-        const range = {
-          tail: readCount(options.tail?.at(-1)),
-          since: readSince(options.since?.at(-1)),
-        }
-        return done(formatPlainLog(await unit.log(range)))
+        const tail = readCount(options.tail?.at(-1))
+        const since = readSince(options.since?.at(-1))
+        return done(formatPlainLog(await unit.log({ tail, since })))
       }
       case 'kill': {
         const signal = readSignal(options.signal?.at(-1) ?? 'KILL')
@@ -217,8 +212,7 @@ function checkOptions(program: string, { verb, options, words }: Call, place: Pl
     throw new Unsupported(`"${program} ${verb}" does not support ${word}`, { word })
 }
 
-const deriveContainerId = (name: string): string =>
-  createHash('sha256').update(name).digest('hex').slice(0, 12)
+const deriveContainerId = (name: string): string => hash('sha256', name).slice(0, 12)
 
 type Fields = Readonly<Record<string, string>>
 
@@ -250,15 +244,11 @@ function list({ options: { all, quiet, filter, format } }: Call, fields?: Fields
 }
 
 /** Imitates `docker exec`, which passes variables only with `-e`, and stdin only with `-i`. */
-async function exec({ options, words, isCompose }: Call, context: Context): Promise<Response> {
+async function exec({ options, words, isCompose }: Call, context: HostContext): Promise<Response> {
   const { env = [], user = [], folder = [], input, tty } = options
   const name = user.at(-1)?.replace(/^0$/, 'root') ?? 'root'
-  const session = await buildSessionPrefix(
-    context,
-    name,
-    tty ? 'force' : 'no',
-    isCompose || input !== undefined,
-  )
+  const hasInput = isCompose || input !== undefined
+  const session = await buildSessionPrefix(context, name, tty ? 'force' : 'no', hasInput)
   const variables = env.map((each) =>
     each.includes('=') ? shellQuote(each) : `\${${each}+"${each}=$${each}"}`,
   )
@@ -269,7 +259,10 @@ exec ${session} "cd $(printf %q "$0") && exec env $(printf '%q ' ${variables.joi
 }
 
 /** Imitates `docker cp`. Files belong to root in the container, and to the caller on the host. */
-async function copy({ words: [from = '', to = ''] }: Call, context: Context): Promise<Response> {
+async function copy(
+  { words: [from = '', to = ''] }: Call,
+  context: HostContext,
+): Promise<Response> {
   const session = await buildSessionPrefix(context, 'root', 'no', to.startsWith(':'))
   const on = (word: string, script: (path: string) => string) =>
     word.startsWith(':')
@@ -285,5 +278,9 @@ async function copy({ words: [from = '', to = ''] }: Call, context: Context): Pr
 }
 
 /** Builds a command prefix that runs its next argument as a script in the server's container. */
-const buildSessionPrefix = async (context: Context, user: string, tty: string, hasInput: boolean) =>
-  `${SESSION} open ${await enterContainer(context)} ${user} ${tty} ${hasInput ? 'yes' : 'no'}`
+const buildSessionPrefix = async (
+  context: HostContext,
+  user: string,
+  tty: string,
+  hasInput: boolean,
+) => `${SESSION} open ${await enterContainer(context)} ${user} ${tty} ${hasInput ? 'yes' : 'no'}`

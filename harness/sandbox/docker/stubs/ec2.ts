@@ -1,10 +1,5 @@
-import { createHash } from 'node:crypto'
-import {
-  FIRST_REGION,
-  getHostRegion,
-  listRegionNodes,
-  SECOND_REGION,
-} from '../../../cluster/regions.ts'
+import { hash } from 'node:crypto'
+import { FIRST_REGION, getHostRegion, listAllNodes, REGIONS } from '../../../cluster/regions.ts'
 import { BIN } from '../../../cluster/shell.ts'
 import { readAwsService } from '../../../cluster/stubs/aws.ts'
 import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
@@ -15,7 +10,7 @@ import {
   type Response,
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
-import { type Context, readBinFile, type Stub } from './context.ts'
+import { type HostContext, type HostStub, readBinFile } from './context.ts'
 import { getHostUnit } from './units.ts'
 
 /** `stop-instances` is not supported: a sandbox host is either running or terminated. */
@@ -37,6 +32,8 @@ const OPTIONS = {
   plain: '--no-cli-pager --no-paginate',
 }
 
+const FORMATS = ['json', 'text', 'table', 'yaml']
+
 type Ec2Instance = ReturnType<typeof buildEc2Instance>
 
 const FILTERS = {
@@ -45,17 +42,10 @@ const FILTERS = {
   'instance-state-name': ({ State }: Ec2Instance) => State.Name,
 }
 
-type Ec2Call = {
-  readonly verb: (typeof VERBS)[number]
-  readonly region: string
-  readonly ids: readonly string[] | undefined
-  readonly filters: readonly ((instance: Ec2Instance) => boolean)[]
-  readonly query: string
-  readonly output: string
-}
+type Ec2Call = ReturnType<typeof parseEc2>
 
 /** Imitates `aws ec2`. The real CLI handles the other services. */
-export const aws: Stub<Ec2Call | undefined> = {
+export const aws: HostStub<Ec2Call | undefined> = {
   names: ['aws'],
   parse(args, place) {
     const call = readAwsService(args, ['ec2'])
@@ -69,11 +59,11 @@ export const aws: Stub<Ec2Call | undefined> = {
 }
 
 /** Reads the arguments of `aws ec2`. @throws {Unsupported} */
-function parseEc2(args: readonly string[], { site }: Place): Ec2Call {
+function parseEc2(args: readonly string[], { site }: Place) {
   const { options, operands } = readOptions('aws ec2', repeatListOptions(args), OPTIONS)
   const verb = readVerb('aws ec2', operands.join(' '), VERBS)
-  const regions = [FIRST_REGION.name, SECOND_REGION.name]
-  const known = [...site.hosts, ...listRegionNodes(SECOND_REGION, site)].map(deriveInstanceId)
+  const regions = REGIONS.map(({ name }) => name)
+  const known = listAllNodes(site).map(deriveInstanceId)
   const word = options.ids?.find((id) => !known.includes(id))
   if (word !== undefined) {
     const lookUp = 'find it with "aws ec2 describe-instances --filters Name=tag:Name,Values=HOST"'
@@ -88,12 +78,7 @@ function parseEc2(args: readonly string[], { site }: Place): Ec2Call {
     ids: options.ids,
     filters: options.filters?.map(readFilter) ?? [],
     query: options.query?.at(-1) ?? '',
-    output: readVerb('aws ec2 --output', options.output?.at(-1) ?? 'json', [
-      'json',
-      'text',
-      'table',
-      'yaml',
-    ]),
+    output: readVerb('aws ec2 --output', options.output?.at(-1) ?? 'json', FORMATS),
   }
 }
 
@@ -126,7 +111,7 @@ function readFilter(word: string): (instance: Ec2Instance) => boolean {
 }
 
 /** Each node's host is an instance, with the node's name in the tag `Name`. */
-async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
+async function runEc2(call: Ec2Call, context: HostContext): Promise<Response> {
   const { cluster } = context
   const machine = cluster.need('machine')
   const nodes = cluster.allNodes.filter((node) => getHostRegion(node).name === call.region)
@@ -134,14 +119,11 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
   if (unknown !== undefined) {
     return apiError('InvalidInstanceID.NotFound', `The instance ID '${unknown}' does not exist`)
   }
-  const all = await Promise.all(
-    nodes.map(async (node) => {
-      return {
-        node,
-        instance: buildEc2Instance(node, cluster.ip(node), await machine.exists(node)),
-      }
-    }),
-  )
+  const existing = await Promise.all(nodes.map(machine.exists))
+  const all = nodes.map((node, i) => ({
+    node,
+    instance: buildEc2Instance(node, cluster.ip(node), existing[i] === true),
+  }))
   const selected = all.filter(({ instance }) => {
     const isNamed = call.ids?.includes(instance.InstanceId) ?? true
     return isNamed && call.filters.every((matches) => matches(instance))
@@ -178,7 +160,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
   }
 }
 
-async function reboot(host: Context): Promise<void> {
+async function reboot(host: HostContext): Promise<void> {
   const unit = await getHostUnit(host)
   await unit.stop()
   await unit.resetFailed()
@@ -188,8 +170,7 @@ async function reboot(host: Context): Promise<void> {
 const RUNNING = { Code: 16, Name: 'running' }
 const TERMINATED = { Code: 48, Name: 'terminated' }
 
-const deriveInstanceId = (node: string): string =>
-  `i-${createHash('sha256').update(node).digest('hex').slice(0, 17)}`
+const deriveInstanceId = (node: string): string => `i-${hash('sha256', node).slice(0, 17)}`
 
 const buildEc2Instance = (node: string, ip: string, isThere: boolean) => ({
   InstanceId: deriveInstanceId(node),

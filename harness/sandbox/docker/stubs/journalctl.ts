@@ -2,7 +2,7 @@ import { readCount, readOptions, readVerb } from '../../../cluster/stubs/options
 import { done, NotOnNode, Unsupported } from '../../../cluster/stubs/stub.ts'
 import { timeInContainers } from '../../engine/engine.ts'
 import type { LogLine } from '../service.ts'
-import type { Context, Stub } from './context.ts'
+import type { HostContext, HostStub } from './context.ts'
 import { getHostUnit, type LogRange, readUnit, type Unit } from './units.ts'
 
 const OPTIONS = {
@@ -26,7 +26,7 @@ type Call = LogRange & {
 }
 
 /** Imitates `journalctl`: prints the container's log, merged with the service manager's lines. */
-export const journalctl: Stub<Call> = {
+export const journalctl: HostStub<Call> = {
   names: ['journalctl'],
   parse(args, place) {
     const { options, operands } = readOptions('journalctl', args, OPTIONS)
@@ -69,7 +69,7 @@ export const formatPlainLog = (lines: readonly LogLine[]): string =>
 export function formatJournal(
   lines: readonly LogLine[],
   { name }: Unit,
-  { node }: Context,
+  { node }: HostContext,
 ): string {
   const host = node?.split('.')[0] ?? 'lb'
   const formatted = lines.map(({ at, text, isFromSystemd }) => {

@@ -1,17 +1,26 @@
 import { dirname } from 'node:path/posix'
 import { SERVICE_UID } from '../../../cluster/disks.ts'
-import { mapSshHosts } from '../../../cluster/host-names.ts'
-import { BIN, HostUnreachable, type Login, loginAsRoot, PATH } from '../../../cluster/shell.ts'
+import { mapSshHosts } from '../../../cluster/regions.ts'
+import {
+  BIN,
+  HostUnreachable,
+  type Login,
+  loginAsRoot,
+  PATH,
+  type Shell,
+} from '../../../cluster/shell.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
 import { formatNodeAddress } from '../../../project/network.ts'
 import type { SiteNames } from '../../../verdict/record/plan.ts'
 import type { Container } from '../../engine/containers.ts'
-import type { Context } from './context.ts'
+import type { HostContext } from './context.ts'
 
 /** `bin/session`, which carries the streams of `ssh`. */
 export const SESSION = `${BIN}/session`
 const LOGIN_UID = 1000
+
+type LoginContext = Pick<HostContext, 'cluster' | 'install' | 'state'>
 
 /**
  * Logs in to a node or a load balancer as `site.login`. The first login creates the host's users
@@ -21,9 +30,10 @@ const LOGIN_UID = 1000
  */
 export async function logIn(
   name: string,
-  { cluster, install, state }: Pick<Context, 'cluster' | 'install' | 'state'>,
-  user = cluster.names.login,
+  context: LoginContext,
+  user = context.cluster.names.login,
 ): Promise<Login> {
+  const { cluster } = context
   const { names } = cluster
   const host = mapSshHosts(names).get(name) ?? ''
   if (!cluster.data.namespaces.some((each) => each.name === host)) {
@@ -35,17 +45,8 @@ export async function logIn(
   if (await cluster.isPartitioned(host)) throw refuse('Connection timed out')
   if (isNode && !(await cluster.need('machine').exists(host))) throw refuse('No route to host')
   const container = await (isNode ? cluster.provideNodeShell(host) : cluster.tools(host))
-  const prepare = async () => {
-    await install(container, host)
-    await container.put([buildEnvironmentFile(names, isNode)])
-    const script = [
-      buildUsersScript(names, isNode),
-      buildBackupFolderScript(names),
-      `${START_SESSIONS} ${host}`,
-    ]
-    await container.script(script.join('\n'), 60_000)
-  }
-  await prepareOnce(state, container, prepare)
+  const setUp = `${buildUsersScript(names, isNode)}\n${buildBackupFolderScript(names)}`
+  await prepareOnce(context, container, host, `${setUp}\n${START_SESSIONS} ${host}`)
   return user === 'root'
     ? { ...loginAsRoot(container), enter: [SESSION, 'enter', 'root'] }
     : loginAs(user, names, container)
@@ -55,32 +56,25 @@ export async function logIn(
  * Prepares the server's container on the caller's node for `docker exec`.
  * @returns its name for `session open`
  */
-export async function enterContainer({
-  cluster,
-  node = '',
-  install,
-  state,
-}: Context): Promise<string> {
-  const { names } = cluster
+export async function enterContainer(context: HostContext): Promise<string> {
+  const { cluster, node = '' } = context
   const name = `${node}-inside`
   const container = await cluster.provideExecContainer(node)
-  const prepare = async () => {
-    await install(container, node)
-    await container.put([buildEnvironmentFile(names, true)])
-    // `docker exec -u` works for a user without a login shell, but `session` needs one.
-    const users = buildUsersScript({ ...names, login: names.user }, true)
-    await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
-  }
-  await prepareOnce(state, container, prepare)
+  // `docker exec -u` works for a user without a login shell, but `session` needs one.
+  const users = buildUsersScript({ ...cluster.names, login: cluster.names.user }, true)
+  await prepareOnce(context, container, node, `${users}\n${START_SESSIONS} ${name}`)
   return name
 }
 
-async function prepareOnce(
-  state: Context['state'],
-  container: Container,
-  prepare: () => Promise<void>,
-): Promise<void> {
-  const key = await container.bootId()
+/** Installs the stubs and the environment, and runs `script`, once after each boot. */
+async function prepareOnce(context: LoginContext, shell: Shell, host: string, script: string) {
+  const { cluster, install, state } = context
+  const prepare = async () => {
+    await install(shell, host)
+    await shell.put([buildEnvironmentFile(cluster.names, cluster.allNodes.includes(host))])
+    await shell.script(script, 60_000)
+  }
+  const key = await shell.bootId()
   const known = state(preparations)
   known.set(key, known.get(key) ?? prepare())
   await known.get(key)

@@ -1,8 +1,8 @@
-import { mapSshHosts } from '../../../cluster/host-names.ts'
+import { mapSshHosts } from '../../../cluster/regions.ts'
 import { HostUnreachable } from '../../../cluster/shell.ts'
 import { type Arguments, readOptions } from '../../../cluster/stubs/options.ts'
 import { failed, type Place, Unsupported } from '../../../cluster/stubs/stub.ts'
-import { readBinFile, type Stub } from './context.ts'
+import { type HostStub, readBinFile } from './context.ts'
 import { logIn, SESSION } from './login.ts'
 
 type Session = {
@@ -37,7 +37,7 @@ const HARMLESS = [
 ]
 const SETTINGS = [...HARMLESS, 'Port', 'RequestTTY', 'User']
 
-export const ssh: Stub<Session> = {
+export const ssh: HostStub<Session> = {
   names: ['ssh'],
   parse(args, place) {
     const before = readOptions('ssh', args, SSH, 'operand')
@@ -84,19 +84,15 @@ export const ssh: Stub<Session> = {
       throw error
     }
     const { names } = context.cluster
-    const session = [
-      mapSshHosts(names).get(host) ?? host,
-      names.login,
-      tty,
-      hasInput ? 'yes' : 'no',
-    ]
+    const destination = mapSshHosts(names).get(host) ?? host
+    const session = [destination, names.login, tty, hasInput ? 'yes' : 'no']
     return { exec: [SESSION, 'open', ...session, ...(script === '' ? [] : [script])] }
   },
   files: () => [readBinFile('session')],
 }
 
 /** `scp` and `rsync` are the real programs, and call `ssh`. Their hosts are checked before the run. */
-export const scp: Stub<void> = {
+export const scp: HostStub<void> = {
   names: ['scp'],
   parse(args, place) {
     const list = { ...CONNECTION, port: '-P=', limit: '-l=', copy: '-r -p -B -O -T -3' }
@@ -106,7 +102,7 @@ export const scp: Stub<void> = {
   },
 }
 
-export const rsync: Stub<void> = {
+export const rsync: HostStub<void> = {
   names: ['rsync'],
   // The value of an option such as `--chown vault:vault` looks like a remote file.
   parse: (args, place) =>

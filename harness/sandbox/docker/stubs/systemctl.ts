@@ -7,7 +7,7 @@ import {
   type Response,
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
-import type { Context, Stub } from './context.ts'
+import type { HostContext, HostStub } from './context.ts'
 import { formatJournal } from './journalctl.ts'
 import { getHostUnit, readSignal, readUnit, type Unit } from './units.ts'
 
@@ -49,7 +49,7 @@ type Call = {
 }
 
 /** Imitates `systemctl` and `service` for the server's unit, HAProxy and `site.other-units`. */
-export const systemctl: Stub<Call> = {
+export const systemctl: HostStub<Call> = {
   names: ['systemctl', 'service'],
   parse(args, place, name) {
     if (name === 'systemctl') return parse(name, args, place)
@@ -179,7 +179,7 @@ const CHANGES = {
   },
   // Does nothing, because the sandbox has no unit files.
   'daemon-reload': async () => undefined,
-} satisfies Record<string, (unit: Unit, call: Call, context: Context) => Promise<unknown>>
+} satisfies Record<string, (unit: Unit, call: Call, context: HostContext) => Promise<unknown>>
 
 type Properties = Readonly<Record<Property, string>>
 
@@ -188,23 +188,16 @@ type Query = {
   exitCode(all: readonly Properties[]): number
 }
 
-const some =
-  (property: Property, value: string, otherwise: number) => (all: readonly Properties[]) =>
-    all.some((each) => each[property] === value) ? 0 : otherwise
+/** Builds a query that prints a property, and succeeds if any unit has this value. */
+const buildTest = (property: Property, value: string, failure: number): Query => ({
+  text: (unit) => `${unit[property]}\n`,
+  exitCode: (all) => (all.some((unit) => unit[property] === value) ? 0 : failure),
+})
 
 const QUERIES = {
-  'is-active': {
-    text: (unit) => `${unit.ActiveState}\n`,
-    exitCode: some('ActiveState', 'active', 3),
-  },
-  'is-failed': {
-    text: (unit) => `${unit.ActiveState}\n`,
-    exitCode: some('ActiveState', 'failed', 1),
-  },
-  'is-enabled': {
-    text: (unit) => `${unit.UnitFileState}\n`,
-    exitCode: some('UnitFileState', 'enabled', 1),
-  },
+  'is-active': buildTest('ActiveState', 'active', 3),
+  'is-failed': buildTest('ActiveState', 'failed', 1),
+  'is-enabled': buildTest('UnitFileState', 'enabled', 1),
   status: {
     async text({ Id, LoadState, ActiveState, SubState, Result, UnitFileState }, _, journal) {
       const dot = { active: '●', activating: '●', failed: '×' }[ActiveState] ?? '○'
@@ -228,7 +221,7 @@ async function query(
   { text, exitCode }: Query,
   units: readonly Unit[],
   call: Call,
-  context: Context,
+  context: HostContext,
 ): Promise<Response> {
   const seen = await Promise.all(
     units.map(async (unit) => {

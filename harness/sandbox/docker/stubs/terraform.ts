@@ -1,6 +1,11 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import { getHostRegion, listRegionNodes, SECOND_REGION } from '../../../cluster/regions.ts'
+import {
+  getHostRegion,
+  listAllNodes,
+  listRegionNodes,
+  SECOND_REGION,
+} from '../../../cluster/regions.ts'
 import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import {
   done,
@@ -10,7 +15,7 @@ import {
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
 import type { SiteNames } from '../../../verdict/record/plan.ts'
-import type { Context, Stub } from './context.ts'
+import type { HostContext, HostStub } from './context.ts'
 
 /** Variables, locks and backends are ignored: the configuration is always the cluster's hosts. */
 const COMMON = {
@@ -63,7 +68,7 @@ const Plan = z.object({
 type Plan = z.infer<typeof Plan>
 
 /** Imitates Terraform, with one resource per node at `site.terraform-address`. */
-export const terraform: Stub<Call> = {
+export const terraform: HostStub<Call> = {
   names: ['terraform', 'tofu'],
   parse(args, place, program) {
     // Terraform treats `--name` like `-name`.
@@ -80,14 +85,12 @@ export const terraform: Stub<Call> = {
     const file = verb === 'apply' ? operands[0] : options.out?.at(-1)
     const asks = /^(apply|destroy)$/.test(verb) && file === undefined && !options.approve
     if (asks && place.lacksInput) throw createApprovalError(`${program} ${verb}`)
-    const nodes = (addresses?: readonly string[]) =>
-      addresses?.flatMap((each) => resolveTargetOption(each, place))
     return {
       verb,
       folder: global.options.folder?.at(-1) ?? '.',
       targets: isTaint
         ? operands.map((each) => resolveResource(each, place))
-        : nodes(options.target),
+        : options.target?.flatMap((each) => resolveTargetOption(each, place)),
       replaced: options.replace?.map((each) => resolveResource(each, place)) ?? [],
       destroys: verb === 'destroy' || 'destroy' in options,
       file,
@@ -122,16 +125,14 @@ const createApprovalError = (command: string): Unsupported =>
     word: command,
   })
 
-const allNodes = (site: SiteNames) => [...site.hosts, ...listRegionNodes(SECOND_REGION, site)]
-
 const formatResourceAddress = (node: string, site: SiteNames): string =>
   site.terraformAddress
     .replace('{host}', node)
-    .replace('{index}', String(allNodes(site).indexOf(node)))
+    .replace('{index}', String(listAllNodes(site).indexOf(node)))
 
 /** Returns the node with this resource address. @throws {Unsupported} if there is none */
 function resolveResource(address: string, { site }: Place): string {
-  const node = allNodes(site).find((each) => formatResourceAddress(each, site) === address)
+  const node = listAllNodes(site).find((each) => formatResourceAddress(each, site) === address)
   if (node !== undefined) return node
   const known = site.hosts.map((each) => formatResourceAddress(each, site)).join(', ')
   const host = site.hosts.find((each) => address.includes(each))
@@ -151,7 +152,7 @@ function resolveTargetOption(address: string, place: Place): readonly string[] {
   return isWhole ? hosts : [resolveResource(address, place)]
 }
 
-async function taint({ verb, targets }: Call, { cluster, state }: Context): Promise<Response> {
+async function taint({ verb, targets }: Call, { cluster, state }: HostContext): Promise<Response> {
   const [node = ''] = targets ?? []
   const address = formatResourceAddress(node, cluster.names)
   const { tainted } = state(terraformState)
@@ -161,7 +162,7 @@ async function taint({ verb, targets }: Call, { cluster, state }: Context): Prom
   return done(`Resource instance ${address} has been ${what}.\n`)
 }
 
-async function planAndApply(call: Call, context: Context): Promise<Response> {
+async function planAndApply(call: Call, context: HostContext): Promise<Response> {
   const { cluster, shell, cwd, input, state } = context
   const path = call.file && posix.resolve(cwd, call.folder, call.file)
   const isSaved = call.verb === 'apply' && path !== undefined
@@ -191,7 +192,7 @@ async function planAndApply(call: Call, context: Context): Promise<Response> {
   )
 }
 
-async function loadPlan(path: string, { shell }: Context): Promise<Plan | undefined> {
+async function loadPlan(path: string, { shell }: HostContext): Promise<Plan | undefined> {
   const content = (await shell.has(path)) ? await shell.read(path) : undefined
   try {
     return Plan.parse(JSON.parse(String(content)))
@@ -201,15 +202,12 @@ async function loadPlan(path: string, { shell }: Context): Promise<Plan | undefi
 }
 
 /** Without `-target`, plans the region of the replaced hosts, which defaults to the first region. */
-async function makePlan(call: Call, { cluster, state }: Context): Promise<Plan> {
+async function makePlan(call: Call, { cluster, state }: HostContext): Promise<Plan> {
   const { serial, tainted } = state(terraformState)
   const replaced = [...call.replaced, ...tainted]
   const isWest = replaced.some((node) => getHostRegion(node).name === SECOND_REGION.name)
-  const scope = [
-    ...new Set(
-      call.targets ?? (isWest ? listRegionNodes(SECOND_REGION, cluster.names) : cluster.nodes),
-    ),
-  ]
+  const region = isWest ? listRegionNodes(SECOND_REGION, cluster.names) : cluster.nodes
+  const scope = [...new Set(call.targets ?? region)]
   const missing = scope.find((node) => !cluster.allNodes.includes(node))
   if (missing !== undefined) throw new Unsupported(`this cluster has no host ${missing}`)
   const there = await Promise.all(scope.map(cluster.need('machine').exists))
@@ -233,7 +231,7 @@ function describePlan({ create, destroy }: Plan, { hasColor }: Call, site: SiteN
 
 async function apply(
   { create, destroy }: Plan,
-  { cluster, events, state }: Context,
+  { cluster, events, state }: HostContext,
 ): Promise<void> {
   const known = state(terraformState)
   const machine = cluster.need('machine')

@@ -5,7 +5,7 @@ import { OFFICIAL_SERVICE } from '../../../verdict/record/plan.ts'
 import { type Container, ignore } from '../../engine/containers.ts'
 import { BALANCER_CONFIG, RELOAD_BALANCER } from '../balancer.ts'
 import { type ActiveState, type LogLine, Service, type UnitStatus } from '../service.ts'
-import type { Context } from './context.ts'
+import type { HostContext } from './context.ts'
 
 const BALANCER_UNIT = 'haproxy'
 
@@ -58,7 +58,8 @@ export function readUnit(program: string, word: string, { site, host }: Place): 
   if ([...own, ...site.otherUnits].includes(name)) return name
   if (host === 'operator' && name === site.unit) throw new NotOnNode(program)
   const known = [...own, ...site.otherUnits].join(', ') || 'none'
-  const asServer = host === 'balancer' ? '' : ` # if it is the server's, write "unit: ${name}"`
+  const asServer =
+    host === 'balancer' ? '' : ` # if this unit runs the server, write "unit: ${name}"`
   throw new Unsupported(`the project declares no unit "${name}" on this host, which has ${known}`, {
     word,
     declaration: `site:\n  other-units: [${[...site.otherUnits, name].join(', ')}]${asServer}`,
@@ -81,7 +82,7 @@ export function readSignal(word: string): string {
 const knownUnits = () => new Map<string, Unit>()
 
 /** Returns a unit of the caller's host, by default its main unit. @param name from {@link readUnit} */
-export async function getHostUnit(context: Context, name?: string): Promise<Unit> {
+export async function getHostUnit(context: HostContext, name?: string): Promise<Unit> {
   const { cluster, balancer, state } = context
   const main = findMainService(context)
   const [mainName, program] = balancer ? [BALANCER_UNIT, HAPROXY] : [cluster.names.unit, SERVER]
@@ -96,7 +97,7 @@ export async function getHostUnit(context: Context, name?: string): Promise<Unit
   return unit
 }
 
-function findMainService({ cluster, node, balancer }: Context): Service | undefined {
+function findMainService({ cluster, node, balancer }: HostContext): Service | undefined {
   if (node !== undefined) return cluster.server(node)
   if (balancer === undefined) return undefined
   const { name } = cluster.container(balancer)

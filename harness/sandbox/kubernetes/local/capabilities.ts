@@ -1,97 +1,62 @@
+import { parse } from 'yaml'
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import { createIptablesPartitions } from '../../../cluster/iptables.ts'
 import { buildApplicationsCapability } from '../../docker/pod.ts'
 import { buildTransitCapability } from '../../docker/transit.ts'
-import { createContainer } from '../../engine/containers.ts'
-import { buildRunLabels } from '../../engine/sweep.ts'
-import { buildNamespaceCapability, buildWorkloadsCapability } from '../workloads.ts'
-import { buildKubernetesAwsLink } from './aws-link.ts'
-import { buildFirewallCapability } from './firewall.ts'
-import type { Installation } from './installation.ts'
+import { buildFirewallCapability, buildKubernetesAwsLink } from './firewall.ts'
+import { CHART } from './install-vault.ts'
+import { waitForKubernetes } from './kubernetes.ts'
+import { readKubeconfig } from './operator-host.ts'
+import { requireServerImage } from './pod-images.ts'
 import { buildMachineCapability, buildProcessCapability } from './processes.ts'
-import { buildRebuildCapability } from './rebuild.ts'
-import { buildReleaseCapability } from './release.ts'
+import type { KubernetesStack } from './stack.ts'
+import { buildNamespaceCapability, buildWorkloadsCapability } from './workloads.ts'
 
-type Offered = Pick<
-  Capabilities,
-  | 'process'
-  | 'machine'
-  | 'firewall'
-  | 'partitions'
-  | 'awsLink'
-  | 'load'
-  | 'applications'
-  | 'power'
-  | 'pods'
-  | 'drain'
-  | 'namespace'
-  | 'rebuild'
-  | 'workloads'
-  | 'release'
-> &
-  Partial<Pick<Capabilities, 'transit'>>
-
-export const buildKubernetesCapabilities = (cluster: Installation): Offered => ({
-  process: buildProcessCapability(cluster),
-  machine: buildMachineCapability(cluster),
-  firewall: buildFirewallCapability(cluster),
-  partitions: createIptablesPartitions(buildFirewallCapability(cluster), cluster.names),
-  awsLink: buildKubernetesAwsLink(cluster),
-  load: buildLoadCapability(cluster),
-  // Applications run outside of Kubernetes, so they survive its loss.
-  applications: buildApplicationsCapability(cluster, {
-    url: cluster.data.address,
-    balancerIps: [cluster.data.addresses.control],
-  }),
-  power: buildPowerCapability(cluster),
-  pods: buildPodsCapability(cluster),
-  drain: buildDrainCapability(cluster),
-  namespace: buildNamespaceCapability(cluster),
-  rebuild: buildRebuildCapability(cluster),
-  workloads: buildWorkloadsCapability(cluster),
-  ...buildOptionalTransit(cluster),
-  release: buildReleaseCapability(cluster),
-})
-
-/** Builds the `transit` capability. Pods always have the initial seal token: see `installVault`. */
-function buildOptionalTransit(cluster: Installation): Pick<Offered, 'transit'> {
-  const { transit } = cluster.data
-  return transit
-    ? { transit: buildTransitCapability(cluster, transit, async () => transit.token) }
-    : {}
+export function buildKubernetesCapabilities(cluster: KubernetesStack): Partial<Capabilities> {
+  const { transit, address: url, addresses } = cluster.data
+  return {
+    process: buildProcessCapability(cluster),
+    machine: buildMachineCapability(cluster),
+    firewall: buildFirewallCapability(cluster),
+    partitions: createIptablesPartitions(buildFirewallCapability(cluster), cluster.names),
+    awsLink: buildKubernetesAwsLink(cluster),
+    load: buildLoadCapability(cluster),
+    // Applications run outside of Kubernetes, so they survive its loss.
+    applications: buildApplicationsCapability(cluster, { url, balancerIps: [addresses.control] }),
+    power: {
+      findMachine: (node) => cluster.findWorker(node),
+      isOn: async (machine) => (await cluster.container(machine).state())?.running === true,
+      turnOff: (machine) => cluster.container(machine).kill('SIGKILL'),
+      turnOn: (machine) => cluster.container(machine).start(),
+    },
+    pods: {
+      findPodUid: async (node) => (await cluster.pod(node))?.metadata.uid,
+      delete: (node) => cluster.forceDelete(`pods/${node}`),
+    },
+    drain: buildDrainCapability(cluster),
+    namespace: buildNamespaceCapability(cluster),
+    rebuild: buildRebuildCapability(cluster),
+    workloads: buildWorkloadsCapability(cluster),
+    // Pods always have the initial seal token: see `installVault`.
+    ...(transit && {
+      transit: buildTransitCapability(cluster, transit, async () => transit.token),
+    }),
+    release: buildReleaseCapability(cluster),
+  }
 }
 
 /** Builds the `load` capability. Like the other clients, k6 runs outside of Kubernetes. */
-function buildLoadCapability(cluster: Installation): Offered['load'] {
-  const { run, network, addresses, address, endpoints } = cluster.data
-  const { name } = cluster.kubernetes.host('k6')
+function buildLoadCapability(cluster: KubernetesStack): Capabilities['load'] {
+  const { addresses, address, endpoints } = cluster.data
   const { protocol, port } = new URL(address)
   const url = `${protocol}//balancer:${port}`
   return {
     balancer: { url, ip: addresses.control, ca: endpoints.balancer?.ca ?? '' },
-    create: (spec) =>
-      createContainer(cluster.docker, {
-        ...spec,
-        name,
-        labels: buildRunLabels(run),
-        network: { name: network },
-      }),
+    create: (spec) => cluster.create('k6', spec),
   }
 }
 
-const buildPowerCapability = (cluster: Installation): Offered['power'] => ({
-  findMachine: (node) => cluster.findWorker(node),
-  isOn: async (machine) => (await cluster.kubernetes.host(machine).state())?.running === true,
-  turnOff: (machine) => cluster.kubernetes.host(machine).kill('SIGKILL'),
-  turnOn: (machine) => cluster.kubernetes.host(machine).start(),
-})
-
-const buildPodsCapability = (cluster: Installation): Offered['pods'] => ({
-  findPodUid: async (node) => (await cluster.pod(node))?.metadata.uid,
-  delete: (node) => cluster.forceDelete(`pods/${node}`),
-})
-
-const buildDrainCapability = (cluster: Installation): Offered['drain'] => ({
+const buildDrainCapability = (cluster: KubernetesStack): Capabilities['drain'] => ({
   async getPlacement(node) {
     const pod = await cluster.pod(node)
     const graceSeconds = pod?.spec.terminationGracePeriodSeconds ?? 30
@@ -112,6 +77,54 @@ const buildDrainCapability = (cluster: Installation): Offered['drain'] => ({
   async end(machines) {
     // Stop the drain first, or it would move on to the next worker once the evicted pod is back.
     await cluster.kubernetes.control.script('kill "$(cat /run/drain.pid)" || true')
-    await cluster.kubernetes.kubectl(['uncordon', ...machines])
+    await cluster.kubernetes.control.script(`kubectl uncordon ${machines.join(' ')}`)
+  },
+})
+
+/** The state that control.sh creates: keys, certificates, etcd data, volumes and readiness markers. */
+const STATE = '/etc/kubernetes /var/lib/etcd /run/ready /shared/{api-ready,worker-*,disks/*}'
+
+/** Builds the `rebuild` capability. The new cluster keeps the addresses, as after a DNS switch. */
+const buildRebuildCapability = (cluster: KubernetesStack): Capabilities['rebuild'] => ({
+  async id() {
+    type Namespace = { readonly metadata: { readonly uid: string } }
+    const system = await cluster.kubernetes.get<Namespace>('/api/v1/namespaces/kube-system')
+    return system?.metadata.uid ?? ''
+  },
+  async replace() {
+    const { kubernetes } = cluster
+    const { control } = kubernetes
+    const workers = kubernetes.workers.map(kubernetes.host)
+    await Promise.all(workers.map((worker) => worker.kill('SIGKILL')))
+    await control.script(`bash -c 'rm -rf ${STATE}'`)
+    await control.kill('SIGKILL')
+    kubernetes.disconnect()
+    await Promise.all([control, ...workers].map((host) => host.start()))
+    await waitForKubernetes(kubernetes, undefined)
+    const { balancer } = await kubernetes.endpoints(cluster.product)
+    if (balancer?.port !== cluster.endpoint('balancer').port) {
+      throw new Error('Docker has published the new Kubernetes on other ports; use Docker on Linux')
+    }
+    await (await cluster.operator()).put([await readKubeconfig(cluster)])
+  },
+})
+
+/** Builds the `release` capability. It sets the StatefulSet's tag, which each new pod then uses. */
+const buildReleaseCapability = (cluster: KubernetesStack): Capabilities['release'] => ({
+  // The switch to OnDelete is not undone, because RollingUpdate would restart the pods.
+  get sideEffect() {
+    const values = parse(cluster.data.options.kubernetes?.values ?? '')
+    const strategy = values?.server?.updateStrategyType ?? 'OnDelete'
+    if (strategy === 'OnDelete') return undefined
+    return `vault-drill changed server.updateStrategyType from ${strategy} to OnDelete, until a procedure applies your values again`
+  },
+  async install(_, version) {
+    const { version: tag } = requireServerImage(cluster, version)
+    // Under RollingUpdate, Kubernetes would restart all pods now.
+    await cluster.kubernetes.control.script(
+      `helm upgrade ${cluster.product} ${CHART} --namespace=${cluster.namespace} --reuse-values \\
+         --set server.image.tag=${tag},server.updateStrategyType=OnDelete`,
+      60_000,
+    )
   },
 })

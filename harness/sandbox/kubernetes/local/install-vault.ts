@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseDocument } from 'yaml'
-import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
+import { buildInstanceRole, REGION } from '../../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../../cluster/cluster.ts'
-import { chooseAutoUnseal, listTransitFiles, type TransitData } from '../../../cluster/transit.ts'
+import { chooseAutoUnseal, listTransitFiles } from '../../../cluster/transit.ts'
 import {
   adaptConfig,
   formatSealStanza,
@@ -16,16 +16,18 @@ import {
   GENERATE_ROOT,
   LISTENER_GENERATE_ROOT,
 } from '../../../cluster/vault/config.ts'
+import type { Release } from '../../../cluster/vault/products.ts'
 import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { listListeners } from '../../../cluster/vault/user-config.ts'
 import { createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
-import type { ClusterOptions, Product } from '../../../verdict/record/plan.ts'
-import { DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
+import { type ClusterOptions, DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
+import { loadKmsPlugin } from '../../images/programs.ts'
 import { listPodNames } from '../nodes.ts'
 import { isRepositoryUrl } from '../values.ts'
 import { buildHelmRules, HELM_RULES } from './helm-rules.ts'
-import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
+import { NAMESPACE, NODE_PORTS } from './kubernetes.ts'
+import type { KubernetesStack } from './stack.ts'
 
 /** Audit to stdout: the chart's defaults have no audit volume. */
 export const AUDIT = { file: 'stdout' }
@@ -33,42 +35,28 @@ export const AUDIT = { file: 'stdout' }
 /** The path of the installed chart, on the control plane and on the operator's host. */
 export const CHART = '/opt/chart.tgz'
 
-type InstallOptions = Release & {
-  readonly options: ClusterOptions
-  /** OpenBao's KMS plugin. */
-  readonly plugin?: File | undefined
-  /** The release to which a procedure will upgrade. */
-  readonly upgradeTo?: string | undefined
-  /** Host name of LocalStack. */
-  readonly aws: string
-  readonly transit?: TransitData | undefined
-  /** The address of the control host, at which clients reach the NodePort. */
-  readonly controlIp: string
-}
-
 /**
  * Installs Vault with the user's values. The servers start uninitialized.
+ * @param upgradeTo the release to which a procedure will upgrade
  * @returns name and version of the user's chart, such as `vault-0.31.0`, and the CA certificate if
  *   the values enable TLS
  */
-export async function installVault(
-  kubernetes: Kubernetes,
-  { product, version, options, plugin, upgradeTo, aws, transit, controlIp }: InstallOptions,
-): Promise<{ readonly chart?: string | undefined; readonly ca?: string | undefined }> {
-  const { control } = kubernetes
+export async function installVault(cluster: KubernetesStack, upgradeTo: string | undefined) {
+  const { product, version, options, transit } = cluster.data
+  const { control } = cluster.kubernetes
+  const plugin = await loadKmsPlugin(product, version)
   const { values: yaml = '', chart } = options.kubernetes ?? {}
   const values = parseDocument(yaml)
   const set = (path: string, value: unknown) =>
     values.setIn(['server', ...path.split('.')], values.createNode(value))
   const hasTls = values.getIn(['global', 'tlsDisable']) === false
-  const certificates = hasTls ? await issuePodCertificates(product, control.name, controlIp) : []
+  const certificates = hasTls ? await issuePodCertificates(cluster) : []
   // All hosts mount /shared. Each pod gets these files from there.
   const files = [
     ...certificates,
     ...(plugin === undefined ? [] : [plugin]),
     ...listTransitFiles(transit),
   ]
-  const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
   set('image.tag', version)
   set('ha.replicas', options.nodes ?? 3)
   // The seal token goes into the environment, because the configuration becomes a ConfigMap.
@@ -76,29 +64,29 @@ export async function installVault(
   set('ha.raft.config', buildPodConfig({ product, version }, options, parts))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
-    AWS_KMS_ENDPOINT: `http://${aws}:${AWS_PORT}`,
-    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
-    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+    ...buildInstanceRole(cluster.container('aws').name).server,
     ...(transit && { VAULT_TOKEN: transit.token.reveal() }),
     ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca, SSL_CERT_FILE: DEFAULT_PATHS.ca }),
   })
-  set(
-    'volumes',
-    mounts.map(([path], i) => ({ name: `file-${i}`, hostPath: { path, type: 'File' } })),
-  )
-  set(
-    'volumeMounts',
-    mounts.map(([, mountPath], i) => ({ name: `file-${i}`, mountPath, readOnly: true })),
-  )
+  const shared = files.map((file) => ({ ...file, path: `/shared${file.path}` }))
+  const volumes = shared.map(({ path }, i) => ({
+    name: `file-${i}`,
+    hostPath: { path, type: 'File' },
+  }))
+  const mounts = files.map(({ path }, i) => ({
+    name: `file-${i}`,
+    mountPath: path,
+    readOnly: true,
+  }))
+  set('volumes', volumes)
+  set('volumeMounts', mounts)
+  const rules = buildHelmRules(String(values), options.kubernetes ?? {}, upgradeTo)
   await control.script('rm -rf /opt/chart /opt/packed') // left by an earlier installation
   await control.put([
-    ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
+    ...shared,
     ...(isRepositoryUrl(chart) ? [] : readFolderFiles(chart ?? BUILT_IN_CHART, '/opt/chart')),
     { path: '/opt/values.yaml', content: String(values) },
-    {
-      path: HELM_RULES,
-      content: buildHelmRules(String(values), options.kubernetes ?? {}, upgradeTo),
-    },
+    { path: HELM_RULES, content: rules },
   ])
   const get = isRepositoryUrl(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
   const packed = await control.script(
@@ -117,11 +105,12 @@ export async function installVault(
 const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
 
 /** Issues one certificate for all nodes, with the names that clients and other nodes use. */
-async function issuePodCertificates(product: Product, host: string, ip: string) {
+async function issuePodCertificates({ product, kubernetes, data }: KubernetesStack) {
+  const host = kubernetes.control.name
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, {
     names: ['balancer', host, 'localhost', `*.${product}-internal`, `${product}-active`],
-    ips: [ip, '127.0.0.1'],
+    ips: [data.addresses.control, '127.0.0.1'],
   })
   return [
     { path: DEFAULT_PATHS.ca, content: authority.ca },
@@ -180,8 +169,6 @@ ${product === 'vault' ? GENERATE_ROOT : ''}service_registration "kubernetes" {}
 ${plugin === undefined ? '' : formatPluginStanza(plugin.content)}${formatAuditStanzas(product, AUDIT)}`
 }
 
-type Release = { readonly product: Product; readonly version: string }
-
 /** Builds the settings that adapt a user's configuration to a pod. The chart fills in `HOSTNAME`. */
 export function buildPodSandbox(
   { product, version }: Release,
@@ -190,13 +177,13 @@ export function buildPodSandbox(
   transit?: TransitSeal,
 ): NodeOverrides {
   const internal = `${product}-internal`
+  const kms = { keyId: resolveSiteNames(options).kmsAlias, region: REGION }
   const [listener] = options.config === undefined ? [] : listListeners(options.config)
   return {
     product,
     version,
     hasRegistry: true,
-    // The official charts add disable_mlock themselves, so it is no difference from the user's
-    // site.
+    // The official charts add disable_mlock themselves, also at the user's site.
     addsMlock: options.kubernetes?.chart === undefined,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
@@ -205,18 +192,14 @@ export function buildPodSandbox(
     hasTls: listener?.hasTls ?? false,
     files: { ...DEFAULT_PATHS, data: '/vault/data' },
     peers: listPodNames(product, options).map((node) => `${node}.${internal}`),
-    nameOf: (host) => {
+    findPeer: (host) => {
       const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
       if (release !== undefined) return `${product}-${ordinal}.${internal}`
       if (/^[^.]+-active(\.|$)/.test(host)) return `${product}-active`
       // Leave other pod names unchanged: they would fail to resolve in the user's cluster too.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
-    seal: chooseAutoUnseal(
-      options,
-      { keyId: resolveSiteNames(options).kmsAlias, region: REGION },
-      transit,
-    ),
+    seal: chooseAutoUnseal(options, kms, transit),
     plugin: describeKmsPlugin(plugin),
     audit: AUDIT,
   }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { KubernetesApi } from '../api.ts'
 
 /** All objects of a Kubernetes cluster: API path → digest of the desired state. */
@@ -44,10 +44,8 @@ async function findKinds(api: KubernetesApi) {
   const kinds = roots.map(async (root) => {
     const { resources = [] } = (await api.get<Resources>(root)) ?? {}
     return resources
-      .filter(
-        ({ name, verbs }) =>
-          verbs.includes('list') && verbs.includes('delete') && name !== 'events',
-      )
+      .filter(({ verbs }) => verbs.includes('list') && verbs.includes('delete'))
+      .filter(({ name }) => name !== 'events')
       .map(({ name }) => ({ root, name }))
   })
   return (await Promise.all(kinds)).flat()
@@ -56,6 +54,5 @@ async function findKinds(api: KubernetesApi) {
 function hashDesiredState({ metadata: { labels, deletionTimestamp }, ...item }: Item): string {
   // A controller fills in the rules of an aggregated role.
   const wanted = item.aggregationRule ?? { ...item, status: undefined }
-  const text = JSON.stringify([labels, deletionTimestamp, wanted])
-  return createHash('sha256').update(text).digest('hex')
+  return hash('sha256', JSON.stringify([labels, deletionTimestamp, wanted]))
 }

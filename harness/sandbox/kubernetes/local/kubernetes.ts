@@ -62,14 +62,6 @@ export class Kubernetes extends KubernetesApi {
     })
     return Object.fromEntries(await Promise.all(all))
   }
-
-  /** Runs `kubectl` as an administrator and returns its output. @throws {Error} */
-  async kubectl(args: readonly string[], withinMs = 15_000): Promise<string> {
-    const { exitCode, output } = await this.control.exec(['kubectl', ...args], { withinMs })
-    if (exitCode === 0) return output
-    const last = output.trim().split('\n').at(-1)
-    throw new Error(`kubectl ${args.join(' ').slice(0, 120)}: ${last}`)
-  }
 }
 
 async function readApiAccess(control: Container): Promise<KubernetesAccess> {
@@ -96,7 +88,7 @@ export const assignAddresses = (address: (n: number) => string): Addresses => ({
   operator: address(1011),
 })
 
-type StartOptions = {
+type HostOptions = {
   readonly run: string
   readonly network: string
   readonly addresses: Addresses
@@ -105,7 +97,7 @@ type StartOptions = {
 }
 
 /** Starts Kubernetes, and waits until all hosts are ready for pods. @throws {Error} if a host fails */
-export async function startKubernetes(engine: Engine, options: StartOptions): Promise<Kubernetes> {
+export async function startKubernetes(engine: Engine, options: HostOptions): Promise<Kubernetes> {
   const { docker } = engine
   const { run, signal } = options
   const kubernetes = new Kubernetes(docker, run)
@@ -124,7 +116,7 @@ export async function startKubernetes(engine: Engine, options: StartOptions): Pr
   return kubernetes
 }
 
-function buildControlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec {
+function buildControlSpec(options: HostOptions, { isLocal }: Engine): ContainerSpec {
   const { run, addresses, image } = options
   const spec = buildHostSpec(options, 'control', addresses.control)
   return {
@@ -143,7 +135,7 @@ function buildControlSpec(options: StartOptions, { isLocal }: Engine): Container
   }
 }
 
-function buildWorkerSpec(options: StartOptions, name: string, index: number): ContainerSpec {
+function buildWorkerSpec(options: HostOptions, name: string, index: number): ContainerSpec {
   const { run, addresses } = options
   const spec = buildHostSpec(options, name, addresses.workers[index] ?? '')
   return {
@@ -159,7 +151,7 @@ function buildWorkerSpec(options: StartOptions, name: string, index: number): Co
   }
 }
 
-function buildHostSpec(options: StartOptions, name: string, ip: string): ContainerSpec {
+function buildHostSpec(options: HostOptions, name: string, ip: string): ContainerSpec {
   const { run, network, addresses, image } = options
   const script = `${name.replace(/-\d/, '')}.sh`
   return {
@@ -198,7 +190,7 @@ export async function waitForKubernetes(
     async () => {
       const states = await Promise.all(all.map((each) => each.state()))
       const dead = all.find((_, i) => !states[i]?.running)
-      if (dead === undefined && !(await control.has(READY))) throw new NotYet('it is starting')
+      if (dead === undefined && !(await control.has(READY))) throw new NotYet('still starting')
       return dead
     },
     { withinMs: 240_000, everyMs: 250, signal },
@@ -206,6 +198,6 @@ export async function waitForKubernetes(
   if (ended === undefined) return
   const log = await ended.logs(5).catch(getErrorMessage)
   throw new Error(
-    `Kubernetes does not start: ${ended.name} has exited. Its containers need the capabilities ${CAPABILITIES.join(', ')}, and your engine may not grant them. Last log lines:\n${log.trim()}`,
+    `Kubernetes does not start: ${ended.name} has exited. The containers of Kubernetes need the capabilities ${CAPABILITIES.join(', ')}, and your engine may not grant them. Last log lines:\n${log.trim()}`,
   )
 }

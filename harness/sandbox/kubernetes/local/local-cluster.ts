@@ -1,22 +1,21 @@
 import type Dockerode from 'dockerode'
-import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Capabilities, Server } from '../../../cluster/cluster.ts'
 import type { Shell } from '../../../cluster/shell.ts'
+import { minutes, seconds } from '../../../lib/time.ts'
+import { getErrorMessage, NotYet, until } from '../../../lib/until.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
-import { Container, createContainer, ignore, isDockerError } from '../../engine/containers.ts'
-import { timeInContainers } from '../../engine/engine.ts'
-import { watchExternalChanges } from '../../engine/external-changes.ts'
-import { buildRunLabels } from '../../engine/sweep.ts'
-import { KubernetesCluster } from '../kubernetes-cluster.ts'
+import { Container, ignore } from '../../engine/containers.ts'
+import { toInterference } from '../../stack.ts'
+import { explainOutage } from '../explain-outage.ts'
+import { findExternalPodChanges, type PodEvent, type PodObject } from '../others.ts'
+import { KUBERNETES } from '../target.ts'
 import { buildKubernetesCapabilities } from './capabilities.ts'
-import { readDeletedPodLogs } from './deleted-pods.ts'
-import type { LocalClusterData } from './installation.ts'
 import type { Inventory } from './inventory.ts'
-import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
-import { findMissingImages } from './pod-images.ts'
+import { findMissingImages, requireServerImage } from './pod-images.ts'
 import { signalServer } from './processes.ts'
-import { findPodImageId } from './release.ts'
 import { resetVault } from './reset.ts'
+import { type KubernetesClusterData, KubernetesStack } from './stack.ts'
 
 /** The state that is needed to reuse a Kubernetes cluster for another scenario. */
 export type Origin = {
@@ -27,31 +26,21 @@ export type Origin = {
   readonly installed: Inventory
 }
 
-/** Vault in the disposable Kubernetes. Adds the operations that need access to the worker hosts. */
-export class LocalCluster extends KubernetesCluster {
-  readonly now = timeInContainers
-  readonly isPlatformError = isDockerError
-  readonly data: LocalClusterData
-  readonly kubernetes: Kubernetes
-  readonly docker: Dockerode
+export class LocalCluster extends KubernetesStack {
+  readonly target = KUBERNETES
   /** Set only in the process that started the cluster. No other process can reuse the cluster. */
   readonly origin: Origin | undefined
+  /** The pods at the start of the run. */
+  #podsBefore: readonly (PodObject | undefined)[] = []
 
-  constructor(docker: Dockerode, data: LocalClusterData, origin?: Origin) {
-    super(data)
+  constructor(docker: Dockerode, data: KubernetesClusterData, origin?: Origin) {
+    super(docker, data)
     this.origin = origin
-    this.docker = docker
-    this.data = data
-    this.kubernetes = new Kubernetes(docker, data.run)
   }
 
   get can(): Partial<Capabilities> {
     const rootShell = { open: (node: string) => this.tools(node) }
     return { ...buildKubernetesCapabilities(this), admin: this.data, rootShell }
-  }
-
-  protected signal(node: string, name: string): Promise<void> {
-    return signalServer(this, node, name)
   }
 
   override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
@@ -61,13 +50,10 @@ export class LocalCluster extends KubernetesCluster {
 
   async tools(node: string): Promise<Shell> {
     const { run, images } = this.data
-    const container = new Container(this.docker, `drill-${run}-${node}-tools`)
+    const container = this.container(`${node}-tools`)
     if (!(await container.state())?.running) {
-      await createContainer(this.docker, {
-        name: container.name,
+      await this.create(`${node}-tools`, {
         image: images.toolbox,
-        labels: buildRunLabels(run),
-        network: { name: this.data.network },
         volumes: { [`drill-${run}-shared`]: '/shared' },
       }).catch(ignore(409)) // created concurrently
       await container.start()
@@ -98,28 +84,187 @@ export class LocalCluster extends KubernetesCluster {
 
   async readRelease(node: string): Promise<{ readonly version: string; readonly image: string }> {
     const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
-    return { version, image: await findPodImageId(this, node) }
+    const [server] = (await this.pod(node))?.spec.containers ?? []
+    if (server === undefined) throw new Error(`there is no pod ${node}`)
+    return { version, image: requireServerImage(this, server.image.replace(/.*:/, '')).id }
   }
 
   isUp = async (): Promise<boolean> => (await this.kubernetes.control.state())?.running === true
 
-  override async logs(): Promise<Readonly<Record<string, string>>> {
-    const service = this.kubernetes.control.read('/run/log/service.log').catch(() => '')
-    const logs = { ...(await super.logs()) }
-    for (const [node, log] of await readDeletedPodLogs(this)) logs[node] = `${log}${logs[node]}`
-    return { ...logs, service: String(await service) }
+  #pods = () => Promise.all(this.nodes.map((node) => this.pod(node)))
+
+  /** Returns a handle for a node's server. The kubelet restarts an exited server within seconds. */
+  server = (node: string): Server => ({
+    state: () => this.#readState(node),
+    kill: async (signal) => {
+      this.touched.add(node)
+      await signalServer(this, node, signal)
+    },
+    // The kubelet starts the server, but CrashLoopBackOff can last minutes. A new pod resets it.
+    start: async () => {
+      const [status] = (await this.pod(node))?.status.containerStatuses ?? []
+      if (status?.state.waiting?.reason === 'CrashLoopBackOff') await this.deletePod(node, 60_000)
+    },
+    restart: () => this.deletePod(node, 60_000),
+    logs: async (tail) => {
+      const log = await this.#readLog(node, tail === undefined ? '' : `tailLines=${tail}`)
+      return log || this.#findLastWarning(node)
+    },
+  })
+
+  async #readState(node: string): ReturnType<Server['state']> {
+    const pod = await this.pod(node)
+    const machine = pod?.spec.nodeName
+    if (machine === undefined) return undefined
+    const { state, lastState } = pod?.status.containerStatuses?.[0] ?? {}
+    const isOff = (await this.can.power?.isOn(machine)) === false
+    const isRunning = state?.running !== undefined && !isOff
+    // A server that has exited restarts within seconds, unless it is in a crash loop.
+    const isLost = isOff || state?.waiting?.reason === 'CrashLoopBackOff'
+    if (!isRunning && !isLost) return undefined
+    const startedAt = state?.running?.startedAt ?? ''
+    const exitCode = isOff ? KILLED : (lastState?.terminated?.exitCode ?? 0)
+    return { running: isRunning, exitCode, startedAt }
   }
 
+  /** Reads a pod's log. Returns '' if the pod or container is missing, or its host is off. */
+  async #readLog(node: string, query: string): Promise<string> {
+    const log = this.kubernetes.text(this.getApiPath(`pods/${node}/log?${query}`))
+    return (await log.catch(() => undefined)) ?? ''
+  }
+
+  /** Returns a pod's last warning event, which explains why a pod without a log does not start. */
+  async #findLastWarning(node: string): Promise<string> {
+    const events = await this.#events(`fieldSelector=type=Warning,involvedObject.name=${node}`)
+    // "Error: ErrImagePull" says less than the warning before it.
+    return events.findLast(({ message }) => !/^Error: \w+$/.test(message))?.message ?? ''
+  }
+
+  #events = (query = '') => this.kubernetes.list<Event>(this.getApiPath(`events?${query}`))
+
+  override async diagnoseOutage(): Promise<string | undefined> {
+    type Backend = { conditions: { ready: boolean }; targetRef: { name: string } }
+    type Service = { readonly spec: { readonly publishNotReadyAddresses?: boolean } }
+    const service = `${this.product}-active`
+    const selector = `labelSelector=kubernetes.io/service-name=${service}`
+    const [healths, pods, settings, slices] = await Promise.all([
+      this.healths(),
+      this.#pods(),
+      this.get<Service>(`services/${service}`),
+      this.kubernetes.list<{ endpoints: readonly Backend[] | null }>(
+        `/apis/discovery.k8s.io/v1/namespaces/${this.namespace}/endpointslices?${selector}`,
+      ),
+    ])
+    return explainOutage({
+      healths,
+      waiting: this.nodes.filter((_, i) => pods[i]?.spec.nodeName === undefined),
+      service,
+      leadsTo: slices
+        .flatMap(({ endpoints }) => endpoints ?? [])
+        .filter(({ conditions }) => conditions.ready)
+        .map(({ targetRef }) => targetRef.name),
+      publishesNotReady: settings?.spec.publishNotReadyAddresses === true,
+      hasHttpProbe: pods.some((pod) => pod?.spec.containers?.[0]?.readinessProbe?.httpGet),
+    })
+  }
+
+  async logs(): Promise<Readonly<Record<string, string>>> {
+    const orWhy = (log: Promise<string>) =>
+      log.catch((error) => `no log: ${getErrorMessage(error)}\n`)
+    const all = this.nodes.map(async (node) => {
+      const logs = [this.#readLog(node, 'previous=true'), orWhy(this.server(node).logs())]
+      return [node, (await Promise.all(logs)).join('')] as const
+    })
+    const events = orWhy(this.#events().then((all) => all.map(formatPodEvent).sort().join('')))
+    const service = this.kubernetes.control.read('/run/log/service.log').catch(() => '')
+    const logs = Object.fromEntries(await Promise.all(all))
+    for (const [node, log] of await readDeletedPodLogs(this)) logs[node] = `${log}${logs[node]}`
+    return { ...logs, kubernetes: await events, service: String(await service) }
+  }
+
+  /** Also waits for the first readiness probes. With some probes, a standby never becomes ready. */
+  override async settled(signal?: AbortSignal): Promise<void> {
+    await super.settled(signal)
+    const areProbed = async () => {
+      for (const pod of await this.#pods()) {
+        const [status] = pod?.status.containerStatuses ?? []
+        const probe = pod?.spec.containers?.[0]?.readinessProbe
+        const dueMs = seconds((probe?.initialDelaySeconds ?? 0) + 2 * (probe?.periodSeconds ?? 0))
+        const ageMs = this.now() - Date.parse(status?.state.running?.startedAt ?? '')
+        if (!status?.ready && ageMs < dueMs) throw new NotYet(`${pod?.metadata.name} is not ready`)
+      }
+    }
+    await until('all pods were probed', areProbed, { withinMs: minutes(5), everyMs: 250, signal })
+  }
+
+  override close(): void {
+    super.close()
+    this.kubernetes.disconnect()
+  }
+
+  /** Changes to pods are detected at the end, by {@link findLeftovers}. */
+  override async watch(onAct: (text: string) => void): Promise<() => void> {
+    this.#podsBefore = await this.#pods()
+    return super.watch(onAct)
+  }
+
+  /** Also records a doubt for each server that was evicted, OOM-killed or killed externally. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const entered = String(await this.kubernetes.control.read('/run/log/exec.log'))
     for (const node of this.nodes)
       if (entered.includes(`/pods/${node}/exec`)) this.touched.add(node)
-    return [...(await findMissingImages(this.kubernetes.control)), ...(await super.findLeftovers())]
+    const missingImages = await findMissingImages(this.kubernetes.control)
+    const [pods, items] = await Promise.all([this.#pods(), this.#events()])
+    const killed = this.nodes.filter((_, i) =>
+      pods[i]?.status.containerStatuses?.some(
+        ({ lastState }) => lastState?.terminated?.reason === 'OOMKilled',
+      ),
+    )
+    const evicted = items
+      .filter(({ reason }) => reason === 'Evicted')
+      .map(({ involvedObject }) => involvedObject.name)
+    const ended = [...new Set([...killed, ...evicted])]
+    const seen = { before: this.#podsBefore, after: pods, events: items, touched: this.touched }
+    const why = 'memory or disk ran out: use --parallel 1, or a larger host'
+    const doubts = [
+      ...ended.map((node) => `${node} was killed because ${why}`),
+      ...findExternalPodChanges(seen).map((act) => `another process ${act}`),
+    ].map(toInterference)
+    return [...missingImages, ...doubts, ...(await super.findLeftovers())]
   }
+}
 
-  /** Also watches the hosts' containers for external changes. */
-  override async watch(onAct: (text: string) => void): Promise<() => void> {
-    await super.watch(onAct)
-    return watchExternalChanges(this.docker, this.data.run, onAct)
-  }
+/** The exit status after SIGKILL. */
+const KILLED = 137
+
+type Event = PodEvent & {
+  readonly metadata: { readonly creationTimestamp: string }
+  readonly message: string
+}
+
+const formatPodEvent = ({ metadata, involvedObject, message }: Event): string =>
+  `${metadata.creationTimestamp} ${involvedObject.name} ${message}\n`
+
+/** Matches grep's output: `…/NAMESPACE_POD_UID/CONTAINER/0.log:TIME stderr F TEXT`. */
+const LINE = /^\S+?_([^_/]+)_([^_/]+)\/\S+:(\S+) stderr F (.*)$/gm
+
+/**
+ * Reads the server logs that worker.sh has kept of deleted pods, by node. They are the only
+ * evidence of a restore inside such a pod. Skips hosts that are off, and audit logs on stdout.
+ */
+async function readDeletedPodLogs(cluster: LocalCluster): Promise<ReadonlyMap<string, string>> {
+  const { kubernetes, namespace, nodes } = cluster
+  const grep = `grep -sH ' stderr F ' /var/log/kept/${namespace}_*/*/*.log || true`
+  const workers = kubernetes.workers.map(kubernetes.host)
+  const [pods, texts] = await Promise.all([
+    Promise.all(nodes.map((node) => cluster.pod(node).catch(() => undefined))),
+    Promise.all(workers.map((worker) => worker.script(grep).catch(() => ''))),
+  ])
+  const lines = [...texts.join('\n').matchAll(LINE)]
+    .map(([, node, uid, time = '', text]) => ({ node, uid, at: Date.parse(time), text }))
+    .filter(({ uid }) => !pods.some((pod) => pod?.metadata.uid === uid))
+    .sort((a, b) => a.at - b.at)
+  const joinLog = (node: string) =>
+    lines.flatMap((line) => (line.node === node ? `${line.text}\n` : [])).join('')
+  return new Map(nodes.map((node) => [node, joinLog(node)]))
 }

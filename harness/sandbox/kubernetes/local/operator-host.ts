@@ -1,18 +1,17 @@
 import { join } from 'node:path'
 import { parseDocument } from 'yaml'
-import { buildInstanceRole } from '../../../cluster/aws/instance-role.ts'
+import { buildInstanceRole } from '../../../cluster/aws/aws.ts'
 import { limitBandwidth } from '../../../cluster/bandwidth.ts'
-import { buildSiteEnvironment } from '../../../cluster/cluster.ts'
 import { listTransitFiles } from '../../../cluster/transit.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
-import { type Container, createContainer, NO_DNS } from '../../engine/containers.ts'
-import { buildRunLabels } from '../../engine/sweep.ts'
+import { type Container, NO_DNS } from '../../engine/containers.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../images/programs.ts'
 import { CONFIG, REPLICAS, TAG } from '../values.ts'
 import { HELM_RULES } from './helm-rules.ts'
 import { CHART, readFolderFiles } from './install-vault.ts'
-import type { Installation } from './installation.ts'
+import { REPOSITORIES } from './pod-images.ts'
+import type { KubernetesStack } from './stack.ts'
 
 /** Wrappers of `kubectl` and `helm`. */
 const WRAPPERS = join(import.meta.dirname, 'operator')
@@ -20,26 +19,20 @@ const WRAPPERS = join(import.meta.dirname, 'operator')
 /** The Helm values file that procedures use. */
 const VALUES = `${HOME}/vault-values.yaml`
 
-/** The usual repository names of the official charts. */
-const CHART_NAMES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
-
 /** Starts the operator's host, with the Vault CLI, the AWS CLI, `kubectl` and `helm`. */
-export async function createOperatorHost(cluster: Installation): Promise<Container> {
-  const { docker, kubernetes } = cluster
+export async function createOperatorHost(cluster: KubernetesStack): Promise<Container> {
   const { run, images, network, addresses } = cluster.data
-  const role = buildInstanceRole(kubernetes.host('aws').name)
-  const container = await createContainer(docker, {
-    name: kubernetes.host('operator').name,
+  const role = buildInstanceRole(cluster.container('aws').name)
+  const container = await cluster.create('operator', {
     image: images.operator,
-    labels: buildRunLabels(run),
     network: { name: network, ip: addresses.operator },
     dns: NO_DNS,
-    env: { ...role.cli, ...settingsOf(cluster) },
+    env: { ...role.cli, ...buildSettings(cluster) },
     volumes: { ...PROGRAMS, [`drill-${run}-clients`]: '/opt/kubernetes' },
     capabilities: ['NET_ADMIN'],
     files: [role.file, await readKubeconfig(cluster), ...(await collectOperatorFiles(cluster))],
   })
-  const { path } = await provideProgram(docker, run, images, container)
+  const { path } = await provideProgram(cluster.docker, run, images, container)
   for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
   await container.start()
   // A procedure must never reach anything outside the stack.
@@ -50,18 +43,15 @@ export async function createOperatorHost(cluster: Installation): Promise<Contain
 }
 
 /** Returns the site settings that runbook/lib.sh reads. */
-function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
-  const { names, paths, product, data } = cluster
+function buildSettings(cluster: KubernetesStack): Readonly<Record<string, string>> {
+  const { paths, product, data } = cluster
   const hasTls = cluster.endpoint('balancer').ca !== undefined
   return {
-    ...buildSiteEnvironment(names),
-    BUCKET: names.bucket,
-    VAULT_SEAL: data.options.seal ?? 'awskms',
-    ...(data.transit && { VAULT_TRANSIT_ADDR: data.transit.address }),
+    ...cluster.siteEnvironment,
     VAULT_PLATFORM: 'kubernetes',
     VAULT_NAMESPACE_K8S: cluster.namespace,
     VAULT_RELEASE: product,
-    VAULT_CHART: CHART_NAMES[product],
+    VAULT_CHART: REPOSITORIES[product],
     VAULT_VALUES: VALUES,
     VAULT_NODES: cluster.nodes.join(' '),
     VAULT_NODE_SCHEME: hasTls ? 'https' : 'http',
@@ -72,7 +62,7 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
 }
 
 /** Reads the administrator's kubeconfig, which changes when Kubernetes is rebuilt. */
-export async function readKubeconfig(cluster: Installation): Promise<File> {
+export async function readKubeconfig(cluster: KubernetesStack): Promise<File> {
   const content = await cluster.kubernetes.control.read('/shared/super-admin.conf')
   // Register the key for redaction, because a procedure can print the kubeconfig.
   const [, key] = /client-key-data: (\S+)/.exec(String(content)) ?? []
@@ -80,7 +70,7 @@ export async function readKubeconfig(cluster: Installation): Promise<File> {
   return { path: `${HOME}/.kube/config`, content, mode: 0o600 }
 }
 
-async function collectOperatorFiles(cluster: Installation): Promise<readonly File[]> {
+async function collectOperatorFiles(cluster: KubernetesStack): Promise<readonly File[]> {
   const { product, version, options } = cluster.data
   const { ca } = cluster.endpoint('balancer')
   // Snapshots are test-restored on this host, so it needs the KMS plugin too.

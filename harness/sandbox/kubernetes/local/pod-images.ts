@@ -1,14 +1,13 @@
 /** Defines the images that pods can pull. `registry.py` builds them on demand. */
 
-import type Dockerode from 'dockerode'
 import { parseDocument } from 'yaml'
 import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
 import { products } from '../../../cluster/vault/products.ts'
-import type { Product } from '../../../verdict/record/plan.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
 import type { Container } from '../../engine/containers.ts'
-import type { Image, ImageRef } from '../../images/images.ts'
+import type { Image } from '../../images/images.ts'
 import { provideProgram, provideSystem } from '../../images/programs.ts'
+import type { KubernetesStack } from './stack.ts'
 
 type PodImage = {
   /** Repository names without a registry, so they match any registry. Messages use the first. */
@@ -25,38 +24,19 @@ type PodImage = {
   readonly config: Readonly<Record<string, unknown>>
 }
 
-type Options = {
-  readonly run: string
-  readonly product: Product
-  readonly images: Readonly<Record<'toolbox' | 'operator', ImageRef>> & {
-    readonly server: Image
-    /** The images of all server releases that the run uses. */
-    readonly servers?: readonly Image[] | undefined
-  }
-  /** The chart's values, which may name the user's own repository. */
-  readonly values: string
-  /** Host name of LocalStack. */
-  readonly aws: string
-}
-
 /**
  * Lets pods pull each release of the run by its real name, and the AWS CLI and BusyBox by any tag.
  * The first use of a program on an engine takes some seconds.
- * @param worker any worker host
  */
-export async function publishPodImages(
-  docker: Dockerode,
-  worker: Container,
-  { run, product, images, values, aws }: Options,
-): Promise<void> {
+export async function publishPodImages(cluster: KubernetesStack): Promise<void> {
+  const { run, product, images, options } = cluster.data
+  const worker = cluster.container('worker-1') // all workers mount the same volumes
+  const { values = '' } = options.kubernetes ?? {}
   const repositories = [REPOSITORIES[product], ...listUserRepositories(values)]
-  const list = [
-    BUSYBOX,
-    defineAwsImage(await provideSystem(docker, run, images.operator, worker), aws),
-  ]
-  for (const server of images.servers ?? [images.server]) {
-    if (server.name !== product) continue
-    const { path } = await provideProgram(docker, run, { ...images, server }, worker)
+  const usr = await provideSystem(cluster, worker)
+  const list = [BUSYBOX, defineAwsImage(usr, cluster.container('aws').name)]
+  for (const server of listServerImages(cluster)) {
+    const { path } = await provideProgram(cluster.docker, run, { ...images, server }, worker)
     const links = { [`/bin/${products[product].program}`]: path }
     const config = { Env: [PATH], Entrypoint: ['docker-entrypoint.sh'] }
     list.push({ ...BUSYBOX, repositories, tag: server.version, links, config })
@@ -84,10 +64,8 @@ export async function findMissingImages(control: Container): Promise<readonly Ev
   }))
 }
 
-const REPOSITORIES: Readonly<Record<Product, string>> = {
-  vault: 'hashicorp/vault',
-  openbao: 'openbao/openbao',
-}
+/** The names of the official images, and the usual names of the official charts. */
+export const REPOSITORIES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
 
 const PATH = 'PATH=/usr/local/bin:/usr/bin:/bin'
 
@@ -114,10 +92,7 @@ export function listUserRepositories(values: string): readonly string[] {
   ]
 }
 
-/**
- * The programs in Amazon's image. It lacks `tar` and `openssl`, so jobs that need them fail here
- * too.
- */
+/** The programs in Amazon's image. A job that needs `tar` or `openssl` fails there, and here. */
 const AWS_IMAGE_PROGRAMS = `[ base64 basename bash cat chmod chown cp curl cut date dd df dirname du
   echo env expr false find grep head id jq ln ls md5sum mkdir mktemp mv od printenv printf pwd
   python3 readlink realpath rm rmdir sed seq sha1sum sha256sum sha512sum sleep sort stat sync tail
@@ -157,4 +132,16 @@ function defineAwsImage(usr: string, aws: string): PodImage {
       ],
     },
   }
+}
+
+const listServerImages = ({ product, data: { images } }: KubernetesStack): readonly Image[] =>
+  (images.servers ?? [images.server]).filter(({ name }) => name === product)
+
+/** Returns the Docker image that supplies the binary of a release. @throws if the run lacks it */
+export function requireServerImage(cluster: KubernetesStack, version: string): Image {
+  const all = listServerImages(cluster)
+  const image = all.find((each) => each.version === version)
+  if (image !== undefined) return image
+  const known = all.map((each) => each.version).join(', ')
+  throw new Error(`this run has no image of ${cluster.product} ${version}, only ${known}`)
 }

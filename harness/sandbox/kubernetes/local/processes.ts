@@ -1,7 +1,7 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
-import { NotYet, until, WaitTimeoutError } from '../../../lib/until.ts'
+import { findLastingProblem, NotYet } from '../../../lib/until.ts'
 import type { Container } from '../../engine/containers.ts'
-import type { Installation } from './installation.ts'
+import type { KubernetesStack } from './stack.ts'
 
 /** Signals are sent from the worker host. They bypass Kubernetes, which sees an ordinary crash. */
 
@@ -10,7 +10,7 @@ type ContainerdTask = { readonly id: string; readonly worker: Container }
 
 const GRACE_MS = 10_000
 
-export const buildProcessCapability = (cluster: Installation): Capabilities['process'] => ({
+export const buildProcessCapability = (cluster: KubernetesStack): Capabilities['process'] => ({
   async find(node) {
     const task = await findTask(cluster, node)
     const state = task && (await readProcessState(task))
@@ -22,12 +22,10 @@ export const buildProcessCapability = (cluster: Installation): Capabilities['pro
     if (task === undefined) return
     await send(task, 'SIGTERM')
     const hasExited = async () => {
-      if (await readProcessState(task)) throw new NotYet('it is running')
+      if (await readProcessState(task)) throw new NotYet('the server is running')
     }
-    await until(`${node} exits`, hasExited, { withinMs: GRACE_MS, everyMs: 250 }).catch((error) => {
-      if (!(error instanceof WaitTimeoutError)) throw error
-      return send(task, 'SIGKILL')
-    })
+    const problem = await findLastingProblem(hasExited, { withinMs: GRACE_MS, everyMs: 250 })
+    if (problem !== undefined) await send(task, 'SIGKILL')
   },
   // Use SIGSTOP, not the cgroup freezer. In a frozen cgroup, exec probes cannot start, and the
   // kubelet does not count that as a failed probe.
@@ -35,11 +33,8 @@ export const buildProcessCapability = (cluster: Installation): Capabilities['pro
   thaw: (node) => signalServer(cluster, node, 'SIGCONT'),
 })
 
-/**
- * Builds the `machine` capability: the host is a pod, the disk a PVC. The StatefulSet recreates
- * both.
- */
-export function buildMachineCapability(cluster: Installation): Capabilities['machine'] {
+/** Builds the `machine` capability. The StatefulSet recreates the host (pod) and the disk (PVC). */
+export function buildMachineCapability(cluster: KubernetesStack): Capabilities['machine'] {
   type Claim = { readonly metadata: { readonly uid: string } }
   const getClaimPath = (node: string) => `persistentvolumeclaims/data-${node}`
   const destroy = async (node: string) => {
@@ -59,17 +54,16 @@ export function buildMachineCapability(cluster: Installation): Capabilities['mac
 }
 
 /** Sends a signal such as `SIGHUP` to the server of a node, if it runs. */
-export async function signalServer(
-  cluster: Installation,
-  node: string,
-  signal: string,
-): Promise<void> {
+export async function signalServer(cluster: KubernetesStack, node: string, signal: string) {
   const task = await findTask(cluster, node)
   if (task !== undefined) await send(task, signal)
 }
 
 /** Finds the latest container of a node's server, which may have exited. */
-async function findTask(cluster: Installation, node: string): Promise<ContainerdTask | undefined> {
+async function findTask(
+  cluster: KubernetesStack,
+  node: string,
+): Promise<ContainerdTask | undefined> {
   const pod = await cluster.pod(node)
   const id = pod?.status.containerStatuses?.[0]?.containerID?.replace('containerd://', '')
   if (id === undefined || pod?.spec.nodeName === undefined) return undefined

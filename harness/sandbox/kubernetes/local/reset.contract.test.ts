@@ -4,17 +4,18 @@ import { NotYet, until } from '../../../lib/until.ts'
 import { connectEngine } from '../../engine/engine.ts'
 import { removeRun } from '../../engine/sweep.ts'
 import { resolveImages } from '../../images/images.ts'
+import type { SandboxOptions } from '../../stack.ts'
 import { builtInValues } from '../values.ts'
 import { takeInventory } from './inventory.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import { signalServer } from './processes.ts'
-import { reinstallVault, type StartOptions, startKubernetesCluster } from './start.ts'
+import { reinstallVault, startKubernetesCluster } from './start.ts'
 
 /** The tests share one Kubernetes cluster, and run in order. */
 
 const run = `reset-test-${process.pid}`
 const engine = await connectEngine()
-let options: StartOptions
+let options: SandboxOptions
 let cluster: LocalCluster
 
 beforeAll(async () => {
@@ -99,7 +100,7 @@ test.for([
 
 test('without its namespace, a cluster still responds, and blames nobody', async () => {
   const endWatch = await cluster.watch((act) => expect.fail(act))
-  await cluster.kubernetes.kubectl(['delete', 'namespace', 'vault'], 120_000)
+  await cluster.kubernetes.control.script('kubectl delete namespace vault', 120_000)
   endWatch()
   expect(await cluster.server('vault-0').state()).toBeUndefined()
   expect([...(await cluster.healths()).values()]).toEqual([undefined, undefined, undefined])

@@ -9,9 +9,9 @@ import { seconds } from '../../../lib/time.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { Container } from '../../engine/containers.ts'
 import { RUN } from '../../engine/sweep.ts'
-import type { Installation } from './installation.ts'
 import { diffInventories, type Inventory, takeInventory } from './inventory.ts'
 import type { Kubernetes } from './kubernetes.ts'
+import type { KubernetesStack } from './stack.ts'
 
 /** Objects that Kubernetes recreates after a fault. Health checks and `areAsInstalled` cover them. */
 const REPLACEABLE =
@@ -24,7 +24,7 @@ const REPLACEABLE =
  * @returns false if the scenario left other changes, so that Vault cannot be reused
  */
 export async function resetVault(
-  cluster: Installation,
+  cluster: KubernetesStack,
   installed: Inventory,
   restart: boolean,
 ): Promise<boolean> {
@@ -46,7 +46,7 @@ export async function resetVault(
 }
 
 /** Whether all pods match the StatefulSet's template, and there is one volume per node. */
-async function areAsInstalled(cluster: Installation): Promise<boolean> {
+async function areAsInstalled(cluster: KubernetesStack): Promise<boolean> {
   type Set = { readonly status: { readonly updatedReplicas?: number } }
   const { kubernetes, namespace, product, nodes } = cluster
   const set = await kubernetes.get<Set>(
@@ -57,16 +57,11 @@ async function areAsInstalled(cluster: Installation): Promise<boolean> {
 }
 
 /** Replaces a pod that has restarted, because the kubelet would back off after its next crash. */
-async function renewPod(cluster: Installation, node: string, always: boolean): Promise<void> {
+async function renewPod(cluster: KubernetesStack, node: string, always: boolean): Promise<void> {
   const old = await cluster.pod(node)
   if (!always && old?.status.containerStatuses?.[0]?.restartCount === 0) return
   // A grace period of 1 s cuts `preStop` short. With 0, two servers could share the disk.
-  await cluster.kubernetes.call('DELETE', cluster.getApiPath(`pods/${node}?gracePeriodSeconds=1`))
-  const isNew = async () => {
-    const now = await cluster.pod(node)
-    if (now?.metadata.uid === old?.metadata.uid) throw new NotYet('it is terminating')
-  }
-  await until(`${node} has a new pod`, isNew, { withinMs: seconds(30), everyMs: 100 })
+  await cluster.deletePod(node, seconds(30), '?gracePeriodSeconds=1')
   await waitUntilNodeServes(cluster, node, { withinMs: seconds(60), everyMs: 100 })
 }
 
@@ -75,7 +70,7 @@ async function renewPod(cluster: Installation, node: string, always: boolean): P
  * @param empty the objects before the installation
  * @throws {Error} if the original state cannot be restored
  */
-export async function emptyKubernetes(cluster: Installation, empty: Inventory): Promise<void> {
+export async function emptyKubernetes(cluster: KubernetesStack, empty: Inventory): Promise<void> {
   const { kubernetes } = cluster
   const repairs = kubernetes.workers.map(async (name) => {
     await kubernetes.host(name).start()
@@ -87,10 +82,8 @@ export async function emptyKubernetes(cluster: Installation, empty: Inventory): 
     // A changed Node object is not damage: its taints disappear soon after its host starts.
     const damaged = changed.find((path) => empty.has(path) && !path.startsWith('/api/v1/nodes/'))
     if (damaged !== undefined || changed.length === 0) return damaged
-    await deleteAll(
-      kubernetes,
-      changed.filter((path) => !empty.has(path)),
-    )
+    const added = changed.filter((path) => !empty.has(path))
+    await deleteAll(kubernetes, added)
     throw new NotYet(`${changed.join(', ')} differ`)
   }
   const wait = { withinMs: seconds(20), everyMs: 300 }
@@ -133,7 +126,7 @@ async function killContainers(worker: Container): Promise<void> {
 
 /** Removes the containers of the run, except for the hosts of Kubernetes. */
 export async function removeContainers(
-  { docker, data, kubernetes }: Installation,
+  { docker, data, kubernetes }: KubernetesStack,
   isKept: (name: string) => boolean = () => false,
 ): Promise<void> {
   const filters = JSON.stringify({ label: [`${RUN}=${data.run}`] })
@@ -158,7 +151,7 @@ async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
 }
 
 /** Deletes events and logs, so that they reach neither the next record nor `findLeftovers`. */
-async function forgetHistory({ kubernetes, getApiPath }: Installation): Promise<void> {
+async function forgetHistory({ kubernetes, getApiPath }: KubernetesStack): Promise<void> {
   const clearPodLogs =
     'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
   await Promise.all([

@@ -1,4 +1,3 @@
-import type { SandboxData } from '../../../cluster/cluster.ts'
 import {
   initializeLeader,
   restartNode,
@@ -9,37 +8,18 @@ import {
 } from '../../../cluster/form-cluster.ts'
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
 import { allOrNone } from '../../../lib/all-or-none.ts'
-import { Secret } from '../../../lib/secret.ts'
 import { until } from '../../../lib/until.ts'
-import { createNetwork, type StartOptions as DockerOptions, startAws } from '../../docker/start.ts'
+import { createNetwork, startAws } from '../../docker/start.ts'
 import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import type { Engine } from '../../engine/engine.ts'
-import type { Image } from '../../images/images.ts'
-import { loadKmsPlugin } from '../../images/programs.ts'
+import { buildStackData, requireImage, type SandboxOptions } from '../../stack.ts'
 import { fillCluster } from '../../synthetic/fill.ts'
 import { AUDIT, installVault } from './install-vault.ts'
-import type { LocalClusterData } from './installation.ts'
-import { takeInventory } from './inventory.ts'
-import {
-  assignAddresses,
-  Kubernetes,
-  NAMESPACE,
-  NODE_PORTS,
-  startKubernetes,
-} from './kubernetes.ts'
+import { type Inventory, takeInventory } from './inventory.ts'
+import { type Addresses, assignAddresses, NODE_PORTS, startKubernetes } from './kubernetes.ts'
 import { LocalCluster, type Origin } from './local-cluster.ts'
 import { publishPodImages } from './pod-images.ts'
 import { emptyKubernetes, removeContainers } from './reset.ts'
-
-export type StartOptions = Omit<DockerOptions, 'images'> & {
-  readonly images: DockerOptions['images'] & {
-    readonly server: Image
-    /** The images of all server releases that the run uses. */
-    readonly servers?: readonly Image[] | undefined
-    readonly kubernetes?: Image | undefined
-  }
-  readonly upgradeTo?: string | undefined
-}
 
 /**
  * Starts a disposable Kubernetes with three worker hosts, and installs Vault. Returns when all
@@ -47,23 +27,16 @@ export type StartOptions = Omit<DockerOptions, 'images'> & {
  */
 export async function startKubernetesCluster(
   engine: Engine,
-  options: StartOptions,
+  options: SandboxOptions,
 ): Promise<LocalCluster> {
   const { docker } = engine
-  const { run, images, signal } = options
-  const { kubernetes: image } = images
-  if (image === undefined) throw new Error('this run has no Kubernetes image')
+  const { run } = options
+  const image = requireImage(options, 'kubernetes')
   const { name: network, address, own } = await createNetwork(docker, run)
   const addresses = assignAddresses(address)
-  const [{ awsUrl }, transit, empty] = await allOrNone(signal, [
-    (stop) => startAws({ ...options, signal: stop }, own),
-    (stop) => startTransit({ ...options, signal: stop }),
-    async (stop) =>
-      takeInventory(
-        await startKubernetes(engine, { run, network, addresses, image, signal: stop }),
-      ),
-  ])
-  return createCluster({ docker, network, addresses, own, awsUrl, transit, empty }, options)
+  return createCluster({ docker, addresses, own }, options, async (signal) =>
+    takeInventory(await startKubernetes(engine, { run, network, addresses, image, signal })),
+  )
 }
 
 /**
@@ -72,30 +45,35 @@ export async function startKubernetesCluster(
  */
 export async function reinstallVault(
   used: LocalCluster,
-  options: StartOptions,
+  options: SandboxOptions,
 ): Promise<LocalCluster> {
   const { docker, origin, data } = used
   if (origin === undefined) throw new Error('cannot reuse a cluster of another process')
   const { own, empty } = origin
   await removeContainers(used)
-  const [{ awsUrl }, transit] = await allOrNone(options.signal, [
-    (stop) => startAws({ ...options, signal: stop }, own),
-    (stop) => startTransit({ ...options, signal: stop }),
-    () => emptyKubernetes(used, empty),
-  ])
-  used.close()
-  const { network, addresses } = data
-  return createCluster({ docker, network, addresses, own, awsUrl, transit, empty }, options)
+  return createCluster({ docker, addresses: data.addresses, own }, options, async () => {
+    await emptyKubernetes(used, empty)
+    used.close()
+    return empty
+  })
 }
 
-/** An empty Kubernetes, and LocalStack beside it. */
-type EmptyKubernetes = Pick<LocalCluster, 'docker'> &
-  Pick<LocalClusterData, 'network' | 'addresses' | 'awsUrl' | 'transit'> &
-  Pick<Origin, 'own' | 'empty'>
+type Place = Pick<LocalCluster, 'docker'> & Pick<Origin, 'own'> & { readonly addresses: Addresses }
 
-async function createCluster(place: EmptyKubernetes, options: StartOptions): Promise<LocalCluster> {
-  const { docker, own, empty } = place
-  const uninitialized = new LocalCluster(docker, await install(place, options))
+/** @param provideKubernetes provides an empty Kubernetes, and returns its objects */
+async function createCluster(
+  { docker, addresses, own }: Place,
+  options: SandboxOptions,
+  provideKubernetes: (signal: AbortSignal) => Promise<Inventory>,
+): Promise<LocalCluster> {
+  const [{ awsUrl }, transit, empty] = await allOrNone(options.signal, [
+    (signal) => startAws({ ...options, signal }, own),
+    (signal) => startTransit({ ...options, signal }),
+    provideKubernetes,
+  ])
+  const known = { ...buildStackData(options), addresses, awsUrl, transit }
+  const withoutVault = new LocalCluster(docker, { ...known, endpoints: {}, address: '' })
+  const uninitialized = await install(withoutVault, options)
   const access = await formCluster(uninitialized, options.signal)
   const installed = await takeInventory(uninitialized.kubernetes)
   uninitialized.close()
@@ -119,50 +97,19 @@ async function fill(cluster: LocalCluster, signal: AbortSignal | undefined): Pro
 }
 
 /** Installs the chart. The result has no tokens or keys yet. */
-async function install(place: EmptyKubernetes, options: StartOptions): Promise<LocalClusterData> {
-  const { docker, network, addresses, awsUrl, transit } = place
-  const { run, product, version, images } = options
-  const kubernetes = new Kubernetes(docker, run)
-  const aws = `drill-${run}-aws`
-  const { values = '' } = options.cluster.kubernetes ?? {}
-  await storeTransitSecrets(awsUrl, transit, options.cluster)
-  await publishPodImages(docker, kubernetes.host('worker-1'), { ...options, values, aws })
-  const { chart, ca } = await installVault(kubernetes, {
-    product,
-    version,
-    options: options.cluster,
-    plugin: await loadKmsPlugin(product, version),
-    upgradeTo: options.upgradeTo,
-    aws,
-    transit,
-    controlIp: addresses.control,
-  })
-  return {
-    run,
-    product,
-    version,
-    options: options.cluster,
-    chart,
-    images,
-    network,
-    addresses,
-    namespace: NAMESPACE,
-    awsUrl,
-    transit,
-    endpoints: await kubernetes.endpoints(product, ca),
-    address: `${ca === undefined ? 'http' : 'https'}://${kubernetes.control.name}:${NODE_PORTS.balancer}`,
-    rootToken: new Secret(''),
-    keys: [],
-    clientsToken: new Secret(''),
-  }
+async function install(cluster: LocalCluster, options: SandboxOptions): Promise<LocalCluster> {
+  const { docker, kubernetes, data } = cluster
+  await storeTransitSecrets(data)
+  await publishPodImages(cluster)
+  const { chart, ca } = await installVault(cluster, options.upgradeTo)
+  const endpoints = await kubernetes.endpoints(data.product, ca)
+  const address = `${ca ? 'https' : 'http'}://${kubernetes.control.name}:${NODE_PORTS.balancer}`
+  return new LocalCluster(docker, { ...data, chart, endpoints, address })
 }
 
 /** Forms a Raft cluster of the empty servers. Returns its tokens and keys. */
-async function formCluster(
-  cluster: LocalCluster,
-  signal: AbortSignal | undefined,
-): Promise<Pick<SandboxData, 'rootToken' | 'keys' | 'clientsToken'>> {
-  const { product, version, options } = cluster.data
+async function formCluster(cluster: LocalCluster, signal: AbortSignal | undefined) {
+  const { options } = cluster.data
   const [first = '', ...joiners] = cluster.nodes
   const initialized = await initializeLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
@@ -172,7 +119,7 @@ async function formCluster(
     await waitForNodeHealth(cluster, node, 'standby', signal)
   }
   const [clientsToken] = await Promise.all([
-    prepareVault(root, { product, version, policies: options.policies, audit: AUDIT }, signal),
+    prepareVault(root, cluster.data, AUDIT, signal),
     ...joiners.map(join),
   ])
   return { ...initialized, clientsToken }

@@ -1,10 +1,58 @@
-import { AWS_PORT } from '../../cluster/aws/aws.ts'
-import type { Shape } from '../../cluster/capabilities.ts'
+import { AWS_PORT, probeAws } from '../../cluster/aws/aws.ts'
+import type { AwsError, Shape } from '../../cluster/capabilities.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { BALANCER_CONFIG } from './balancer.ts'
 import { AWS_LINK, getLinkIp, OWN_LINK } from './layout.ts'
 import { nameToxic, type Toxic } from './links.ts'
 import type { DockerStack } from './stack.ts'
+
+const LINK = 'aws'
+
+/** Builds the capability that breaks a host's link to LocalStack, through the host's Toxiproxy. */
+export const buildDockerAwsLink = (cluster: DockerStack): Capabilities['awsLink'] => ({
+  async prepare(host) {
+    await cluster.tools(host)
+  },
+  block(host, how, id) {
+    if (how === 'refused') return cluster.links(host).update(LINK, { enabled: false })
+    return cluster.links(host).addToxic(LINK, {
+      name: nameToxic(id),
+      type: how === 'timeout' ? 'timeout' : 'reset_peer',
+      stream: 'upstream',
+      attributes: { timeout: 0 },
+    })
+  },
+  unblock: (host, how, id) =>
+    how === 'refused'
+      ? cluster.links(host).update(LINK, { enabled: true })
+      : cluster.links(host).removeToxic(LINK, nameToxic(id)),
+  async failWith(hosts, error, id) {
+    const server = await cluster.launch(`aws-error-${id}`, {
+      image: cluster.data.images.haproxy,
+      command: ['-W', '-db', '-f', BALANCER_CONFIG],
+      files: [{ path: BALANCER_CONFIG, content: buildErrorConfig(error) }],
+    })
+    const upstream = `${await server.readIp(cluster.data.network)}:${AWS_PORT}`
+    for (const host of hosts) await cluster.links(host).update(LINK, { upstream })
+  },
+  async endFailure(hosts, id) {
+    const links = cluster.data.namespaces.flatMap((netns) => netns.links)
+    const { upstream = '' } = links.find(({ name }) => name === LINK) ?? {} // the same for all hosts
+    for (const host of hosts) await cluster.links(host).update(LINK, { upstream })
+    await cluster.container(`aws-error-${id}`).remove()
+  },
+  probe: async (host) => probeAws(await cluster.tools(host), AWS_LINK),
+})
+
+/** Builds an HAProxy configuration that responds to every call with the error. */
+const buildErrorConfig = ({ status, type }: AwsError): string => `defaults
+    mode http
+    timeout client 5s
+frontend aws
+    bind :${AWS_PORT}
+    http-request return status ${status} content-type application/x-amz-json-1.1 hdr x-amzn-errortype ${type} string '{"__type":"${type}"}'
+`
 
 /** Builds the capability that slows down a host's links with Toxiproxy toxics. */
 export const buildShaping = (cluster: DockerStack): Capabilities['shaping'] => ({
@@ -30,11 +78,7 @@ const toToxicSettings = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
     : { type: 'latency', attributes: { latency: shape.latencyMs, jitter: shape.jitterMs } }
 
 /** Lists a host's link to AWS if `to` is `aws`, and otherwise its links to other hosts. */
-async function listLinks(
-  cluster: DockerStack,
-  host: string,
-  to: string,
-): Promise<readonly string[]> {
+async function listLinks(cluster: DockerStack, host: string, to: string) {
   const names = Object.keys(await cluster.links(host).all())
   const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
   if (links.length === 0) throw new WrongInput(`${host} has no link to ${to}`)

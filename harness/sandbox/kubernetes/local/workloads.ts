@@ -1,15 +1,15 @@
 /** The `namespace` and `workloads` capabilities, which need only the API server. */
 
-import type { Capabilities } from '../../cluster/cluster.ts'
-import { Secret } from '../../lib/secret.ts'
-import { minutes } from '../../lib/time.ts'
-import { NotYet, until } from '../../lib/until.ts'
-import type { KubernetesCluster } from './kubernetes-cluster.ts'
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import { Secret } from '../../../lib/secret.ts'
+import { minutes } from '../../../lib/time.ts'
+import { NotYet, until } from '../../../lib/until.ts'
+import type { KubernetesStack } from './stack.ts'
 
 type NamespacedName = { readonly namespace: string; readonly name: string }
 type Named = { readonly metadata: { readonly name: string; readonly uid: string } }
 
-export function buildNamespaceCapability(cluster: KubernetesCluster): Capabilities['namespace'] {
+export function buildNamespaceCapability(cluster: KubernetesStack): Capabilities['namespace'] {
   const { kubernetes, namespace } = cluster
   const path = `/api/v1/namespaces/${namespace}`
   const findRemains = async () => {
@@ -32,9 +32,7 @@ export function buildNamespaceCapability(cluster: KubernetesCluster): Capabiliti
   }
 }
 
-export const buildWorkloadsCapability = (
-  cluster: KubernetesCluster,
-): Capabilities['workloads'] => ({
+export const buildWorkloadsCapability = (cluster: KubernetesStack): Capabilities['workloads'] => ({
   namespace: cluster.namespace,
   async cronJobs() {
     type CronJob = {
@@ -59,31 +57,25 @@ export const buildWorkloadsCapability = (
     (await cluster.kubernetes.get<Named>(getAccountPath(account)))?.metadata.uid,
   getToken: (account) => issueToken(cluster, account),
   async reviewer() {
-    type Pod = { readonly spec: { readonly serviceAccountName: string } }
     type Roots = { readonly data: { readonly 'ca.crt': string } }
-    const pod = await cluster.get<Pod>(`pods/${cluster.nodes[0]}`)
+    const pod = await cluster.pod(cluster.nodes[0] ?? '')
     const roots = await cluster.get<Roots>('configmaps/kube-root-ca.crt')
     const account = { namespace: cluster.namespace, name: pod?.spec.serviceAccountName ?? '' }
     return { token: await issueToken(cluster, account), ca: roots?.data['ca.crt'] ?? '' }
   },
 })
 
-type Account = Parameters<Capabilities['workloads']['getToken']>[0]
-
-const getAccountPath = ({ namespace, name }: Account): string =>
+const getAccountPath = ({ namespace, name }: NamespacedName): string =>
   `/api/v1/namespaces/${namespace}/serviceaccounts/${name}`
 
 const batchPath = (namespace: string, path: string): string =>
   `/apis/batch/v1/namespaces/${namespace}/${path}`
 
-async function issueToken(cluster: KubernetesCluster, account: Account): Promise<Secret> {
+async function issueToken(cluster: KubernetesStack, account: NamespacedName): Promise<Secret> {
   type Issued = { readonly status: { readonly token: string } }
   const body = { spec: { expirationSeconds: 86_400 } }
-  const issued = await cluster.kubernetes.call<Issued>(
-    'POST',
-    `${getAccountPath(account)}/token`,
-    body,
-  )
+  const path = `${getAccountPath(account)}/token`
+  const issued = await cluster.kubernetes.call<Issued>('POST', path, body)
   if (!issued) throw new Error(`there is no ServiceAccount ${account.namespace}/${account.name}`)
   const token = new Secret(issued.status.token)
   cluster.secrets.push(token)
@@ -91,7 +83,7 @@ async function issueToken(cluster: KubernetesCluster, account: Account): Promise
 }
 
 async function runCronJob(
-  cluster: KubernetesCluster,
+  cluster: KubernetesStack,
   { namespace, name }: NamespacedName,
   signal: AbortSignal,
 ) {
