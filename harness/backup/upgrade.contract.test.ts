@@ -89,7 +89,7 @@ test.each<readonly [string, Obstacle]>([
     {
       product: 'vault',
       plant: enable('audit/file', 'file', { file_path: '/tmp/audit.log', mode: '0755' }),
-      says: 'Vault 2.0.1 becomes leader with this data: the server cannot become leader: audit device file/: file mode may not be executable: 0755 (before the upgrade, disable it and enable it again with mode=0600)',
+      says: 'Vault 2.0.1 becomes leader with this data: the server cannot become leader: audit device file/: file mode may not be executable: 0755 (before the upgrade, re-enable the audit device with mode=0600)',
     },
   ],
   [
@@ -134,7 +134,7 @@ test.each<readonly [string, Obstacle]>([
       plant: enable('auth/staff', 'ldap'),
       // As the Helm chart writes it. Nothing of this is an obstacle.
       config: config('service_registration "kubernetes" {}'),
-      says: 'OpenBao 2.7.2 has all that the snapshot uses: auth method staff/: plugin not found in the catalog: ldap (register its plugin before the upgrade, or stop using it)',
+      says: 'OpenBao 2.7.2 has all that the snapshot uses: auth method staff/: plugin not found in the catalog: ldap (register the plugin before the upgrade, or stop using it)',
     },
   ],
   [

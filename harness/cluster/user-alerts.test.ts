@@ -46,12 +46,12 @@ test.each([
       { file: 'alerts.yml', setting: 'Other', written: 'alert: Other', reason: 'outside-service' },
     ],
   })
-  expect(() => read(`groups:\n  - rules:\n${other}`)).toThrow(/^no alert in it reads metrics/)
+  expect(() => read(`groups:\n  - rules:\n${other}`)).toThrow(/^no alert reads metrics/)
 })
 
 test('an alert about the job that the project declares is about Vault', () => {
   const text = `[{ alert: Down, expr: 'up{job="secrets"} == 0' }]`
-  expect(() => read(text)).toThrow(/^no alert in it reads metrics/)
+  expect(() => read(text)).toThrow(/^no alert reads metrics/)
   expect(read(text, { job: 'secrets' }).alerts.withinMs).toHaveProperty('Down')
 })
 

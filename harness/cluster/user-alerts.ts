@@ -45,8 +45,8 @@ export function readAlerts(
   if (listAlertRules(groups).length === 0) {
     throw new WrongInput(
       listAlertRules(all).length === 0
-        ? 'it has no rule with `alert:`'
-        : 'no alert in it reads metrics of Vault, such as vault_core_unsealed or up{job="vault"}. The drill has no other metrics',
+        ? 'the file has no rule with `alert:`'
+        : 'no alert reads metrics of Vault, such as vault_core_unsealed or up{job="vault"}. The drill has no other metrics',
     )
   }
   const withinMs: Record<string, number> = {}

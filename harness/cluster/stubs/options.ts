@@ -43,7 +43,9 @@ export function readOptions<Name extends string>(
     const attached = word.slice(isLong ? long.length + 1 : 2)
     if (option === undefined || (isLong && !option.hasValue && word !== long)) {
       const all = known.size === 0 ? 'no options' : `only ${[...known.keys()].join(' ')}`
-      throw new Unsupported(`"${program} ${word}" is not supported; it takes ${all}`, { word })
+      throw new Unsupported(`"${program} ${word}" is not supported; the sandbox accepts ${all}`, {
+        word,
+      })
     }
     if (!option.hasValue && attached !== '') rest.unshift(`-${attached}`)
     const value = !option.hasValue ? '' : word === spelling ? rest.shift() : attached

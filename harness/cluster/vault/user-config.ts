@@ -30,7 +30,9 @@ export function readUserConfig(text: string, file: string): UserConfig {
   checkStorage(config)
   readRaftMultiplier(config)
   if (listListeners(config).length === 0) {
-    throw new WrongInput(`it has no listener "tcp", so no client can reach the server; ${JOIN}`)
+    throw new WrongInput(
+      `the configuration has no listener "tcp", so no client can reach the server; ${JOIN}`,
+    )
   }
   return config
 }
@@ -109,11 +111,11 @@ const listStorageBlocks = (config: UserConfig) =>
 export const findStorageBlock = (config: UserConfig): ConfigSetting | undefined =>
   listStorageBlocks(config)[0]
 
-const JOIN = 'if the configuration has several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
+const JOIN = 'if yours is split into several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
 
 function checkStorage(config: UserConfig): void {
   const [storage, second] = listStorageBlocks(config)
-  if (storage === undefined) throw new WrongInput(`it has no storage block; ${JOIN}`)
+  if (storage === undefined) throw new WrongInput(`the configuration has no storage block; ${JOIN}`)
   if (second !== undefined) throw new BadConfig(second.line, 'a second storage block')
   if (storage.labels[0] !== 'raft') {
     throw new BadConfig(
@@ -222,7 +224,7 @@ export const TEMPLATE = /\$\{|%\{|\{\{|\{%|<%/
 function read(text: string): readonly Setting[] {
   try {
     const settings = readHcl(text)
-    if (settings.length === 0) throw new WrongInput('it has no settings')
+    if (settings.length === 0) throw new WrongInput('the configuration has no settings')
     return settings
   } catch (error) {
     if (!(error instanceof HclSyntaxError)) throw error

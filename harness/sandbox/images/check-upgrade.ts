@@ -8,9 +8,9 @@ import type { Image } from './images.ts'
 
 /** Hints for the errors that the upgrade guides describe. */
 const UPGRADE_HINTS: readonly (readonly [RegExp, string])[] = [
-  [/may not be executable/, 'before the upgrade, disable it and enable it again with mode=0600'],
-  [/not found in the catalog/, 'register its plugin before the upgrade, or stop using it'],
-  [/removed builtin|pending removal/, 'before the upgrade, replace it, and disable it'],
+  [/may not be executable/, 'before the upgrade, re-enable the audit device with mode=0600'],
+  [/not found in the catalog/, 'register the plugin before the upgrade, or stop using it'],
+  [/removed builtin|pending removal/, 'before the upgrade, replace this mount, and disable it'],
   [/disable_mlock must/, 'add disable_mlock = true to the configuration'],
   [/already set/, 'remove the duplicate setting'],
   [/unknown wrapper/, 'configure the plugin for this seal first, while the old release runs'],

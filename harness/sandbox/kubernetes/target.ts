@@ -27,10 +27,10 @@ export const KUBERNETES: SandboxTarget = {
     return settings || secondAudit ? 'a server configuration of its own' : undefined
   },
   obstacle({ isRootless, arch }) {
-    if (isRootless) return 'a rootless Docker cannot run Kubernetes: use one that runs as root'
+    if (isRootless) return 'rootless Docker cannot run Kubernetes: run Docker as root'
     return arch === 'x64'
       ? undefined
-      : `Kubernetes needs a Docker on x86-64, and this one is ${arch}`
+      : `Kubernetes needs an x86-64 Docker host, and yours is ${arch}`
   },
   images: ['kubernetes'],
   cores: 2,

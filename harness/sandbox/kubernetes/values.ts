@@ -285,7 +285,7 @@ function checkNeeded(get: Get, isAlone: boolean): void {
     const hint =
       get(path) === false
         ? 'To test your other values, set it to true in a copy of the file'
-        : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${ALL_VALUES_HINT}`
+        : `If your cluster uses integrated storage, put all values of the release into the file that targets.kubernetes.values names: ${ALL_VALUES_HINT}`
     throw new WrongInput(
       `${path} is not true: the drill needs integrated storage on disks, in server.ha.raft or in ${STANDALONE_CONFIG}. ${hint}`,
     )
@@ -458,7 +458,7 @@ function parseServerConfig(user: Yaml, text: string, file: string): UserConfig {
     throw error
   }
   if (!isAlone && !isRegistered(config)) {
-    refuse(undefined, `it has no ${REGISTRATION} {}, so no Service can find the leader; add it`)
+    refuse(undefined, `${REGISTRATION} {} is missing, so no Service can find the leader; add it`)
   }
   const [listener] = listListeners(config)
   const tlsDisable = String(global?.tlsDisable ?? true)

@@ -87,9 +87,9 @@ export async function readSecret(api: VaultApi, i: number, secrets: Secrets): Pr
   const [top, folder, name] = buildSecretPath(i, secrets)
   type Response = { readonly data: { readonly data: { readonly value: string } } }
   const { data } = await api.call<Response>('GET', `secret/data/${top}/${folder}/${name}`)
-  if (data.data.value !== 'x'.repeat(secrets.valueBytes)) throw new Error('it has another value')
+  if (data.data.value !== 'x'.repeat(secrets.valueBytes)) throw new Error('the value differs')
   const names = await listKeys(api, `secret/metadata/${top}/${folder}/`)
-  if (!names.includes(name)) throw new Error('its folder does not list it')
+  if (!names.includes(name)) throw new Error('the name is missing from the folder list')
 }
 
 /** Returns a convergent cipher, whose nonce is an HMAC of the text. @param context the folder */
@@ -177,7 +177,7 @@ export async function readLease(api: VaultApi, i: number): Promise<void> {
   type Response = { readonly data: { readonly accessor: string; readonly expire_time: unknown } }
   const body = { accessor: formatAccessor(i) }
   const { data } = await api.call<Response>('POST', 'auth/token/lookup-accessor', { body })
-  if (data.accessor !== body.accessor || !data.expire_time) throw new Error('it has no lease')
+  if (data.accessor !== body.accessor || !data.expire_time) throw new Error('no lease exists')
 }
 
 const deriveUuid = (name: string): string =>
@@ -236,7 +236,7 @@ export async function readEntity(api: VaultApi, i: number): Promise<void> {
   const name = formatEntityName(i)
   type Response = { readonly data: { readonly aliases: readonly { readonly name: string }[] } }
   const { data } = await api.call<Response>('GET', `identity/entity/name/${name}`)
-  if (data.aliases[0]?.name !== name) throw new Error('it has no alias')
+  if (data.aliases[0]?.name !== name) throw new Error('the alias is missing')
 }
 
 const timestamp = (): Buffer => encodeInteger(1, Math.floor(Date.now() / 1000))

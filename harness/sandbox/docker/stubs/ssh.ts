@@ -132,7 +132,7 @@ function checkConnection(
     const name = SETTINGS.find((each) => each.toLowerCase() === written.toLowerCase())
     if (name !== undefined) settings.set(name, settings.get(name) ?? value)
     else if (!place.isVariable(written)) {
-      const why = `"${program} -o ${written}" is not supported; it takes only ${SETTINGS.join(', ')}`
+      const why = `"${program} -o ${written}" is not supported; the sandbox accepts only ${SETTINGS.join(', ')}`
       throw new Unsupported(why, { word: written })
     }
   }

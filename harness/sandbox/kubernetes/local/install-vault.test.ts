@@ -33,8 +33,8 @@ test.each([
 const kubernetes: ClusterOptions = { target: 'kubernetes', kubernetes: { values: '' } }
 
 test.each<[string, Partial<Engine>, ClusterOptions, string]>([
-  ['rootless', { isRootless: true }, kubernetes, 'a rootless Docker cannot run Kubernetes'],
-  ['on ARM', { arch: 'arm64' }, kubernetes, 'Kubernetes needs a Docker on x86-64'],
+  ['rootless', { isRootless: true }, kubernetes, 'rootless Docker cannot run Kubernetes'],
+  ['on ARM', { arch: 'arm64' }, kubernetes, 'Kubernetes needs an x86-64 Docker host'],
   ['on macOS', { isLocal: false }, { secondRegion: true }, 'that clients cannot reach from here'],
 ])('an engine %s is refused before images are made for it', async (_, engine, cluster, says) => {
   const plans = [{ product: 'vault', version: '2.0.1', cluster }] as const
