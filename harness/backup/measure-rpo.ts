@@ -1,7 +1,7 @@
 import { platform } from 'node:os'
 import { type BackupSource, inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { describeRunHost } from '../drill/run.ts'
-import { type Run, recordRun, type SinglePlan, type Task } from '../drill/runner.ts'
+import { recordRun, type SinglePlan, type Task, type TaskRun } from '../drill/runner.ts'
 import { hours } from '../lib/time.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -92,7 +92,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
 }
 
 async function recordListing(
-  { events, signal }: Run,
+  { events, signal }: TaskRun,
   role: Listing['role'],
   place: string,
   listed: readonly BackupSource[] | Error,

@@ -122,7 +122,7 @@ export const runInSandbox = (
 
 /** Runs the jobs that have no result yet, and prints their progress. */
 async function runAndShow(work: PreparedRun, options: Options, signal: AbortSignal) {
-  const open = work.jobs.filter(({ plan }) => work.folder.stateOf(plan) !== 'done')
+  const open = work.jobs.filter(({ plan }) => work.folder.getState(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
   const isGameDay = open.some(({ plan }) => plan.isGameDay)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)

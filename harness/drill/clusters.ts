@@ -55,13 +55,9 @@ export async function resolveClusterImages(
     .map((cluster) => getTarget(cluster.target).obstacle(engine, cluster))
     .find(Boolean)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
-  const ofTargets = new Set(
-    clusters.flatMap((cluster) => getTarget(cluster.target).images as ImageName[]),
-  )
-  const wanted = [
-    ...(Object.keys(parts) as ImageName[]).filter((name) => parts[name]),
-    ...ofTargets,
-  ]
+  const ofTargets = clusters.flatMap(({ target }) => getTarget(target).images as ImageName[])
+  const ofParts = (Object.keys(parts) as ImageName[]).filter((name) => parts[name])
+  const wanted = [...STACK_IMAGES, ...ofParts, ...new Set(ofTargets)]
   const releases = plans.flatMap(({ product, version, upgradeTo = version }) => [
     { product, version },
     { product, version: upgradeTo },
@@ -73,18 +69,14 @@ export async function resolveClusterImages(
         (await resolveImages(engine, [product], { ...options, version, signal }))[product],
   )
   const [images, ...servers] = await allOrNone(options.signal, [
-    (signal) =>
-      resolveImages<ImageName>(engine, [...STACK_IMAGES, ...wanted], { ...options, signal }),
+    (signal) => resolveImages<ImageName>(engine, wanted, { ...options, signal }),
     ...getServers,
   ])
   return { ...images, servers }
 }
 
 /** Returns the images for a cluster that runs this release. */
-export function pickImages(
-  { product, version }: Pick<Plan, 'product' | 'version'>,
-  all: RunImages,
-) {
+export function pickImages({ product, version }: Release, all: RunImages) {
   const server = all.servers.find((image) => image.name === product && image.version === version)
   if (server === undefined) throw new Error(`there is no image of ${product} ${version}`)
   return { ...all, server }
@@ -216,7 +208,7 @@ export class Clusters {
       isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset({ restart }))
     const waiting = [...this.#wanted.values()].reduce((sum, count) => sum + count, 0)
     const isNeeded = this.#spoiled.length < waiting && !this.#signal.aborted
-    // During the reset, the last scenario that wanted it may have started another cluster.
+    // During the reset, the last scenario that wanted this cluster may have started another.
     if (isTidy && this.#isFit(key, from)) this.#free.push({ key, cluster })
     else if (isNeeded && isReplaceable(cluster)) this.#spoiled.push(cluster)
     // A failed removal must not end the other scenarios. `close` retries it.

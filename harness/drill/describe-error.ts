@@ -46,9 +46,8 @@ const HARNESS = join(import.meta.dirname, '..')
 
 /** Returns the innermost stack frame outside the harness and libraries, as `my.scenario.ts:12`. */
 function findScenarioFrame({ stack = '' }: Error): string | undefined {
-  for (const [, file = '', line] of stack.matchAll(
-    /^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm,
-  )) {
+  const frames = stack.matchAll(/^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm)
+  for (const [, file = '', line] of frames) {
     const path = file.startsWith('file:') ? fileURLToPath(file) : file
     if (path.startsWith(HARNESS) || path.includes('/node_modules/')) continue
     return `${relative('.', path)}:${line}`

@@ -24,6 +24,7 @@ import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
 import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
 import * as decide from './drill.decide.ts'
 import {
+  checkFaultGone,
   describeFault,
   type Fault,
   formatPlannedFault,
@@ -80,6 +81,7 @@ type RestoredObject = {
   readonly advice: string
 }
 
+type Treatment = 'nothing' | 'a procedure failed' | 'a procedure ran'
 type HealOptions = { readonly only?: string; readonly signal?: AbortSignal }
 
 /**
@@ -97,16 +99,14 @@ export class Drill {
   readonly #parts: Parts
   readonly #runbook: UserRunbook | undefined
   /** Faults that are not healed yet, and what was done about them since. */
-  readonly #activeFaults = new Map<
-    PlannedFault,
-    'nothing' | 'a procedure failed' | 'a procedure ran'
-  >()
+  readonly #activeFaults = new Map<PlannedFault, Treatment>()
   /** Nodes whose faults were healed, and that no procedure had to bring back. */
   readonly #healedNodes = new Set<string>()
   #operator: Promise<Operator> | undefined
   /** Programs for a person at the operator's shell. */
   readonly #tools: Record<string, Tool> = {}
-  readonly #checks: ProcedureChecks
+  /** @internal */
+  readonly checks: ProcedureChecks
   readonly #endRestartWatch: () => void
   #faults = 0
   #hasRunBackup = false
@@ -117,8 +117,8 @@ export class Drill {
     this.cluster = parts.cluster
     const read = () => readInventory(parts.cluster)
     const sideEffects = parts.cluster.can.admin && new SideEffects({ ...parts, read })
-    this.#checks = new ProcedureChecks(parts, sideEffects)
-    this.signal = AbortSignal.any([parts.signal, this.#checks.failed])
+    this.checks = new ProcedureChecks(parts, sideEffects)
+    this.signal = AbortSignal.any([parts.signal, this.checks.failed])
     this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
       parts.events.add({ type: 'service-manager', node, decision }),
     )
@@ -131,7 +131,7 @@ export class Drill {
     await this.checkPostconditions()
     await this.startNewInstances()
     await hooks?.checkBeforeFault()
-    const { sideEffects } = this.#checks
+    const { sideEffects } = this.checks
     // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
     if (this.#activeFaults.size === 0 && (await this.#operator)) await sideEffects?.sample()
     const planned = await Promise.all(
@@ -185,7 +185,7 @@ export class Drill {
       if (fault.kind.heal === undefined) this.#activeFaults.delete(fault)
     })
     await Promise.all(checks)
-    await this.#checks.compareSideEffects(signal)
+    await this.checks.compareSideEffects(signal)
   }
 
   /**
@@ -194,20 +194,12 @@ export class Drill {
    * @internal
    */
   async checkPostconditions(): Promise<void> {
-    await this.#checks.settle()
-  }
-
-  /**
-   * Records the side effects that could not be compared earlier. Call it once, at the end.
-   * @internal
-   */
-  async concludeSideEffects(signal: AbortSignal, isServed: boolean): Promise<void> {
-    await this.#checks.sideEffects?.conclude(signal, isServed)
+    await this.checks.settle()
   }
 
   /** @internal */
   get hasMissedPostcondition(): boolean {
-    return this.#checks.failed.aborted
+    return this.checks.failed.aborted
   }
 
   /**
@@ -235,14 +227,14 @@ export class Drill {
       const hadProcedure = since !== 'nothing' && !plan.isSequence
       if (hadProcedure && kind.isRepairable) continue
       // The procedure may have restarted a node and left it sealed. Healing is not the cause of that.
-      const sealed = hadProcedure ? await this.#sealedByShamir() : []
+      const sealed = hadProcedure ? await this.#listShamirSealedNodes() : []
       for (const node of on) if (!sealed.includes(node)) this.#healedNodes.add(node)
     }
     return healFaults(this.cluster, faults, events, signal)
   }
 
   /** Returns the sealed nodes, if the cluster has a Shamir seal. */
-  async #sealedByShamir(): Promise<readonly string[]> {
+  async #listShamirSealedNodes(): Promise<readonly string[]> {
     if (this.cluster.data.options.seal !== 'shamir') return []
     const healths = await this.cluster.healths()
     return this.cluster.nodes.filter((node) => healths.get(node) === 'sealed')
@@ -274,9 +266,8 @@ export class Drill {
 
   /** Whether the platform or the service manager takes care of a fault, as far as the record shows. */
   #endsByItself({ id }: PlannedFault): boolean {
-    return listInjectedFaults(this.#parts.events.all).some(
-      (each) => each.fault === id && each.endsByItself,
-    )
+    const injected = listInjectedFaults(this.#parts.events.all)
+    return injected.some((each) => each.fault === id && each.endsByItself)
   }
 
   async #checkStillActive(fault: PlannedFault): Promise<void> {
@@ -317,29 +308,15 @@ export class Drill {
     this.signal.addEventListener('abort', stop)
     const { cluster, mayBeUnreachable } = this
     const isRepair = faults.length > 0
-    const runAgain = () => operator.run(procedure, { runbook, site: plan.site, values })
+    const setup = { runbook, site: plan.site }
+    const runAgain = () => operator.run(procedure, { ...setup, values })
     const origin = getProcedureOrigin(procedure, runbook)
-    const context = {
-      cluster,
-      events,
-      procedure,
-      values,
-      origin,
-      isRepair,
-      mayBeUnreachable,
-      runAgain,
-    }
+    const attempt = { procedure, values, isRepair }
+    const context = { ...attempt, cluster, events, origin, mayBeUnreachable, runAgain }
     const isPartial = (options.interrupt ?? options.lastStep) !== undefined
     const run = async () => {
       const onStep = this.#withTimeForApplications(options.onStep)
-      await operator.run(procedure, {
-        runbook,
-        askWho,
-        site: plan.site,
-        ...options,
-        values,
-        onStep,
-      })
+      await operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
       this.#hasRunBackup ||= procedure === 'backup'
       // A scenario may have healed a fault meanwhile.
       for (const fault of faults.filter((each) => this.#activeFaults.has(each))) {
@@ -352,7 +329,7 @@ export class Drill {
     try {
       // A player may try a procedure that does not fit the fault. Only the repair counts there.
       const prepare = () => prepareChecks(context, plan.isGameDay ? [] : listConditions(procedure))
-      await this.#checks.around({ ...context, isPartial }, run, prepare)
+      await this.checks.around({ ...attempt, isPartial }, run, prepare)
     } catch (error) {
       this.signal.throwIfAborted()
       throw error
@@ -382,10 +359,8 @@ export class Drill {
 
   /** Returns the procedure that `runProcedure` runs: the user's, or else the built-in one. */
   findProcedure(procedure: string): Procedure {
-    return findProcedure(procedure, {
-      runbook: this.#runbook,
-      operator: this.cluster.target.operator,
-    })
+    const { operator } = this.cluster.target
+    return findProcedure(procedure, { runbook: this.#runbook, operator })
   }
 
   /**
@@ -423,7 +398,7 @@ export class Drill {
         signal: ends,
       })
     const attempt = { procedure: player, values: {}, isRepair: true, isPartial: false }
-    await this.#checks.around(attempt, play)
+    await this.checks.around(attempt, play)
     done.abort()
     signal.throwIfAborted()
     for (const fault of faults) this.#activeFaults.set(fault, 'a procedure ran')
@@ -432,10 +407,7 @@ export class Drill {
   /** @throws {NotYet} while a fault is active, or if a request failed in the last 10 s */
   async #checkRepaired(faults: readonly PlannedFault[]): Promise<void> {
     const repairable = faults.filter(({ kind }) => kind.isRepairable)
-    for (const fault of repairable) {
-      const { seen } = await probe(this.cluster, fault)
-      if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
-    }
+    for (const fault of repairable) await checkFaultGone(this.cluster, fault)
     if (repairable.length === faults.length) await this.cluster.waitUntilHealthy({ withinMs: 0 })
     const { clients, events } = this.#parts
     await clients?.waitUntilServed(events.clock.now(), seconds(10), seconds(15))
@@ -572,9 +544,8 @@ export class Drill {
         (each) => each.status === status && (isAny ? !wasPending(each) : each.name === wanted),
       )
       if (found === undefined) {
-        throw new NotYet(
-          [...new Set(alerts.map((each) => `${each.name} is ${each.status}`))].join(', ') || 'none',
-        )
+        const states = new Set(alerts.map((each) => `${each.name} is ${each.status}`))
+        throw new NotYet([...states].join(', ') || 'none')
       }
       // The user's rules need not link to a procedure.
       const procedure = this.cluster.data.options.alerts && name && findAlertProcedure(name)

@@ -25,7 +25,6 @@ import { Drill } from './drill.ts'
 import { kmsKeyPendingDeletion } from './faults/aws.ts'
 import { FAULTS } from './faults/catalogue.ts'
 import { certificateExpired, secretsDeleted } from './faults/data.ts'
-import { drained } from './faults/drain.ts'
 import {
   aim,
   type FaultKind,
@@ -34,8 +33,8 @@ import {
   probe,
   waitUntilFaultGone,
 } from './faults/fault.ts'
+import { drained, podDeleted } from './faults/kubernetes.ts'
 import { isolated } from './faults/network.ts'
-import { podDeleted } from './faults/pods.ts'
 import { kill } from './faults/processes.ts'
 import { resolvePlan } from './plan/resolve-plan.ts'
 import { resolveSystem } from './plan/system.ts'

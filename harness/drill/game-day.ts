@@ -48,15 +48,8 @@ export async function playGameDay(session: Session): Promise<void> {
   const note = (text: string) => events.add({ type: 'note', text })
   const record = (title: string, ms = 0, why?: string) => {
     const to = events.clock.now()
-    const step = {
-      type: 'step',
-      procedure: player,
-      origin: 'shell',
-      number: ++number,
-      title,
-      outcome: 'done',
-    } as const
-    events.add({ ...step, from: to - ms, to, ...(why && { why }) })
+    const step = { procedure: player, origin: 'shell', number: ++number, title } as const
+    events.add({ type: 'step', ...step, outcome: 'done', from: to - ms, to, ...(why && { why }) })
   }
   Object.assign(tools, {
     async typed([status = '0', ms = '0', line = '']) {

@@ -1,10 +1,16 @@
 import { z } from 'zod'
-import type { RunKind } from '../report/run-kind.ts'
+import { formatMs } from '../lib/time.ts'
+import { collectManualSteps } from '../report/overview.ts'
+import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
+import type { Section } from '../report/section.ts'
+import { findChecks } from '../verdict/judge/timeline.ts'
 import { coversSize } from '../verdict/record/amounts.ts'
+import type { Event } from '../verdict/record/record.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
+import { describePerson } from '../verdict/record/signature.ts'
 import { judgeDrill } from './judge/judge.ts'
 import { Plan } from './record/plan.ts'
-import { listGrowthSections } from './report/growth-figure.ts'
-import { listDrillArguments, listDrillSections } from './report/sections.ts'
+import { listGrowthSections } from './report/growth.ts'
 
 /** A scenario that runs in a sandbox. */
 export const DRILL: RunKind<Plan> = {
@@ -23,4 +29,49 @@ export const DRILL: RunKind<Plan> = {
       'Production may have another configuration, slower networks, or no usable backup. Only a drill in production shows that.',
     ],
   },
+}
+
+/** Lists the manual steps of a drill, and the changes that its restore has undone. */
+export function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {
+  const steps = collectManualSteps([scenario]).map((step) => {
+    const { procedure, number, title, asked = '', by, manualMs } = step
+    const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
+    const status = by === undefined ? `skipped${assumed}` : `done by ${describePerson(by)}`
+    return [`${procedure}, step ${number}: ${title}`, asked, status]
+  })
+  const effects = findChecks(events, 'after-restore')
+    .toSorted((a, b) => Number(a.outcome === 'met') - Number(b.outcome === 'met'))
+    .map(({ title, detail = '', outcome, saw, hint = '' }) => {
+      return [title, detail, { value: saw, style: outcome }, outcome === 'met' ? '' : hint]
+    })
+  return [
+    { title: 'Manual steps', columns: ['Step', 'Responsible', 'Status'], rows: steps },
+    {
+      title: 'Side effects of the restore',
+      columns: ['Object', 'Change after the snapshot', 'State after the restore', 'Action'],
+      rows: effects,
+    },
+  ]
+}
+
+/** Lists the command-line arguments that repeat a scenario. */
+export function listDrillArguments(
+  { entry, plan, verdict }: ScenarioRun<Plan>,
+  inputs: RunFile['inputs'],
+): readonly string[] {
+  const changes = plan.changes.flatMap((change) => /^(\S+) (.*)$/s.exec(change)?.slice(1) ?? change)
+  // A failure may depend on earlier scenarios. With --parallel 1, they share a cluster again.
+  const usedBy = entry.result === 'passed' ? [] : (verdict.clusterUsedBy ?? [])
+  const earlier = new Set(usedBy.filter((name) => name !== entry.name))
+  const scenarios = [...earlier, entry.name].map((name) => nameScenario(name, inputs))
+  const inTurn = earlier.size > 0 ? ['--parallel', '1'] : []
+  const { product, seed } = plan
+  return ['run', ...scenarios, ...inTurn, '--product', product, '--seed', seed, ...changes]
+}
+
+/** Returns a scenario's name for the command line. A user's scenario is named by its file. */
+function nameScenario(name: string, inputs: RunFile['inputs']): string {
+  const [file = '', ...more] = name.split(':')
+  const isItsFile = (path: string) => /([^/]+?)(\.scenario)?\.ts$/.exec(path)?.[1] === file
+  return [Object.keys(inputs).find(isItsFile) ?? file, ...more].join(':')
 }

@@ -79,7 +79,7 @@ describe('a run that is resumed', () => {
     const resumed = await RunFolder.resume(killed(run), KINDS)
     const [plan] = resumed.plans
     if (plan === undefined) throw new Error('it has no plan')
-    expect(resumed.stateOf(plan)).toBe(state)
+    expect(resumed.getState(plan)).toBe(state)
     expect(resumed.begin(plan, HOST)).toBe(join(resumed.path, next))
   })
 })

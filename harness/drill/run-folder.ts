@@ -1,7 +1,9 @@
-import { mkdirSync, statSync } from 'node:fs'
+import { hash } from 'node:crypto'
+import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
+import { STATE } from '../lib/state-folder.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
@@ -32,7 +34,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   readonly path: string
   readonly #unlock: () => void
   /** The attempts of each scenario, keyed by its original plan. */
-  readonly #attempts = new Map<AnyPlan, readonly [Attempt, ...Attempt[]]>()
+  readonly #attempts = new Map<AnyPlan, readonly Attempt[]>()
   #leaks: readonly string[] = []
 
   private constructor(path: string) {
@@ -114,29 +116,26 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   }
 
   /** Returns whether a scenario is open, done, or due for a retry. */
-  stateOf = (plan: AnyPlan): ScenarioState => getScenarioState(this.#attemptsOf(plan))
+  getState = (plan: AnyPlan): ScenarioState => getScenarioState(this.#getAttempts(plan))
 
   /** Creates the folder for a scenario's next attempt, writes the plan to it, and returns its path. */
   begin(plan: AnyPlan, host: RunHeader['host']): string {
-    const attempts = this.#attemptsOf(plan)
-    const [{ kind, folder: first, plan: planned }] = attempts
+    const attempts = this.#getAttempts(plan)
+    const { kind, folder: first, plan: planned } = attempts[0] as Attempt
     const isTaken = (name: string) => hasBegun(join(this.path, name))
     const folder = isTaken(first) ? findFreeName(`${first}-again`, isTaken) : first
     const begun = this.#write(kind, folder, { ...planned, run: { ...planned.run, host } })
     const before = attempts.filter((each) => each.folder !== folder)
-    this.#attempts.set(plan, [...before, begun] as readonly Attempt[] as [Attempt, ...Attempt[]])
+    this.#attempts.set(plan, [...before, begun])
     return join(this.path, folder)
   }
 
   /** Stores the verdict of the newest attempt. */
   end(plan: AnyPlan, outcome: Verdict): void {
-    const attempts = this.#attemptsOf(plan)
+    const attempts = this.#getAttempts(plan)
     const last = { ...(attempts.at(-1) as Attempt), outcome }
     writeJson(join(this.path, last.folder, 'verdict.json'), toStoredVerdict(outcome))
-    this.#attempts.set(plan, [...attempts.slice(0, -1), last] as readonly Attempt[] as [
-      Attempt,
-      ...Attempt[],
-    ])
+    this.#attempts.set(plan, attempts.with(-1, last))
     this.#sumUp(false)
   }
 
@@ -153,9 +152,9 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
     }
   }
 
-  #attemptsOf(plan: AnyPlan): readonly [Attempt, ...Attempt[]] {
+  #getAttempts(plan: AnyPlan): readonly Attempt[] {
     const attempts = this.#attempts.get(plan)
-    if (attempts === undefined) throw new RangeError(`${plan.name} is no scenario of ${this.path}`)
+    if (attempts === undefined) throw new RangeError(`${plan.name} is not in the run ${this.path}`)
     return attempts
   }
 
@@ -195,4 +194,30 @@ function nameScenarioFolders(plans: readonly AnyPlan[]): readonly string[] {
     taken.add(free)
     return free
   })
+}
+
+/**
+ * Holds the plan hashes of the runs that this installation started. Only these runs may be resumed,
+ * because a plan names images, files and commands, and anyone can forge a record.
+ */
+const OWN_RUNS = join(STATE, 'runs')
+
+/** Marks the plans of a run as created by this installation. */
+export function rememberPlans(plans: readonly AnyPlan[]): void {
+  mkdirSync(OWN_RUNS, { recursive: true })
+  writeFileSync(locateMarker(plans), '')
+}
+
+/** @throws {WrongInput} unless {@link rememberPlans} has seen exactly these plans */
+export function requireOwnPlans(path: string, plans: readonly AnyPlan[]): void {
+  if (existsSync(locateMarker(plans))) return
+  throw new WrongInput(
+    `${path} cannot be resumed: another installation started it, or its plans were edited or had a credential masked. Start a new run`,
+  )
+}
+
+function locateMarker(plans: readonly AnyPlan[]): string {
+  // The host may differ between attempts, for example after a Docker upgrade.
+  const withoutHost = plans.map((plan) => ({ ...plan, run: { ...plan.run, host: undefined } }))
+  return join(OWN_RUNS, hash('sha256', JSON.stringify(withoutHost)))
 }

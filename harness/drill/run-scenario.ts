@@ -2,6 +2,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
 import { recordReplicas } from '../cluster/replicas.ts'
+import { settleAll } from '../lib/all-or-none.ts'
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { getErrorMessage, pause, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'
@@ -22,19 +23,14 @@ import { checkDeclared, listNeededCapabilities } from './plan/needs.ts'
 import type { Plan } from './record/plan.ts'
 import {
   type RecordOptions,
-  type Run,
   recordTasks,
   runTasks,
   type Task,
   type TaskList,
+  type TaskRun,
 } from './runner.ts'
 import type { Scenario } from './scenario.ts'
-import {
-  getApplicationWaitMs,
-  getFailoverLimitMs,
-  getFailoverWaitMs,
-  getRecoveryWaitMs,
-} from './timeouts.ts'
+import { getFailoverLimitMs, getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
 import { HostSampler, type SampledHost } from './traffic/host-sampler.ts'
 import { startLoad } from './traffic/load.ts'
@@ -83,7 +79,7 @@ export type DrillState = DrillSetup & {
   isServed?: true
 }
 
-type DrillRun = Run & DrillState
+type DrillRun = TaskRun & DrillState
 
 /** Runs one scenario once in a sandbox, and judges its record. */
 export async function runScenario(setup: DrillSetup): Promise<Verdict> {
@@ -104,7 +100,21 @@ const SAMPLE_HOST: Task<DrillState> = {
 const START_CLIENTS: Task<DrillState> = {
   title: 'start the clients',
   blame: 'host',
-  setup: startTraffic,
+  async setup(run) {
+    const { plan, folder, cluster, events, signal } = run
+    run.clients = await startClients({
+      folder,
+      origin: events.clock.origin,
+      token: cluster.data.clientsToken,
+      path: cluster.clientPath,
+      seed: plan.seed,
+      rates: plan.clients,
+      ...locateBalancer(cluster),
+      nodes: Object.fromEntries(cluster.nodes.map((node) => [node, cluster.endpoint(node)])),
+      steadyMs: plan.steadyMs,
+      signal,
+    })
+  },
   teardown: ({ clients }) => clients?.stop(),
 }
 
@@ -114,7 +124,8 @@ const CREATE_APPLICATIONS: Task<DrillState> = {
   setup(run) {
     const { plan, cluster, events, folder } = run
     const planned = plan.applications
-    const limitMs = getApplicationWaitMs(plan)
+    const limits = plan.objectives.map((each) => (each.kind === 'application' ? each.withinMs : 0))
+    const limitMs = Math.max(0, ...limits)
     run.applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
   },
   teardown: ({ applications }) => applications?.close(),
@@ -203,7 +214,8 @@ export const VERIFY = continueOnError([
   { title: 'read the data back', phase: 'read-back', setup: readAllBack },
   {
     title: 'compare the remaining side effects',
-    setup: ({ drill, signal, isServed = false }) => drill.concludeSideEffects(signal, isServed),
+    setup: ({ drill, signal, isServed = false }) =>
+      drill.checks.sideEffects?.conclude(signal, isServed),
   },
   { ends: [START_READER, WATCH_HANGS, SAMPLE_HOST] },
   {
@@ -249,22 +261,6 @@ async function recordServers(cluster: Cluster, events: EventLog): Promise<void> 
   for (const node of cluster.nodes) {
     events.add({ type: 'server', node, ...(await cluster.readRelease(node)) })
   }
-}
-
-async function startTraffic(run: DrillRun): Promise<void> {
-  const { plan, folder, cluster, events, signal } = run
-  run.clients = await startClients({
-    folder,
-    origin: events.clock.origin,
-    token: cluster.data.clientsToken,
-    path: cluster.clientPath,
-    seed: plan.seed,
-    rates: plan.clients,
-    ...locateBalancer(cluster),
-    nodes: Object.fromEntries(cluster.nodes.map((node) => [node, cluster.endpoint(node)])),
-    steadyMs: plan.steadyMs,
-    signal,
-  })
 }
 
 /** Returns the clients' address of the load balancer. With two regions, they resolve it by DNS. */
@@ -426,9 +422,7 @@ async function readAllBack(run: DrillRun): Promise<void> {
   const serving = await findServingRegion(run)
   const reads = readSecretsBack(run, serving, run.signal)
   const nodes = checkNodes({ ...run, serving, reads })
-  await Promise.allSettled([reads, nodes])
-  await reads
-  await nodes
+  await settleAll([reads, nodes])
 }
 
 /** Reads every secret of the clients back, in a separate process. */
@@ -437,7 +431,7 @@ export async function readSecretsBack(run: DrillRun, cluster: Cluster, signal: A
   const via = await chooseVia(plan, () => cluster.healths())
   const access = { token: cluster.data.clientsToken, path: cluster.clientPath }
   const endpoint = cluster.endpoint(via)
-  await reader.readBack({ folder, clock: events.clock, via, endpoint, ...access, signal })
+  await reader.readBack({ folder, origin: events.clock.origin, via, endpoint, ...access, signal })
 }
 
 async function checkNodes(run: DrillRun & NodeState): Promise<void> {
@@ -452,7 +446,7 @@ async function checkNodes(run: DrillRun & NodeState): Promise<void> {
   await runTasks(NODE_CHECKS, { ...run, onError })
 }
 
-async function checkReplicas({ cluster, serving, reads, events, signal }: Run & NodeState) {
+async function checkReplicas({ cluster, serving, reads, events, signal }: TaskRun & NodeState) {
   // A user's procedure may have restored a snapshot inside a pod, where no stub reports it.
   if (ofType(events.all, 'step').some(({ origin }) => origin !== 'built-in')) {
     await recordUnseenRestores(cluster, events, await cluster.logs())

@@ -67,7 +67,7 @@ type RunOptions = PreparedRun & {
  */
 export async function runAll(options: RunOptions): Promise<RunFile> {
   const { engine, images, folder, jobs, signal } = options
-  const open = jobs.filter(({ plan }) => folder.stateOf(plan) === 'open')
+  const open = jobs.filter(({ plan }) => folder.getState(plan) === 'open')
   const clusters = options.clusters ?? new Clusters(engine, images, signal)
   clusters.expect(open.map(({ plan }) => plan))
   let isOver = false
@@ -94,7 +94,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
     if (loads.length > 0 && !isOver) await options.getLoadImage?.().catch(() => {})
     await runEach(loads)
     if (!options.onlyOnce) {
-      const again = jobs.filter(({ plan }) => folder.stateOf(plan) === 'again-alone')
+      const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
       clusters.expect(again.map(({ plan }) => plan))
       await runEach(orderJobs(again, 1))
     }
@@ -106,14 +106,11 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
 
 /** A cluster with much data needs two cores. Sharing them would inflate its recovery times. */
 function limitParallelismByData(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
-  const fitting = jobs.flatMap(({ plan: { cluster } }) =>
-    cluster.synthetic
-      ? countFittingClusters(
-          estimateResources(cluster.synthetic, cluster),
-          measureFreeResources(engine),
-        )
-      : [],
-  )
+  const fitting = jobs.flatMap(({ plan: { cluster } }) => {
+    if (!cluster.synthetic) return []
+    const needed = estimateResources(cluster.synthetic, cluster)
+    return countFittingClusters(needed, measureFreeResources(engine))
+  })
   return Math.max(1, Math.min(Math.floor(parallel / 2), ...fitting))
 }
 
@@ -161,7 +158,7 @@ async function runJob(
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
   const verdict = await runScenario(run)
   folder.end(plan, verdict)
-  onVerdict?.(job, verdict, signal.aborted || folder.stateOf(plan) === 'done')
+  onVerdict?.(job, verdict, signal.aborted || folder.getState(plan) === 'done')
   const isPassed = verdict.result === 'passed'
   const { cluster } = await run.started.catch(() => ({ cluster: undefined })) // the record says why
   if (cluster === undefined) return isPassed

@@ -30,21 +30,21 @@ export type Task<State> = {
   readonly blame?: Blame
   /** Without one of these capabilities, the task is recorded as not checked. */
   readonly needs?: readonly Capability[]
-  readonly when?: (run: Run & Partial<State>) => boolean
+  readonly when?: (run: TaskRun & Partial<State>) => boolean
   /** By default, an error of the set-up skips all later tasks. */
   readonly continuesOnError?: true
   /** By default, a task is skipped once the run was stopped. */
   readonly runsAfterStop?: true
-  readonly setup?: (run: Run & State) => unknown
+  readonly setup?: (run: TaskRun & State) => unknown
   /** Runs even if the set-up has failed halfway, or the run was stopped. */
-  readonly teardown?: (run: Run & Partial<State>) => unknown
+  readonly teardown?: (run: TaskRun & Partial<State>) => unknown
 }
 
 /** Tear-downs run in reverse order after the last task, unless an entry `ends` them earlier. */
 export type TaskList<State> = readonly (Task<State> | { readonly ends: readonly Task<State>[] })[]
 
 /** What every task gets. */
-export type Run = {
+export type TaskRun = {
   readonly folder: string
   readonly events: EventLog
   /** Aborts when the run is stopped. */
@@ -57,11 +57,11 @@ export type Run = {
  * Runs tasks in order, and passes their errors to `run.onError`.
  * @throws what `onError` throws, but only after all tear-downs have run
  */
-export async function runTasks<State>(tasks: TaskList<State>, run: Run & Partial<State>) {
+export async function runTasks<State>(tasks: TaskList<State>, run: TaskRun & Partial<State>) {
   const begun = new Set<Task<State>>()
   const attempt = async (task: Task<State>, part: 'setup' | 'teardown') => {
     try {
-      await task[part]?.(run as Run & State)
+      await task[part]?.(run as TaskRun & State)
       return true
     } catch (error) {
       run.onError(task.blame ?? 'cluster', error)
@@ -91,7 +91,7 @@ export async function runTasks<State>(tasks: TaskList<State>, run: Run & Partial
 }
 
 /** Returns whether a task is to run, and records a missing capability. */
-function admitTask<State>(task: Task<State>, run: Run & Partial<State>): boolean {
+function admitTask<State>(task: Task<State>, run: TaskRun & Partial<State>): boolean {
   if ((run.signal.aborted && !task.runsAfterStop) || task.when?.(run) === false) return false
   const missing = task.needs?.find((name) => run.cluster?.can[name] === undefined)
   if (missing) run.events.notChecked(task.title, `the check needs ${REQUIREMENTS[missing]}`)
@@ -115,14 +115,8 @@ export async function recordTasks<State>(
   tasks: TaskList<State>,
   options: RecordOptions & NoInfer<Partial<State>>,
 ) {
-  const {
-    kind,
-    plan,
-    folder,
-    signal,
-    onEvent,
-    describeError = buildErrorEvent,
-  }: RecordOptions = options
+  const { kind, plan, folder, signal, onEvent }: RecordOptions = options
+  const describeError = options.describeError ?? buildErrorEvent
   mkdirSync(join(folder, 'logs'), { recursive: true })
   const events = new EventLog(folder, options.clock ?? new Clock(), onEvent, kind)
   const addTime = () =>

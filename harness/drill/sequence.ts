@@ -2,6 +2,7 @@ import { choose } from '../lib/choose.ts'
 import { formatMs, minutes, parseMs, seconds } from '../lib/time.ts'
 import { getErrorMessage, isBug, NotYet, WaitTimeoutError } from '../lib/until.ts'
 import { consistency, noLostWrites } from '../project/objective-factories.ts'
+import type { CheckTitle } from '../verdict/record/record.ts'
 import type { Drill } from './drill.ts'
 import { getFaultKind } from './faults/catalogue.ts'
 import { aim, type Fault } from './faults/fault.ts'
@@ -55,11 +56,8 @@ export const sequence = (
       drill.note('all faults are healed; the cluster now has to recover without help')
       await healAndUnseal(drill)
       const healthy = { id: 'healthy', title: 'all nodes are healthy within 60 s' }
-      let isHealthy = await drill.check(healthy, 'yes', () =>
-        describeWait(
-          drill.cluster.waitUntilHealthy({ withinMs: seconds(60), signal: drill.signal }),
-        ),
-      )
+      const wait = { withinMs: seconds(60), signal: drill.signal }
+      let isHealthy = await checkWait(drill, healthy, drill.cluster.waitUntilHealthy(wait))
       drill.note('the leader steps down twice, as before maintenance; each step-down may take 5 s')
       const others = new Set(drill.cluster.nodes)
       // Step down as early as possible, because some bugs last only a few seconds.
@@ -74,7 +72,7 @@ export const sequence = (
       // Leadership has usually moved to one node and back, so the third node is still untested.
       for (const node of isHealthy ? others : []) {
         const canLead = { id: 'can-lead', title: `${node} can lead, too` }
-        await drill.check(canLead, 'yes', () => describeWait(drill.letLead(node)))
+        await checkWait(drill, canLead, drill.letLead(node))
       }
     },
   })
@@ -124,31 +122,25 @@ async function readFaults(drill: Drill, step: string): Promise<readonly Fault[]>
 export const parseFaults = (step: string): readonly Fault[] =>
   step.split(' + ').map((text) => {
     const [name = '', target, ...settings] = text.split(' ')
-    return aim(
-      getFaultKind(name),
-      target,
-      Object.fromEntries(settings.map((each) => each.split('='))),
-    )
+    const values = Object.fromEntries(settings.map((each) => each.split('=')))
+    return aim(getFaultKind(name), target, values)
   })
 
-/** Returns `yes` if the wait succeeds, or its last observation if it times out. */
-const describeWait = (wait: Promise<unknown>): Promise<string> =>
-  wait.then(
-    () => 'yes',
-    (error) => {
-      if (error instanceof WaitTimeoutError) return getErrorMessage(error.cause)
-      throw error
-    },
-  )
+/** Records and returns whether a wait succeeds. After a timeout, it records what was last seen. */
+function checkWait(drill: Drill, title: CheckTitle, wait: Promise<unknown>): Promise<boolean> {
+  const describeTimeout = (error: unknown) => {
+    if (error instanceof WaitTimeoutError) return getErrorMessage(error.cause)
+    throw error
+  }
+  return drill.check(title, 'yes', () => wait.then(() => 'yes', describeTimeout))
+}
 
 /** Makes the leader step down. A slow step-down and one that never ends are two different failures. */
 async function checkStepDown(drill: Drill): Promise<boolean> {
-  let tookMs = 0
-  const measure = async () => {
-    tookMs = await measureStepDown(drill)
-  }
+  const measured = measureStepDown(drill)
   const ends = { id: 'step-down-ends', title: 'a node leads within 60 s after a step-down' }
-  if (!(await drill.check(ends, 'yes', () => describeWait(measure())))) return false
+  if (!(await checkWait(drill, ends, measured))) return false
+  const tookMs = await measured
   const isFast = { id: 'step-down-time', title: 'a step-down takes less than 5 s' }
   return drill.check(isFast, 'yes', async () =>
     tookMs < 5000 ? 'yes' : `it took ${formatMs(tookMs)}`,

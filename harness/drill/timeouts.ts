@@ -24,7 +24,3 @@ export function getRecoveryWaitMs(plan: Plan): number {
   const limits = listRecoveryObjectives(plan).map(({ withinMs }) => withinMs)
   return limits.length === 0 ? 0 : Math.min(...limits)
 }
-
-/** Returns how long applications may take to recover after Vault, in milliseconds, or 0. */
-export const getApplicationWaitMs = ({ objectives }: Plan): number =>
-  Math.max(0, ...objectives.map((each) => (each.kind === 'application' ? each.withinMs : 0)))

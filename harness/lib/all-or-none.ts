@@ -11,3 +11,9 @@ export async function allOrNone<Results extends readonly unknown[]>(
   failed.signal.throwIfAborted()
   return results as unknown as Results
 }
+
+/** Like `Promise.all`, but rejects only after all promises have settled. */
+export async function settleAll<T>(all: readonly T[]): Promise<Awaited<T>[]> {
+  await Promise.allSettled(all)
+  return Promise.all(all)
+}

@@ -69,6 +69,11 @@ export class WaitTimeoutError extends TimedOut {
   }
 }
 
+/** A handler for `catch` that ignores the timeout of a wait, and throws any other error. */
+export function ignoreTimeout(error: unknown): void {
+  if (!(error instanceof WaitTimeoutError)) throw error
+}
+
 /** Returns the last observation of a wait that timed out, or the message of any other error. */
 export const describeLastSeen = (error: unknown): string =>
   getErrorMessage(error instanceof WaitTimeoutError ? error.cause : error)

@@ -1,5 +1,5 @@
+import { listDrillArguments, listDrillSections } from '../drill/kind.ts'
 import type { Plan } from '../drill/record/plan.ts'
-import { listDrillArguments, listDrillSections } from '../drill/report/sections.ts'
 import { type RunKind, repeatCommand } from '../report/run-kind.ts'
 import { judgeLiveDrill } from './judge/live-drill.ts'
 import { judgeWatch } from './judge/watch.ts'

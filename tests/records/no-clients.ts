@@ -1,4 +1,4 @@
-import type { ClientsPlan } from '../../harness/drill/record/rates.ts'
+import type { ClientsPlan } from '../../harness/drill/record/plan.ts'
 
 export const NO_CLIENTS: ClientsPlan = {
   write: 0,

@@ -1,5 +1,4 @@
-import type { Plan } from '../../harness/drill/record/plan.ts'
-import type { ClientsPlan } from '../../harness/drill/record/rates.ts'
+import type { ClientsPlan, Plan } from '../../harness/drill/record/plan.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import type * as objectives from '../../harness/verdict/record/objectives.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'

@@ -191,3 +191,10 @@ export async function readAutopilot(api: VaultApi, options: CallOptions = {}): P
 }
 
 const parseFirstLabel = (address = ''): string => /^[\w-]*/.exec(address)?.[0] ?? ''
+
+/** Returns a handler for `catch` that ignores this HTTP status, and throws any other error. */
+export const ignoreStatus =
+  (status: number) =>
+  (error: unknown): undefined => {
+    if (!(error instanceof VaultError && error.status === status)) throw error
+  }

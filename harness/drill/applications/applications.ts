@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { findLockedRoles } from '../../cluster/vault/lockout.ts'
+import { settleAll } from '../../lib/all-or-none.ts'
 import type { File } from '../../lib/files.ts'
 import { JsonLines } from '../../lib/json-lines.ts'
-import { NotYet, until, WaitTimeoutError } from '../../lib/until.ts'
+import { ignoreTimeout, NotYet, until } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
 import {
   type Application,
@@ -15,12 +16,12 @@ import {
 } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { keepTime } from './clock.ts'
+import { runScript } from './files.ts'
 import { createInContainers } from './in-containers.ts'
 import { ApplicationFailed, type Deployment } from './instance.ts'
 import { createOnHost } from './on-host.ts'
 import { Redactor } from './redactor.ts'
 import { RunningInstance } from './running-instance.ts'
-import { runScript } from './scripts.ts'
 
 type Setup = {
   readonly planned: readonly Application[]
@@ -81,10 +82,8 @@ export class Applications implements Deployments {
     this.#waiting = []
     const created = await this.#create(hasBackup ? ['after-backup', 'in-outage'] : ['in-outage'])
     this.#waiting = created.filter(({ instance }) => instance === 'in-outage')
-    await this.#startHealthy(
-      created.filter(({ instance }) => instance === 'after-backup'),
-      signal,
-    )
+    const afterBackup = created.filter(({ instance }) => instance === 'after-backup')
+    await this.#startHealthy(afterBackup, signal)
   }
 
   /** Starts the `in-outage` instances in the background, so that the repair is not delayed. */
@@ -131,12 +130,9 @@ export class Applications implements Deployments {
   }
 
   #running = (name?: string): readonly RunningInstance[] =>
-    this.#instances.filter((instance) => {
-      return (
-        instance.application === (name ?? instance.application) &&
-        !this.#waiting?.includes(instance)
-      )
-    })
+    this.#instances
+      .filter((each) => name === undefined || each.application === name)
+      .filter((each) => !this.#waiting?.includes(each))
 
   /** Does not throw on timeout, because the judge sees the failure in the health checks. */
   async #waitUntilHealthy(forMs: number, withinMs: number, signal: AbortSignal): Promise<void> {
@@ -145,35 +141,23 @@ export class Applications implements Deployments {
       const failing = this.#running().find((instance) => !instance.wasHealthy(since, forMs))
       if (failing !== undefined) throw new NotYet(`${failing.application} does not work`)
     }
-    await until('all applications work', allWork, { withinMs, everyMs: 100, signal }).catch(
-      (error) => {
-        if (!(error instanceof WaitTimeoutError)) throw error
-      },
-    )
+    const wait = { withinMs, everyMs: 100, signal }
+    await until('all applications work', allWork, wait).catch(ignoreTimeout)
   }
 
   async #create(kinds: readonly InstanceName[]): Promise<readonly RunningInstance[]> {
-    const { planned, events } = this.#setup
-    const shared = {
-      events,
-      now: this.#setup.cluster.now,
-      checks: this.#checks,
-      redactor: this.#redactor,
-    }
+    const { planned, events, cluster } = this.#setup
+    const shared = { events, now: cluster.now, checks: this.#checks, redactor: this.#redactor }
     const creations = planned.flatMap((each) =>
       kinds.map(async (instance) => {
         const create = () => this.#deployOne(each)
-        const created = await RunningInstance.create({
-          application: each.name,
-          instance,
-          create,
-          ...shared,
-        })
+        const setup = { application: each.name, instance, create, ...shared }
+        const created = new RunningInstance(setup, await create())
         this.#instances.push(created)
         return created
       }),
     )
-    return settleAll(creations)
+    return settleAll(creations) // so that `close` finds every instance, even after an error
   }
 
   async #startHealthy(instances: readonly RunningInstance[], signal: AbortSignal): Promise<void> {
@@ -181,8 +165,7 @@ export class Applications implements Deployments {
     for (const instance of instances) instance.start()
     for (const instance of instances) {
       await instance.waitUntilHealthy(signal).catch((error) => {
-        // If the first instance is down too, the scenario caused the failure, and the judge
-        // decides.
+        // If the first instance is down too, the scenario is the cause, so the judge decides.
         const [first = instance] = this.#running(instance.application)
         if (first === instance || first.wasHealthy(0, 0) || signal.aborted) throw error
       })
@@ -213,10 +196,4 @@ export class Applications implements Deployments {
     const headline = `the ${kind} of ${application.name} has failed: ${script} ended with exit status ${exitCode}: ${lines.at(-1)}`
     throw new ApplicationFailed([headline, ...lines].join('\n    '))
   }
-}
-
-/** Like `Promise.all`, but rejects only after all have settled, so that no instance is leaked. */
-async function settleAll<T>(all: readonly (Promise<T> | undefined)[]): Promise<readonly T[]> {
-  await Promise.allSettled(all)
-  return (await Promise.all(all)) as T[]
 }

@@ -116,11 +116,11 @@ test.each([
   ['the home folder', shop(CHECK, 'volumes: ["~/.aws:/b"]'), 'is outside'],
   ['an unset variable', shop('healthcheck: { test: test $DRILL_UNSET }'), 'write $$DRILL_UNSET'],
   ['a nested variable', shop(CHECK, 'user: ${A:-${B}}'), 'is not supported'],
-  ['a cycle', shop(CHECK, 'depends_on: [shop]'), 'it depends on itself'],
+  ['a cycle', shop(CHECK, 'depends_on: [shop]'), 'this service depends on itself'],
   [
     'a wait for a missing check',
     `${shop(CHECK, 'depends_on: { a: { condition: service_healthy } }')}  a: { image: a }`,
-    'shop waits for its health check',
+    "shop waits for this service's health check",
   ],
   [
     'nested volumes of two services',

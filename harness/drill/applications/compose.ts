@@ -12,7 +12,7 @@ import type { Replacement } from '../../verdict/record/plan.ts'
 import { CHECK_TIMEOUT_MS, getInheritedVariables } from './instance.ts'
 
 /** A service, with its variables interpolated. Paths are relative to the folder of its file. */
-export type Service = {
+export type AppService = {
   readonly name: string
   /** The prefix for error messages, such as `compose.yaml:3: services.shop`. */
   readonly place: string
@@ -24,14 +24,14 @@ export type Service = {
   readonly restart: string
   readonly envFiles: readonly string[]
   readonly environment: Readonly<Record<string, string>>
-  readonly mounts: readonly Mount[]
+  readonly mounts: readonly AppMount[]
   readonly dependsOn: Readonly<Record<string, z.infer<typeof Condition>>>
   readonly check: { readonly command: readonly string[]; readonly withinMs: number } | undefined
   readonly startPeriodMs: number
 }
 
 /** `source` is a path if `isPath` is true, and a volume name otherwise. */
-export type Mount = {
+export type AppMount = {
   readonly source: string
   readonly isPath: boolean
   readonly target: string
@@ -140,7 +140,7 @@ function findLeftOut(written: WrittenService, running: readonly string[]) {
   ]
 }
 
-const readDependencies = ({ depends_on = [] }: WrittenService): Service['dependsOn'] =>
+const readDependencies = ({ depends_on = [] }: WrittenService): AppService['dependsOn'] =>
   Object.fromEntries(
     Array.isArray(depends_on)
       ? depends_on.map((name) => [name, 'service_started'])
@@ -154,7 +154,7 @@ type Context = {
   readonly names: readonly string[]
 }
 
-function readService(name: string, written: WrittenService, context: Context): Service {
+function readService(name: string, written: WrittenService, context: Context): AppService {
   const { place, variables, names } = context
   const { image, user, working_dir, env_file = [], volumes = [], healthcheck = {} } = written
   if (image === undefined) {
@@ -178,7 +178,7 @@ function readService(name: string, written: WrittenService, context: Context): S
     workingDir: working_dir && textAt(working_dir, 'working_dir'),
     restart: written.restart ?? 'no',
     envFiles: [env_file].flat().map((path) => posix.normalize(textAt(path, 'env_file'))),
-    environment: readServiceEnvironment(written, context),
+    environment: readEnvironment(written, context),
     mounts: volumes.map((volume, i) =>
       readMount(volume, `${name}-${i}`, (text) => textAt(text, 'volumes', i), place('volumes', i)),
     ),
@@ -229,10 +229,7 @@ function readHealthCommand({ test, disable }: z.infer<typeof Healthcheck>, place
 }
 
 /** Reads `environment`. A variable without a value is inherited from the drill, if set there. */
-function readServiceEnvironment(
-  { environment = {} }: WrittenService,
-  { place, variables }: Context,
-) {
+function readEnvironment({ environment = {} }: WrittenService, { place, variables }: Context) {
   const pairs = Array.isArray(environment)
     ? environment.map((line) => line.split(/=(.*)/s))
     : Object.entries(environment)
@@ -252,7 +249,7 @@ function readMount(
   anonymous: string,
   expand: (text: string) => string,
   place: string,
-): Mount {
+): AppMount {
   const parts =
     typeof written === 'string'
       ? expand(written).split(':')
@@ -269,7 +266,7 @@ function readMount(
 }
 
 /** Rejects nested bind mounts across services: as separate volumes, they would not share changes. */
-function checkMounts(services: readonly Service[]): void {
+function checkMounts(services: readonly AppService[]): void {
   const all = services.flatMap(({ name, place, mounts }) =>
     mounts.filter(({ isPath }) => isPath).map(({ source }) => ({ name, place, source })),
   )
@@ -286,12 +283,14 @@ function checkMounts(services: readonly Service[]): void {
 export const isBelow = (path: string, folder: string): boolean =>
   path !== folder && (folder === '.' || path.startsWith(`${folder}/`))
 
-function checkDependencies(services: readonly Service[]): void {
-  const visit = ({ name, place, dependsOn }: Service, above: readonly string[]): void => {
-    if (above.includes(name)) throw new WrongInput(`${place}: it depends on itself`)
+function checkDependencies(services: readonly AppService[]): void {
+  const visit = ({ name, place, dependsOn }: AppService, above: readonly string[]): void => {
+    if (above.includes(name)) throw new WrongInput(`${place}: this service depends on itself`)
     for (const other of services.filter((each) => each.name in dependsOn)) {
       if (dependsOn[other.name] === 'service_healthy' && other.check === undefined) {
-        throw new WrongInput(`${other.place}: ${name} waits for its health check; add one`)
+        throw new WrongInput(
+          `${other.place}: ${name} waits for this service's health check; add one`,
+        )
       }
       visit(other, [...above, name])
     }

@@ -4,9 +4,12 @@ import type { OpenProcess } from '../../cluster/shell.ts'
 import { shellQuote } from '../../lib/quoted.ts'
 import { formatMs } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
-import type { CheckResult } from './instance.ts'
+import type { AppService } from './compose.ts'
+import type { HealthResult } from './instance.ts'
 
-type Check = { readonly command: readonly string[]; readonly withinMs: number }
+type Check = NonNullable<AppService['check']>
+
+const DOWN = 'the container is down'
 
 /**
  * Runs the health check of a container. Each `docker exec` costs 0.1 s of CPU time, which would
@@ -17,7 +20,7 @@ export class HealthChecker {
   readonly #check: Check
   #hasShell: boolean | undefined
   #shell: OpenProcess | undefined
-  #running: Promise<CheckResult> | undefined
+  #running: Promise<HealthResult> | undefined
 
   constructor(container: PodContainer, check: Check) {
     this.#container = container
@@ -25,16 +28,13 @@ export class HealthChecker {
   }
 
   /** Runs the check, which fails if the container is down. Concurrent callers share one result. */
-  run(): Promise<CheckResult> {
+  run(): Promise<HealthResult> {
     this.#running ??= this.#execute()
       .then(({ exitCode, output }) => ({ isHealthy: exitCode === 0, output }))
       .catch((error) => {
         this.close()
         const isDown = (error as { statusCode?: number }).statusCode === 409
-        return {
-          isHealthy: false,
-          output: isDown ? 'its container is down' : getErrorMessage(error),
-        }
+        return { isHealthy: false, output: isDown ? DOWN : getErrorMessage(error) }
       })
       .finally(() => {
         this.#running = undefined
@@ -56,14 +56,11 @@ export class HealthChecker {
       this.#shell = await this.#container.open(['/bin/sh'], { env: {}, cwd: '' })
       this.#shell.stream.on('error', () => {}) // reported when the shell's output closes
     }
-    return runCheckInShell(this.#shell, this.#check)
+    return runInShell(this.#shell, this.#check)
   }
 }
 
-async function runCheckInShell(
-  { stream, output: from }: OpenProcess,
-  { command, withinMs }: Check,
-) {
+async function runInShell({ stream, output: from }: OpenProcess, { command, withinMs }: Check) {
   const mark = randomUUID()
   const end = new RegExp(`${mark} (\\d+)\\n`)
   const { promise, resolve, reject } = Promise.withResolvers<RegExpExecArray>()
@@ -73,7 +70,7 @@ async function runCheckInShell(
     const found = end.exec(output)
     if (found !== null) resolve(found)
   }
-  const onClose = () => reject(new Error('its container is down'))
+  const onClose = () => reject(new Error(DOWN))
   const timer = setTimeout(() => reject(new Error(`no result in ${formatMs(withinMs)}`)), withinMs)
   from.on('data', onData).on('close', onClose)
   try {

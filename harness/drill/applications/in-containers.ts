@@ -9,7 +9,7 @@ import { hours, minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { InCompose } from '../../verdict/record/applications.ts'
 import { CLOCK_PATH } from './clock.ts'
-import { isBelow, type Mount, readCompose, type Service } from './compose.ts'
+import { type AppMount, type AppService, isBelow, readCompose } from './compose.ts'
 import { readFile, readFolder, toEnvFile } from './files.ts'
 import { HealthChecker } from './health-checker.ts'
 import { ApplicationFailed, type Deployment } from './instance.ts'
@@ -45,15 +45,12 @@ export async function createInContainers(
     return { service, container, checker }
   })
   const states = await Promise.all(members.map(({ container }) => container.state()))
+  const envFiles = specs.map(({ env }) => toEnvFile(env))
   const closeCheckers = () => members.map(({ checker }) => checker?.close())
   return {
     images: [...new Set(states.map((state) => state?.image))].join(', '),
     startsWithinMs: minutes(1) + Math.max(...services.map((each) => each.startPeriodMs)),
-    settings: [
-      ...written,
-      ...specs.map(({ env }) => toEnvFile(env)),
-      ...sources.used.filter(isSetting),
-    ],
+    settings: [...written, ...envFiles, ...sources.used.filter(isSetting)],
     start: (signal) => startInOrder(members, signal),
     async stop() {
       closeCheckers()
@@ -92,26 +89,26 @@ class Sources {
   }
 
   /** Resolves mounts. A folder becomes a volume that the services share; a file is copied. */
-  mount(wanted: readonly Mount[]): Pick<PodContainerSpec, 'mounts' | 'files'> {
+  mount(wanted: readonly AppMount[]): Pick<PodContainerSpec, 'mounts' | 'files'> {
     const [mounts, files]: [PodContainerSpec['mounts'][number][], File[]] = [[], []]
     for (const { source, isPath, target, isReadOnly } of wanted) {
-      const file = isPath ? this.#fileAt(source) : undefined
-      if (file !== undefined) files.push(makeWorldWritable({ ...file, path: target }))
-      else mounts.push({ volume: this.#volumeOf(source, isPath), target, isReadOnly })
+      const file = isPath ? this.#findFile(source) : undefined
+      if (file !== undefined) files.push(openToAll({ ...file, path: target }))
+      else mounts.push({ volume: this.#provideVolume(source, isPath), target, isReadOnly })
     }
     return { mounts, files }
   }
 
-  readVariables({ envFiles, place }: Service): Readonly<Record<string, string>> {
+  readVariables({ envFiles, place }: AppService): Readonly<Record<string, string>> {
     const all = envFiles.map((path) => {
-      const file = this.#fileAt(path)
+      const file = this.#findFile(path)
       if (file !== undefined) return parseEnv(String(file.content))
       throw new ApplicationFailed(`${place}: there is no ${path}, and no script has written it`)
     })
     return Object.assign({}, ...all)
   }
 
-  #fileAt(path: string): File | undefined {
+  #findFile(path: string): File | undefined {
     const isFile = statSync(this.#locate(path), { throwIfNoEntry: false })?.isFile()
     const written = this.#written.find((file) => file.path === path)
     const file = written ?? (isFile ? readFile(this.#folder, path) : undefined)
@@ -128,34 +125,31 @@ class Sources {
     )
   }
 
-  #volumeOf(source: string, isPath: boolean): string {
+  #provideVolume(source: string, isPath: boolean): string {
     const key = `${isPath} ${source}`
     const name = this.#names.get(key) ?? `volume-${this.#names.size + 1}`
-    if (!this.#names.has(key)) this.volumes[name] = isPath ? this.#filesIn(source) : undefined
+    if (!this.#names.has(key)) this.volumes[name] = isPath ? this.#listFiles(source) : undefined
     this.#names.set(key, name)
     return name
   }
 
   /** Lists the files of a mounted folder. The scripts' files come last, so they take precedence. */
-  #filesIn(source: string): readonly File[] {
+  #listFiles(source: string): readonly File[] {
     const folder = this.#locate(source)
     const own = existsSync(folder) ? readFolder(folder) : []
     for (const file of own) this.used.push(file)
     const written = this.#written
       .filter(({ path }) => isBelow(path, source))
       .map((file) => ({ ...file, path: posix.relative(source, file.path) }))
-    return [...own, ...written].map(makeWorldWritable)
+    return [...own, ...written].map(openToAll)
   }
 }
 
 /** Makes a file readable and writable for everyone, because the image's user is unknown. */
-const makeWorldWritable = (file: File): File => ({
-  ...file,
-  mode: 0o666 | ((file.mode ?? 0) & 0o111),
-})
+const openToAll = (file: File): File => ({ ...file, mode: 0o666 | ((file.mode ?? 0) & 0o111) })
 
 type Member = {
-  readonly service: Service
+  readonly service: AppService
   readonly container: PodContainer
   readonly checker: HealthChecker | undefined
 }
@@ -204,9 +198,8 @@ async function findExit(members: readonly Member[]): Promise<string | undefined>
 async function mergeLogs(members: readonly Member[]): Promise<string> {
   const all = members.map(async ({ service, container }) => {
     const lines = (await container.timedLogs()).split('\n').filter((line) => line !== '')
-    return members.length === 1
-      ? lines
-      : lines.map((line) => line.replace(' ', ` ${service.name}: `))
+    if (members.length === 1) return lines
+    return lines.map((line) => line.replace(' ', ` ${service.name}: `))
   })
   const readTimestamp = (line: string) => line.slice(0, line.indexOf(' '))
   const lines = (await Promise.all(all)).flat()

@@ -14,7 +14,7 @@ export type Deployment = {
   /** Stops the processes, and keeps the files. */
   stop(): Promise<void>
   /** Runs the health check once. Never throws. */
-  check(): Promise<CheckResult>
+  check(): Promise<HealthResult>
   /** Returns a text such as `shop has exited with 1` if a process has failed for good. */
   findExit(): Promise<string | undefined>
   /** Returns the log, with an ISO 8601 timestamp at the start of each line. */
@@ -22,7 +22,7 @@ export type Deployment = {
   remove(): Promise<void>
 }
 
-export type CheckResult = { readonly isHealthy: boolean; readonly output: string }
+export type HealthResult = { readonly isHealthy: boolean; readonly output: string }
 
 /** The default timeout of a health check. A longer one would make the recovery time imprecise. */
 export const CHECK_TIMEOUT_MS = 5000

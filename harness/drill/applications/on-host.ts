@@ -48,10 +48,8 @@ export async function createOnHost(
     DRILL_FILES: files,
   }
   const { hostname, pathname, search } = new URL(url.replace(/\$\{?PORT\}?/, env.PORT))
-  const client = new HttpClient(
-    { host: hostname.replace(/[[\]]/g, ''), port },
-    { keepAlive: false },
-  )
+  const host = hostname.replace(/[[\]]/g, '')
+  const client = new HttpClient({ host, port }, { keepAlive: false })
   const lines: string[] = []
   const log = (line: string) => {
     lines.push(`${new Date(cluster.now()).toISOString()} ${line}\n`)

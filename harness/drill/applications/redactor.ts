@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { listKeys, type VaultApi, VaultError } from '../../cluster/vault/api.ts'
+import { ignoreStatus, listKeys, type VaultApi } from '../../cluster/vault/api.ts'
 import type { File } from '../../lib/files.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
 import { SYNTHETIC } from '../../sandbox/synthetic/kinds.ts'
@@ -81,11 +81,7 @@ export class Redactor {
 
 /** Reads the data of a secret. Returns `null` if the secret is deleted. */
 async function read(api: VaultApi, path: string, isVersioned: boolean): Promise<unknown> {
-  try {
-    const { data } = await api.call<{ data: { data?: unknown } }>('GET', path)
-    return isVersioned ? data.data : data
-  } catch (error) {
-    if (error instanceof VaultError && error.status === 404) return null
-    throw error
-  }
+  const secret = await api.call<{ data: { data?: unknown } }>('GET', path).catch(ignoreStatus(404))
+  if (secret === undefined) return null
+  return isVersioned ? secret.data.data : secret.data
 }

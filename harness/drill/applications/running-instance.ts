@@ -52,16 +52,11 @@ export class RunningInstance {
   /** The output of the last failed health check, and its end time on the log's clock. */
   #failure = { output: '', utc: '' }
 
-  private constructor(setup: Setup, deployment: Deployment) {
+  constructor(setup: Setup, deployment: Deployment) {
     this.application = setup.application
     this.instance = setup.instance
     this.#setup = setup
     this.#deployment = deployment
-  }
-
-  /** Deploys an instance, without starting it. */
-  static async create(setup: Setup): Promise<RunningInstance> {
-    return new RunningInstance(setup, await setup.create())
   }
 
   /** Starts the instance in the background. {@link waitUntilHealthy} reports a failed start. */
@@ -192,13 +187,8 @@ export class RunningInstance {
     if (await this.#deployment.findExit()) symptoms.push('exited')
     // An agent is still waiting if its log ends with a back-off: a login would add several lines.
     if (/\bbackoff"?[=:]/.test(lines.slice(-3).join())) symptoms.push('backing-off')
-    events.add({
-      type: 'application-end',
-      application,
-      instance,
-      symptoms,
-      saw: this.#describe(lines),
-    })
+    const saw = this.#describe(lines)
+    events.add({ type: 'application-end', application, instance, symptoms, saw })
   }
 
   /** Returns the last ten log lines, without timestamps. Lines after a recovery are ignored. */

@@ -5,7 +5,7 @@ import { NotYet, WaitTimeoutError } from '../../lib/until.ts'
 import { type Check, Unchecked } from './check.ts'
 import {
   type Condition,
-  type Context,
+  type ProcedureRun,
   prepareChecks,
   takeSample,
 } from './postconditions/condition.ts'
@@ -28,7 +28,7 @@ function start({ isRepair = false, isAdmin = true } = {}) {
     procedure: 'backup',
     values: {},
     isRepair,
-  } as unknown as Context
+  } as unknown as ProcedureRun
   const stop = new AbortController()
   const checks = new ProcedureChecks({ ...context, signal: stop.signal })
   const run = (conditions: Condition[], options = {}, steps = async () => {}) =>

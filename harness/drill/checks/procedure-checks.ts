@@ -1,10 +1,12 @@
 import { explainCheck } from '../../verdict/judge/checks.ts'
 import { type Check, type CheckScope, runCheck } from './check.ts'
-import type { Context, PreparedCheck } from './postconditions/condition.ts'
+import type { PreparedCheck, ProcedureRun } from './postconditions/condition.ts'
 import { READABLE_WITHIN_MS, type SideEffects } from './side-effects/side-effects.decide.ts'
 
 /** One run of a procedure. It is partial if it is told to stop before its end. */
-type Attempt = Pick<Context, 'procedure' | 'values' | 'isRepair'> & { readonly isPartial: boolean }
+type Attempt = Pick<ProcedureRun, 'procedure' | 'values' | 'isRepair'> & {
+  readonly isPartial: boolean
+}
 
 /**
  * Decides when the side effects and the postconditions of procedures are checked. No check may delay

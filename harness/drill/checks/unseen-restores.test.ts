@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Event } from '../../verdict/record/record.ts'
-import { findUnseenRestores, findUnseenSnapshots, isRestoreOf } from './unseen-restores.ts'
+import { findUnseenRestores, findUnseenSnapshots, matchesRestore } from './unseen-restores.ts'
 
 /** Both forms in which a server writes its log. */
 const json = (time: string) =>
@@ -88,7 +88,7 @@ test('an older backup is identified by its size and its Raft index', () => {
     { bytes: 8, index: 3164 },
     { bytes: 7 },
   ]
-  expect(backups.filter((each) => isRestoreOf(each, { bytes: 7, index: 3165 }))).toEqual([
+  expect(backups.filter((each) => matchesRestore(each, { bytes: 7, index: 3165 }))).toEqual([
     backups[0],
   ])
 })

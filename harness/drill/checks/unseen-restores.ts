@@ -62,7 +62,7 @@ async function addOlderBackups(
     if (findUnknown().length === 0) break
     // The store may have archived or deleted an old file.
     for (const snapshot of await readStored([file]).catch(() => [])) {
-      if (findUnknown().some((restore) => isRestoreOf(snapshot, restore))) known.push(snapshot)
+      if (findUnknown().some((restore) => matchesRestore(snapshot, restore))) known.push(snapshot)
     }
   }
   return known
@@ -74,7 +74,7 @@ type Position = { readonly bytes: number; readonly index?: number | undefined }
  * Whether a logged restore has the data of this backup. Older backups often have the same size, so the
  * Raft index has to fit too. A new cluster goes on with the index after that of the snapshot.
  */
-export const isRestoreOf = (snapshot: Position, restore: Position): boolean =>
+export const matchesRestore = (snapshot: Position, restore: Position): boolean =>
   restore.bytes === snapshot.bytes && restore.index === Number(snapshot.index) + 1
 
 /** Adds the restored snapshots that the record lacks, if they were saved during this run. */

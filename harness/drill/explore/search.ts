@@ -16,8 +16,7 @@ import { Clusters, chooseParallelism } from '../clusters.ts'
 import { DRILL } from '../kind.ts'
 import { type PreparedRun, runAll } from '../run.ts'
 import { drawSteps, type Kind, shrink } from '../sequence.ts'
-import { readRounds } from './findings.ts'
-import { formatSearchSummary, type Problem, Summary } from './summary.ts'
+import { formatSearchSummary, type Problem, readRounds, Summary } from './findings.ts'
 
 export type SearchOptions = {
   readonly seed: string
@@ -33,7 +32,7 @@ export type SearchOptions = {
   readonly prepare: (file: string, out: string, repeat: number) => Promise<PreparedRun>
 }
 
-/** A failure may depend on timing, so it gets `ATTEMPTS` tries, of which `MOST` must reproduce it. */
+/** A failure may depend on timing, so it must recur in a majority of several attempts. */
 const ATTEMPTS = 3
 const MAJORITY = 2
 /** The search ends after this many attempts in a row that could not run: the host is broken. */
@@ -54,6 +53,8 @@ export function getSearchExitCode(
   if (results.has('failed')) return 1
   return hasUsedItsTime && results.size === 1 && results.has('passed') ? 0 : 2
 }
+
+type Steps = readonly string[]
 
 /** One run of a generated scenario file. */
 type Batch = {
@@ -159,7 +160,7 @@ export class Search {
   }
 
   /** Adds a round to the summary. Returns whether its run has to stay on the disk. */
-  #countRound(round: Batch['rounds'][number], run: string, steps: readonly string[]): boolean {
+  #countRound(round: Batch['rounds'][number], run: string, steps: Steps): boolean {
     const { number, result, because, problems, skipped } = round
     const summary = this.#summary
     const { key: first = '', about } = problems[0] ?? {}
@@ -213,45 +214,41 @@ export class Search {
     if ((this.#isOver() || this.#errors > 0) && (best?.times ?? 0) < MAJORITY) return drop(best)
     failure.forms = undefined
     failure.tooFew = undefined
-    failure.again = 'it was not reproduced'
+    failure.again = 'the failure was not reproduced'
     if (best !== undefined) {
       const { product, project, vaultVersion } = this.#options
       const release = vaultVersion === undefined ? '' : ` --vault-version ${this.#version}`
       const ofProject = project === undefined ? '' : ` --project ${project}`
       failure.command = `./drill run ${best.file} --product ${product}${release}${ofProject}`
-      failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(await readRun(best.path, [DRILL]))}`
+      failure.again = `the failure was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(await readRun(best.path, [DRILL]))}`
     }
     this.#save()
     say(`  ${failure.again}`)
   }
 
   /** Whether these steps reproduce the failure in at least `times` attempts. */
-  async #isReproduced(
-    wanted: KeyedFailure,
-    form: readonly string[],
-    times: number,
-  ): Promise<boolean> {
+  async #isReproduced(wanted: KeyedFailure, steps: Steps, times: number): Promise<boolean> {
     // Parallel attempts take no longer than one.
     const atOnce = Math.min(this.#parallel, ATTEMPTS)
     let [back, missed] = [0, 0]
     while (back < times && missed <= ATTEMPTS - times) {
       if (this.#isOver()) return false
-      const again = await this.#attempt(wanted, form, 'again', atOnce)
+      const again = await this.#attempt(wanted, steps, 'again', atOnce)
       drop(again)
       back += again.times
       missed += atOnce - again.times
     }
     if (back < times) return false
-    say(`  reproduced with: ${form.join(', ') || 'no fault at all'}`)
+    say(`  reproduced with: ${steps.join(', ') || 'no fault at all'}`)
     return true
   }
 
   /** Finds the shortest sequence that reproduces the failure reliably, or else the most often. */
-  async #findBest(wanted: KeyedFailure, forms: readonly (readonly string[])[]) {
+  async #findBest(wanted: KeyedFailure, forms: readonly Steps[]) {
     let best: Attempt | undefined
-    for (const form of forms) {
+    for (const steps of forms) {
       if (this.#isOver() || (best?.times ?? 0) >= MAJORITY) break
-      const shown = await this.#attempt(wanted, form, `found-${wanted[1].firstRound}`, ATTEMPTS)
+      const shown = await this.#attempt(wanted, steps, `found-${wanted[1].firstRound}`, ATTEMPTS)
       const isBetter = shown.times > (best?.times ?? 0)
       drop(isBetter ? best : shown)
       if (isBetter) best = shown
@@ -259,31 +256,22 @@ export class Search {
     return best
   }
 
-  async #attempt(
-    wanted: KeyedFailure,
-    form: readonly string[],
-    prefix: string,
-    repeat: number,
-  ): Promise<Attempt> {
+  async #attempt(wanted: KeyedFailure, steps: Steps, prefix: string, repeat: number) {
     const [name, { firstRound, title }] = wanted
     // Each attempt needs a new file name, because Node caches modules.
     const file = `${prefix}-${++this.#summary.attempts}`
-    const code = formatSequence(`Found in round ${firstRound}: ${title}`, form)
+    const code = formatSequence(`Found in round ${firstRound}: ${title}`, steps)
     const batch = await this.#play(file, code, repeat)
     const shown = batch.rounds.filter(({ problems }) => problems.some(({ key }) => key === name))
     if (shown.length > 0) this.#results.add('failed')
-    return { ...batch, times: shown.length, isNew: this.#countOthers(batch, wanted, form) }
+    return { ...batch, times: shown.length, isNew: this.#countOthers(batch, wanted, steps) }
   }
 
   /**
    * Records other failures that an attempt has revealed, so that they are shrunk later. Returns
    * whether one of them is new, in which case the attempt must stay on disk.
    */
-  #countOthers(
-    { path, rounds }: Batch,
-    [name, { firstRound }]: KeyedFailure,
-    form: readonly string[],
-  ): boolean {
+  #countOthers({ path, rounds }: Batch, [name, { firstRound }]: KeyedFailure, steps: Steps) {
     const known = this.#summary.problems
     let isNew = false
     for (const { problems } of rounds) {
@@ -292,7 +280,7 @@ export class Search {
       this.#results.add('failed')
       say(`  another failure: ${title}`)
       isNew ||= known[other] === undefined
-      const first: Problem = { title, about, run: path, times: 0, firstRound, forms: [form] }
+      const first: Problem = { title, about, run: path, times: 0, firstRound, forms: [steps] }
       const seen = known[other] ?? first
       known[other] = { ...seen, times: seen.times + 1 }
     }
@@ -332,7 +320,7 @@ export class Search {
 }
 
 /** Removes the last occurrence of each skipped step: an earlier occurrence may have run. */
-function removeSkipped(steps: readonly string[], skipped: readonly string[]): readonly string[] {
+function removeSkipped(steps: Steps, skipped: readonly string[]): readonly string[] {
   const left = [...steps]
   for (const step of skipped) if (left.includes(step)) left.splice(left.lastIndexOf(step), 1)
   return left
@@ -361,5 +349,5 @@ function hasSpace(folder: string): boolean {
 const quote = (text: string) => `'${text.replaceAll(/['\\]/g, '\\$&')}'`
 
 /** Formats a sequence as the source code of a scenario. */
-const formatSequence = (title: string, steps: readonly string[], maySkip = false): string =>
+const formatSequence = (title: string, steps: Steps, maySkip = false): string =>
   `sequence(${quote(title)}, [\n${steps.map((step) => `  ${quote(step)},\n`).join('')}]${maySkip ? ', { maySkip: true }' : ''})`

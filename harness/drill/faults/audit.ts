@@ -4,17 +4,14 @@ import { health, VaultError } from '../../cluster/vault/api.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
-import { defineFirewallFault } from './network.ts'
-import { each } from './processes.ts'
+import { dropPackets } from './network.ts'
+import { each, runAsRoot } from './processes.ts'
 
 /** Nothing listens on this port. Connections to it block only while their packets are dropped. */
 const LOG_PORT = 514
 const PATH = 'remote'
 
-const LOG_HOST = defineFirewallFault({
-  name: '',
-  description: '',
-  selectors: ['all'],
+const LOG_HOST = dropPackets({
   cuts: ({ on }) =>
     on.map((host) => ({ host, chain: 'OUTPUT', condition: `-p tcp --dport ${LOG_PORT}` })),
   proof: () => [],
@@ -26,6 +23,7 @@ export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   name: 'audit-blocked',
   description:
     'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
+  selectors: ['all'],
   isRepairable: true,
   keepsWrites: true,
   changes: () => [`adds audit-devices ${PATH}/`, `removes audit-devices ${PATH}/`],
@@ -49,17 +47,12 @@ export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
     async () => {
       const api = cluster.vault('balancer')
       const status = await health(api)
-      const hasResponded = await api
-        .call('GET', 'secret/data/drill/canary', { withinMs: 3000 })
-        .then(
-          () => true,
-          (error) => {
-            // A sealed or leaderless server fails at once, which says nothing about the audit
-            // device.
-            if (error instanceof VaultError && error.status >= 500) throw error
-            return error instanceof VaultError
-          },
-        )
+      const read = api.call('GET', 'secret/data/drill/canary', { withinMs: 3000 })
+      const [result] = await Promise.allSettled([read])
+      const error = result.status === 'rejected' ? result.reason : undefined
+      // A sealed or leaderless server fails at once, which says nothing about the audit device.
+      if (error instanceof VaultError && error.status >= 500) throw error
+      const hasResponded = error === undefined || error instanceof VaultError
       if (hasResponded) throw new NotYet('requests get a response')
       return `the ${status} reports healthy, and a request got no response within 3 s`
     },
@@ -77,7 +70,7 @@ export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
 /** Runs a script that edits the configuration on each node, and reloads the server. */
 async function configure(cluster: Cluster, script: string): Promise<void> {
   for (const node of cluster.nodes) {
-    await (await cluster.need('rootShell').open(node)).script(script)
+    await runAsRoot(cluster, node, script)
     await cluster.server(node).kill('SIGHUP')
   }
 }

@@ -1,15 +1,8 @@
 import { createKmsClient } from '../../cluster/aws/aws.ts'
-import { type AwsError, BLOCKAGES, type Blockage } from '../../cluster/capabilities.ts'
+import { BLOCKAGES, type Blockage } from '../../cluster/capabilities.ts'
 import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
 import { NotYet } from '../../lib/until.ts'
-import {
-  aim,
-  type Fault,
-  type FaultKind,
-  type PlannedFault,
-  type Selector,
-  type Settings,
-} from './fault.ts'
+import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
 
 /**
  * Faults of AWS, for one host or for all. Nodes call only the KMS. The operator's host also calls
@@ -45,7 +38,6 @@ const UNREACHABLE: FaultKind<'awsLink'> = {
 
 async function prepareLinks({ can }: ClusterWith<'awsLink'>, { on }: PlannedFault) {
   await Promise.all(on.map(can.awsLink.prepare))
-  return {}
 }
 
 const ERRORS = {
@@ -54,7 +46,7 @@ const ERRORS = {
   internal: { status: 500, type: 'KMSInternalException' },
 } as const
 
-const getAwsError = ({ error }: Settings): AwsError => ERRORS[error as keyof typeof ERRORS]
+const getAwsError = ({ error }: Fault['settings']) => ERRORS[error as keyof typeof ERRORS]
 
 const ERROR: FaultKind<'awsLink'> = {
   needs: ['awsLink'],
@@ -86,7 +78,7 @@ const KEY_PENDING_DELETION: FaultKind = {
   keepsWrites: true,
   changes: (_, { found }) => [`changes kms-keys ${found.key}`],
   // Look the key up, because a procedure may have rotated the cluster's original key.
-  prepare: async (cluster) => ({ key: (await describeSealKey(cluster))?.KeyId ?? '' }),
+  prepare: async (cluster) => ({ key: (await describeKmsKey(cluster))?.KeyId ?? '' }),
   async inject(cluster, { found }) {
     const { ScheduleKeyDeletionCommand } = await import('@aws-sdk/client-kms')
     using kms = await createKmsClient(cluster.data.awsUrl)
@@ -96,7 +88,7 @@ const KEY_PENDING_DELETION: FaultKind = {
   witness: (cluster) => [
     async () => {
       // A key whose deletion was cancelled is disabled, so the fault is still active.
-      const state = (await describeSealKey(cluster))?.KeyState
+      const state = (await describeKmsKey(cluster))?.KeyState
       if (state === 'Enabled') throw new NotYet('the key is enabled')
       return `the state of the KMS key is ${state}`
     },
@@ -110,11 +102,11 @@ const KEY_PENDING_DELETION: FaultKind = {
   },
 }
 
-/** Returns the metadata of the KMS key that the seal's alias points to. */
-async function describeSealKey({ data, names }: Cluster) {
+/** Returns the metadata of a KMS key. @param KeyId an alias, or an ARN in any region */
+export async function describeKmsKey({ data, names }: Cluster, KeyId = names.kmsAlias) {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
-  using kms = await createKmsClient(data.awsUrl)
-  return (await kms.send(new DescribeKeyCommand({ KeyId: names.kmsAlias }))).KeyMetadata
+  using kms = await createKmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(KeyId)?.[1])
+  return (await kms.send(new DescribeKeyCommand({ KeyId }))).KeyMetadata
 }
 
 export const AWS_FAULTS = [UNREACHABLE, ERROR, KEY_PENDING_DELETION]

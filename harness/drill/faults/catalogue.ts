@@ -3,15 +3,12 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { AUDIT_BLOCKED } from './audit.ts'
 import { AWS_FAULTS } from './aws.ts'
 import { DATA_FAULTS } from './data.ts'
-import { DISASTER_FAULTS } from './disasters.ts'
-import { DRAINED } from './drain.ts'
 import type { FaultKind } from './fault.ts'
+import { KUBERNETES_FAULTS } from './kubernetes.ts'
 import { OUT_OF_MEMORY } from './memory.ts'
 import { MISTAKE_FAULTS } from './mistakes.ts'
 import { JOB_FAILS } from './monitoring.ts'
 import { NETWORK_FAULTS } from './network.ts'
-import { POD_DELETED } from './pods.ts'
-import { HOST_LOST } from './power.ts'
 import { PROCESS_FAULTS } from './processes.ts'
 import { REGION_LOST } from './region.ts'
 import { TRANSIT_FAULTS } from './transit.ts'
@@ -28,10 +25,7 @@ export const FAULTS: readonly FaultKind[] = [
   AUDIT_BLOCKED,
   REGION_LOST,
   JOB_FAILS,
-  POD_DELETED,
-  HOST_LOST,
-  DRAINED,
-  ...DISASTER_FAULTS,
+  ...KUBERNETES_FAULTS,
 ]
 
 /** Looks up a kind of fault. @throws {WrongInput} for an unknown name, suggesting similar ones */

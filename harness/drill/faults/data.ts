@@ -3,14 +3,14 @@ import { createS3Client } from '../../cluster/aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { getAuditDisk, getDataDisk } from '../../cluster/disks.ts'
 import { type Damage, damageObject } from '../../cluster/snapshot/damage.ts'
-import { health, listKeys, VaultApi, VaultError } from '../../cluster/vault/api.ts'
+import { health, ignoreStatus, listKeys, VaultApi } from '../../cluster/vault/api.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { getErrorMessage, NotYet, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SitePaths } from '../../verdict/record/plan.ts'
 import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
-import { each } from './processes.ts'
+import { each, runAsRoot } from './processes.ts'
 
 /** Faults of disks, stored data, certificates and backups. */
 
@@ -19,7 +19,7 @@ const FILLING = '.drill-filling'
 function defineDiskFull(
   name: string,
   description: string,
-  diskOf: (paths: SitePaths) => string,
+  getDisk: (paths: SitePaths) => string,
   option: string,
 ): FaultKind<'disk'> {
   return {
@@ -28,38 +28,30 @@ function defineDiskFull(
     description,
     selectors: ['leader', 'standby', '<node>'],
     async prepare(cluster, { on }) {
+      // Fill only a small tmpfs, never the disk of the Docker host.
+      const countTmpfs = `grep -c ' ${getDisk(cluster.paths)} tmpfs' /proc/mounts || true`
       for (const node of on) {
-        const tools = await cluster.need('rootShell').open(node)
-        // Fill only a small tmpfs, never the disk of the Docker host.
-        const isLimited = (
-          await tools.script(`grep -c ' ${diskOf(cluster.paths)} tmpfs' /proc/mounts || true`)
-        ).trim()
-        if (isLimited !== '1')
-          throw new WrongInput(
-            `${node} has no size-limited disk: set cluster.${option} in the scenario`,
-          )
+        if ((await runAsRoot(cluster, node, countTmpfs)) === '1') continue
+        throw new WrongInput(
+          `${node} has no size-limited disk: set cluster.${option} in the scenario`,
+        )
       }
-      return {}
     },
     async inject(cluster, { on }) {
-      const file = `${diskOf(cluster.paths)}/${FILLING}`
+      const file = `${getDisk(cluster.paths)}/${FILLING}`
       const script = `dd if=/dev/zero of=${file} bs=1M 2>/dev/null; dd if=/dev/zero of=${file} bs=4k oflag=append conv=notrunc 2>/dev/null; true`
-      const shells = cluster.need('rootShell')
-      for (const node of on) await (await shells.open(node)).script(script, 60_000)
+      for (const node of on) await runAsRoot(cluster, node, script, 60_000)
     },
     witness: (cluster, { on }) =>
       on.map((node) => async () => {
-        const tools = await cluster.need('rootShell').open(node)
-        const free = (
-          await tools.script(`df --output=avail ${diskOf(cluster.paths)} | tail -1`)
-        ).trim()
+        const df = `df --output=avail ${getDisk(cluster.paths)} | tail -1`
+        const free = await runAsRoot(cluster, node, df)
         if (free !== '0') throw new NotYet(`${free} KiB are free on ${node}`)
         return `df reports 0 bytes free on ${node}`
       }),
     async heal(cluster, { on }) {
       for (const node of on) {
-        const tools = await cluster.need('rootShell').open(node)
-        await tools.script(`rm -f ${diskOf(cluster.paths)}/${FILLING}`)
+        await runAsRoot(cluster, node, `rm -f ${getDisk(cluster.paths)}/${FILLING}`)
         // The server may have exited because its disk was full.
         await cluster.server(node).start()
       }
@@ -100,13 +92,8 @@ const DISK_HANGS: FaultKind<'disk'> = {
       const tools = await cluster.need('rootShell').open(node)
       const before = await tools.script(newest)
       const body = { data: {} }
-      await Promise.all([
-        cluster
-          .vault('balancer')
-          .call('POST', 'secret/data/drill/canary', { body })
-          .catch(() => {}),
-        pause(2000),
-      ])
+      const write = cluster.vault('balancer').call('POST', 'secret/data/drill/canary', { body })
+      await Promise.all([write.catch(() => {}), pause(2000)])
       if ((await tools.script(newest)) !== before)
         throw new NotYet(`the disk of ${node} accepts writes`)
       return `${node} is running, and no write reached its disk for 2 s`
@@ -127,8 +114,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
       const tools = await cluster.need('rootShell').open(node)
       await cluster.server(node).kill('SIGKILL')
       await tools.script(script)
-      // With `start`, the kubelet's back-off from earlier crashes would outlast the witness
-      // timeout.
+      // With `start`, the kubelet's back-off from earlier crashes would outlast the witness.
       await cluster.server(node).restart()
     }
   },
@@ -155,10 +141,8 @@ const CERTIFICATE_EXPIRED: FaultKind<'certificates'> = {
   keepsWrites: true,
   async prepare({ names }) {
     if (!names.tls) throw new WrongInput('"certificate-expired" needs TLS, and the nodes have none')
-    return {}
   },
-  // Install sequentially, so that no installation is still running if an error triggers the
-  // healing.
+  // Install sequentially, so that nothing is still running if an error triggers the healing.
   async inject({ can }, { on }) {
     for (const node of on) await can.certificates.install(node, -minutes(1))
   },
@@ -232,12 +216,10 @@ export async function fingerprintSecrets(
   const vault = cluster.vault('balancer')
   const found = new Map<string, string>()
   for (const secret of await listSecretsBelow(cluster, ...where)) {
-    try {
-      const { data } = await vault.call<Response>('GET', `secret/data/${encodePath(secret)}`)
-      found.set(secret, hash('sha256', JSON.stringify(data.data))) // the server sorts the keys
-    } catch (error) {
-      if (!(error instanceof VaultError && error.status === 404)) throw error
-    }
+    const read = vault.call<Response>('GET', `secret/data/${encodePath(secret)}`)
+    const response = await read.catch(ignoreStatus(404))
+    // The server sorts the keys, so equal data has equal JSON.
+    if (response) found.set(secret, hash('sha256', JSON.stringify(response.data.data)))
   }
   return found
 }
@@ -291,16 +273,11 @@ const BACKUP_DAMAGED: FaultKind = {
   ],
 }
 
-async function findNewestObject(
-  cluster: Cluster,
-): Promise<{ key: string; etag: string } | undefined> {
+async function findNewestObject({ data, names }: Cluster) {
   const { ListObjectsV2Command } = await import('@aws-sdk/client-s3')
-  using s3 = await createS3Client(cluster.data.awsUrl)
-  const { Contents = [] } = await s3.send(
-    new ListObjectsV2Command({ Bucket: cluster.names.bucket }),
-  )
-  const sorted = Contents.toSorted((a, b) => Number(b.LastModified) - Number(a.LastModified))
-  const [newest] = sorted
+  using s3 = await createS3Client(data.awsUrl)
+  const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: names.bucket }))
+  const [newest] = Contents.toSorted((a, b) => Number(b.LastModified) - Number(a.LastModified))
   return newest && { key: newest.Key ?? '', etag: newest.ETag ?? '' }
 }
 

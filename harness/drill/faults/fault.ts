@@ -1,5 +1,6 @@
 import { type Capability, REQUIREMENTS } from '../../cluster/capabilities.ts'
 import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import { settleAll } from '../../lib/all-or-none.ts'
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { describeLastSeen, NotYet, until, type Wait } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -37,7 +38,7 @@ type UnknownParts<S extends string> = string extends S
       ? UnknownParts<Trimmed>
       : Exclude<S, SelectorPart>
 
-export type Settings = Readonly<Record<string, number | string>>
+type Settings = Readonly<Record<string, number | string>>
 
 /**
  * A fault whose selector is resolved. Each function of a `FaultKind` gets it.
@@ -52,8 +53,10 @@ export type PlannedFault = {
   /** The validated settings, with the defaults filled in. */
   readonly settings: Settings
   /** The result of `prepare`. */
-  readonly found: Readonly<Record<string, string | number>>
+  readonly found: Found
 }
+
+type Found = Readonly<Record<string, string | number>>
 
 /**
  * Defines a fault: how to inject it, how to prove that it is active, and how to heal it.
@@ -98,7 +101,7 @@ export type FaultKind<C extends Capability = never> = Needs<C> & {
    */
   changes?(cluster: ClusterWith<C>, fault: PlannedFault): readonly ChangeRule[]
   /** Collects what the other functions need, and starts their tools. Changes nothing else. */
-  prepare?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<PlannedFault['found']>
+  prepare?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<Found> | Promise<void>
   inject(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
   /** Returns one probe for each affected place. The probes must be independent of `inject`. */
   witness(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
@@ -172,16 +175,9 @@ export function aim(kind: FaultKind, selector = kind.selectors[0], settings: Set
   return { kind, selector, settings: Object.fromEntries(values) }
 }
 
-const POSITIONS = ['first', 'second', 'third'] as const
-const ROLES = [
-  'leader',
-  'standby',
-  'standbys',
-  'all',
-  ...POSITIONS,
-  'balancer',
-  'operator',
-] as const
+const ORDER = ['first', 'second', 'third'] as const
+
+const ROLES = ['leader', 'standby', 'standbys', 'all', ...ORDER, 'balancer', 'operator'] as const
 
 /**
  * Checks a selector against the nodes of a cluster, which are `names.hosts`.
@@ -213,17 +209,14 @@ const splitSelector = (selector: string): readonly string[] =>
  * @throws {WrongInput} if the fault cannot be injected, or is already active, in which case its
  * witness would prove nothing
  */
-export async function planFault(
-  cluster: Cluster,
-  { kind, selector, settings }: Fault,
-  id: number,
-): Promise<PlannedFault> {
+export async function planFault(cluster: Cluster, fault: Fault, id: number): Promise<PlannedFault> {
+  const { kind, selector, settings } = fault
   const lacking = kind.needs?.find((name) => cluster.can[name] === undefined)
   if (lacking !== undefined) {
     const need = `the capability "${lacking}", which this cluster lacks: ${REQUIREMENTS[lacking]}`
     throw new WrongInput(`"${kind.name}" needs ${need}`)
   }
-  if (cluster.nodes.length === 1 && needsPeers({ kind, selector, settings })) {
+  if (cluster.nodes.length === 1 && needsPeers(fault)) {
     throw new WrongInput(
       `"${kind.name} ${selector}" needs at least 3 nodes, and this cluster has 1`,
     )
@@ -258,24 +251,15 @@ async function runProbes(probes: readonly Probe[]): Promise<ProbeResults> {
   }
 }
 
-/** Whether the platform ends this fault on its own, by restarting the server. */
-const endsByItself = (cluster: Cluster, { kind }: PlannedFault): boolean =>
-  cluster.restartsServers && kind.endsWithRestart === true
+/** @throws {NotYet} while a fault is still active anywhere */
+export async function checkFaultGone(cluster: Cluster, fault: PlannedFault): Promise<void> {
+  const { seen } = await probe(cluster, fault)
+  if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
+}
 
 /** Waits until a fault is no longer active anywhere. @throws {WaitTimeoutError} on timeout */
-export const waitUntilFaultGone = (
-  cluster: Cluster,
-  fault: PlannedFault,
-  wait: Wait,
-): Promise<void> =>
-  until(
-    `${formatPlannedFault(fault)} is over`,
-    async () => {
-      const { seen } = await probe(cluster, fault)
-      if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
-    },
-    wait,
-  )
+export const waitUntilFaultGone = (cluster: Cluster, fault: PlannedFault, wait: Wait) =>
+  until(`${formatPlannedFault(fault)} is over`, () => checkFaultGone(cluster, fault), wait)
 
 /**
  * Injects planned faults concurrently, and waits until each one is witnessed everywhere. Events
@@ -302,7 +286,7 @@ export async function injectFaults(
       isFinal: kind.heal === undefined,
       ...(kind.keepsWrites && { keepsWrites: true }),
       ...(kind.endsWithRestart && { endsWithRestart: true }),
-      ...(endsByItself(cluster, fault) && { endsByItself: true }),
+      ...(kind.endsWithRestart && cluster.restartsServers && { endsByItself: true }),
     })
     const probeEverywhere = async () => {
       const { seen, missing } = await runProbes(kind.witness(cluster, fault))
@@ -319,8 +303,7 @@ export async function injectFaults(
     )
   })
   // Wait for all, even if one fails: a pending injection could finish after the healing.
-  await Promise.allSettled(injections)
-  await Promise.all(injections)
+  await settleAll(injections)
 }
 
 /**
@@ -369,18 +352,14 @@ export const formatPlannedFault = ({ kind, on }: PlannedFault): string =>
 export async function findForEach(
   nodes: readonly string[],
   find: (node: string) => Promise<string | undefined>,
-): Promise<PlannedFault['found']> {
+): Promise<Found> {
   const found = nodes.map(async (node) => [node, (await find(node)) ?? ''] as const)
   return Object.fromEntries(await Promise.all(found))
 }
 
 /** Starts the nodes' tool containers in `prepare`, so that they take no CPU during the fault. */
-export async function startTools(
-  cluster: Cluster,
-  { on }: PlannedFault,
-): Promise<PlannedFault['found']> {
+export async function startTools(cluster: Cluster, { on }: PlannedFault): Promise<void> {
   await Promise.all(on.map((host) => cluster.need('rootShell').open(host)))
-  return {}
 }
 
 async function resolveSelector(cluster: Cluster, selector: string): Promise<PlannedFault['on']> {
@@ -391,7 +370,7 @@ async function resolveSelector(cluster: Cluster, selector: string): Promise<Plan
     if (part === 'leader') return [await cluster.waitForLeader()]
     if (part === 'standbys') return cluster.standbys()
     if (part === 'standby') return (await cluster.standbys()).slice(0, 1)
-    const position = (POSITIONS as readonly string[]).indexOf(part)
+    const position = (ORDER as readonly string[]).indexOf(part)
     return [cluster.nodes[position] ?? findNode(part, names) ?? part]
   })
   const [first, ...more] = new Set((await Promise.all(parts)).flat())
@@ -399,9 +378,8 @@ async function resolveSelector(cluster: Cluster, selector: string): Promise<Plan
   return [first, ...more]
 }
 
-export const describeFault = ({ kind, selector, settings }: Fault): string =>
-  [
-    kind.name,
-    selector,
-    ...Object.entries(settings).map(([name, value]) => `${name}=${value}`),
-  ].join(' ')
+/** Formats a fault as `inject` reads it, such as `latency leader ms=500`. */
+export function describeFault({ kind, selector, settings }: Fault): string {
+  const pairs = Object.entries(settings).map(([name, value]) => `${name}=${value}`)
+  return [kind.name, selector, ...pairs].join(' ')
+}

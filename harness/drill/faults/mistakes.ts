@@ -9,7 +9,7 @@ import { describeClusters, findClusters } from '../../cluster/membership.ts'
 import { minutes } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
-import { checkUnreachable, each } from './processes.ts'
+import { checkUnreachable, each, runAsRoot } from './processes.ts'
 
 /**
  * Operator mistakes on the host of a node. These faults need `logins`, because a pod has no host
@@ -79,15 +79,14 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
   remains: (cluster, { on }) =>
     on.map((node) => async () => {
       await checkUnreachable(cluster, node)
-      const tools = await cluster.need('rootShell').open(node)
-      const held = await tools.script(`flock -n ${getDataFile(cluster)} true || echo held`)
-      if (held.trim() !== 'held') throw new NotYet(`the data file of ${node} is not locked`)
+      const tryLock = `flock -n ${getDataFile(cluster)} true || echo held`
+      const held = await runAsRoot(cluster, node, tryLock)
+      if (held !== 'held') throw new NotYet(`the data file of ${node} is not locked`)
       return `${node} is unreachable, and its data file is locked`
     }),
   heal: (cluster, { on }) =>
     each(on, async (node) => {
-      const tools = await cluster.need('rootShell').open(node)
-      await tools.script(`kill -9 -$(cat ${HOLDER}) 2> /dev/null; rm -f ${HOLDER}`)
+      await runAsRoot(cluster, node, `kill -9 -$(cat ${HOLDER}) 2> /dev/null; rm -f ${HOLDER}`)
       await cluster.server(node).start()
       await waitUntilNodeServes(cluster, node, { withinMs: minutes(1) })
     }),

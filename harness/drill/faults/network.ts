@@ -10,14 +10,7 @@ import {
 } from '../../cluster/iptables.ts'
 import { NotYet } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import {
-  aim,
-  type Fault,
-  type FaultKind,
-  type PlannedFault,
-  type Selector,
-  type Settings,
-} from './fault.ts'
+import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
 import { each } from './processes.ts'
 
 /**
@@ -37,27 +30,23 @@ const cannotConnect = (pairs: readonly Pair[], connect: (...pair: Pair) => Promi
     return `${from} cannot connect to ${to}`
   })
 
-type FirewallFaultSpec = Facts & {
+type FirewallActions = Omit<FaultKind<'firewall'>, keyof Facts>
+
+type FirewallRules = {
   readonly cuts: (fault: PlannedFault) => readonly (Rule & { readonly host: string })[]
   /** Connections that the witness tries. All must fail. */
   readonly proof: (fault: PlannedFault) => readonly Pair[]
 }
 
-/** Defines a fault that drops packets on any host, using its own iptables rules. */
-export function defineFirewallFault({
-  cuts,
-  proof,
-  ...facts
-}: FirewallFaultSpec): FaultKind<'firewall'> {
+/** Returns the actions of a fault that drops packets on any host, using its own iptables rules. */
+export function dropPackets({ cuts, proof }: FirewallRules): FirewallActions {
   const byHost = (fault: PlannedFault) => Map.groupBy(cuts(fault), ({ host }) => host)
   return {
     needs: ['firewall'],
-    ...facts,
     // Starting a container takes CPU time from the servers, so it is done before the fault.
     async prepare({ can }, fault) {
       const sources = proof(fault).map(([from]) => from)
       await each([...new Set([...byHost(fault).keys(), ...sources])], can.firewall.shell)
-      return {}
     },
     async inject({ can }, fault) {
       const all = [...byHost(fault)]
@@ -102,7 +91,6 @@ function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind<'
     async prepare(cluster, fault) {
       const sources = new Set(listCutPairs(cluster, fault).map(([from]) => from))
       await each([...sources], cluster.can.partitions.prepare)
-      return {}
     },
     inject(cluster, fault) {
       const [own, peers] = getSides(cluster, fault)
@@ -145,15 +133,17 @@ const ONE_WAY = definePartition({
   scope: 'outbound',
 })
 
-const CLIENTS_CUT = defineFirewallFault({
+const CLIENTS_CUT: FaultKind<'firewall'> = {
   name: 'clients-cut',
   description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
   selectors: ['leader', '<node>'],
-  cuts: ({ on }) =>
-    on.flatMap((host) => dropBothWays('balancer').map((rule) => ({ host, ...rule }))),
-  proof: ({ on }) => on.map((node) => ['balancer', node]),
-})
+  ...dropPackets({
+    cuts: ({ on }) =>
+      on.flatMap((host) => dropBothWays('balancer').map((rule) => ({ host, ...rule }))),
+    proof: ({ on }) => on.map((node) => ['balancer', node]),
+  }),
+}
 
 const PACKET_LOSS: FaultKind<'firewall'> = {
   needs: ['firewall'],
@@ -164,10 +154,7 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
   settings: {
     percent: { default: 30, description: 'percentage of dropped packets', min: 1, max: 99 },
   },
-  async prepare({ can }, { on }) {
-    await each(on, can.firewall.shell)
-    return {}
-  },
+  prepare: ({ can }, { on }) => each(on, can.firewall.shell),
   async inject(cluster, { on, settings }) {
     const share = Number(settings.percent) / 100
     const rule = `INPUT ! -i lo -p tcp -m statistic --mode random --probability ${share} -j DROP`
@@ -188,9 +175,9 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
 // --- slow links --------------------------------------------------------------------------------
 
 type ShapingSpec = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
-  readonly shape: (settings: Settings) => Shape
+  readonly shape: (settings: Fault['settings']) => Shape
   /** Returns the response time from which the witness considers the link to be slowed down. */
-  readonly leastMs: (settings: Settings) => number
+  readonly leastMs: (settings: Fault['settings']) => number
 }
 
 /** Defines a fault that slows network links down. */
@@ -213,7 +200,6 @@ function defineShapingFault({ shape, leastMs, ...facts }: ShapingSpec): FaultKin
     },
     async prepare({ can }, fault) {
       await each(fault.on, (host) => can.shaping.prepare(host, getDestination(fault)))
-      return {}
     },
     // Change the links sequentially, so that no change is still running if an error occurs.
     async inject({ can }, fault) {
@@ -237,11 +223,7 @@ const LATENCY = defineShapingFault({
   description: 'adds latency to the network links of a host',
   settings: {
     ms: { default: 100, description: 'added latency in milliseconds', min: 1, max: 5000 },
-    jitterMs: {
-      default: 0,
-      description: 'jitter in milliseconds, in both directions',
-      max: 5000,
-    },
+    jitterMs: { default: 0, description: 'jitter in milliseconds, in both directions', max: 5000 },
   },
   shape: ({ ms, jitterMs }) => ({ latencyMs: Number(ms), jitterMs: Number(jitterMs) }),
   leastMs: ({ ms, jitterMs }) => Math.max(1, Number(ms) - Number(jitterMs)),

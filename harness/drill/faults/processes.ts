@@ -9,23 +9,40 @@ import {
   type FaultKind,
   findForEach,
   type PlannedFault,
-  type Probe,
   type Selector,
 } from './fault.ts'
 
 /** Faults of server processes and their hosts. The network is not affected. */
 
 /** The common part of faults that end a server process and leave its disk intact. */
-const EXITED = {
+const EXITED: Omit<FaultKind<'process'>, 'name' | 'description' | 'inject'> = {
   needs: ['process'],
   selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
   isRepairable: true,
   endsWithRestart: true,
   prepare: findProcesses,
-  witness: probeProcessGone,
-  remains: probeNoProcess,
-  heal: startServers,
-} as const
+  // The original process must be gone, even if the platform has started a new one.
+  witness: (cluster, { on, found }) =>
+    on.map((node) => async () => {
+      const now = await cluster.can.process.find(node)
+      if (now?.id === found[node]) throw new NotYet(`${node} is running`)
+      const gone = `the process ${shortId(found[node])} is gone`
+      if (now !== undefined) return `${gone}, and ${node} has another one`
+      return `${gone}: ${await describeExit(cluster, node)}`
+    }),
+  remains: (cluster, { on }) =>
+    on.map((node) => async () => {
+      const { machine, process } = cluster.can
+      if ((await machine?.exists(node)) === false) throw new NotYet(`${node} has no host`)
+      if (await process.find(node)) throw new NotYet(`${node} is running`)
+      return describeExit(cluster, node)
+    }),
+  // Skips nodes whose host was destroyed in the meantime.
+  heal: (cluster, { on }) =>
+    each(on, async (node) => {
+      if ((await cluster.server(node).state()) !== undefined) await cluster.server(node).start()
+    }),
+}
 
 const KILL: FaultKind<'process'> = {
   ...EXITED,
@@ -232,39 +249,22 @@ export const seal = (): Fault => aim(SEAL)
  */
 export const balancerKilled = (): Fault => aim(BALANCER_KILLED)
 
-export const each = async (
-  nodes: readonly string[],
-  act: (node: string) => Promise<unknown>,
-): Promise<void> => {
-  await Promise.all(nodes.map((node) => act(node)))
+/** Calls `act` for all hosts in parallel. */
+export async function each(hosts: readonly string[], act: (host: string) => Promise<unknown>) {
+  await Promise.all(hosts.map((host) => act(host)))
 }
 
-type WithProcesses = ClusterWith<'process'>
+/** Runs a script as root on the host of a node, and returns its trimmed output. */
+export async function runAsRoot(cluster: Cluster, node: string, script: string, withinMs?: number) {
+  const shell = await cluster.need('rootShell').open(node)
+  return (await shell.script(script, withinMs)).trim()
+}
 
-function findProcesses({ can }: WithProcesses, { on, kind }: PlannedFault) {
+function findProcesses({ can }: ClusterWith<'process'>, { on, kind }: PlannedFault) {
   return findForEach(on, async (node) => {
     const process = await can.process.find(node)
     if (process !== undefined) return process.id
     throw new WrongInput(`cannot inject "${kind.name}": ${node} is not running`)
-  })
-}
-
-/** Probes that the original process is gone, even if the platform has started a new one. */
-function probeProcessGone(cluster: WithProcesses, { on, found }: PlannedFault): readonly Probe[] {
-  return on.map((node) => async () => {
-    const now = await cluster.can.process.find(node)
-    if (now?.id === found[node]) throw new NotYet(`${node} is running`)
-    const gone = `the process ${shortId(found[node])} is gone`
-    if (now !== undefined) return `${gone}, and ${node} has another one`
-    return `${gone}: ${await describeExit(cluster, node)}`
-  })
-}
-
-function probeNoProcess(cluster: WithProcesses, { on }: PlannedFault): readonly Probe[] {
-  return on.map((node) => async () => {
-    if ((await cluster.can.machine?.exists(node)) === false) throw new NotYet(`${node} has no host`)
-    if (await cluster.can.process.find(node)) throw new NotYet(`${node} is running`)
-    return describeExit(cluster, node)
   })
 }
 
@@ -285,11 +285,4 @@ const shortId = (id: unknown): string => String(id).slice(0, 8)
 export async function checkUnreachable(cluster: Cluster, name: string): Promise<void> {
   const status = await health(cluster.vault(name)).catch(() => undefined)
   if (status !== undefined) throw new NotYet(`${name} responds`)
-}
-
-/** Starts the servers of a fault, skipping nodes whose host was destroyed in the meantime. */
-async function startServers(cluster: Cluster, { on }: PlannedFault): Promise<void> {
-  await each(on, async (node) => {
-    if ((await cluster.server(node).state()) !== undefined) await cluster.server(node).start()
-  })
 }

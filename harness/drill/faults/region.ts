@@ -1,12 +1,9 @@
 import { copyBackups, nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
-import { defineFirewallFault } from './network.ts'
+import { dropPackets } from './network.ts'
 
-const HOSTS = defineFirewallFault({
-  name: '',
-  description: '',
-  selectors: ['all'],
+const HOSTS = dropPackets({
   cuts: ({ on }) =>
     [...on, 'balancer'].flatMap((host) => [
       { host, chain: 'INPUT', condition: '! -i lo' } as const,
@@ -21,6 +18,7 @@ export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
   name: 'region-lost',
   description:
     'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
+  selectors: ['all'],
   settings: {
     lagMs: {
       default: 1000,

@@ -1,4 +1,5 @@
 import { findSettingValue, hidesMetrics, isTrue } from '../../cluster/vault/user-config.ts'
+import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, NO_FAULT, unended } from '../../verdict/judge/judgement.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -50,19 +51,16 @@ function explainSilence({ cluster: { config, alerts } }: Facts['plan']): string 
     .join('')
 }
 
-export function judgeNoAlert(
-  _: ObjectiveOf<'no-alert'>,
-  { plan, timeline: { alerts } }: Facts,
-): Judgement {
+export function judgeNoAlert(_: ObjectiveOf<'no-alert'>, { plan, timeline }: Facts): Judgement {
   if (plan.cluster.monitoring === undefined) {
     const because = 'the scenario runs without monitoring, so no alert can be delivered'
     return { result: 'inconclusive', reason: 'no-objective', measured: '–', because }
   }
-  const firing = alerts.filter(({ status }) => status !== 'resolved')
+  const firing = timeline.alerts.filter(({ status }) => status !== 'resolved')
   const [first] = firing
   if (first === undefined) return { result: 'met', measured: 'no alert', unit: 'count', value: 0 }
   const because = `the alert ${first.name} ${first.status === 'pending' ? 'is pending' : 'was delivered'} although nothing was wrong`
-  const measured = `${firing.length} alert${firing.length === 1 ? '' : 's'}`
+  const measured = count(firing.length, 'alert')
   const about = { measured, unit: 'count', value: firing.length } as const
   return { result: 'missed', reason: 'false-alert', ...about, because }
 }

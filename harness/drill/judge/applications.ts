@@ -65,10 +65,8 @@ export function judgeApplications(
 const buildResultId = (application: string, instance: InstanceName): string =>
   `application-${application}-${instance}`
 
-function listExpectedInstances({
-  events,
-  timeline: { faults, instances },
-}: Facts): readonly InstanceName[] {
+function listExpectedInstances({ events, timeline }: Facts): readonly InstanceName[] {
+  const { faults, instances } = timeline
   const [fault] = faults
   if (fault === undefined) return ['first']
   const hasBackup =
@@ -101,11 +99,8 @@ function judgeInstance(
     return unmeasured('was not watched for long enough after the recovery of Vault')
   }
   const wasRestored = ofType(facts.events, 'restore').length > 0
-  if (
-    instance.instance === 'after-backup' &&
-    wasRestored &&
-    !isNewerThanRestored(instance, facts)
-  ) {
+  const mustBeNewer = wasRestored && instance.instance === 'after-backup'
+  if (mustBeNewer && !isNewerThanRestored(instance, facts)) {
     return unmeasured(
       'is older than the restored snapshot, so the restore did not affect its credentials',
     )
@@ -117,12 +112,8 @@ function judgeInstance(
     const detail = 'its health check noticed no outage'
     return { result: 'inconclusive', isInformational: true, measured, detail }
   }
-  return {
-    result: 'inconclusive',
-    reason: 'check-proves-nothing',
-    measured: 'not proven',
-    because: `has a health check that passed while Vault was down for ${formatMs(outage.to - outage.from)}, so it proves nothing`,
-  }
+  const because = `has a health check that passed while Vault was down for ${formatMs(outage.to - outage.from)}, so it proves nothing`
+  return { result: 'inconclusive', reason: 'check-proves-nothing', measured: 'not proven', because }
 }
 
 /** Whether a snapshot that predates the instance was restored while the instance ran. */
@@ -292,10 +283,9 @@ export function listApplicationCaveats(
   }
   for (const each of applicationsLeftOut) caveats.push({ code: 'application-not-run', ...each })
   if (applications.length === 0) return caveats
-  const assumedMs = findMax([
-    0,
-    ...recoveries.map((each) => sumAssumedTimes(listAssumedTimes(facts, each))),
-  ])
+  const assumedMs = findMax(
+    recoveries.map((each) => sumAssumedTimes(listAssumedTimes(facts, each))),
+  )
   if (assumedMs > 0) caveats.push({ code: 'outage-shortened', assumedMs })
   const names = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
   if (hasRestore && names.length > 0) caveats.push({ code: 'old-credentials', names })

@@ -1,5 +1,6 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import type { Judgement, Objection } from '../../verdict/judge/judgement.ts'
+import { findChecks } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
@@ -229,18 +230,14 @@ export function checkDeleted(
       if (!isWritten || read.version !== 1) return reportWrongValue(read)
       if (mayLag(read)) continue
       if (isGoneFrom < call) {
-        return {
-          reason: 'deleted-is-back',
-          because: `${describeRecipient(via)} returned ${key} after it had been deleted`,
-        }
+        const because = `${describeRecipient(via)} returned ${key} after it had been deleted`
+        return { reason: 'deleted-is-back', because }
       }
       isThereFrom = Math.min(isThereFrom, end)
     } else if (isThereFrom < call && !mayLag(read)) {
       if (!deletes.some((each) => each.call <= end)) {
-        return {
-          reason: 'stale-read',
-          because: `${describeRecipient(via)} did not return ${key}, which was never deleted`,
-        }
+        const because = `${describeRecipient(via)} did not return ${key}, which was never deleted`
+        return { reason: 'stale-read', because }
       }
       isGoneFrom = Math.min(isGoneFrom, end)
     }
@@ -290,9 +287,7 @@ export function judgeConsistency(
     return { result: 'inconclusive', reason: 'not-read-back', measured: count, because: count }
   }
   const few = checkResponseCount(facts) ?? checkStandbyResponses(facts)
-  return few === undefined
-    ? { result: 'met', ...about }
-    : { result: 'inconclusive', ...about, ...few }
+  return { result: few ? 'inconclusive' : 'met', ...about, ...few }
 }
 
 /** A leader that was frozen or partitioned may serve reads until it notices that another one leads. */
@@ -346,4 +341,21 @@ function checkResponseCount(facts: Facts): Objection | undefined {
   const free = responses.find(({ call }) => call >= served)?.call ?? watched.to
   const from = Math.min(free, served + 5000)
   return tooFew('after the last outage', from, Math.min(watched.to, from + 5000), from + 10_000)
+}
+
+/** Judges whether all replicas hold the same data. No doubt can excuse a difference. */
+export function judgeReplicas(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
+  const { entries = 0, different: value, saw } = findChecks(events, 'replicas').at(-1) ?? {}
+  if (entries === 0) {
+    const because = 'what the nodes have on disk was not compared'
+    return { result: 'inconclusive', reason: 'not-read-back', measured: 'not compared', because }
+  }
+  const measured =
+    plan.cluster.nodes === 1
+      ? `one replica with ${entries} entries`
+      : `${value} of ${entries} entries differ`
+  const about = { measured, unit: 'count', value } as const
+  if (value === 0) return { result: 'met', ...about }
+  const because = `the nodes have different data on disk: of ${entries} entries, ${saw}`
+  return { result: 'missed', reason: 'different-replicas', ...about, because }
 }

@@ -40,7 +40,9 @@ export function findDoubts(facts: Facts): readonly Doubt[] {
     doubts.push(...findClockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
   }
   if (facts.environment.isRemote) doubts.push(...findSuspension(facts))
-  return [...findLostToken(facts), ...doubts, ...findInterference(facts)]
+  // Failures that no fault or step explains are signs of outside interference.
+  doubts.push(...findEarlyFailures(facts), ...findUnexplainedOutages(facts))
+  return [...findLostToken(facts), ...doubts, ...reportNodesDown(facts)]
 }
 
 /** Detects that restoring an older backup removed the clients' token, so they measured nothing. */
@@ -49,7 +51,7 @@ function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[]
   if (!isRefused || !findOlderBackup(events, dataLosses.at(-1)?.sha256)) return []
   const because =
     "the restored backup does not have the drill's token; use a token that is older than the backup"
-  return [blameInterference('token-refused', because)]
+  return [doubtAll('token-refused', because)]
 }
 
 /** Returns doubts if no data was read back, or if the restored snapshot is not from this run. */
@@ -70,18 +72,8 @@ function findUnverifiedData({ events, history }: Facts): readonly Doubt[] {
   return doubts
 }
 
-/** Finds signs of outside interference: failures that no fault or step explains. */
-const findInterference = (facts: Facts): readonly Doubt[] => [
-  ...findEarlyFailures(facts),
-  ...findUnexplainedOutages(facts),
-  ...reportNodesDown(facts),
-]
-
-const blameInterference = (reason: Reason, because: string): Doubt => ({
-  reason,
-  because,
-  about: 'all',
-})
+/** Interference casts doubt on all results, including missed objectives. */
+const doubtAll = (reason: Reason, because: string): Doubt => ({ reason, because, about: 'all' })
 
 /** Unlike interference, a busy host casts doubt only on a pass, and never hides a failure. */
 const blameBusyHost = (because: string): Doubt => ({
@@ -101,9 +93,7 @@ function findEarlyFailures(facts: Facts): readonly Doubt[] {
     .filter((span) => estimateOutageDelay(facts, span) < span.to - span.from)
   const doubts = early.map((span) => {
     const because = 'client requests failed before the first fault'
-    return wasBusy(facts, span)
-      ? blameBusyHost(because)
-      : blameInterference('early-outage', because)
+    return wasBusy(facts, span) ? blameBusyHost(because) : doubtAll('early-outage', because)
   })
   // One health check that times out splits the span of a leader, without any election.
   const leader = timeline.leaders.find(
@@ -111,7 +101,7 @@ function findEarlyFailures(facts: Facts): readonly Doubt[] {
   )
   if (leader !== undefined) {
     const because = `${leader.node} became the leader before the first fault`
-    doubts.push(blameInterference('early-election', because))
+    doubts.push(doubtAll('early-election', because))
   }
   return doubts
 }
@@ -150,7 +140,7 @@ function findUnexplainedOutages(facts: Facts): readonly Doubt[] {
       if (own !== undefined) return { reason: 'unexplained-outage', because: own, about: 'met' }
       return wasBusy(facts, { from, to })
         ? blameBusyHost(because)
-        : blameInterference('unexplained-outage', because)
+        : doubtAll('unexplained-outage', because)
     })
 }
 
@@ -165,7 +155,7 @@ function reportNodesDown(facts: Facts): readonly Doubt[] {
       return { reason: 'node-down', because: describeUntargetedExit(probe), about: 'met' }
     }
     const because = `${describeDown(probe)}, and no fault was aimed at it`
-    return blameInterference('node-down', because)
+    return doubtAll('node-down', because)
   })
 }
 
@@ -176,11 +166,7 @@ const describeUntargetedExit = (probe: Operation): string =>
   `${describeDown(probe)}, although the fault was aimed at another node`
 
 /** For each untargeted node, returns the first of three consecutive refused health probes. */
-function findNodesDown(
-  { history, timeline }: Facts,
-  from: number,
-  to: number,
-): readonly Operation[] {
+function findNodesDown({ history, timeline }: Facts, from: number, to: number): Operation[] {
   const aimedAt = timeline.faults.flatMap(({ nodes }) => nodes)
   const probes = history.filter(({ lane, key, call }) => {
     return call > from && call < to && lane === 'health' && !aimedAt.includes(key)

@@ -27,11 +27,8 @@ function findClientFailure(facts: Facts): Ending | undefined {
     const because = "the clients' token was refused until the end"
     // A procedure may have revoked the token, or left an empty cluster.
     if (timeline.steps.length > 0 && findFirstError(facts) === undefined) {
-      return {
-        result: 'failed',
-        reason: 'token-refused',
-        because: `after the procedure, ${because}`,
-      }
+      const afterwards = `after the procedure, ${because}`
+      return { result: 'failed', reason: 'token-refused', because: afterwards }
     }
     if (timeline.steps.length === 0) return { result: 'error', reason: 'token-refused', because }
   }

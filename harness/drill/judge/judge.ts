@@ -16,8 +16,7 @@ import type { DrillRecord } from '../record/plan.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
 import { judgeApplications, listApplicationCaveats } from './applications.ts'
 import { wasOftenBusy } from './busy-host.ts'
-import { judgeConsistency } from './consistency.ts'
-import { describeData } from './data.ts'
+import { judgeConsistency, judgeReplicas } from './consistency.ts'
 import { judgeDns } from './dns.ts'
 import { findDoubts } from './doubts.ts'
 import { judgeEmptyVault } from './empty-vault.ts'
@@ -28,9 +27,8 @@ import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
-import { judgeReplicas } from './replicas.ts'
 import { findOlderBackup } from './timeline.ts'
-import { listInputCaveats } from './user-inputs.ts'
+import { describeData, listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
 export function judgeDrill(record: DrillRecord): Verdict {
@@ -102,13 +100,9 @@ function listImplicitObjectives({ plan, dataLosses, environment }: Facts): reado
     objectives.some(({ kind, isInformational }) => !isInformational && kinds.includes(kind))
   const always: Objective[] = []
   if (clients.write > 0 && !isListed('no-lost-writes', 'rpo')) {
-    const mayLose = dataLosses.length > 0
-    const lostWrites = { id: 'lost-writes', source }
-    always.push(
-      mayLose
-        ? { ...lostWrites, kind: 'rpo', withinMs: Number.POSITIVE_INFINITY }
-        : { ...lostWrites, kind: 'no-lost-writes' },
-    )
+    const id = 'lost-writes'
+    if (dataLosses.length === 0) always.push({ id, source, kind: 'no-lost-writes' })
+    else always.push({ id, source, kind: 'rpo', withinMs: Number.POSITIVE_INFINITY })
   }
   if (objectives.some(({ kind, isInformational }) => kind === 'consistency' && isInformational)) {
     always.push({ id: 'shared-writes', kind: 'shared-writes', source })
@@ -140,11 +134,8 @@ function summarizeGameDay({ events }: Facts): Pick<Verdict, 'gameDay'> {
 const SPEED_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
 
 /** Whether a busy host is the only reason why a run has no clear result. A failure is final. */
-function mayPassAlone(
-  { result, reasons }: Pick<Verdict, 'result' | 'reasons'>,
-  ending: Ending | undefined,
-  { plan, host }: Facts,
-): boolean {
+function mayPassAlone({ result, reasons }: Verdict, ending: Ending | undefined, facts: Facts) {
+  const { plan, host } = facts
   // A load runs alone anyway, and an operator should not repeat manual steps.
   if (plan.load !== undefined || plan.isGameDay || plan.attended) return false
   if (result === 'error') return ending?.kind === 'timeout' && wasOftenBusy(host)

@@ -103,19 +103,21 @@ function splitLoadIntoPhases(
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
 const MARGIN_MS = 100
 
+const FEW_SAMPLES = { result: 'inconclusive', reason: 'few-samples', measured: '–' } as const
+
 /** Returns an inconclusive result if k6 ended before its load or the procedure was complete. */
 function judgeEnd({ plan, load, timeline: { steps } }: Facts): readonly Judgement[] {
   const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
   const due = sum(load.map((line) => ('dropped' in line ? line.dropped : 1)))
   if (due < 0.99 * planned) {
     const because = `k6 sent only ${due} of ${Math.round(planned)} requests`
-    return [{ result: 'inconclusive', reason: 'few-samples', measured: '–', because }]
+    return [{ ...FEW_SAMPLES, because }]
   }
   const last = steps.at(-1)
   const lastSent = load.reduce((latest, { at }) => Math.max(latest, at), 0)
   if (last === undefined || lastSent >= last.to) return []
   const because = `k6 ended ${formatMs(last.to - lastSent)} before ${last.procedure} did, so the latency of that time is unknown`
-  return [{ result: 'inconclusive', reason: 'few-samples', measured: '–', because }]
+  return [{ ...FEW_SAMPLES, because }]
 }
 
 /** Judges the initial request rate, and reports the doubled rate at which the SLO is missed. */
@@ -139,11 +141,8 @@ function judgeGrowth(
     if (result === 'missed')
       return { ...first, measured: `${measured}; breaks at ${rate}: ${more}` }
     if (result === 'inconclusive') {
-      return {
-        ...first,
-        measured: `${measured}; not clear at ${rate}`,
-        because: `at ${rate} requests a second, ${because}`,
-      }
+      const why = `at ${rate} requests a second, ${because}`
+      return { ...first, measured: `${measured}; not clear at ${rate}`, because: why }
     }
   }
   return { ...first, measured: `${measured}; holds at ${perSecond * 2 ** doublings} too` }
@@ -155,15 +154,9 @@ type LoadPhase<Name = keyof typeof SHARES> = Span & {
   readonly lines: readonly LoadLine[]
 }
 
-const sliceLoad = <Name extends LoadPhase['name']>(
-  name: Name,
-  load: readonly LoadLine[],
-  span: Span,
-) => ({
-  name,
-  ...span,
-  lines: load.filter(({ at }) => at >= span.from && at < span.to),
-})
+function sliceLoad<Name extends string>(name: Name, load: readonly LoadLine[], span: Span) {
+  return { name, ...span, lines: load.filter(({ at }) => at >= span.from && at < span.to) }
+}
 
 /** The requests of a part that count for an objective. */
 type Sample = {
@@ -226,12 +219,7 @@ function judgeRequests(objective: LoadObjective, facts: Facts, part: LoadPhase):
   const { length } = sample.times
   if (hasTooFewRequests(objective, part)) {
     const because = `k6 completed only ${length} requests, and ${countNeededInPhase(objective, part)} are needed`
-    return {
-      result: 'inconclusive',
-      reason: 'few-samples',
-      measured: `${length} requests`,
-      because,
-    }
+    return { ...FEW_SAMPLES, measured: `${length} requests`, because }
   }
   const judge = (requests: Sample) =>
     objective.kind === 'errors'
@@ -303,10 +291,8 @@ function buildLoadSample(objective: LoadObjective, { lines }: LoadPhase): Sample
 
 const describeDropped = (dropped: number) => `${dropped} requests of k6 could not be sent in time`
 
-function judgeErrors(
-  { atMost }: ObjectiveOf<'errors'>,
-  { times, failed, dropped }: Sample,
-): Judgement {
+function judgeErrors({ atMost }: ObjectiveOf<'errors'>, sample: Sample): Judgement {
+  const { times, failed, dropped } = sample
   const value = failed / times.length
   const measured = `${formatShare(value)} of ${times.length} requests`
   const about = { measured, unit: 'share', value } as const

@@ -40,14 +40,11 @@ export function judgeWrites(
     const because = `${count} had been acknowledged and are lost, such as ${lost[0].key}`
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
-  const judged: Judgement =
-    objective.kind === 'no-lost-writes'
-      ? { result: 'met', ...about }
-      : addSchedule(
-          objective,
-          lost.length === 0 ? { result: 'met', ...about } : judgeWindow(objective.withinMs, facts),
-          facts,
-        )
+  let judged: Judgement = { result: 'met', ...about }
+  if (objective.kind === 'rpo') {
+    if (lost.length > 0) judged = judgeWindow(objective.withinMs, facts)
+    judged = addSchedule(objective, judged, facts)
+  }
   if (judged.result !== 'met') return judged
   if (unread.length > 0) {
     const because = `${unread.length} of ${formatItemCount(acknowledged, 'acknowledged write')} could not be read back`

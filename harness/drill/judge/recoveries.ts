@@ -62,12 +62,8 @@ export function findRecoveries(record: DrillRecord, timeline: Timeline): readonl
       last.to = Math.max(last.to, outage.to)
     } else {
       const isCause = latest !== undefined && outage.from - latest.effective < RELAPSE_MS
-      incidents.push({
-        latest,
-        cause: isCause ? latest : undefined,
-        outages: [outage],
-        to: outage.to,
-      })
+      const cause = isCause ? latest : undefined
+      incidents.push({ latest, cause, outages: [outage], to: outage.to })
     }
   }
   return incidents.map((incident) => measure(incident, record, timeline))
@@ -91,11 +87,8 @@ const isRelapse = ({ from, noticed }: Outage, { faults, steps }: Timeline): bool
 export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: number): boolean =>
   !isFinal && issued <= at && (healed === undefined || healed >= at)
 
-function measure(
-  { cause, outages, to }: Incident,
-  record: DrillRecord,
-  timeline: Timeline,
-): Recovery {
+function measure(incident: Incident, record: DrillRecord, timeline: Timeline): Recovery {
+  const { cause, outages, to } = incident
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
   // It is unknown whether clients would have been served in a hole from before the fault.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)

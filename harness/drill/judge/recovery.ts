@@ -10,6 +10,7 @@ import {
 } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
@@ -33,10 +34,8 @@ export function judgeRecovery(
       return requireStepDurations(judgement, facts, recovery)
     }
     if (judgement.because === undefined) return judgement
-    return {
-      ...judgement,
-      because: `${judgement.because}${explainElection(recovery, facts)}${quoteDiagnosis(recovery, facts)}`,
-    }
+    const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
+    return { ...judgement, because: judgement.because + hints }
   })
   return pickWorstOutage(judged, withinMs, facts, findFirstChange(timeline))
 }
@@ -55,12 +54,10 @@ function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): str
 }
 
 /** Returns the target's last diagnosis of the outage, if there is one. */
-const quoteDiagnosis = ({ from, to }: Recovery, { events }: Facts): string =>
-  ofType(events, 'diagnosis')
-    .filter(({ at }) => at >= from && at <= to)
-    .slice(-1)
-    .map(({ text }) => `; ${text}`)
-    .join('')
+function quoteDiagnosis({ from, to }: Recovery, { events }: Facts): string {
+  const last = ofType(events, 'diagnosis').findLast(({ at }) => at >= from && at <= to)
+  return last === undefined ? '' : `; ${last.text}`
+}
 
 /** Subtracts the time until an alert was delivered, if one was. */
 function countFromAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
@@ -128,7 +125,7 @@ type AssumedTimes = readonly (readonly [what: string, ms: number])[]
 /** Lists the assumed times that a real disaster would add: manual steps and provisioning. */
 export function listAssumedTimes(
   { plan, events, timeline }: Facts,
-  { from, to }: { readonly from: number; readonly to: number },
+  { from, to }: Span,
 ): AssumedTimes {
   const steps = timeline.steps.filter((step) => step.from >= from && step.from <= to)
   const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= to)
@@ -143,7 +140,7 @@ export function listAssumedTimes(
 export function requireStepDurations(
   met: Judgement,
   { timeline }: Facts,
-  { from, to }: { readonly from: number; readonly to: number },
+  { from, to }: Span,
 ): Judgement {
   const entries = timeline.steps
     .filter((step) => step.lacksDuration && step.from >= from && step.from <= to)

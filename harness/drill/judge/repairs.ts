@@ -65,51 +65,44 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
 function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
   const { events, timeline } = facts
   const { faults, steps, outages } = timeline
-  const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
   // An aborted scenario might have healed the fault later.
   const isComplete = ofType(events, 'error').length === 0
   const cleanUp =
     (isComplete ? findPhaseStart(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
-  return faults.flatMap(
-    ({ fault, kind, nodes, issued, healed = 0, endsByItself }): readonly ObjectiveResult[] => {
-      const what = `"${formatFaultName({ kind, nodes })}"`
-      const step = procedureBefore(healed)
-      const hasProcedure = step !== undefined && step.from >= issued
-      // A failed step is not blamed here: some procedures must refuse to destroy a working cluster.
-      if (hasProcedure ? step.outcome === 'failed' : healed < cleanUp) return []
-      const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
-        const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
-        return !isHole && !isOpen && isBefore && to > healed
-      })
-      if (outage === undefined) return []
-      const measured = `${formatMs(outage.to - healed)} after the healing began`
-      if (!hasProcedure) {
-        const because = `vault-drill ended ${what} before clients were served again, so the run does not show a recovery`
-        const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
-        return [{ ...REPAIR, detail: what, measured, ...open }]
-      }
-      // Another fault came after the procedure.
-      if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
-      const isGone = findChecks(events, 'repair', 'met').some((each) => each.fault === fault)
-      // Healing does nothing to a fault that the platform has ended.
-      if (isGone && (endsByItself || wasAwaitingElection(facts, healed, outage.to))) return []
-      const detail = `${what}, by ${step.procedure}`
-      const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
-      return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
-    },
-  )
+  return faults.flatMap((injected): readonly ObjectiveResult[] => {
+    const { fault, kind, nodes, issued, healed = 0, endsByItself } = injected
+    const what = `"${formatFaultName({ kind, nodes })}"`
+    const step = steps.findLast(({ to }) => to <= healed)
+    const hasProcedure = step !== undefined && step.from >= issued
+    // A failed step is not blamed here: some procedures must refuse to destroy a working cluster.
+    if (hasProcedure ? step.outcome === 'failed' : healed < cleanUp) return []
+    const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
+      const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
+      return !isHole && !isOpen && isBefore && to > healed
+    })
+    if (outage === undefined) return []
+    const measured = `${formatMs(outage.to - healed)} after the healing began`
+    if (!hasProcedure) {
+      const because = `vault-drill ended ${what} before clients were served again, so the run does not show a recovery`
+      const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
+      return [{ ...REPAIR, detail: what, measured, ...open }]
+    }
+    // Another fault came after the procedure.
+    if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
+    const isGone = findChecks(events, 'repair', 'met').some((each) => each.fault === fault)
+    // Healing does nothing to a fault that the platform has ended.
+    if (isGone && (endsByItself || awaitedElection(facts, healed, outage.to))) return []
+    const detail = `${what}, by ${step.procedure}`
+    const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
+    return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
+  })
 }
 
 /**
  * Whether only an election was missing when the healing began. Most nodes were unsealed then, and
- * one of them became the leader before clients were served. The RTO judges how
- * long that took.
+ * one of them became the leader before clients were served. The RTO judges how long that took.
  */
-function wasAwaitingElection(
-  { history, timeline }: Facts,
-  healed: number,
-  served: number,
-): boolean {
+function awaitedElection({ history, timeline }: Facts, healed: number, served: number): boolean {
   const says = new Map<string, Operation['value']>()
   for (const { lane, key, value, call, end = call } of history) {
     if (lane === 'health' && end < healed) says.set(key, value)

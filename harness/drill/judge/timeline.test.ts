@@ -11,7 +11,7 @@ import {
 import { listInjectedFaults } from '../../verdict/judge/timeline.ts'
 import type { Event, EventOf, Operation } from '../../verdict/record/record.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { USUAL_CLIENTS } from '../record/rates.ts'
+import { USUAL_CLIENTS } from '../record/plan.ts'
 import { buildDrillTimeline, findDataLosses } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */

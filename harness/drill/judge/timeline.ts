@@ -28,11 +28,8 @@ export function buildDrillTimeline(record: DrillRecord): Timeline {
     const ofLane = requests.filter((request) => request.lane === lane)
     return findLaneOutages(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
   }).sort((a, b) => a.from - b.from)
-  return {
-    ...timeline,
-    outages,
-    ...(plan.applications && { instances: listInstances(record, outages) }),
-  }
+  const instances = plan.applications && listInstances(record, outages)
+  return { ...timeline, outages, ...(instances && { instances }) }
 }
 
 function findLaneOutages(
@@ -110,9 +107,7 @@ export const listRecordedRestores = (events: readonly Event[]): readonly EventOf
   ofType(events, 'restore').sort((a, b) => a.from - b.from)
 
 /** An interval in which the data may be rolled back. */
-export type DataLoss = {
-  readonly from: number
-  readonly to: number
+export type DataLoss = Span & {
   /** The SHA-256 of the restored backup. Unset if the loss was caused by lost disks. */
   readonly sha256?: string
   /** A backup was restored. Losing all disks implies a restore, even if none was recorded. */
@@ -126,7 +121,7 @@ export type DataLoss = {
 export function findDataLosses(
   { events, history }: DrillRecord,
   { faults }: Timeline,
-  recoveries: readonly { readonly from: number; readonly to: number }[],
+  recoveries: readonly Span[],
 ): readonly DataLoss[] {
   const restores = listRecordedRestores(events)
   if (restores.length > 0) return restores.map((each) => ({ ...each, needsBackup: true }))

@@ -1,11 +1,15 @@
+import { formatBandwidth } from '../../lib/bytes.ts'
+import { count } from '../../lib/count.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
-import type { Plan } from '../record/plan.ts'
+import { findChecks } from '../../verdict/judge/timeline.ts'
+import { describeAmounts, formatAmounts } from '../../verdict/record/amounts.ts'
+import type { ClusterOptions } from '../../verdict/record/plan.ts'
+import type { Verdict } from '../../verdict/record/verdict.ts'
+import type { DrillRecord, Plan } from '../record/plan.ts'
 
 /** Lists the parts of the user's files that a run does not test. */
-export function listInputCaveats({
-  cluster,
-  runbook,
-}: Pick<Plan, 'cluster' | 'runbook'>): Caveat[] {
+export function listInputCaveats(plan: Pick<Plan, 'cluster' | 'runbook'>): Caveat[] {
+  const { cluster, runbook } = plan
   const { config, alerts, bandwidth } = cluster
   const names = Object.keys(cluster.policies ?? {})
   const caveats: Caveat[] = []
@@ -18,3 +22,19 @@ export function listInputCaveats({
   if (alerts !== undefined && config === undefined) caveats.push({ code: 'built-in-telemetry' })
   return caveats
 }
+
+/** Describes how much data the sandbox held when the times were measured. */
+export function describeData({ plan: { cluster }, events }: DrillRecord): Verdict['data'] {
+  const { synthetic, bandwidth } = cluster
+  const entries = findChecks(events, 'replicas').at(-1)?.entries
+  const own = entries === undefined ? 'few entries' : count(entries, 'entry', 'entries')
+  const texts = [...(synthetic ? [] : [`only the drill's own ${own}`]), ...describeSize(cluster)]
+  const settings = [synthetic && formatAmounts(synthetic), bandwidth && `bandwidth=${bandwidth}`]
+  return { text: texts.join('; '), setting: settings.filter(Boolean).join() || undefined }
+}
+
+/** Describes a cluster's synthetic data and bandwidth limit, if it has any. */
+export const describeSize = ({ synthetic, bandwidth }: ClusterOptions): readonly string[] => [
+  ...(synthetic ? [`${describeAmounts(synthetic)} (synthetic)`] : []),
+  ...(bandwidth ? [`backups at ${formatBandwidth(bandwidth / 8, 1000)}`] : []),
+]

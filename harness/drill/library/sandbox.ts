@@ -112,16 +112,12 @@ export class Sandbox {
     )
     for (const fault of planned) {
       // Saved first, so that another process can heal it if this one is killed.
-      writeFileSync(this.#fileOf(fault), JSON.stringify(fault))
+      writeFileSync(this.#locateFault(fault), JSON.stringify(fault))
       this.#faults.set(fault.id, fault)
     }
     try {
-      await injectFaults(
-        cluster,
-        planned,
-        this.#events,
-        AbortSignal.any([signal, this.#setup.signal ?? signal]),
-      )
+      const stops = AbortSignal.any([signal, this.#setup.signal ?? signal])
+      await injectFaults(cluster, planned, this.#events, stops)
       for (const fault of planned) this.#checkWitnessed(fault)
     } catch (error) {
       signal.throwIfAborted()
@@ -243,7 +239,7 @@ export class Sandbox {
   forget(...faults: readonly PlannedFault[]): void {
     for (const fault of faults) {
       this.#faults.delete(fault.id)
-      rmSync(this.#fileOf(fault), { force: true })
+      rmSync(this.#locateFault(fault), { force: true })
     }
   }
 
@@ -251,7 +247,7 @@ export class Sandbox {
     return join(this.#setup.folder, 'faults')
   }
 
-  #fileOf = ({ id }: PlannedFault): string => join(this.#faultFolder, `${id}.json`)
+  #locateFault = ({ id }: PlannedFault): string => join(this.#faultFolder, `${id}.json`)
 
   #lastId = 0
 

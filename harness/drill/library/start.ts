@@ -89,11 +89,8 @@ export async function prepareSandbox(
 async function readOptions(options: StartOptions) {
   const { on = TARGETS[0].name, product, monitoring } = options
   // Validate at run time, because JavaScript callers have no type checking.
-  checkChoice(
-    'on',
-    on,
-    TARGETS.map(({ name }) => name),
-  )
+  const targets = TARGETS.map(({ name }) => name)
+  checkChoice('on', on, targets)
   checkChoice('product', product, ['vault', 'openbao'])
   const project = loadProject(options.project)
   const system = resolveSystem(project, options, await resolveAmounts(project))
@@ -116,15 +113,15 @@ function checkChoice(name: string, value: string | undefined, choices: readonly 
 /**
  * Starts the cluster, and prepares the operator's host while the cluster is still healthy.
  * @param run the ID in the names of the cluster's resources
- * @param folderOf returns the state folder; called after the cluster has started
+ * @param makeFolder returns the state folder; called after the cluster has started
  */
 export async function startSandbox(
   { engine, signal, cluster: wanted, parts, runbook }: Prepared,
   run: string,
-  folderOf: () => string,
+  makeFolder: () => string,
 ): Promise<Sandbox> {
   const cluster = await startAnyCluster(engine, { ...parts, run, cluster: wanted, signal })
-  const sandbox = new Sandbox(cluster, { folder: folderOf(), runbook })
+  const sandbox = new Sandbox(cluster, { folder: makeFolder(), runbook })
   try {
     await sandbox.openOperator()
     signal?.throwIfAborted()

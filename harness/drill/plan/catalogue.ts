@@ -9,7 +9,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { isNamed } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { readDurations } from '../durations.ts'
-import { type Scenario, type Suite, suites } from '../scenario.ts'
+import { type Scenario, suites } from '../scenario.ts'
 import { checkScenario } from './check-scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../scenarios')
@@ -46,7 +46,7 @@ export async function readCatalogue(
   target?: Target,
   durations?: string,
 ): Promise<Catalogue> {
-  const durationOf = readDurations(target?.name, durations)
+  const findDuration = readDurations(target?.name, durations)
   const files = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
   const builtIn = files.map((file) => join(FOLDER, file))
   const paths = [...builtIn, ...[...project.scenarios, ...more].map((file) => resolve(file))]
@@ -58,14 +58,11 @@ export async function readCatalogue(
     try {
       if (!existsSync(file)) throw new Error('there is no such file')
       const { default: value } = await import(pathToFileURL(file).href)
-      const exported: Readonly<Record<string, unknown>> = isScenario(value)
-        ? { [base]: value }
-        : Object.fromEntries(
-            Object.entries(value ?? {}).map(([name, each]) => [`${base}:${name}`, each]),
-          )
-      const named = Object.entries(exported)
+      const named: [string, unknown][] = isScenario(value)
+        ? [[base, value]]
+        : Object.entries(value ?? {}).map(([name, each]) => [`${base}:${name}`, each])
       if (named.length === 0 || !named.every(([, each]) => isScenario(each))) {
-        throw new Error('it exports no scenario as its default')
+        throw new Error('the file exports no scenario as its default')
       }
       for (const [name, each] of named) {
         checkScenario(name, each)
@@ -74,7 +71,7 @@ export async function readCatalogue(
         }
         const scenario = each as Scenario
         // A person decides how long a game day takes.
-        const takesMs = scenario.isGameDay ? undefined : durationOf(name)
+        const takesMs = scenario.isGameDay ? undefined : findDuration(name)
         scenarios.set(name, { ...scenario, ...(takesMs && { takesMs }) })
         if (!builtIn.includes(file)) userScenarios.push(name)
       }
@@ -82,23 +79,18 @@ export async function readCatalogue(
       broken.push({ file, why: `${formatErrorLine(file, error)}${getErrorMessage(error)}` })
     }
   }
-  checkNames(project, { scenarios, broken })
+  const found = { scenarios, userScenarios, broken }
+  checkNames(project, found)
   checkEntries(project, scenarios)
-  return {
-    scenarios,
-    suites: buildSuites({ scenarios, userScenarios }, project, target),
-    userScenarios,
-    broken,
-  }
+  return { ...found, suites: buildSuites(found, project, target) }
 }
+
+type Found = Omit<Catalogue, 'suites'>
 
 const getFileStem = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
 
 /** A misspelt name would silently shorten a suite, or leave an objective unenforced. */
-function checkNames(
-  project: Project,
-  { scenarios, broken }: Pick<Catalogue, 'scenarios' | 'broken'>,
-): void {
+function checkNames(project: Project, { scenarios, broken }: Found): void {
   const lists = [
     ...Object.entries(project.suites).map(([suite, names]) => ({ keys: ['suites', suite], names })),
     ...Object.entries(project.applications).map(([name, { scenarios: names = [] }]) => {
@@ -138,11 +130,7 @@ function checkEntries({ objectives, citeKey }: Project, scenarios: Catalogue['sc
 const expandName = (name: string, scenarios: Catalogue['scenarios']): readonly string[] =>
   [...scenarios.keys()].filter((each) => isNamed(each, name))
 
-function buildSuites(
-  { scenarios, userScenarios }: Pick<Catalogue, 'scenarios' | 'userScenarios'>,
-  project: Project,
-  target?: Target,
-): Catalogue['suites'] {
+function buildSuites({ scenarios, userScenarios }: Found, project: Project, target?: Target) {
   const builtIn = Object.entries(suites).map(([suite, description]) => {
     const members = [...scenarios].filter(([name, each]) => {
       const labels = userScenarios.includes(name)
@@ -160,11 +148,7 @@ function buildSuites(
 }
 
 /** Returns the suites of a built-in scenario. A target may have its own `nightly` list. */
-function listTargetSuites(
-  target: Target | undefined,
-  name: string,
-  { suites = [] }: Scenario,
-): readonly Suite[] {
+function listTargetSuites(target: Target | undefined, name: string, { suites = [] }: Scenario) {
   if (target?.nightly === undefined) return suites
   const scheduled = target.nightly.includes(name) ? 'nightly' : 'weekly'
   return suites.map((suite) => (suite === 'smoke' ? suite : scheduled))

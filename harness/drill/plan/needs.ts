@@ -54,8 +54,8 @@ export function findUnmetNeed(
 }
 
 /** Returns the first target that can run a scenario, or else the default target. */
-export const findFirstTarget = (scenario: Scenario, runbook?: UserRunbook) =>
-  TARGETS.find((target) => !findUnmetNeed(target, scenario, runbook)) ?? TARGETS[0]
+export const findFirstTarget = (scenario: Scenario) =>
+  TARGETS.find((target) => !findUnmetNeed(target, scenario)) ?? TARGETS[0]
 
 /** @throws {WrongInput} for an undeclared capability, which `list` and `--dry-run` cannot see */
 export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {

@@ -11,7 +11,7 @@ import type { Engine } from '../../sandbox/engine/engine.ts'
 import { type ImageOptions, provideImage } from '../../sandbox/images/images.ts'
 import type { Application } from '../../verdict/record/applications.ts'
 import { readCompose } from '../applications/compose.ts'
-import { listFilesBeside } from '../applications/scripts.ts'
+import { listFilesBeside } from '../applications/files.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 

@@ -36,20 +36,16 @@ function buildPlaceholderNode(cluster: ClusterOptions, release: Release): NodeOv
 
 /** Refuses a configuration whose nodes could not reach each other. */
 function refuseLoopback(config: UserConfig, target: SandboxTarget): void {
-  const refuse = (line: number | undefined, why: string): never => {
-    throw new WrongInput(`${config.file}: ${line ? `line ${line}: ` : ''}${why}`)
-  }
+  const locate = (line?: number) => `${config.file}${line ? `: line ${line}` : ''}`
   const [listener] = listListeners(config)
   if (listener?.isLoopback) {
-    refuse(
-      listener.block.line,
-      `the server listens only on loopback, so no other host reaches it; write address = "0.0.0.0:${listener.port}"`,
+    throw new WrongInput(
+      `${locate(listener.block.line)}: the server listens only on loopback, so no other host reaches it; write address = "0.0.0.0:${listener.port}"`,
     )
   }
   if (!target.completesConfig && LOOPBACK.test(findSettingValue(config, 'cluster_addr') ?? '')) {
-    refuse(
-      findSettings(config, 'cluster_addr')[0]?.line,
-      'cluster_addr is on loopback, so no other node reaches this one; write the address of its host',
+    throw new WrongInput(
+      `${locate(findSettings(config, 'cluster_addr')[0]?.line)}: cluster_addr is on loopback, so no other node reaches this one; write the address of its host`,
     )
   }
 }

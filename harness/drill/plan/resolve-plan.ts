@@ -10,11 +10,11 @@ import { findProcedure } from '../../runbook/find-procedure.ts'
 import { planRunbook } from '../../runbook/user-runbook.ts'
 import { estimateLoadMs, formatAmounts } from '../../verdict/record/amounts.ts'
 import { FORMAT, validate } from '../../verdict/record/files.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { checkSelector } from '../faults/fault.ts'
 import { computeMaxLoadMs } from '../judge/set-aside.ts'
-import { Plan } from '../record/plan.ts'
-import { FEW_CLIENTS, USUAL_CLIENTS, WITH_STANDBY_CLIENTS } from '../record/rates.ts'
+import { FEW_CLIENTS, Plan, USUAL_CLIENTS, WITH_STANDBY_CLIENTS } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 import { findRequiredProduct } from './needs.ts'
 import { checkApplications, chooseApplications } from './plan-applications.ts'
@@ -67,10 +67,8 @@ export function planScenarios(
 function chooseReleases(scenario: Scenario, { product, version: usual }: Release, system: System) {
   const chosen = system.version === undefined ? undefined : usual
   if (!scenario.upgradeTo) {
-    return {
-      version:
-        chosen ?? (scenario.version ? resolveImageVersion(product, scenario.version) : usual),
-    }
+    if (chosen !== undefined || !scenario.version) return { version: usual }
+    return { version: resolveImageVersion(product, scenario.version) }
   }
   const wanted = system.overrides.upgradeTo
   const first = resolveImageVersion(product, scenario.version ?? 'previous')
@@ -125,9 +123,7 @@ export function resolvePlan(
     steadyMs: seconds(2),
     holdMs: scenario.holdMs ?? seconds(3),
     deadlineMs:
-      computeDeadline(scenario, objectives) +
-      estimateDataTime(cluster) +
-      computeMaxLoadMs(load?.lengthMs ?? 0),
+      computeDeadline(scenario, objectives, cluster) + computeMaxLoadMs(load?.lengthMs ?? 0),
     cluster,
     ...planStandbyReads(variant, system),
     ...(scenario.isGameDay && { isGameDay: true as const }),
@@ -167,23 +163,16 @@ function planStandbyReads(
   return { standbyReads: reachableMs === undefined ? {} : { reachableMs } }
 }
 
-/** Extends the deadline by the longest time limit. RPO limits do not extend it. */
-function computeDeadline(
-  { deadlineMs = minutes(5) }: Scenario,
-  objectives: Plan['objectives'],
-): number {
+/** Adds the longest time limit (except an RPO), and the time for several saves and restores. */
+function computeDeadline(scenario: Scenario, objectives: Objective[], cluster: ClusterOptions) {
+  const { synthetic, bandwidth = Number.POSITIVE_INFINITY } = cluster
   const waits = objectives.map((each) =>
     'withinMs' in each && each.kind !== 'rpo' ? each.withinMs : 0,
   )
-  return deadlineMs + Math.max(0, ...waits)
+  const transferMs = (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth
+  const dataMs = Math.round(8 * (estimateLoadMs(synthetic) + transferMs))
+  return (scenario.deadlineMs ?? minutes(5)) + Math.max(0, ...waits) + dataMs
 }
-
-/** Returns the extra time that a scenario needs to save and restore its data several times. */
-const estimateDataTime = ({
-  synthetic,
-  bandwidth = Number.POSITIVE_INFINITY,
-}: ClusterOptions): number =>
-  Math.round(8 * (estimateLoadMs(synthetic) + (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth))
 
 const planSite = ({ site }: Project): Plan['site'] => ({
   provisioningMs: site['provisioning-time'],

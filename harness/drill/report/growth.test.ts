@@ -102,9 +102,11 @@ function runAt(
 const readDrills = async (folder: string) =>
   (await readRun(folder, KINDS)).scenarios as ScenarioRun<Plan>[]
 
-test('a run at several sizes has a chart, and each time has its amount of data', async () => {
+test('a run at several sizes has a table, and each time has its amount of data', async () => {
   const run = await readRun(runAt([10, 20, 40]), KINDS)
-  expect(await renderHtmlReport(run)).toMatch(/Recovery time by amount of data.*<svg/s)
+  expect(await renderHtmlReport(run)).toMatch(
+    /Recovery time by amount of data.*40 MB.*?measured.*?80 MB.*?estimate, range/s,
+  )
   expect(await renderMarkdownReport(run)).toMatch(/target 5 s<br>Data: 20 MB: [\d,]+ secrets/)
   expect(buildTrends(readPastResults(run.folder))).toHaveLength(3)
 })

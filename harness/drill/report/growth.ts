@@ -3,6 +3,7 @@
 import { formatBytes } from '../../lib/bytes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { ScenarioRun } from '../../report/run-kind.ts'
+import type { Section } from '../../report/section.ts'
 import type { ObjectiveResult, Reason, Verdict } from '../../verdict/record/verdict.ts'
 import type { Plan } from '../record/plan.ts'
 
@@ -45,10 +46,10 @@ const LIMIT_REASONS: readonly Reason[] = [
 /** Builds a curve for each timed objective that was measured at several sizes. */
 export function buildCurves(scenarios: readonly DrillRun[]): readonly Curve[] {
   const sized = scenarios
-    .filter((each) => getSyntheticBytes(each) > 0)
-    .sort((a, b) => getSyntheticBytes(a) - getSyntheticBytes(b))
+    .filter((each) => getBytes(each) > 0)
+    .sort((a, b) => getBytes(a) - getBytes(b))
   return [...Map.groupBy(sized, getSeriesKey).values()]
-    .filter((runs) => new Set(runs.map(getSyntheticBytes)).size > 1)
+    .filter((runs) => new Set(runs.map(getBytes)).size > 1)
     .flatMap((runs) => {
       const { plan } = runs[0] as DrillRun
       const name = `${plan.name} on ${plan.product} ${plan.version}`
@@ -64,7 +65,7 @@ function getSeriesKey({ plan: { name, product, version, cluster, objectives } }:
   return JSON.stringify([name, product, version, { ...cluster, synthetic: undefined }, objectives])
 }
 
-const getSyntheticBytes = ({ plan }: DrillRun): number => plan.cluster.synthetic?.bytes ?? 0
+const getBytes = ({ plan }: DrillRun): number => plan.cluster.synthetic?.bytes ?? 0
 
 const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
   (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
@@ -85,17 +86,17 @@ function buildCurve(title: string, { id, limit = 0 }: ObjectiveResult, runs: rea
     const { value: ms, hasEnded = true, reason } = objectives.find((each) => each.id === id) ?? {}
     const isValid = ms !== undefined && hasEnded && isAtMostSlow(run.verdict)
     const isClose = reason === 'limit-inside' || reason === 'busy-host'
-    if (isValid) points.push({ bytes: getSyntheticBytes(run), ms, isClose })
-    else gaps.push({ bytes: getSyntheticBytes(run), because, hasFailed: result === 'failed' })
+    if (isValid) points.push({ bytes: getBytes(run), ms, isClose })
+    else gaps.push({ bytes: getBytes(run), because, hasFailed: result === 'failed' })
   }
   return { title, limitMs: limit, points, gaps, ownBytes: runs[0]?.plan.projectBytes }
 }
 
 /** In milliseconds, or in bytes. */
-export type Range = { readonly low: number; readonly likely: number; readonly high: number }
+type Range = { readonly low: number; readonly likely: number; readonly high: number }
 
 /** Estimates the time at a size beyond the measured ones. */
-export type Estimate = (bytes: number) => Range
+type Estimate = (bytes: number) => Range
 
 /** Student's t for a 90 % interval, for 1 to 10 degrees of freedom. Higher degrees use the last. */
 const T_90 = [6.31, 2.92, 2.35, 2.13, 2.02, 1.94, 1.89, 1.86, 1.83, 1.81]
@@ -135,10 +136,10 @@ export function fitEstimate({ points, gaps }: Curve): Estimate | undefined {
 }
 
 /** Estimates extend to this multiple of the largest measured size. */
-export const REACH = 1000
+const REACH = 1000
 
 /** Finds the sizes at which the estimate reaches the limit, or Infinity beyond {@link REACH}. */
-export function findCrossing({ points, limitMs }: Curve, estimate: Estimate): Range {
+function findCrossing({ points, limitMs }: Curve, estimate: Estimate): Range {
   const largest = points.at(-1)?.bytes ?? 0
   const first = (bound: keyof Range) => {
     for (let bytes = largest; bytes <= REACH * largest; bytes *= 1.005) {
@@ -194,8 +195,11 @@ function describeEstimate(curve: Curve, largest: number): string {
 export function tabulateCurve(curve: Curve): readonly (readonly [string, string, string])[] {
   const { points, ownBytes = 0 } = curve
   const largest = points.at(-1)?.bytes ?? 0
-  const nameOf = (bytes: number) => `${formatBytes(bytes)}${bytes === ownBytes ? ' (yours)' : ''}`
-  const measured = points.map(({ bytes, ms }) => [nameOf(bytes), formatMs(ms), 'measured'] as const)
+  const formatSize = (bytes: number) =>
+    `${formatBytes(bytes)}${bytes === ownBytes ? ' (yours)' : ''}`
+  const measured = points.map(
+    ({ bytes, ms }) => [formatSize(bytes), formatMs(ms), 'measured'] as const,
+  )
   const estimate = fitEstimate(curve)
   if (estimate === undefined) return measured
   const sizes = [...new Set([2 * largest, 4 * largest, 10 * largest, ownBytes])]
@@ -205,10 +209,21 @@ export function tabulateCurve(curve: Curve): readonly (readonly [string, string,
     .map((bytes) => {
       const { low, likely, high } = estimate(bytes)
       const range = `estimate, range: ${formatMs(low)} to ${formatMs(high)}`
-      return [nameOf(bytes), formatMs(likely), range] as const
+      return [formatSize(bytes), formatMs(likely), range] as const
     })
   return [...measured, ...estimated]
 }
 
-export const ASSUMPTION =
+const ASSUMPTION =
   'An RTO includes the time assumed for manual steps and provisioning. An estimate extends a straight line. It assumes hosts like this one, with enough memory and disk, and no timeout or size limit that the measured sizes did not reach.'
+
+/** Lists a section for each curve: where it crosses its objective, and a table of its times. */
+export function listGrowthSections(scenarios: readonly ScenarioRun<Plan>[]): readonly Section[] {
+  const sections = buildCurves(scenarios).map((curve) => ({
+    title: curve.title,
+    paragraphs: [describeCrossing(curve)],
+    rows: tabulateCurve(curve),
+  }))
+  if (sections.length === 0) return []
+  return [{ title: 'Recovery time by amount of data', paragraphs: [ASSUMPTION] }, ...sections]
+}

@@ -16,7 +16,7 @@ import { resolveImages } from '../../sandbox/images/images.ts'
 import { type RunRecord, readRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { DRILL } from '../kind.ts'
-import { USUAL_CLIENTS } from '../record/rates.ts'
+import { USUAL_CLIENTS } from '../record/plan.ts'
 import { Reader } from './read-back.ts'
 import { startClients } from './start-clients.ts'
 
@@ -49,6 +49,7 @@ beforeAll(async () => {
     folder,
     origin: clock.origin,
     token: rootToken,
+    path: 'secret/data/',
     seed: 'seed',
     rates: USUAL_CLIENTS,
     balancer: endpoint,
@@ -65,7 +66,14 @@ beforeAll(async () => {
   clients.burst(false)
   await clients.waitUntilServed(from, 1000, 30_000)
   await clients.stop()
-  await new Reader().readBack({ folder, clock, via: 'balancer', endpoint, token: rootToken })
+  await new Reader().readBack({
+    folder,
+    origin: clock.origin,
+    path: 'secret/data/',
+    via: 'balancer',
+    endpoint,
+    token: rootToken,
+  })
   vault.http.close()
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(readKeptRun('bring-up').plan))
   record = await readRecord(folder, DRILL)

@@ -3,7 +3,7 @@ import { randomNumber } from '../../lib/choose.ts'
 import type { Endpoint, Lookup } from '../../lib/http.ts'
 import { Clock } from '../../lib/time.ts'
 import type { Lane, Operation } from '../../verdict/record/record.ts'
-import type { ClientsPlan } from '../record/rates.ts'
+import type { ClientsPlan } from '../record/plan.ts'
 import { createLookup, type Dns } from './dns-lookup.ts'
 import { LaneClients, type LaneStatus, type LaneTarget } from './lane-clients.ts'
 import { Recorder } from './recorder.ts'
@@ -71,13 +71,11 @@ class AllClients {
   constructor(setup: ClientsSetup) {
     this.#setup = setup
     this.#clock = new Clock(setup.origin)
-    this.#recorder = new Recorder(setup.folder, this.#clock, {
-      path: setup.path ?? 'secret/data/',
-      token: () => setup.token,
-    })
+    const access = { path: setup.path, token: () => setup.token }
+    this.#recorder = new Recorder(setup.folder, this.#clock, access)
     this.#run = BigInt(setup.origin).toString(36)
     this.#lookup = setup.dns && createLookup(setup.dns)
-    this.#writers = this.#clientsOf('write')
+    this.#writers = this.#createLane('write')
   }
 
   start(): void {
@@ -85,17 +83,17 @@ class AllClients {
     this.#start = this.#clock.now()
     this.#every(rates.write, OFFSET_MS.write, (due) => void this.#write(due))
     for (const lane of ['read', 'fresh'] as const) {
-      const clients = this.#clientsOf(lane)
+      const clients = this.#createLane(lane)
       this.#every(rates[lane], OFFSET_MS[lane], (due) => this.#readNewest(clients, due))
     }
-    const clients = this.#clientsOf('register')
+    const clients = this.#createLane('register')
     this.#every(rates.register / REGISTER_CLIENTS, OFFSET_MS.register, (due, slot) => {
       for (let free = REGISTER_CLIENTS - clients.inFlight; free > 0; free--) {
         void this.#useRegister(clients, due, slot, free)
       }
     })
     for (const [i, node] of Object.keys(nodes).entries()) {
-      const clients = this.#clientsOf('health', node)
+      const clients = this.#createLane('health', node)
       this.#every(rates.health, 10 + 10 * i, (due) => {
         void clients.send({ f: 'health', key: node, due })
       })
@@ -153,7 +151,7 @@ class AllClients {
     return () => clearTimeout(timer)
   }
 
-  #clientsOf(lane: Exclude<Lane, 'read-back'>, node?: string): LaneClients {
+  #createLane(lane: Exclude<Lane, 'read-back'>, node?: string): LaneClients {
     const { balancer, nodes, rates } = this.#setup
     const target: LaneTarget =
       node === undefined
@@ -179,7 +177,7 @@ class AllClients {
   }
 
   #readAtStandby(node: string, health: LaneClients): void {
-    const clients = this.#clientsOf('standby', node)
+    const clients = this.#createLane('standby', node)
     let missed: Operation | undefined
     this.#every(this.#setup.rates.standby ?? 0, OFFSET_MS.standby, async (due, slot) => {
       const wanted = slot % 2 === 0 ? this.#newest : (missed ?? this.#newest)
@@ -202,12 +200,8 @@ class AllClients {
     }
     register.operations++
     const { key, version: cas } = register
-    const { version } = await clients.send({
-      f: choice < 0.6 ? 'read' : 'write',
-      key,
-      ...(choice > 0.85 && { cas }),
-      due,
-    })
+    const f = choice < 0.6 ? 'read' : 'write'
+    const { version } = await clients.send({ f, key, ...(choice > 0.85 && { cas }), due })
     if (version !== undefined) register.version = version
   }
 
@@ -244,8 +238,8 @@ export type ClientsSetup = {
   /** `Clock.origin` of the run. */
   readonly origin: string
   readonly token: string
-  /** The API path before each key; by default `secret/data/`. */
-  readonly path?: string
+  /** The API path before each key, such as `secret/data/`. */
+  readonly path: string
   readonly seed: string
   readonly rates: ClientsPlan
   readonly balancer: Endpoint

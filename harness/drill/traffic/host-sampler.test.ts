@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { type Reading, toSample } from './host-sampler.ts'
+import { type SamplerLine, toSample } from './host-sampler.ts'
 
-const reading: Reading = {
+const reading: SamplerLine = {
   at: 0,
   lengthMs: 1000,
   cores: 2,

@@ -13,7 +13,7 @@ import type { HostSample } from '../../verdict/record/record.ts'
 export type SampledHost = { readonly docker: Dockerode; readonly toolbox: ImageRef }
 
 /** One line of `sample-host.py`. CPU times are summed over all cores. */
-export type Reading = {
+export type SamplerLine = {
   /** The end of the interval, on the monotonic clock of the engine's host. */
   readonly at: number
   readonly lengthMs: number
@@ -41,7 +41,7 @@ export class HostSampler {
   readonly #run: string
   readonly #container: Container
   /** Whether each key of `usedMs` belongs to this cluster. */
-  readonly #isOurs = new Map<string, boolean>()
+  readonly #isInCluster = new Map<string, boolean>()
   #isStopping = false
   #sampling: Promise<unknown> | undefined
 
@@ -70,7 +70,7 @@ export class HostSampler {
       await this.#container.start()
       this.#sampling = this.#record(folder, events).catch(giveUp)
       const hasSample = async () => {
-        if (this.samples.length === 0) throw new NotYet('it has sent nothing')
+        if (this.samples.length === 0) throw new NotYet('no sample has arrived')
       }
       await until('the sampler reports', hasSample, { withinMs: 30_000 })
     } catch (error) {
@@ -90,11 +90,11 @@ export class HostSampler {
     let offsetMs = Number.POSITIVE_INFINITY
     try {
       for await (const line of this.#container.followLog()) {
-        const reading: Reading = JSON.parse(line)
+        const reading: SamplerLine = JSON.parse(line)
         // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
         offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)
-        const at = reading.at + offsetMs
-        const sample = toSample(reading, at, await this.#findOurs(Object.keys(reading.usedMs)))
+        const owners = await this.#findClusterOwners(Object.keys(reading.usedMs))
+        const sample = toSample(reading, reading.at + offsetMs, owners)
         this.samples.push(sample)
         file.append(sample)
       }
@@ -104,17 +104,17 @@ export class HostSampler {
     }
   }
 
-  async #findOurs(owners: readonly string[]): Promise<readonly string[]> {
-    const unknown = owners.filter((owner) => !this.#isOurs.has(owner))
+  async #findClusterOwners(owners: readonly string[]): Promise<readonly string[]> {
+    const unknown = owners.filter((owner) => !this.#isInCluster.has(owner))
     if (unknown.length > 0) {
       const filters = { label: [`${RUN}=${this.#run}`] }
       const containers = await this.#host.docker.listContainers({ all: true, filters })
       for (const owner of unknown) {
         const isOurs = containers.some(({ Id }) => owner.includes(Id))
-        this.#isOurs.set(owner, isOurs)
+        this.#isInCluster.set(owner, isOurs)
       }
     }
-    return owners.filter((owner) => this.#isOurs.get(owner))
+    return owners.filter((owner) => this.#isInCluster.get(owner))
   }
 }
 
@@ -125,7 +125,7 @@ export class HostSampler {
  * @param ours the keys of `usedMs` that belong to the cluster. If empty, the engine does not show
  * its containers in cgroups, and the foreign share is unknown.
  */
-export function toSample(reading: Reading, at: number, ours: readonly string[]): HostSample {
+export function toSample(reading: SamplerLine, at: number, ours: readonly string[]): HostSample {
   const { lengthMs, idleMs, stealMs, pressureMs, usedMs } = reading
   const allMs = reading.cores * lengthMs
   const share = (ms: number, of = allMs) =>

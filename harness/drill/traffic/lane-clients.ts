@@ -32,9 +32,7 @@ export class LaneClients {
   /** The pending requests, oldest first. */
   readonly #inFlight = new Set<ClientRequest>()
   #latest = 0
-  #state = 'unknown'
-  #since = 0
-  #error: string | undefined
+  readonly #streak = { state: 'unknown', since: 0, error: undefined as string | undefined }
 
   constructor(lane: Lane, via: string, target: LaneTarget, recorder: Recorder) {
     this.#about = { lane, via }
@@ -74,27 +72,22 @@ export class LaneClients {
 
   status(at: number): LaneStatus {
     const [oldest] = this.#inFlight
-    return {
-      ...this.#about,
-      state: this.#state,
-      since: this.#since,
-      knownUntil: oldest?.due ?? at,
-      error: this.#error,
-    }
+    return { ...this.#about, ...this.#streak, knownUntil: oldest?.due ?? at }
   }
 
   /** Updates the lane's state. Requests can complete out of order, such as after a timeout. */
   #note({ f, call, value, error }: Operation, isGood: boolean): void {
+    const streak = this.#streak
     const state = isGood ? (f === 'health' ? String(value) : 'good') : 'bad'
-    if (!isGood) this.#error = error ?? `read ${value}`
+    if (!isGood) streak.error = error ?? `read ${value}`
     if (call < this.#latest) {
-      if (state !== this.#state && call > this.#since) this.#since = this.#latest
+      if (state !== streak.state && call > streak.since) streak.since = this.#latest
       return
     }
     this.#latest = call
-    if (state === this.#state) return
-    this.#state = state
-    this.#since = call
+    if (state === streak.state) return
+    streak.state = state
+    streak.since = call
   }
 
   /** Creates an HTTP client. It has no TLS session to resume, so it makes a full handshake. */

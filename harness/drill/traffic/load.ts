@@ -97,7 +97,7 @@ export async function startLoad(
   const waits = AbortSignal.any([signal, stopped.signal])
   const ended = Promise.race([untilEnded(), pause((1 + doublings) * lengthMs + 60_000, waits)])
   const findStart = async () => {
-    if (!(await generator.logs()).includes('the load begins')) throw new NotYet('it is starting')
+    if (!(await generator.logs()).includes('the load begins')) throw new NotYet('k6 is starting')
     return clock.now()
   }
   const sending = until('k6 sends requests', findStart, { withinMs: 60_000, signal: waits })

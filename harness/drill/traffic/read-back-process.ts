@@ -5,16 +5,15 @@ import { type Endpoint, HttpClient } from '../../lib/http.ts'
 import { Clock } from '../../lib/time.ts'
 import { readLines } from '../../verdict/record/files.ts'
 import { Operation } from '../../verdict/record/record.ts'
+import type { ClientsSetup } from './clients.ts'
 import { listWritten } from './read-back.decide.ts'
 import { isServed, Recorder } from './recorder.ts'
 
-type ReadBackSetup = {
-  readonly folder: string
-  readonly origin: string
+/** The clients must have stopped, and must have used the same folder, clock and path. */
+export type ReadBackSetup = Pick<ClientsSetup, 'folder' | 'origin' | 'token' | 'path'> & {
+  /** `balancer` or a node, and its address. */
   readonly via: string
   readonly endpoint: Endpoint
-  readonly token: string
-  readonly path: string
 }
 
 const AT_ONCE = 16
@@ -22,14 +21,7 @@ const TIMEOUT_MS = 2000
 /** The read-back gives up after this time without any response. */
 const GIVE_UP_AFTER_MS = 15_000
 
-async function readAll({
-  folder,
-  origin,
-  via,
-  endpoint,
-  token,
-  path,
-}: ReadBackSetup): Promise<void> {
+async function readAll({ folder, origin, via, endpoint, token, path }: ReadBackSetup) {
   const { keys, lastId } = await listWritten(readLines(join(folder, 'history.jsonl'), Operation))
   const clock = new Clock(origin)
   const recorder = new Recorder(folder, clock, { path, token: () => token }, lastId)

@@ -1,18 +1,9 @@
-import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
-import type { Clock } from '../../lib/time.ts'
 import { startProcess } from './child-process.ts'
+import type { ReadBackSetup } from './read-back-process.ts'
 
-type ReadBackOptions = {
-  /** The run's folder. Its clients must have stopped. */
-  readonly folder: string
-  readonly clock: Clock
-  /** `balancer` or a node, and its address. */
-  readonly via: string
-  readonly endpoint: Endpoint
+type ReadBackOptions = Omit<ReadBackSetup, 'token'> & {
   readonly token: Secret
-  /** The API path before each key, which must match the clients' path. */
-  readonly path?: string
   readonly signal?: AbortSignal | undefined
 }
 
@@ -33,9 +24,8 @@ export class Reader {
    * The process ends afterwards.
    * @throws {ProcessFailed}
    */
-  async readBack(options: ReadBackOptions): Promise<void> {
-    const { folder, clock, via, endpoint, token, path = 'secret/data/', signal } = options
-    this.#child.send({ folder, origin: clock.origin, via, endpoint, path, token: token.reveal() })
+  async readBack({ token, signal, ...setup }: ReadBackOptions): Promise<void> {
+    this.#child.send({ ...setup, token: token.reveal() })
     signal?.addEventListener('abort', this.close)
     await this.#child.end.finally(() => signal?.removeEventListener('abort', this.close))
   }

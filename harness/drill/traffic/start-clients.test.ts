@@ -7,7 +7,7 @@ import { Secret } from '../../lib/secret.ts'
 import { Clock } from '../../lib/time.ts'
 import { readRecord } from '../../verdict/record/read-record.ts'
 import { DRILL } from '../kind.ts'
-import { USUAL_CLIENTS } from '../record/rates.ts'
+import { USUAL_CLIENTS } from '../record/plan.ts'
 import { startClients } from './start-clients.ts'
 
 /** Nothing listens on this port. */
@@ -17,6 +17,7 @@ const options = (folder: string) => ({
   folder,
   origin: new Clock().origin,
   token: new Secret('t'),
+  path: 'secret/data/',
   seed: 'seed',
   rates: USUAL_CLIENTS,
   balancer: closedPort,

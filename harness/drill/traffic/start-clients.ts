@@ -18,8 +18,7 @@ type ClientsOptions = Omit<ClientsSetup, 'token'> & {
  * @throws if the process does not start
  */
 export async function startClients(options: ClientsOptions): Promise<Clients> {
-  const { token, steadyMs, signal, ...setup } = options
-  const clients = new Clients({ ...setup, token: token.reveal() }, steadyMs, signal)
+  const clients = new Clients(options)
   await clients.waitUntilRunning()
   return clients
 }
@@ -34,13 +33,13 @@ export class Clients {
   #latest: ClientsStatus | undefined
   #isStopping = false
 
-  constructor(setup: ClientsSetup, steadyMs: number, signal: AbortSignal | undefined) {
+  constructor({ token, steadyMs, signal, ...setup }: ClientsOptions) {
     const death = new AbortController()
     this.died = death.signal
     this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
     this.#steadyMs = steadyMs
     this.#child = startProcess('./clients.ts')
-    this.#child.send(setup)
+    this.#child.send({ ...setup, token: token.reveal() })
     this.#child.process.on('message', (status: ClientsStatus) => {
       this.#latest = status
     })
@@ -71,7 +70,7 @@ export class Clients {
 
   /** Starts or ends the burst of writes around a fault; see `ClientsPlan.burst`. */
   burst(isOn: boolean): void {
-    this.#tell({ burst: isOn })
+    this.#child.send({ burst: isOn } satisfies ToClients)
   }
 
   /**
@@ -92,14 +91,12 @@ export class Clients {
    * @throws {WaitTimeoutError}
    */
   async waitUntilSteady(): Promise<void> {
-    await this.#until(
-      `all clients are served for ${formatMs(this.#steadyMs)}`,
-      () =>
-        this.status.lanes
-          .filter(({ lane }) => lane !== 'standby') // this lane is idle at the leader
-          .map((lane) => assertLaneGood(this.#steadyMs, lane)),
-      this.#steadyMs + 30_000,
-    )
+    const ms = this.#steadyMs
+    const check = () => {
+      // The lane `standby` is idle at the leader.
+      for (const each of this.status.lanes) if (each.lane !== 'standby') assertGood(ms, each)
+    }
+    await this.#until(`all clients are served for ${formatMs(ms)}`, check, ms + 30_000)
   }
 
   /**
@@ -107,34 +104,22 @@ export class Clients {
    * run's clock), without a failure in between.
    * @throws {WaitTimeoutError} after `withinMs`
    */
-  async waitUntilServed(
-    sinceMs: number,
-    holdMs: number,
-    withinMs: number,
-    signal?: AbortSignal,
-  ): Promise<void> {
-    await this.#until(
-      `clients are served for ${formatMs(holdMs)}`,
-      () =>
-        this.status.lanes
-          .filter(({ lane }) => lane === 'write' || lane === 'read' || lane === 'fresh')
-          .map((lane) => assertLaneGood(holdMs, lane, sinceMs)),
-      withinMs,
-      signal,
-    )
+  async waitUntilServed(sinceMs: number, holdMs: number, withinMs: number, signal?: AbortSignal) {
+    const check = () => {
+      for (const each of this.status.lanes) {
+        if (['write', 'read', 'fresh'].includes(each.lane)) assertGood(holdMs, each, sinceMs)
+      }
+    }
+    await this.#until(`clients are served for ${formatMs(holdMs)}`, check, withinMs, signal)
   }
 
   /** Stops sending requests, and waits until the history is complete. */
   async stop(): Promise<void> {
     this.#isStopping = true
-    this.#tell({ stop: true })
+    this.#child.send({ stop: true } satisfies ToClients)
     const timer = setTimeout(() => this.#child.process.kill('SIGKILL'), 15_000)
-    await this.#child.end.catch(() => {}) // what it wrote before is on disk
+    await this.#child.end.catch(() => {}) // the history up to a crash is on disk
     clearTimeout(timer)
-  }
-
-  #tell(message: ToClients): void {
-    this.#child.send(message)
   }
 
   async #until(what: string, probe: () => unknown, withinMs: number, also?: AbortSignal) {
@@ -144,15 +129,12 @@ export class Clients {
 }
 
 /** @throws {NotYet} with the lane's actual state */
-function assertLaneGood(
-  ms: number,
-  { lane, via, state, since, ...more }: LaneStatus,
-  sinceMs = 0,
-): void {
+function assertGood(ms: number, status: LaneStatus, sinceMs = 0): void {
+  const { lane, via, state, since, error, knownUntil } = status
   const name = lane === 'health' ? via : lane
   if (!['good', 'leader', 'standby'].includes(state)) {
-    throw new NotYet(`${name}: ${state}${more.error === undefined ? '' : `, ${more.error}`}`)
+    throw new NotYet(`${name}: ${state}${error === undefined ? '' : `, ${error}`}`)
   }
-  const goodMs = more.knownUntil - Math.max(since, sinceMs)
+  const goodMs = knownUntil - Math.max(since, sinceMs)
   if (goodMs < ms) throw new NotYet(`${name}: good for ${formatMs(Math.max(0, goodMs))}`)
 }

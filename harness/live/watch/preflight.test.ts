@@ -157,7 +157,14 @@ test('client processes use the proxy and the certificate, and record no text of 
   recorder.close()
   expect([written.error, health.outcome]).toEqual(['HTTP 200, permission denied', 'unknown'])
   tunnels = 0
-  await new Reader().readBack({ folder, clock, via: 'balancer', endpoint, token: token.current })
+  await new Reader().readBack({
+    folder,
+    origin: clock.origin,
+    path: 'secret/data/',
+    via: 'balancer',
+    endpoint,
+    token: token.current,
+  })
   const history = readFileSync(join(folder, 'history.jsonl'), 'utf8')
   expect(tunnels).toBeGreaterThan(0)
   expect(history).toMatch(/"read-back".*"outcome":"ok"/)

@@ -1,5 +1,5 @@
 import { VaultApi } from '../../cluster/vault/api.ts'
-import type { Run } from '../../drill/runner.ts'
+import type { TaskRun } from '../../drill/runner.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
@@ -26,7 +26,7 @@ export type WatcherOptions = {
   readonly perSecond: number
   readonly onStatus: (status: WatchStatus) => void
 }
-type Setup = WatcherOptions & Run
+type Setup = WatcherOptions & TaskRun
 
 /** After its end, a watch waits this long for a cluster that is down. */
 const LAST_WAIT_MS = minutes(1)

@@ -26,7 +26,7 @@ import { VaultError } from '../../cluster/vault/api.ts'
 import { DRILL } from '../../drill/kind.ts'
 import type { Plan } from '../../drill/record/plan.ts'
 import { RunFolder } from '../../drill/run-folder.ts'
-import { type Run, recordTasks } from '../../drill/runner.ts'
+import { recordTasks, type TaskRun } from '../../drill/runner.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
 import { CommandFailed } from '../../lib/command.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
@@ -82,7 +82,7 @@ async function record(planned: AnyPlan | Plan, body: Body) {
   const [plan] = run.plans as [AnyPlan]
   const [folder, stop] = [run.begin(plan, HOST), new AbortController()]
   let shown = ''
-  const setup = ({ events }: Run) => body(events, folder, stop)
+  const setup = ({ events }: TaskRun) => body(events, folder, stop)
   const { verdict } = await recordTasks<unknown>([{ title: 'body', phase: 'body', setup }], {
     plan,
     kind,

@@ -48,7 +48,7 @@ testDecision(decide.describeUnreadable, [
 
 const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: ['k1', 'k2'] }
 const snapshot = { mounts: [{ id: 'm1' }, { id: 'm2' }], savedAt: '1970-01-01T00:00:10Z', seal }
-const source = { mount: 'm2', seal: 'awskms', canAskKms: true, stateOfKey: async () => 'Enabled' }
+const source = { mount: 'm2', seal: 'awskms', canAskKms: true, readKeyState: async () => 'Enabled' }
 const whyUseless = (ofSnapshot: object, ofSource: Partial<decide.SourceCluster> = {}) =>
   decide.explainUnusable({ ...snapshot, ...ofSnapshot }, { ...source, ...ofSource }, 10)
 
@@ -66,13 +66,13 @@ testDecision(whyUseless, [
   ['it has no seal', [{ seal: undefined }], 'a snapshot for the seal undefined, not awskms'],
   [
     'its second key is disabled',
-    [{}, { stateOfKey: async (key) => (key === 'k2' ? 'Disabled' : 'Enabled') }],
+    [{}, { readKeyState: async (key) => (key === 'k2' ? 'Disabled' : 'Enabled') }],
     'a snapshot whose KMS key is Disabled',
   ],
-  ["the cluster is the user's", [{}, { canAskKms: false, stateOfKey: notAsked }], undefined],
+  ["the cluster is the user's", [{}, { canAskKms: false, readKeyState: notAsked }], undefined],
   [
     'its keys are not in KMS',
-    [{ seal: { ...seal, type: 'transit' } }, { seal: 'transit', stateOfKey: notAsked }],
+    [{ seal: { ...seal, type: 'transit' } }, { seal: 'transit', readKeyState: notAsked }],
     undefined,
   ],
 ])
@@ -106,15 +106,27 @@ const files = [small, old, inside, outside, small]
 testDecision(decide.chooseBackup, [
   ['the newest is wanted', ['newest', files, 's3://b'], outside],
   ['the oldest is wanted', ['oldest', files, 's3://b'], old],
-  ['there is none', ['newest', [small], 's3://b'], new Error('it passed with no backup in s3://b')],
+  [
+    'there is none',
+    ['newest', [small], 's3://b'],
+    new Error('the procedure passed with no backup in s3://b'),
+  ],
 ])
 
 testDecision(decide.damageNoticed, [
-  ['only the damaged backup fails', ['a', 2, async () => undefined], 'it stopped at step 2'],
-  ['the damaged backup passes', ['a', undefined, notAsked], new Error('it passed with a damaged')],
+  [
+    'only the damaged backup fails',
+    ['a', 2, async () => undefined],
+    'the procedure stopped at step 2',
+  ],
+  [
+    'the damaged backup passes',
+    ['a', undefined, notAsked],
+    new Error('the procedure passed with a damaged'),
+  ],
   [
     'both fail',
     ['a', 2, async () => 1],
-    new Unchecked('it fails on a rerun even when the backup is intact'),
+    new Unchecked('the procedure fails on a rerun even when the backup is intact'),
   ],
 ])

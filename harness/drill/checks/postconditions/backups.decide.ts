@@ -1,7 +1,7 @@
 import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
 import { Unchecked } from '../check.ts'
-import { type Context } from './condition.ts'
+import type { ProcedureRun } from './condition.ts'
 
 type Listed = Omit<BackupFile, 'open'>
 
@@ -12,7 +12,7 @@ export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_B
 
 /** Returns the S3 prefix that a user's procedure must use in a sandbox. Others may use any. */
 export const getRequiredPrefix = (
-  { origin, isOwnLocation }: Pick<Context, 'origin'> & { isOwnLocation: boolean },
+  { origin, isOwnLocation }: Pick<ProcedureRun, 'origin'> & { isOwnLocation: boolean },
   prefix: string | undefined,
 ) => (origin === 'user' && !isOwnLocation ? prefix : undefined)
 
@@ -49,7 +49,7 @@ export type SourceCluster = {
   readonly mount: string | undefined
   readonly seal: string
   readonly canAskKms: boolean
-  readonly stateOfKey: (key: string) => Promise<string | undefined>
+  readonly readKeyState: (key: string) => Promise<string | undefined>
 }
 
 type Examined = Pick<Snapshot, 'problem' | 'savedAt' | 'seal'> & {
@@ -67,7 +67,7 @@ export async function explainUnusable(
   if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
   if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
   for (const key of seal.type === 'awskms' && source.canAskKms ? seal.keyIds : []) {
-    const state = await source.stateOfKey(key)
+    const state = await source.readKeyState(key)
     if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
   }
   return undefined
@@ -100,7 +100,7 @@ export function chooseBackup<File extends Listed>(
   place: string,
 ): File {
   const chosen = files.filter(mayBeSnapshot).at(which === 'newest' ? -1 : 0)
-  if (chosen === undefined) throw new Error(`it passed with no backup in ${place}`)
+  if (chosen === undefined) throw new Error(`the procedure passed with no backup in ${place}`)
   return chosen
 }
 
@@ -110,9 +110,9 @@ export async function damageNoticed(
   failedStep: number | undefined,
   rerunIntact: () => Promise<number | undefined>,
 ): Promise<string> {
-  if (failedStep === undefined) throw new Error(`it passed with ${name} damaged`)
+  if (failedStep === undefined) throw new Error(`the procedure passed with ${name} damaged`)
   if ((await rerunIntact()) !== undefined) {
-    throw new Unchecked('it fails on a rerun even when the backup is intact')
+    throw new Unchecked('the procedure fails on a rerun even when the backup is intact')
   }
-  return `it stopped at step ${failedStep}`
+  return `the procedure stopped at step ${failedStep}`
 }

@@ -6,13 +6,13 @@ import { SECOND_REGION } from '../../../cluster/regions.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { type Damage, damageObject } from '../../../cluster/snapshot/damage.ts'
 import { readSnapshot, type Snapshot } from '../../../cluster/snapshot/snapshot.ts'
-import { inNewFolder, type UnpackedItem, unpack } from '../../../cluster/snapshot/unpack.ts'
+import { inNewFolder, unpack } from '../../../cluster/snapshot/unpack.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
 import { minutes } from '../../../lib/time.ts'
 import { StepFailed } from '../../../runbook/operator.ts'
+import { describeKmsKey } from '../../faults/aws.ts'
 import * as decide from './backups.decide.ts'
-import type { Condition, Context } from './condition.ts'
-import { readKeyState } from './keys.ts'
+import type { Condition, ProcedureRun } from './condition.ts'
 import { observe } from './service.ts'
 
 /** An object in the bucket, or a file in the project's backup folder. */
@@ -35,11 +35,7 @@ export const BACKUP_STORED: Condition = {
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
-        const where = {
-          place: describeBackupLocation(serving),
-          bucket: getBackupBucket(serving),
-          prefix,
-        }
+        const where = { place: describeLocation(serving), bucket: getBucket(serving), prefix }
         const added = decide.listAddedSince(begunSeconds, await listAll(serving), where)
         const source = await observe(serving, signal, () => identify(serving))
         const findProblem = (snapshot: Snapshot) =>
@@ -55,36 +51,23 @@ export const BACKUP_STORED: Condition = {
 export const BACKUP_SCHEDULED: Condition = {
   id: 'backup-scheduled',
   title: "cron runs on the operator's host, and has a job",
-  prepare:
-    ({ cluster }) =>
-    async () => {
-      const host = await cluster.operator()
-      const crontabs = await host.script('cat /var/spool/cron/crontabs/* 2> /dev/null || true')
-      return decide.backupScheduled(crontabs, () => host.script('pgrep -x cron || true'))
-    },
+  observe: async ({ cluster }) => {
+    const host = await cluster.operator()
+    const crontabs = await host.script('cat /var/spool/cron/crontabs/* 2> /dev/null || true')
+    return decide.backupScheduled(crontabs, () => host.script('pgrep -x cron || true'))
+  },
 }
 
-async function examine(
-  stored: BackupFile,
-  findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
-): Promise<readonly decide.ExaminedBackup[]> {
-  return inNewFolder(async (folder) => {
-    const found: decide.ExaminedBackup[] = []
-    for await (const item of unpackBackup(stored, folder)) {
-      const { name } = item
-      if (item.content)
-        found.push({ name, is: await findProblem(await readSnapshot(item.content)) })
-      else found.push(decide.describeUnreadable(item, stored))
-    }
-    return found
-  })
-}
+const examine = (file: BackupFile, explain: (snapshot: Snapshot) => Promise<string | undefined>) =>
+  inNewFolder((folder) =>
+    Array.fromAsync(unpackBackup(file, folder), async (item) => {
+      if (!item.content) return decide.describeUnreadable(item, file)
+      return { name: item.name, is: await explain(await readSnapshot(item.content)) }
+    }),
+  )
 
 /** Yields the snapshots in a backup file, and closes the download when the iteration ends. */
-export async function* unpackBackup(
-  file: BackupFile,
-  folder: string,
-): AsyncGenerator<UnpackedItem> {
+export async function* unpackBackup(file: BackupFile, folder: string) {
   const content = await file.open()
   try {
     yield* unpack(file.name, content, folder)
@@ -102,7 +85,8 @@ async function identify(cluster: Cluster): Promise<decide.SourceCluster> {
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
   const mount = cluster.backups?.mountId ?? (await findMount())
   const canAskKms = cluster.can.admin !== undefined
-  return { mount, seal: type, canAskKms, stateOfKey: (key) => readKeyState(cluster, key) }
+  const readKeyState = async (key: string) => (await describeKmsKey(cluster, key))?.KeyState
+  return { mount, seal: type, canAskKms, readKeyState }
 }
 
 /**
@@ -111,15 +95,12 @@ async function identify(cluster: Cluster): Promise<decide.SourceCluster> {
  */
 const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
   id: 'damage-noticed',
-  title: `it fails when the ${which} backup is damaged`,
+  title: `the procedure fails when the ${which} backup is damaged`,
   isDisruptive: true,
-  prepare: (context) => () =>
+  observe: (context) =>
     inServingRegion(context.cluster, async (serving) => {
-      const stored = decide.chooseBackup(
-        which,
-        await listStored(serving),
-        describeBackupLocation(serving),
-      )
+      const files = await listStored(serving)
+      const stored = decide.chooseBackup(which, files, describeLocation(serving))
       const undo = await stored.damage()
       const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
       return decide.damageNoticed(stored.name, step, () => rerun(context, 'with the backup intact'))
@@ -130,7 +111,7 @@ export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
 export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
 
 /** Runs the procedure again. Returns the number of the failed step, if any. */
-async function rerun({ events, procedure, runAgain }: Context, how: string) {
+async function rerun({ events, procedure, runAgain }: ProcedureRun, how: string) {
   events.add({ type: 'note', text: `${procedure} is run again, ${how}` })
   try {
     await runAgain()
@@ -141,12 +122,12 @@ async function rerun({ events, procedure, runAgain }: Context, how: string) {
   }
 }
 
-const getBackupBucket = ({ can, names }: Cluster): string =>
+const getBucket = ({ can, names }: Cluster): string =>
   can.regions?.own === SECOND_REGION ? nameReplicaBucket(names.bucket) : names.bucket
 
-const describeBackupLocation = (cluster: Cluster): string =>
+const describeLocation = (cluster: Cluster): string =>
   cluster.backups?.location ??
-  [`s3://${getBackupBucket(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
+  [`s3://${getBucket(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
 
 /** Lists the stored files that are large enough for a snapshot, the newest last. */
 export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
@@ -164,7 +145,7 @@ async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
   const sdk = await import('@aws-sdk/client-s3')
   const region = cluster.can.regions?.own.name
   const connect = () => createS3Client(cluster.data.awsUrl, region)
-  const Bucket = getBackupBucket(cluster)
+  const Bucket = getBucket(cluster)
   const open = async (Key: string) => {
     const s3 = await connect()
     try {
@@ -208,25 +189,24 @@ async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
       : cluster.need('rootShell').open(host))
     const find = ['find', folder, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
     const { output } = await shell.exec(find, { withinMs: 15_000 })
-    return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(
-      ([, at, bytes, path = '']): Stored => {
-        const [file, intact] = [shellQuote(path), '/var/tmp/.intact-backup']
-        // Edits the file in place, and keeps its owner and modification time.
-        const change = (script: string) =>
-          shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
-        return {
-          name: `${host}:${path}`,
-          atSeconds: Number(at),
-          bytes: Number(bytes),
-          open: () => shell.openFile(path),
-          async damage() {
-            const where = `bs=1 seek=${findMiddle(Number(bytes))} count=${DAMAGED_BYTES}`
-            await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
-            return () => change(`cat ${intact} > ${file} && rm ${intact}`)
-          },
-        }
-      },
-    )
+    const lines = [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)]
+    return lines.map(([, at, bytes, path = '']): Stored => {
+      const [file, intact] = [shellQuote(path), '/var/tmp/.intact-backup']
+      // Edits the file in place, and keeps its owner and modification time.
+      const change = (script: string) =>
+        shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
+      return {
+        name: `${host}:${path}`,
+        atSeconds: Number(at),
+        bytes: Number(bytes),
+        open: () => shell.openFile(path),
+        async damage() {
+          const where = `bs=1 seek=${findMiddle(Number(bytes))} count=${DAMAGED_BYTES}`
+          await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
+          return () => change(`cat ${intact} > ${file} && rm ${intact}`)
+        },
+      }
+    })
   })
   return (await Promise.all(hosts)).flat()
 }

@@ -1,5 +1,4 @@
 import type { Cluster } from '../../../cluster/cluster.ts'
-import { VaultError } from '../../../cluster/vault/api.ts'
 import { seconds } from '../../../lib/time.ts'
 import { describeLastSeen, isBug, until } from '../../../lib/until.ts'
 import type { Procedure } from '../../../runbook/procedure.ts'
@@ -29,18 +28,21 @@ export type Condition = {
   readonly isDisruptive?: true
   /** The check reads only the states of the nodes, the clients' path, and the backups. */
   readonly worksWithoutAdmin?: true
-  /**
-   * Called before the procedure's first step. It may read the cluster only through {@link
-   * takeSample}.
-   * @returns `undefined` if the condition does not apply to this cluster
-   */
-  readonly prepare: (context: Context) => Promise<Observe | undefined> | Observe | undefined
-}
+} & ({ readonly prepare: Prepare } | { readonly observe: ObserveCluster })
+
+/**
+ * Called before the procedure's first step. May read the cluster only through {@link takeSample}.
+ * @returns `undefined` if the condition does not apply to this cluster
+ */
+type Prepare = (context: ProcedureRun) => Promise<Observe | undefined> | Observe | undefined
+
+/** Checks a condition that does not depend on the state before the procedure. */
+type ObserveCluster = (context: ProcedureRun, signal: AbortSignal) => Promise<string>
 
 /** Called once after the last step. It leaves the decision to a function in `NAME.decide.ts`. */
 type Observe = Check['observe']
 
-export type Context = {
+export type ProcedureRun = {
   readonly cluster: Cluster
   readonly events: EventLog
   readonly procedure: string
@@ -58,18 +60,24 @@ export type PreparedCheck = { readonly check: Check; readonly isDisruptive: bool
 
 /** Takes the samples for the conditions that apply, and returns their checks. */
 export async function prepareChecks(
-  context: Context,
+  context: ProcedureRun,
   conditions: readonly Condition[],
 ): Promise<readonly PreparedCheck[]> {
   const { cluster, procedure } = context
   const all = conditions.map(async (condition): Promise<PreparedCheck[]> => {
     const { id, title, isDisruptive = false } = condition
     const isAllowed = condition.worksWithoutAdmin || cluster.can.admin !== undefined
-    const observe = isAllowed ? await condition.prepare(context) : lacksRights
+    const observe = isAllowed ? await prepareCondition(condition, context) : lacksRights
     if (observe === undefined) return []
     return [{ check: { kind: 'postcondition', procedure, id, title, observe }, isDisruptive }]
   })
   return (await Promise.all(all)).flat()
+}
+
+/** Takes the sample of a condition, if it needs one, and returns the function that checks it. */
+export function prepareCondition(condition: Condition, context: ProcedureRun): ReturnType<Prepare> {
+  if ('prepare' in condition) return condition.prepare(context)
+  return (signal) => condition.observe(context, signal)
 }
 
 const lacksRights: Observe = () =>
@@ -81,27 +89,16 @@ const lacksRights: Observe = () =>
  * @returns a getter for the sample, which throws {@link Unchecked} if the read failed
  */
 export async function takeSample<T>(
-  { isRepair }: Context,
+  { isRepair }: ProcedureRun,
   read: () => Promise<T>,
 ): Promise<() => Promise<T>> {
   const wait = { withinMs: isRepair ? 0 : seconds(20), everyMs: 250 }
   const sample = until('there is a sample', read, wait).catch((cause) => {
     if (isBug(cause)) throw cause
-    throw new Unchecked(
-      `the state before the procedure could not be read: ${describeLastSeen(cause)}`,
-      {
-        cause,
-      },
-    )
+    const why = describeLastSeen(cause)
+    throw new Unchecked(`the state before the procedure could not be read: ${why}`, { cause })
   })
   const ended = sample.catch(() => {}) // thrown by the check
   if (!isRepair) await ended
   return () => sample
 }
-
-/** Returns a handler for `catch` that turns this HTTP status into `undefined`, and throws any other error. */
-export const ignoreStatus =
-  (status: number) =>
-  (error: unknown): undefined => {
-    if (!(error instanceof VaultError && error.status === status)) throw error
-  }

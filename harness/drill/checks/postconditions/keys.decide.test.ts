@@ -82,11 +82,11 @@ testDecision(decide.sealKeysReplaced, [
 
 testDecision(decide.kmsKeyEnabled, [
   ['it is enabled', ['alias/a', 'Enabled'], 'alias/a'],
-  ['it is disabled', ['alias/a', 'Disabled'], new Error('its state is Disabled')],
+  ['it is disabled', ['alias/a', 'Disabled'], new Error('the key is in the state Disabled')],
   [
     'it is being deleted',
     ['alias/a', 'PendingDeletion'],
-    new Error('its state is PendingDeletion'),
+    new Error('the key is in the state PendingDeletion'),
   ],
 ])
 
@@ -111,6 +111,6 @@ testDecision(decide.sealTokensAccepted, [
   [
     'the last is refused',
     [['a', 'b'], async (node) => node === 'a'],
-    new Error('it refuses the token of b'),
+    new Error('the unsealing server refuses the token of b'),
   ],
 ])

@@ -59,7 +59,7 @@ export function sealKeysReplaced(before: readonly string[], now: readonly string
 
 /** A key whose deletion was cancelled is still disabled, so only `Enabled` counts. */
 export function kmsKeyEnabled(alias: string, state: string | undefined): string {
-  if (state !== 'Enabled') throw new Error(`its state is ${state}`)
+  if (state !== 'Enabled') throw new Error(`the key is in the state ${state}`)
   return alias
 }
 
@@ -77,7 +77,8 @@ export async function sealTokensAccepted(
   isAccepted: (node: string) => Promise<boolean>,
 ): Promise<string> {
   for (const node of nodes) {
-    if (!(await isAccepted(node))) throw new Error(`it refuses the token of ${node}`)
+    if (!(await isAccepted(node)))
+      throw new Error(`the unsealing server refuses the token of ${node}`)
   }
   return nodes.join(', ')
 }

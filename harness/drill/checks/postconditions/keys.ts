@@ -6,11 +6,13 @@ import {
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { restartNode } from '../../../cluster/form-cluster.ts'
 import { fetchSnapshot } from '../../../cluster/snapshot/from-server.ts'
+import { ignoreStatus } from '../../../cluster/vault/api.ts'
 import { generateRootToken } from '../../../cluster/vault/root-token.ts'
 import { isTokenAccepted } from '../../../cluster/vault/transit.ts'
 import type { Secret } from '../../../lib/secret.ts'
 import { minutes } from '../../../lib/time.ts'
-import { type Condition, type Context, ignoreStatus, takeSample } from './condition.ts'
+import { describeKmsKey } from '../../faults/aws.ts'
+import { type Condition, type ProcedureRun, takeSample } from './condition.ts'
 import * as decide from './keys.decide.ts'
 import { observe } from './service.ts'
 
@@ -37,10 +39,8 @@ export const SHARES_ROTATED: Condition = {
     const sample = await takeSample(context, async () => {
       const stored = await readStoredShares(cluster)
       const accepts = (shares: decide.Shares) => areAccepted(cluster, shares)
-      return {
-        stored,
-        old: await decide.findValidShares(stored, cluster.need('admin').keys, accepts),
-      }
+      const old = await decide.findValidShares(stored, cluster.need('admin').keys, accepts)
+      return { stored, old }
     })
     return async (signal) =>
       decide.sharesRotated(await sample(), {
@@ -94,7 +94,7 @@ async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
 }
 
 /** Restarts a standby, or the only node. */
-async function restartOneNode({ cluster, events }: Context, signal: AbortSignal): Promise<string> {
+async function restartOneNode({ cluster, events }: ProcedureRun, signal: AbortSignal) {
   const [node = await cluster.waitForLeader(signal)] = await cluster.standbys()
   const from = events.clock.now()
   try {
@@ -112,30 +112,18 @@ async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: ()
   using kms = await createKmsClient(cluster.data.awsUrl)
   await using undo = new AsyncDisposableStack()
   for (const KeyId of keys) {
-    if ((await readKeyState(cluster, KeyId)) !== 'Enabled') continue
+    if ((await describeKmsKey(cluster, KeyId))?.KeyState !== 'Enabled') continue
     undo.defer(async () => void (await kms.send(new EnableKeyCommand({ KeyId }))))
     await kms.send(new DisableKeyCommand({ KeyId }))
   }
   return await act()
 }
 
-/** Returns a KMS key's state, such as `Enabled`. @param key an alias, or an ARN in any region */
-export async function readKeyState({ data }: Cluster, key: string): Promise<string | undefined> {
-  const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
-  using kms = await createKmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(key)?.[1])
-  return (await kms.send(new DescribeKeyCommand({ KeyId: key }))).KeyMetadata?.KeyState
-}
-
 export const KMS_KEY_ENABLED: Condition = {
   id: 'kms-key-enabled',
   title: 'the KMS key is enabled',
-  prepare:
-    ({ cluster }) =>
-    async () =>
-      decide.kmsKeyEnabled(
-        cluster.names.kmsAlias,
-        await readKeyState(cluster, cluster.names.kmsAlias),
-      ),
+  observe: async ({ cluster }) =>
+    decide.kmsKeyEnabled(cluster.names.kmsAlias, (await describeKmsKey(cluster))?.KeyState),
 }
 
 /** Reads the server logs, because the token may be revoked, and generate-root is not audited. */
@@ -153,14 +141,12 @@ export const ROOT_TOKEN_GENERATED: Condition = {
 export const SEAL_TOKEN_ACCEPTED: Condition = {
   id: 'seal-token-accepted',
   title: 'the unsealing server accepts the token of each node',
-  prepare:
-    ({ cluster }) =>
-    async () => {
-      const { api, getToken } = cluster.need('transit')
-      return decide.sealTokensAccepted(cluster.nodes, async (node) => {
-        const token = await getToken(node)
-        cluster.secrets.push(token)
-        return isTokenAccepted(api, token)
-      })
-    },
+  observe: async ({ cluster }) => {
+    const { api, getToken } = cluster.need('transit')
+    return decide.sealTokensAccepted(cluster.nodes, async (node) => {
+      const token = await getToken(node)
+      cluster.secrets.push(token)
+      return isTokenAccepted(api, token)
+    })
+  },
 }

@@ -1,20 +1,20 @@
 import { compareVersions } from '../../../cluster/vault/products.ts'
 import { NotYet } from '../../../lib/until.ts'
 import { Unchecked } from '../check.ts'
-import { type Context } from './condition.ts'
+import type { ProcedureRun } from './condition.ts'
 
 type ByNode<T> = ReadonlyMap<string, T>
 export type SealStatus = { readonly type: string; readonly migration: boolean }
 type Certificates = ByNode<{ fingerprint: string; problem?: string | undefined } | undefined>
 
-const joinNodeNames = (nodes: Iterable<[string, unknown]>) =>
+const joinNames = (nodes: Iterable<[string, unknown]>) =>
   [...nodes].map(([node]) => node).join(', ')
 
 /** Each server must have started since the procedure began. @param starts in ISO 8601 */
 export function nodesRestarted(begunMs: number, starts: ByNode<string | undefined>): string {
   const old = [...starts].filter(([, start = '']) => !(Date.parse(start) >= begunMs))
-  if (old.length > 0) throw new Error(`these servers were not restarted: ${joinNodeNames(old)}`)
-  return joinNodeNames(starts)
+  if (old.length > 0) throw new Error(`these servers were not restarted: ${joinNames(old)}`)
+  return joinNames(starts)
 }
 
 /** A disk is old if it was created before the procedure. @param births in whole seconds; 0 if unknown */
@@ -24,13 +24,13 @@ export function disksAre(wanted: 'new' | 'old', begunMs: number, births: ByNode<
   }
   const classifyAge = (birth: number) => (birth < Math.floor(begunMs / 1000) ? 'old' : 'new')
   const wrong = [...births].filter(([, birth]) => classifyAge(birth) !== wanted)
-  if (wrong.length === 0) return joinNodeNames(births)
+  if (wrong.length === 0) return joinNames(births)
   const verb = wanted === 'new' ? 'have' : 'have lost'
-  throw new Error(`these nodes ${verb} their old data: ${joinNodeNames(wrong)}`)
+  throw new Error(`these nodes ${verb} their old data: ${joinNames(wrong)}`)
 }
 
 /** Returns the nodes in the variable `node`. For a repair, the fault's witness checks them instead. */
-export const namedNodes = ({ values, isRepair }: Pick<Context, 'values' | 'isRepair'>): string[] =>
+export const namedNodes = ({ values, isRepair }: Pick<ProcedureRun, 'values' | 'isRepair'>) =>
   isRepair ? [] : (values.node ?? '').split(' ').filter(Boolean)
 
 /** Removes the package revision (the `-1` of 2.0.1-1), which the server does not report. */
@@ -68,9 +68,9 @@ export function certificateRenewed(before: Certificates, after: Certificates): s
     return now && old && now.fingerprint !== old.fingerprint
   })
   if (renewed.length === 0)
-    throw new NotYet(`no new certificate is presented by ${joinNodeNames(after)}`)
+    throw new NotYet(`no new certificate is presented by ${joinNames(after)}`)
   for (const [node, now] of renewed) {
     if (now?.problem) throw new NotYet(`clients reject the certificate of ${node}: ${now.problem}`)
   }
-  return joinNodeNames(renewed)
+  return joinNames(renewed)
 }

@@ -3,7 +3,7 @@ import { connect } from 'node:tls'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { Unchecked } from '../check.ts'
-import { type Condition, type Context, takeSample } from './condition.ts'
+import { type Condition, type ProcedureRun, takeSample } from './condition.ts'
 import * as decide from './nodes.decide.ts'
 import { eventually } from './service.ts'
 
@@ -18,11 +18,8 @@ export const NODES_RESTARTED: Condition = {
     const begun = cluster.now()
     return () =>
       inServingRegion(cluster, async ({ nodes, server }) => {
-        const starts = await mapNodes(
-          nodes,
-          async (node) => (await server(node).state())?.startedAt,
-        )
-        return decide.nodesRestarted(begun, starts)
+        const readStart = async (node: string) => (await server(node).state())?.startedAt
+        return decide.nodesRestarted(begun, await mapNodes(nodes, readStart))
       })
   },
 }
@@ -31,14 +28,14 @@ export const NODES_RESTARTED: Condition = {
 const disksAre = (
   wanted: 'new' | 'old',
   title: string,
-  nodesOf: (context: Context) => string[],
+  listNodes: (context: ProcedureRun) => string[],
 ): Condition => ({
   id: `${wanted}-disks`,
   title,
   worksWithoutAdmin: true,
   prepare(context) {
     const { cluster } = context
-    const nodes = nodesOf(context)
+    const nodes = listNodes(context)
     if (nodes.length === 0) return undefined
     const begun = cluster.now()
     return async () => {
@@ -52,7 +49,7 @@ const disksAre = (
   },
 })
 
-const allNodes = ({ cluster }: Context) => [...cluster.nodes]
+const allNodes = ({ cluster }: ProcedureRun) => [...cluster.nodes]
 
 export const DISKS_KEPT = disksAre('old', 'every node has kept its disk', allNodes)
 export const ALL_DISKS_NEW = disksAre('new', 'every node has a new disk', allNodes)
@@ -85,15 +82,13 @@ export const SEAL_MIGRATED: Condition = {
   title: 'all nodes have the new seal',
   async prepare(context) {
     const { cluster, values } = context
-    const fetchSealStatus = (name: string) =>
+    const fetchSeal = (name: string) =>
       cluster.vault(name).call<decide.SealStatus>('GET', 'sys/seal-status')
-    const sample = values.seal
-      ? undefined
-      : await takeSample(context, () => fetchSealStatus('balancer'))
+    const sample = values.seal ? undefined : await takeSample(context, () => fetchSeal('balancer'))
     return async (signal) => {
       const wanted = decide.wantedSeal(values.seal, await sample?.())
       return eventually(cluster, signal, async () =>
-        decide.sealMigrated(wanted, await mapNodes(cluster.nodes, fetchSealStatus)),
+        decide.sealMigrated(wanted, await mapNodes(cluster.nodes, fetchSeal)),
       )
     }
   },

@@ -15,7 +15,7 @@ testDecision(decide.secretsRecovered, [
 
 const values = (third: unknown, newest: unknown) => async (query: string) =>
   ({ '?version=3': third, '': newest })[query]
-const differs = new Error('its newest version has another value')
+const differs = new Error('the newest version has another value')
 
 testDecision(decide.secretUndeleted, [
   ['it is back', ['a', 3, values({ x: 1 }, { x: 1 })], 'version 3 of secret/a'],
@@ -51,15 +51,15 @@ testDecision(decide.parseRevocations, [
 ])
 
 const revoked = new Set(['hmac:a', 'b'])
-const hashOf = async (accessor: string) => `hmac:${accessor}`
+const computeHmac = async (accessor: string) => `hmac:${accessor}`
 const validAgain = (accessor: string) =>
   new Error(`the token with the accessor ${accessor} is valid again`)
 
 testDecision(decide.revocationsRepeated, [
-  ['only others are valid', [revoked, ['c'], hashOf], '2 revoked tokens are refused'],
+  ['only others are valid', [revoked, ['c'], computeHmac], '2 revoked tokens are refused'],
   ['a token is synthetic', [revoked, ['synthetic-1'], notAsked], '2 revoked tokens are refused'],
-  ['the log has the HMAC of a valid one', [revoked, ['c', 'a'], hashOf], validAgain('a')],
-  ['the log has its plaintext', [revoked, ['b'], hashOf], validAgain('b')],
+  ['the log has the HMAC of a valid one', [revoked, ['c', 'a'], computeHmac], validAgain('a')],
+  ['the log has its plaintext', [revoked, ['b'], computeHmac], validAgain('b')],
 ])
 
 testDecision(decide.rolesUnlocked, [

@@ -25,7 +25,7 @@ export async function secretUndeleted(
   const last = JSON.stringify(await read(`?version=${version}`))
   if (last === undefined) throw new Error(`version ${version} is still deleted`)
   const newest = JSON.stringify(await read(''))
-  if (last !== newest) throw new Error('its newest version has another value')
+  if (last !== newest) throw new Error('the newest version has another value')
   return `version ${version} of secret/${path}`
 }
 
@@ -46,11 +46,11 @@ export function parseRevocations(exitCode: number, output: string): ReadonlySet<
 export async function revocationsRepeated(
   revoked: ReadonlySet<string>,
   valid: readonly string[],
-  hashOf: (accessor: string) => Promise<string>,
+  computeHmac: (accessor: string) => Promise<string>,
 ): Promise<string> {
   // Nothing revokes a synthetic token, and each one would cost a request.
   for (const accessor of valid.filter((each) => !each.startsWith(SYNTHETIC))) {
-    if (revoked.has(await hashOf(accessor)) || revoked.has(accessor)) {
+    if (revoked.has(await computeHmac(accessor)) || revoked.has(accessor)) {
       throw new Error(`the token with the accessor ${accessor} is valid again`)
     }
   }

@@ -1,12 +1,12 @@
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
-import { listKeys } from '../../../cluster/vault/api.ts'
+import { ignoreStatus, listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
 import { CLOCK_FOLDER } from '../../applications/clock.ts'
 import { fingerprintSecrets } from '../../faults/data.ts'
 import { Unchecked } from '../check.ts'
-import { type Condition, ignoreStatus, takeSample } from './condition.ts'
+import { type Condition, prepareCondition, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
 import { eventually, observe, PROBES } from './service.ts'
 
@@ -34,7 +34,7 @@ export const SECRET_UNDELETED: Condition = {
   async prepare(context) {
     const { cluster, values } = context
     const { path: secret } = values
-    if (!secret) return SECRETS_RECOVERED.prepare(context)
+    if (!secret) return prepareCondition(SECRETS_RECOVERED, context)
     type Response = { readonly data: { readonly data: unknown; readonly current_version: number } }
     const get = async (path: string) =>
       (await cluster.vault('balancer').call<Response>('GET', `secret/${path}`)).data
@@ -48,60 +48,50 @@ export const SECRET_UNDELETED: Condition = {
 export const REVOCATIONS_REPEATED: Condition = {
   id: 'revocations-repeated',
   title: 'no token that was ever revoked is valid',
-  prepare:
-    ({ cluster }) =>
-    async (signal) => {
-      const revoked = await findRevokedAccessors(cluster)
-      return inServingRegion(cluster, async (serving) => {
-        const vault = serving.vault('balancer')
-        const valid = await eventually(serving, signal, () =>
-          listKeys(vault, 'auth/token/accessors'),
-        )
-        type Hashed = { readonly data: { readonly hash: string } }
-        const hashOf = async (input: string) =>
-          (await vault.call<Hashed>('POST', 'sys/audit-hash/file', { body: { input } })).data.hash
-        return decide.revocationsRepeated(revoked, valid, hashOf)
-      })
-    },
+  observe: async ({ cluster }, signal) => {
+    const revoked = await findRevokedAccessors(cluster)
+    return inServingRegion(cluster, async (serving) => {
+      const vault = serving.vault('balancer')
+      const valid = await eventually(serving, signal, () => listKeys(vault, 'auth/token/accessors'))
+      type Hashed = { readonly data: { readonly hash: string } }
+      const computeHmac = async (input: string) =>
+        (await vault.call<Hashed>('POST', 'sys/audit-hash/file', { body: { input } })).data.hash
+      return decide.revocationsRepeated(revoked, valid, computeHmac)
+    })
+  },
 }
 
 async function findRevokedAccessors(cluster: Cluster): Promise<ReadonlySet<string>> {
   const host = await cluster.operator()
-  const grep = ['grep', '-rhE', '"path":"auth/token/revoke-(accessor|self)"']
-  const { exitCode, output } = await host.exec([...grep, decide.COLLECTED_LOGS], {
-    withinMs: 60_000,
-  })
+  const grep = ['grep', '-rhE', '"path":"auth/token/revoke-(accessor|self)"', decide.COLLECTED_LOGS]
+  const { exitCode, output } = await host.exec(grep, { withinMs: 60_000 })
   return decide.parseRevocations(exitCode, output)
 }
 
 export const ROLES_UNLOCKED: Condition = {
   id: 'roles-unlocked',
   title: 'no AppRole is locked',
-  prepare:
-    ({ cluster }) =>
-    (signal) =>
-      inServingRegion(cluster, async (serving) => {
-        const read = () => findLockedRoles(serving.vault('balancer'))
-        return decide.rolesUnlocked(await observe(serving, signal, read))
-      }),
+  observe: ({ cluster }, signal) =>
+    inServingRegion(cluster, async (serving) => {
+      const read = () => findLockedRoles(serving.vault('balancer'))
+      return decide.rolesUnlocked(await observe(serving, signal, read))
+    }),
 }
 
 export const ORPHANS_DROPPED: Condition = {
   id: 'orphans-dropped',
   title: 'each dynamic database user has a lease',
-  prepare:
-    ({ cluster }) =>
-    async (signal) => {
-      const { database } = cluster.can
-      if (database === undefined) throw new Unchecked('this cluster has no database')
-      const query = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
-      return inServingRegion(cluster, (serving) =>
-        eventually(serving, signal, async () => {
-          const users = Number(await database.shell.script(query))
-          return decide.orphansDropped(users, await countLeases(serving, 'database/creds/'))
-        }),
-      )
-    },
+  observe: async ({ cluster }, signal) => {
+    const { database } = cluster.can
+    if (database === undefined) throw new Unchecked('this cluster has no database')
+    const query = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
+    return inServingRegion(cluster, (serving) =>
+      eventually(serving, signal, async () => {
+        const users = Number(await database.shell.script(query))
+        return decide.orphansDropped(users, await countLeases(serving, 'database/creds/'))
+      }),
+    )
+  },
 }
 
 async function countLeases(cluster: Cluster, prefix: string): Promise<number> {

@@ -56,13 +56,13 @@ testDecision(decide.writesSucceed, [
 
 testDecision(decide.dnsLeadsTo, [
   ['it was switched', ['west', 'west'], 'west'],
-  ['it was not', ['west', 'east'], new NotYet('it leads to east')],
+  ['it was not', ['west', 'east'], new NotYet('DNS leads to east')],
 ])
 
 testDecision(decide.regionClosed, [
   ['three writes fail', [failingAt(1, 2, 3)], '3 writes in a row failed'],
-  ['only two fail', [failingAt(1, 2)], new NotYet('it has acknowledged a write')],
-  ['none fails', [failingAt()], new NotYet('it has acknowledged a write')],
+  ['only two fail', [failingAt(1, 2)], new NotYet('the second region has acknowledged a write')],
+  ['none fails', [failingAt()], new NotYet('the second region has acknowledged a write')],
 ])
 
 testDecision(decide.dataReplaced, [

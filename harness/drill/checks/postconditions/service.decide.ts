@@ -1,7 +1,7 @@
+import { ignoreStatus } from '../../../cluster/vault/api.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
 import { describeLastSeen, NotYet, WaitTimeoutError } from '../../../lib/until.ts'
 import { Unchecked } from '../check.ts'
-import { ignoreStatus } from './condition.ts'
 
 type Nodes = readonly string[]
 type Healths = ReadonlyMap<string, Health | undefined>
@@ -34,9 +34,8 @@ export async function listExpectedNodes(nodes: Nodes, hosts: Hosts): Promise<Nod
 export function nodesUnsealed(nodes: Nodes, healths: Healths): void {
   const down = nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
   if (down.length === 0) return
-  throw new NotYet(
-    down.map((node) => `${node} is ${healths.get(node) ?? 'unreachable'}`).join(', '),
-  )
+  const states = down.map((node) => `${node} is ${healths.get(node) ?? 'unreachable'}`)
+  throw new NotYet(states.join(', '))
 }
 
 /** The cluster must become healthy, unless one of its nodes is not expected to serve. */
@@ -57,7 +56,7 @@ export async function writesSucceed(count: number, write: () => Promise<void>): 
 }
 
 export function dnsLeadsTo(wanted: string, serving: string): string {
-  if (serving !== wanted) throw new NotYet(`it leads to ${serving}`)
+  if (serving !== wanted) throw new NotYet(`DNS leads to ${serving}`)
   return serving
 }
 
@@ -68,7 +67,7 @@ const FAILED_WRITES = 3
 export async function regionClosed(write: () => Promise<void>): Promise<string> {
   for (let i = 0; i < FAILED_WRITES; i++) {
     const [{ status }] = await Promise.allSettled([write()])
-    if (status === 'fulfilled') throw new NotYet('it has acknowledged a write')
+    if (status === 'fulfilled') throw new NotYet('the second region has acknowledged a write')
   }
   return `${FAILED_WRITES} writes in a row failed`
 }

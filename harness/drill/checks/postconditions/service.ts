@@ -36,24 +36,19 @@ const nodesServe = (id: string, title: string, includesLostHosts: boolean): Cond
   id,
   title,
   worksWithoutAdmin: true,
-  prepare:
-    ({ cluster, mayBeUnreachable }) =>
-    (signal) =>
-      inServingRegion(cluster, async (serving) => {
-        const exists = async (node: string) => serving.can.machine?.exists(node)
-        const expected = await decide.listExpectedNodes(serving.nodes, {
-          includesLostHosts,
-          mayBeUnreachable,
-          exists,
-        })
-        await eventually(serving, signal, async () =>
-          decide.nodesUnsealed(expected, await serving.healths()),
-        )
-        return decide.nodesVote(serving.nodes, expected, async () => {
-          await serving.waitUntilHealthy({ signal })
-          await eventually(serving, signal, () => checkReplication(serving, signal))
-        })
-      }),
+  observe: ({ cluster, mayBeUnreachable }, signal) =>
+    inServingRegion(cluster, async (serving) => {
+      const exists = async (node: string) => serving.can.machine?.exists(node)
+      const hosts = { includesLostHosts, mayBeUnreachable, exists }
+      const expected = await decide.listExpectedNodes(serving.nodes, hosts)
+      await eventually(serving, signal, async () =>
+        decide.nodesUnsealed(expected, await serving.healths()),
+      )
+      return decide.nodesVote(serving.nodes, expected, async () => {
+        await serving.waitUntilHealthy({ signal })
+        await eventually(serving, signal, () => checkReplication(serving, signal))
+      })
+    }),
 })
 
 export const NODES_STARTED = nodesServe('nodes-started', 'the node of each host serves', false)
@@ -63,16 +58,14 @@ export const ALL_NODES_VOTE = nodesServe('all-nodes-vote', 'all nodes are health
 export const NO_STANDBY_BEHIND: Condition = {
   id: 'no-standby-behind',
   title: 'each standby that responds applies new writes',
-  prepare:
-    ({ cluster }) =>
-    (signal) =>
-      eventually(cluster, signal, async () => {
-        const body = { data: {} }
-        await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
-        const standbys = decide.filterStandbys(cluster.nodes, await cluster.healths())
-        await checkReplication(cluster, signal, standbys)
-        return standbys.join(', ')
-      }),
+  observe: ({ cluster }, signal) =>
+    eventually(cluster, signal, async () => {
+      const body = { data: {} }
+      await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
+      const standbys = decide.filterStandbys(cluster.nodes, await cluster.healths())
+      await checkReplication(cluster, signal, standbys)
+      return standbys.join(', ')
+    }),
 }
 
 /** Writes a secret with the clients' token, on a new connection through the load balancer. */
@@ -88,26 +81,22 @@ export const writesSucceed = (count = 3): Condition => ({
   id: 'writes-succeed',
   title: 'clients can write',
   worksWithoutAdmin: true,
-  prepare:
-    ({ cluster }) =>
-    (signal) =>
-      inServingRegion(cluster, (serving) =>
-        eventually(serving, signal, () => decide.writesSucceed(count, () => write(serving))),
-      ),
+  observe: ({ cluster }, signal) =>
+    inServingRegion(cluster, (serving) =>
+      eventually(serving, signal, () => decide.writesSucceed(count, () => write(serving))),
+    ),
 })
 
 const dnsLeadsTo = (region: { readonly name: string }, which: string): Condition => ({
   id: 'dns-switched',
   title: `DNS leads clients to the ${which} region`,
-  prepare:
-    ({ cluster }) =>
-    (signal) => {
-      requireTwoRegions(cluster)
-      return eventually(cluster, signal, async () => {
-        const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
-        return decide.dnsLeadsTo(region.name, name)
-      })
-    },
+  observe: ({ cluster }, signal) => {
+    requireTwoRegions(cluster)
+    return eventually(cluster, signal, async () => {
+      const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
+      return decide.dnsLeadsTo(region.name, name)
+    })
+  },
 })
 
 export const FIRST_REGION_SERVES = dnsLeadsTo(FIRST_REGION, 'first')
@@ -116,14 +105,12 @@ export const SECOND_REGION_SERVES = dnsLeadsTo(SECOND_REGION, 'second')
 export const SECOND_REGION_CLOSED: Condition = {
   id: 'old-region-closed',
   title: 'the second region accepts no writes',
-  prepare:
-    ({ cluster }) =>
-    (signal) => {
-      requireTwoRegions(cluster)
-      return eventually(cluster, signal, () =>
-        decide.regionClosed(() => write(cluster.need('regions').second())),
-      )
-    },
+  observe: ({ cluster }, signal) => {
+    requireTwoRegions(cluster)
+    return eventually(cluster, signal, () =>
+      decide.regionClosed(() => write(cluster.need('regions').second())),
+    )
+  },
 }
 
 /** Writes a marker secret as the procedure begins. No backup has it, so a restore removes it. */

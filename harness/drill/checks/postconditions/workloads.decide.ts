@@ -2,9 +2,9 @@ import { VaultError } from '../../../cluster/vault/api.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
 import { Unchecked } from '../check.ts'
 
-type Named = { readonly namespace: string; readonly name: string }
+export type Named = { readonly namespace: string; readonly name: string }
 type CronJob = Named & { readonly schedule: string }
-export type Role = Record<
+export type LoginRole = Record<
   `bound_service_account_${'names' | 'namespaces'}`,
   readonly string[] | null
 >
@@ -51,13 +51,13 @@ export const listRealAliasIds = (listed: Record<string, { name: string }> | unde
 
 /** Returns the ServiceAccounts that a role names and that exist. */
 export async function findExistingAccounts(
-  role: Role,
-  uidOf: (account: Named) => Promise<unknown>,
+  role: LoginRole,
+  findUid: (account: Named) => Promise<unknown>,
 ) {
   const named = (role.bound_service_account_namespaces ?? []).flatMap((namespace) =>
     (role.bound_service_account_names ?? []).map((name) => ({ namespace, name })),
   )
-  const uids = await Promise.all(named.map(uidOf))
+  const uids = await Promise.all(named.map(findUid))
   return named.filter((_, i) => uids[i] !== undefined)
 }
 

@@ -1,15 +1,13 @@
-import type { Capabilities, Cluster } from '../../../cluster/cluster.ts'
-import { listKeys, type VaultApi } from '../../../cluster/vault/api.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { ignoreStatus, listKeys, type VaultApi } from '../../../cluster/vault/api.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { recordUnseenRestores } from '../unseen-restores.ts'
 import { BACKUP_STORED } from './backups.ts'
-import { type Condition, ignoreStatus, takeSample } from './condition.ts'
+import { type Condition, prepareCondition, takeSample } from './condition.ts'
 import { eventually } from './service.ts'
 import type { Alias } from './workloads.decide.ts'
 import * as decide from './workloads.decide.ts'
-
-type Workloads = Capabilities['workloads']
 
 /** Runs each CronJob once. Applies only if an earlier procedure has created a CronJob. */
 export const BACKUPS_CONTINUE: Condition = {
@@ -27,7 +25,7 @@ export const BACKUPS_CONTINUE: Condition = {
       decide.schedulesKept(earlier.jobs, jobs)
       // The job may overwrite the file that was restored.
       await recordUnseenRestores(cluster, events, await cluster.logs())
-      const findBackup = await BACKUP_STORED.prepare(context)
+      const findBackup = await prepareCondition(BACKUP_STORED, context)
       for (const job of jobs) await runCronJob(job, signal)
       return `${jobs.map(decide.formatObjectName).join(', ')} stored ${await findBackup?.(signal)}`
     }
@@ -57,16 +55,11 @@ async function logInToAllRoles(cluster: Cluster, aliases: readonly Alias[]): Pro
   let count = 0
   for (const mount of decide.listLoginMounts(data)) {
     for (const role of await listKeys(root, `${mount}role`)) {
-      const bound = await root.call<Data<decide.Role>>('GET', `${mount}role/${role}`)
-      for (const account of await decide.findExistingAccounts(
-        bound.data,
-        workloads.findAccountUid,
-      )) {
-        await decide.entityKept(
-          aliases,
-          { ...account, mount },
-          logIn(cluster, mount, role, account),
-        )
+      const bound = await root.call<Data<decide.LoginRole>>('GET', `${mount}role/${role}`)
+      const accounts = await decide.findExistingAccounts(bound.data, workloads.findAccountUid)
+      for (const account of accounts) {
+        const login = logIn(cluster, mount, role, account)
+        await decide.entityKept(aliases, { ...account, mount }, login)
         count++
       }
     }
@@ -86,12 +79,7 @@ async function readAliases(root: VaultApi): Promise<readonly Alias[]> {
 }
 
 /** Logs in as a ServiceAccount, and returns the ID of its entity. */
-async function logIn(
-  cluster: Cluster,
-  mount: string,
-  role: string,
-  account: Parameters<Workloads['getToken']>[0],
-): Promise<string> {
+async function logIn(cluster: Cluster, mount: string, role: string, account: decide.Named) {
   type Login = { readonly auth: { readonly client_token: string; readonly entity_id: string } }
   const body = { role, jwt: (await cluster.need('workloads').getToken(account)).reveal() }
   const anonymous = cluster.vault('balancer').withToken(undefined)

@@ -13,7 +13,7 @@ import type { Items } from './inventory.decide.ts'
 import * as decide from './inventory.decide.ts'
 
 /** Each part is in `items`, or `unread` says why it is not. */
-export type Inventory = {
+export type Reading = {
   readonly items: Readonly<Partial<Record<Part, Items>>>
   readonly unread: Readonly<Partial<Record<Part, string>>>
 }
@@ -45,7 +45,7 @@ const AWS_READERS: Record<Exclude<Part, keyof typeof LEADER_READERS>, Reader<Clu
 }
 
 /** Reads all parts from the leader and from AWS, without retries. */
-export async function readInventory(cluster: Cluster): Promise<Inventory> {
+export async function readInventory(cluster: Cluster): Promise<Reading> {
   const items: Partial<Record<Part, Items>> = {}
   const unread: Partial<Record<Part, string>> = {}
   const readAll = <Source>(readers: Record<string, Reader<Source>>, source: Promise<Source>) =>
@@ -68,9 +68,8 @@ export async function readInventory(cluster: Cluster): Promise<Inventory> {
 }
 
 /** Returns the leader's own API, because a fault or a procedure may have closed the balancer. */
-async function connectToLeader(cluster: Cluster): Promise<VaultApi> {
-  return cluster.vault(decide.onlyLeader(await cluster.healths()))
-}
+const connectToLeader = async (cluster: Cluster): Promise<VaultApi> =>
+  cluster.vault(decide.onlyLeader(await cluster.healths()))
 
 /** Reads each namespace, and prefixes its items' names with it: `team/secret/`. */
 function inEachNamespace(

@@ -4,7 +4,7 @@ import { covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import { ProcedureChecks } from '../procedure-checks.ts'
 import { checkSideEffects, type InventoryDiff } from './changes.decide.ts'
-import type { Inventory } from './inventory.ts'
+import type { Reading } from './inventory.ts'
 import { findChanges, SideEffects } from './side-effects.decide.ts'
 
 const [v1, v2, v3] = [{ text: 1 }, { text: 2 }, { text: 3 }]
@@ -80,7 +80,7 @@ test('changes are sorted by name, and describe each setting that differs', () =>
 })
 
 /** An inventory in which all other parts are empty. */
-function inventoryOf(items: Inventory['items'] = {}, unread: Inventory['unread'] = {}): Inventory {
+function inventoryOf(items: Reading['items'] = {}, unread: Reading['unread'] = {}): Reading {
   const empty = Part.options.filter((part) => !unread[part]).map((part) => [part, {}])
   return { items: { ...Object.fromEntries(empty), ...items }, unread }
 }
@@ -92,7 +92,7 @@ const withBackup = inventoryOf({ backups: { a: v1 } })
 const denied = inventoryOf({}, { policies: '403' })
 
 /** @param readings in their order. The clock shows how many were taken, and all must be taken. */
-function start(readings: readonly Inventory[], { plan = {} } = {}) {
+function start(readings: readonly Reading[], { plan = {} } = {}) {
   let taken = 0
   const all: Event[] = []
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })

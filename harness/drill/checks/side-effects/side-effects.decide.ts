@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { seconds } from '../../../lib/time.ts'
-import { NotYet, until, WaitTimeoutError } from '../../../lib/until.ts'
+import { ignoreTimeout, NotYet, until } from '../../../lib/until.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { type Change, type ChangeRule, covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
@@ -8,7 +8,7 @@ import type { Plan } from '../../record/plan.ts'
 import { POSTCONDITIONS } from '../postconditions/table.ts'
 import { checkSideEffects } from './changes.decide.ts'
 import type { Items } from './inventory.decide.ts'
-import { IN_SNAPSHOT, type Inventory } from './inventory.ts'
+import { IN_SNAPSHOT, type Reading } from './inventory.ts'
 
 /** Procedures that have run since a part was last compared, and when the first one began. */
 type Window = { readonly from: number; readonly procedures: Set<string> }
@@ -16,7 +16,7 @@ type Window = { readonly from: number; readonly procedures: Set<string> }
 type Parts = {
   readonly plan: Pick<Plan, 'sideEffects'>
   readonly events: { all: readonly Event[]; clock: { now(): number }; add(event: EventBody): void }
-  readonly read: () => Promise<Inventory>
+  readonly read: () => Promise<Reading>
 }
 
 /** A procedure may end during an election. */
@@ -30,7 +30,7 @@ export const READABLE_WITHIN_MS = seconds(20)
 export class SideEffects {
   readonly #parts: Parts
   readonly #events: Parts['events']
-  readonly #readings: (Inventory & { readonly at: number })[] = []
+  readonly #readings: (Reading & { readonly at: number })[] = []
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
   readonly #faultChanges: ChangeRule[] = []
@@ -87,28 +87,25 @@ export class SideEffects {
     this.#record([...this.#windows.keys()], inventory)
   }
 
-  async #read(): Promise<Inventory> {
+  async #read(): Promise<Reading> {
     const inventory = await this.#parts.read()
     this.#readings.push({ ...inventory, at: this.#events.clock.now() })
     return inventory
   }
 
   /** Retries until all parts are read or the timeout expires, and returns the last reading. */
-  async #readWithin(withinMs: number, signal: AbortSignal): Promise<Inventory> {
+  async #readWithin(withinMs: number, signal: AbortSignal): Promise<Reading> {
     const readAll = async () => {
       const [why] = Object.values((await this.#read()).unread)
       if (why !== undefined) throw new NotYet(why)
     }
-    await until('all parts are read', readAll, { withinMs, everyMs: 500, signal }).catch(
-      (error) => {
-        if (!(error instanceof WaitTimeoutError)) throw error
-      },
-    )
-    return this.#readings.at(-1) as Inventory
+    const wait = { withinMs, everyMs: 500, signal }
+    await until('all parts are read', readAll, wait).catch(ignoreTimeout)
+    return this.#readings.at(-1) as Reading
   }
 
   /** Records one event for the parts that the same procedures may have changed. */
-  #record(parts: readonly Part[], inventory: Inventory): void {
+  #record(parts: readonly Part[], inventory: Reading): void {
     const listWindowProcedures = (part: Part) => [...(this.#windows.get(part)?.procedures ?? [])]
     for (const group of Map.groupBy(parts, (part) => listWindowProcedures(part).join()).values()) {
       const procedures = listWindowProcedures(group[0] as Part)
@@ -129,7 +126,7 @@ export class SideEffects {
     }
   }
 
-  #listChanges(part: Part, { items }: Inventory): readonly Change[] {
+  #listChanges(part: Part, { items }: Reading): readonly Change[] {
     const [before, after] = [this.#baseline[part], items[part]]
     if (before === undefined || after === undefined) return []
     const isScheduled = ofType(this.#events.all, 'cron-jobs').length > 0
@@ -163,10 +160,10 @@ export class SideEffects {
   }
 
   #classifyIntent(change: Change, procedures: readonly string[]): 'job' | 'declared' | 'no' {
-    const isIn = (rulesOf: (procedure: string) => readonly string[] | undefined) =>
-      procedures.some((procedure) => rulesOf(procedure)?.some((rule) => covers(rule, change)))
-    if (isIn((procedure) => POSTCONDITIONS[procedure]?.changes)) return 'job'
-    return isIn((procedure) => this.#parts.plan.sideEffects?.[procedure]) ? 'declared' : 'no'
+    const isCovered = (getRules: (procedure: string) => readonly string[] | undefined) =>
+      procedures.some((procedure) => getRules(procedure)?.some((rule) => covers(rule, change)))
+    if (isCovered((procedure) => POSTCONDITIONS[procedure]?.changes)) return 'job'
+    return isCovered((procedure) => this.#parts.plan.sideEffects?.[procedure]) ? 'declared' : 'no'
   }
 }
 
