@@ -208,7 +208,7 @@ export class Clusters {
       isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset({ restart }))
     const waiting = [...this.#wanted.values()].reduce((sum, count) => sum + count, 0)
     const isNeeded = this.#spoiled.length < waiting && !this.#signal.aborted
-    // During the reset, the last scenario that wanted this cluster may have started another.
+    // Check again that the cluster is needed, because demand may have changed during the reset.
     if (isTidy && this.#isFit(key, from)) this.#free.push({ key, cluster })
     else if (isNeeded && isReplaceable(cluster)) this.#spoiled.push(cluster)
     // A failed removal must not end the other scenarios. `close` retries it.
@@ -216,7 +216,7 @@ export class Clusters {
   }
 
   #isFit(key: string, from: number): boolean {
-    // The read-back takes longer as the data grows.
+    // Retire old clusters, because their accumulated data slows the read-back down.
     const isYoung = performance.now() - from < this.#maxAgeMs
     // Even an idle cluster takes CPU time from the others.
     const isWanted =

@@ -10,7 +10,7 @@ export function check(title: CheckTitle, expected: unknown, found: unknown) {
   return { type: 'check', kind: 'fact', ...normalizeCheckTitle(title), ...texts, outcome } as const
 }
 
-/** In plain JSON, all Sets, all Maps and all Secrets are equal. */
+/** Serializes a value, including the content of Sets, Maps and Secrets, which JSON omits. */
 const toJson = (value: unknown, show: (secret: Secret) => string = String): string | undefined =>
   JSON.stringify(value, function (key, it) {
     if (this[key] instanceof Secret) return show(this[key])
@@ -22,9 +22,9 @@ const reveal = (secret: Secret): string => secret.reveal()
 const asText = (value: unknown): string =>
   typeof value === 'string' ? value : (toJson(value) ?? 'nothing')
 
-/** Turns an error into what a check has found. @throws an error that says nothing about the cluster */
+/** Formats an error as the result of a check. Rethrows harness bugs and Docker errors. */
 export function describeFailure(error: unknown): string {
-  // A job that hangs is a result, too.
+  // A command that times out counts as a failed check, not as a Docker error.
   if (isBug(error) || (isDockerError(error) && !(error instanceof ExecTimeoutError))) throw error
   return `failed: ${getErrorMessage(error)}`
 }

@@ -64,7 +64,7 @@ type Parts = {
   readonly signal: AbortSignal
 }
 
-/** Replaces the defaults, which suit a sandbox. */
+/** Hooks with which a live drill overrides the sandbox's behaviour. */
 export type DrillHooks = {
   /** Throws if the cluster must not get a fault now. */
   readonly checkBeforeFault: () => Promise<void>
@@ -144,10 +144,10 @@ export class Drill {
       events.add({ type: 'note', text: `${describeFault(fault)}: ${effect}` })
     }
     if (!planned.every(({ kind }) => kind.keepsWrites)) {
-      // A crash can lose only the writes acknowledged just before it, so there have to be many.
+      // Send a burst of writes, because a crash is most likely to lose the most recent ones.
       clients?.burst(true)
       await pause(1000, signal)
-      // A longer wait would change the timing of a sequence, or outdate the check above.
+      // Do not wait if that would shift a sequence's timing, or make the safety check stale.
       const mayWait = !plan.isSequence && !hooks?.checkBeforeFault
       if (mayWait) await clients?.waitForWrites(0.65 * plan.clients.burst)
       setTimeout(() => clients?.burst(false), 1500).unref()
@@ -163,7 +163,7 @@ export class Drill {
    */
   async startNewInstances(): Promise<void> {
     const { applications, events, signal } = this.#parts
-    // A snapshot that is saved inside a pod shows only after its restore.
+    // A backup taken inside a pod has no `snapshot` event yet, so check the flag too.
     const hasBackup = this.#hasRunBackup || ofType(events.all, 'snapshot').length > 0
     await applications?.beforeFault(hasBackup, signal)
   }
@@ -218,7 +218,8 @@ export class Drill {
       // If clients are not served, the judge sees that in the record.
       await clients?.waitUntilServed(events.clock.now(), 500, AFTER_PROCEDURE_MS).catch(() => {})
     }
-    // In a sequence, one fault may end another: a server that is killed is no longer frozen.
+    // Verify that untreated faults are still active. Sequences are exempt, because one of their
+    // faults may end another: killing a frozen server ends the freeze.
     const alone = entries.filter(([, since]) => since === 'nothing' && !plan.isSequence)
     await Promise.all(alone.map(([fault]) => this.#checkStillActive(fault)))
     const faults = entries.map(([fault]) => fault)
@@ -226,7 +227,7 @@ export class Drill {
     for (const [{ kind, on }, since] of entries) {
       const hadProcedure = since !== 'nothing' && !plan.isSequence
       if (hadProcedure && kind.isRepairable) continue
-      // The procedure may have restarted a node and left it sealed. Healing is not the cause of that.
+      // A node that a procedure left sealed must not be unsealed as part of the healing.
       const sealed = hadProcedure ? await this.#listShamirSealedNodes() : []
       for (const node of on) if (!sealed.includes(node)) this.#healedNodes.add(node)
     }
@@ -327,7 +328,7 @@ export class Drill {
       if (jobs.length > 0) events.add({ type: 'cron-jobs', jobs })
     }
     try {
-      // A player may try a procedure that does not fit the fault. Only the repair counts there.
+      // Game days skip postconditions, because the player may try the wrong procedure first.
       const prepare = () => prepareChecks(context, plan.isGameDay ? [] : listConditions(procedure))
       await this.checks.around({ ...attempt, isPartial }, run, prepare)
     } catch (error) {

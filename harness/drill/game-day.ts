@@ -29,7 +29,7 @@ type Session = {
   readonly events: EventLog
   /** The name under which the player's commands are recorded. */
   readonly player: string
-  /** The session adds its programs to this table. */
+  /** The commands available in the player's shell. The game day adds its own. */
   readonly tools: Record<string, Tool>
   /** The hints, from the vaguest to the most specific. */
   readonly hints: readonly string[]

@@ -52,7 +52,7 @@ export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
   /** In an attended run, asks who has done a manual step. The deadline is then 2 h later. */
   readonly askWho?: ProcedureOptions['askWho']
   readonly hooks?: DrillHooks & {
-    /** Returns the signal that ends the scenario in place of the deadline and the clients' exit. */
+    /** Returns the scenario's abort signal. `limits` aborts at the deadline, or if clients die. */
     readonly followLimits: (limits: AbortSignal) => AbortSignal
   }
 }
@@ -309,7 +309,7 @@ function watchForHangs(run: DrillRun): void {
   const watch = { events, folder, isExplained: drill.mayBeUnreachable, signal: ended.signal }
   const second = cluster.can.regions ? [cluster.can.regions.second()] : []
   const watches = [cluster, ...second].map((region) =>
-    // A dump is a diagnosis. The verdict does not depend on it.
+    // Goroutine dumps only help debugging, so a failure to take them does not fail the run.
     watchUnresponsive(region, watch).catch((error) => {
       drill.note(`no further goroutine dumps are taken: ${getErrorMessage(error)}`)
     }),
@@ -328,7 +328,7 @@ async function waitUntilSteady(run: DrillRun): Promise<void> {
     await drill.operator()
     await applications.start(stops)
   }
-  // k6 sends for a fixed time. So all long waits come before it starts.
+  // k6 runs for a limited time, so finish all long waits before starting it.
   const served = plan.load === undefined ? clients.waitUntilSteady() : waitUntilMeasurable(run)
   await Promise.all([served, scenario.repair && drill.operator()])
   run.isSteady = true
@@ -349,7 +349,7 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
   try {
     await before?.(drill)
     if (fault !== undefined) await drill.startNewInstances()
-    // The judge compares with the latency before anything is broken.
+    // Measure a latency baseline before the fault.
     if (load !== undefined) drill.note('k6 measures the usual latency')
     await load?.measure(Math.max(seconds(10), (plan.load?.lengthMs ?? 0) / 10))
     await waitUntilMeasurable(run)
@@ -361,17 +361,17 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
       const isHealed = [fault ?? []].flat().some(({ kind }) => kind.heal !== undefined)
       const isLeft = isHealed && (lastsMs ?? repair) === undefined
       const alone = aloneMs ?? (isLeft ? minutes(1) : undefined)
-      // A failover is the cluster's own work. The procedure must not meet that objective for it.
+      // Delay the repair, so that a failover objective measures only the cluster's own recovery.
       const awaitsFailover =
         repair !== undefined && lastsMs === undefined && getFailoverWaitMs(plan) > 0
       if (alone !== undefined || awaitsFailover) await drill.leaveAlone(alone ?? 0)
       await repair?.(drill)
     }
-    // A long repair must leave time to measure its result.
+    // Keep measuring latency after the repair, however long the repair took.
     if (repair !== undefined) await load?.measure(seconds(15), events.clock.now())
     await load?.finish()
   } catch (error) {
-    // Say why everything was stopped, and not which wait happened to notice it.
+    // After an abort, report its reason instead of the error of the interrupted wait.
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error
   } finally {
     await load?.stop()
@@ -394,7 +394,7 @@ async function hold(run: DrillRun): Promise<void> {
   run.hasHeld = true
 }
 
-/** Returning nodes get their data from the leader, and clients may notice that. */
+/** Waits for all nodes to rejoin while clients still run, as catching up may disturb them. */
 async function waitForNodes(run: DrillRun): Promise<void> {
   const { plan, drill, events, signal } = run
   // The outage has ended, so unsealing does not shorten the recovery time.
@@ -409,7 +409,7 @@ async function waitForNodes(run: DrillRun): Promise<void> {
 
 function waitUntilServed({ plan, drill, clients, isBodyDone }: DrillRun, sinceMs: number) {
   const isRepaired = isBodyDone && !drill.hasMissedPostcondition
-  // After a failure there is no further repair: a new leader comes soon or never.
+  // If the repair has failed, wait only long enough for an election.
   const waitMs = isRepaired ? Math.max(minutes(1), getRecoveryWaitMs(plan)) : seconds(10)
   return clients.waitUntilServed(sinceMs, plan.holdMs, plan.holdMs + waitMs)
 }
@@ -436,10 +436,10 @@ export async function readSecretsBack(run: DrillRun, cluster: Cluster, signal: A
 
 async function checkNodes(run: DrillRun & NodeState): Promise<void> {
   const { serving, isServed, reads, signal } = run
-  // A broken cluster may still come back during the reads.
+  // Give a broken cluster until the end of the read-back to recover.
   if (!isServed) await reads
   await serving.waitUntilHealthy({ signal, ...(!isServed && { withinMs: seconds(5) }) })
-  // An error of the reads takes precedence, so the caller decides which error is recorded.
+  // Rethrow instead of recording, so that the caller can report a read-back error first.
   const onError = (_: unknown, error: unknown) => {
     throw error
   }
@@ -459,7 +459,7 @@ async function checkReplicas({ cluster, serving, reads, events, signal }: TaskRu
 
 /** Saves the server logs, and checks for leftovers of the faults. */
 async function collect({ plan, folder, signal, events, cluster, earlierLogs }: DrillRun) {
-  // If a node does not respond now, the record has its version from the start.
+  // Record the server versions again. If that fails, the versions from the start remain.
   if (cluster.wasChanged || plan.upgradeTo) await recordServers(cluster, events).catch(() => {})
   const logs = await cluster.logs()
   for (const [name, log] of Object.entries(logs)) {

@@ -31,9 +31,9 @@ export type Task<State> = {
   /** Without one of these capabilities, the task is recorded as not checked. */
   readonly needs?: readonly Capability[]
   readonly when?: (run: TaskRun & Partial<State>) => boolean
-  /** By default, an error of the set-up skips all later tasks. */
+  /** Later tasks run even if this task's set-up throws. By default they are skipped. */
   readonly continuesOnError?: true
-  /** By default, a task is skipped once the run was stopped. */
+  /** The task runs even after the run was stopped. By default it is skipped. */
   readonly runsAfterStop?: true
   readonly setup?: (run: TaskRun & State) => unknown
   /** Runs even if the set-up has failed halfway, or the run was stopped. */
@@ -146,7 +146,9 @@ export async function recordTasks<State>(
   const record = await readRecord(folder, kind)
   return {
     verdict: kind.judge(record),
-    /** Returns the verdict with the foreign text that the record omits. Only for the terminal. */
+    /**
+     * Returns the verdict with the external output that the record omits, for the terminal only.
+     */
     explain: () => kind.judge({ ...record, plan, events: events.all }),
   }
 }

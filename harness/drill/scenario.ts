@@ -143,7 +143,7 @@ export function runbook(procedure: string, values: Values = {}): Action {
 
 const procedureCalls = new WeakSet<Action>()
 
-/** Whether {@link runbook} created the action. The `procedure` field is no proof of that. */
+/** Whether {@link runbook} created the action. Any other function could also set `procedure`. */
 export const isProcedureCall = (action: Action): boolean => procedureCalls.has(action)
 
 /**

@@ -9,7 +9,7 @@ import { aim, type Fault } from './faults/fault.ts'
 import { stepDown } from './faults/processes.ts'
 import { type Scenario, scenario } from './scenario.ts'
 
-/** A node that has stepped down does not lead for 10 s. An earlier step-down proves nothing. */
+/** The pause before testing a step-down: a node that has stepped down cannot lead for 10 s. */
 const REST_MS = seconds(11)
 
 /**
@@ -214,7 +214,7 @@ export function drawSteps(
   const ends = names.filter((name) => ENDS_OF_LEAD.includes(name))
   const listTargets = (name: string) =>
     getFaultKind(name).selectors.filter(
-      // A node has to be left for the next steps.
+      // Never take down all nodes, because the next steps need a running one.
       (target) => OTHERS.includes(target) && !(target === 'all' && ENDS_OF_LEAD.includes(name)),
     )
   const others = names.filter((name) => listTargets(name).length > 0)
@@ -229,7 +229,7 @@ export function drawSteps(
       return `${name} ${pick('target', listTargets(name)) ?? 'leader'}`
     }
     const changeLead = () => `${pick('end', [...ends, ...STEP_DOWNS])} leader`
-    // A leader that is frozen cannot be sealed.
+    // Aim the second fault elsewhere, because two faults on the leader may conflict.
     const both = () => `${changeLead()} + ${drawFault(others)}`
     const runProcedure = () => `run ${pick('procedure', PROCEDURES)}`
     const heal = () => 'heal'

@@ -16,7 +16,7 @@ type Watch = {
   readonly signal: AbortSignal
 }
 
-/** On a saturated host, `sys/health` still responds within about 2 s. */
+/** A server counts as hung after this long. Even on a saturated host, it responds within 2 s. */
 const UNRESPONSIVE_MS = seconds(10)
 const PROBE_EVERY_MS = seconds(2)
 

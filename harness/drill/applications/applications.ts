@@ -165,7 +165,7 @@ export class Applications implements Deployments {
     for (const instance of instances) instance.start()
     for (const instance of instances) {
       await instance.waitUntilHealthy(signal).catch((error) => {
-        // If the first instance is down too, the scenario is the cause, so the judge decides.
+        // If the first instance is down too, the scenario broke both. Leave that to the judge.
         const [first = instance] = this.#running(instance.application)
         if (first === instance || first.wasHealthy(0, 0) || signal.aborted) throw error
       })

@@ -194,7 +194,10 @@ function readService(name: string, written: WrittenService, context: Context): A
 /** `$$`, `$NAME`, `${NAME}`, and `${NAME:-default}` or `${NAME:?message}`, with or without the colon. */
 const VARIABLE = /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?)([-?])([^${}]*))?\}|\{)/g
 
-/** Expands variables. Unlike Compose, rejects unset ones: '' could make a health check pass. */
+/**
+ * Expands variables. An unset variable is an error, unlike in Compose, because an empty value could
+ * make a health check pass by accident.
+ */
 function interpolate(text: string, variables: Variables, place: string): string {
   return text.replace(VARIABLE, (whole, plain, braced, colon, operator, fallback) => {
     if (whole === '$$') return '$'
@@ -265,7 +268,10 @@ function readMount(
   return { source, isPath, target, isReadOnly: /\bro\b/.test(mode) }
 }
 
-/** Rejects nested bind mounts across services: as separate volumes, they would not share changes. */
+/**
+ * Rejects a bind mount that lies inside another service's bind mount. Each mount becomes a separate
+ * volume, so the services would not see each other's changes.
+ */
 function checkMounts(services: readonly AppService[]): void {
   const all = services.flatMap(({ name, place, mounts }) =>
     mounts.filter(({ isPath }) => isPath).map(({ source }) => ({ name, place, source })),

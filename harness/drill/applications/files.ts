@@ -9,7 +9,7 @@ import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { CLOCK_PATH } from './clock.ts'
 
-/** Git data and run folders, which an application in the root of a project would include. */
+/** Matches Git data and run folders, which are never copied with an application's files. */
 const NEVER_COPIED = /^(\.git|\.drill|\d{8}T\d{6}Z-.*)$/
 
 /** Lists the files below a folder recursively, as relative paths. Symbolic links are skipped. */

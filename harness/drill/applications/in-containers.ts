@@ -186,7 +186,7 @@ async function checkCondition({ container, checker }: Member, condition: string 
   }
 }
 
-/** Describes the first failed service. Status 0 means completed, or not yet started. */
+/** Describes the first service that has exited with a non-zero status, if there is one. */
 async function findExit(members: readonly Member[]): Promise<string | undefined> {
   for (const { service, container } of members) {
     const { running = true, exitCode = 0 } = (await container.state()) ?? {}

@@ -20,7 +20,7 @@ import { CHECK_TIMEOUT_MS, type Deployment, getInheritedVariables } from './inst
 /** Kills the process group when descriptor 3 closes, that is, when vault-drill exits or dies. */
 const GUARDED = '(read -r _ <&3; kill -KILL 0) > /dev/null 2>&1 & exec sh -c "$1" 3<&-'
 
-/** How many of the last log lines are kept, at least. */
+/** The log buffer keeps at least this many recent lines. */
 const MAX_LINES = 50_000
 
 /**

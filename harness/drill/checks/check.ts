@@ -6,13 +6,13 @@ import type { CheckResult } from '../../verdict/record/record.ts'
 /** An expectation about the cluster, which `title` states. */
 export type Check = Pick<CheckResult, 'kind' | 'id' | 'title' | 'procedure' | 'fault'> & {
   /**
-   * Looks at the cluster, and returns what it saw if the check is met.
-   * @throws {Unchecked} if it cannot tell. Any other error says what it saw instead.
+   * Inspects the cluster. If the check passes, returns the evidence as text.
+   * @throws {Unchecked} if the result is unknown. Any other error fails the check.
    */
   readonly observe: (signal: AbortSignal) => Promise<string>
 }
 
-/** A check can be neither confirmed nor refuted. */
+/** Thrown when a check cannot determine whether it has passed or failed. */
 export class Unchecked extends Error {
   override readonly name = 'Unchecked'
 }

@@ -3,7 +3,7 @@ import { type Check, type CheckScope, runCheck } from './check.ts'
 import type { PreparedCheck, ProcedureRun } from './postconditions/condition.ts'
 import { READABLE_WITHIN_MS, type SideEffects } from './side-effects/side-effects.decide.ts'
 
-/** One run of a procedure. It is partial if it is told to stop before its end. */
+/** One run of a procedure. `isPartial` means that it was asked to stop before its last step. */
 type Attempt = Pick<ProcedureRun, 'procedure' | 'values' | 'isRepair'> & {
   readonly isPartial: boolean
 }
@@ -23,7 +23,7 @@ export class ProcedureChecks {
   readonly #unfinished = new Map<string, readonly PreparedCheck[]>()
   readonly #running: Promise<void>[] = []
   readonly #deferred: Check[] = []
-  /** The last procedure is running, or has stopped early. A retry may undo its side effects. */
+  /** Whether the last procedure is unfinished, so that its side effects may be only temporary. */
   #isMidProcedure = false
 
   constructor({ cluster, events, signal }: CheckScope, sideEffects?: SideEffects) {

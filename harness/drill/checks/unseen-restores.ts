@@ -71,8 +71,8 @@ async function addOlderBackups(
 type Position = { readonly bytes: number; readonly index?: number | undefined }
 
 /**
- * Whether a logged restore has the data of this backup. Older backups often have the same size, so the
- * Raft index has to fit too. A new cluster goes on with the index after that of the snapshot.
+ * Whether a logged restore used this snapshot: the sizes are equal, and the restore has the next
+ * Raft index. The size alone is not enough, because older backups often have the same size.
  */
 export const matchesRestore = (snapshot: Position, restore: Position): boolean =>
   restore.bytes === snapshot.bytes && restore.index === Number(snapshot.index) + 1
@@ -140,9 +140,9 @@ function parseLoggedRestores(log: string) {
   })
 }
 
-/** The server scans all data for its size before it takes the archive's timestamp. */
+/** How long a save may run before it timestamps its archive: the server first scans all data. */
 const BEFORE_ARCHIVE_MS = seconds(5)
-/** The slowest rate of that scan. An overloaded host took 73 s to scan and write 500 MB. */
+/** The slowest assumed rate of saving a snapshot. An overloaded host took 73 s for 500 MB. */
 const BYTES_PER_SECOND = 5_000_000
 /** Archive timestamps are rounded down to seconds. */
 const ROUNDING_MS = seconds(1)
@@ -165,7 +165,10 @@ export const findUnseenSnapshots = (
     return { type: 'snapshot', from, to, sha256 } as const
   })
 
-/** A large snapshot may have begun long before its archive, but not before the step that saved it. */
+/**
+ * Estimates the earliest time at which a save may have begun, from the archive's timestamp `at`,
+ * the snapshot's size, and the start of the step that saved it.
+ */
 function estimateEarliestStart(at: number, bytes: number, events: readonly Event[]): number {
   const ofSmall = at - BEFORE_ARCHIVE_MS
   const bySize = ofSmall - seconds(Math.floor(bytes / BYTES_PER_SECOND))

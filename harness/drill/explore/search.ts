@@ -228,7 +228,7 @@ export class Search {
 
   /** Whether these steps reproduce the failure in at least `times` attempts. */
   async #isReproduced(wanted: KeyedFailure, steps: Steps, times: number): Promise<boolean> {
-    // Parallel attempts take no longer than one.
+    // Run attempts in parallel, which takes no longer than a single attempt.
     const atOnce = Math.min(this.#parallel, ATTEMPTS)
     let [back, missed] = [0, 0]
     while (back < times && missed <= ATTEMPTS - times) {

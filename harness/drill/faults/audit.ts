@@ -59,7 +59,7 @@ export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   ],
   async heal(cluster, fault) {
     await LOG_HOST.heal?.(cluster, fault)
-    // A procedure may have added rules for the same log host.
+    // Delete all rules for the log port, including any that a procedure has added.
     await each(fault.on, (node) => deleteRules(cluster.can.firewall, node, `dport ${LOG_PORT}`))
     if (products[cluster.product].auditBy === 'api') {
       await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })

@@ -81,7 +81,7 @@ const DISK_HANGS: FaultKind<'disk'> = {
   selectors: ['leader', 'standby', '<node>'],
   prepare: startTools,
   inject: ({ can }, { id, on }) => each(on, (node) => can.disk.holdWrites(node, id)),
-  // A client write must change the files of every node, including standbys.
+  // The probe expects a client write to reach the disk of any healthy node, even a standby.
   witness: (cluster, fault) =>
     fault.on.map((node) => async () => {
       const why = await cluster.can.disk.whyNotHeld(node, fault.id)
@@ -114,7 +114,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
       const tools = await cluster.need('rootShell').open(node)
       await cluster.server(node).kill('SIGKILL')
       await tools.script(script)
-      // With `start`, the kubelet's back-off from earlier crashes would outlast the witness.
+      // Use `restart`, because `start` would wait too long for the kubelet's crash back-off.
       await cluster.server(node).restart()
     }
   },

@@ -138,7 +138,7 @@ export type Probe = () => Promise<string>
 type Setting = {
   readonly default: number | string
   readonly description: string
-  /** The allowed values of a string. */
+  /** For a string setting, the values that the user may choose from. */
   readonly choices?: readonly string[]
   readonly min?: number
   readonly max?: number

@@ -22,7 +22,7 @@ const POD_DELETED: FaultKind<'pods'> = {
   witness: ({ can }, { on, found }) =>
     on.map((node) => async () => {
       const id = await can.pods.findPodUid(node)
-      if (id === found[node]) throw new NotYet(`Kubernetes has the same pod ${node}`)
+      if (id === found[node]) throw new NotYet(`Kubernetes has not replaced the pod ${node}`)
       return `Kubernetes has ${id === undefined ? 'no' : 'another'} pod ${node}`
     }),
 }

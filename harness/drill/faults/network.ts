@@ -34,7 +34,7 @@ type FirewallActions = Omit<FaultKind<'firewall'>, keyof Facts>
 
 type FirewallRules = {
   readonly cuts: (fault: PlannedFault) => readonly (Rule & { readonly host: string })[]
-  /** Connections that the witness tries. All must fail. */
+  /** Returns the pairs of hosts that must fail to connect while the fault is active. */
   readonly proof: (fault: PlannedFault) => readonly Pair[]
 }
 
@@ -176,7 +176,7 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
 
 type ShapingSpec = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
   readonly shape: (settings: Fault['settings']) => Shape
-  /** Returns the response time from which the witness considers the link to be slowed down. */
+  /** Returns the minimum response time that proves that the link is slowed down. */
   readonly leastMs: (settings: Fault['settings']) => number
 }
 

@@ -213,7 +213,7 @@ function judgeDowntime(
 
 const REDEPLOY = 'redeploy it with a new secret ID (after-restore, step 3)'
 
-/** What a restore may have taken from an instance. */
+/** Which credentials of an application instance a restore may have invalidated. */
 type Losses = { readonly token: boolean; readonly secretId: boolean }
 
 /** The cause of each symptom, and the setting or step that helps. */
@@ -250,7 +250,7 @@ function explain(instance: InstanceOnTimeline, facts: Facts): string {
     token: isNewer && instance.instance === 'after-backup',
     secretId: isNewer && !!deploy,
   }
-  // An instance that has recovered was only waiting for its next attempt.
+  // If the instance recovered in the end, its retry back-off is the most likely cause.
   const hasRecovered = instance.downtimes.at(-1)?.isOpen === false
   const order = hasRecovered ? ['backing-off' as const, ...SYMPTOMS] : SYMPTOMS
   const symptom = order.find((each) => end?.symptoms.includes(each))

@@ -92,7 +92,7 @@ export const estimateSampleDelay = ({ delayMs, idle, diskMs, steal = 0 }: HostSa
     diskMs > 50 ? Math.min(1000, 10 * diskMs) : 0,
   )
 
-/** Samples last a little more than a second, and do not join exactly. */
+/** The share of an interval that busy samples must cover. Below 1, because samples leave gaps. */
 const COVERED = 0.9
 
 /** Whether the host was busy for all of an interval, so that clients could send or complete little. */
@@ -137,7 +137,7 @@ export function estimateBestCaseDelay(
     : estimateOutageDelay(record, outage)
 }
 
-/** Whether overload alone caused errors, before any fault or procedure touched the cluster. */
+/** Whether host overload caused errors even before the first fault or procedure. */
 function hasFailedUntouched(record: DrillRecord, timeline: Timeline): boolean {
   const changed = findFirstChange(timeline)
   // A run that changes nothing has no baseline to compare with.
@@ -176,10 +176,7 @@ function haveClientsStalled({ history }: DrillRecord, { from, to }: Span): boole
   return calls.some((call, i) => call - (calls[i - 1] ?? call) > CLIENT_TIMEOUT_MS / 2)
 }
 
-/**
- * Applies the best case to a time that missed its limit by `overMs`. If the host may have cost as
- * much, the interval contains the limit, and the objective is inconclusive.
- */
+/** Turns a missed time limit into inconclusive if a busy host may explain the excess, `overMs`. */
 export function applyBestCase(judged: Judgement, overMs: number, delayMs: number): Judgement {
   if (delayMs === 0 || overMs > delayMs) return judged
   const { value = 0, low = value } = judged

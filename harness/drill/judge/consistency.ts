@@ -11,7 +11,7 @@ import { splitAtLosses } from './timeline.ts'
 
 /** Responses that are not linearizable. */
 type Violation = Objection & {
-  /** When the response of a stale read came. */
+  /** For a stale read, the time of its response. */
   readonly at?: number
 }
 
@@ -70,7 +70,7 @@ export function checkVersions(
     const version = versions.get(operation)
     return version === undefined ? [] : [{ operation, version }]
   })
-  // A standby checks the condition against its own replica before it forwards the write.
+  // Ignore check-and-set conflicts from standbys, whose replica may be stale.
   const current = operations.filter((each) => each.outcome !== 'conflict' || !mayLag(each))
   return (
     checkOrder(versioned) ??
@@ -165,7 +165,7 @@ function checkOwners(
       return { reason: 'unknown-version', because }
     }
     owners.set(version, earliest)
-    // A conditional write fits no other version, so it is the one to use up.
+    // Prefer a check-and-set write, because it cannot explain any other version.
     const used = fitting.find(({ cas }) => cas !== undefined) ?? earliest
     open.splice(open.indexOf(used), 1)
   }
@@ -173,8 +173,9 @@ function checkOwners(
 }
 
 /**
- * Checks that each rejected check-and-set can have seen another version than it expected. It
- * assumes the oldest possible version, which constrains later operations least.
+ * Checks that each check-and-set conflict was justified: the secret may have had a different
+ * version at that time. Assumes the oldest possible version, which restricts later operations
+ * least.
  */
 function checkConflicts(
   operations: readonly Operation[],
@@ -225,7 +226,7 @@ export function checkDeleted(
     if (read.f !== 'read' || read.outcome !== 'ok') continue
     const { key, value, call, end = call, via } = read
     if (typeof value === 'string') {
-      // After a restore the write is not among the operations.
+      // `write` is unset if it preceded a restore, because the history is split at restores.
       const isWritten = write === undefined || (value === write.value && write.call <= end)
       if (!isWritten || read.version !== 1) return reportWrongValue(read)
       if (mayLag(read)) continue
@@ -318,7 +319,10 @@ function checkStandbyResponses({ plan, history }: Facts): Objection | undefined 
   return { reason: 'few-responses', because: 'no standby returned a secret' }
 }
 
-/** Requires half of the planned responses before and after the fault, where violations arise. */
+/**
+ * Checks that at least half of the planned requests got a response just before the fault and just
+ * after the outage, when consistency violations are most likely.
+ */
 function checkResponseCount(facts: Facts): Objection | undefined {
   const { plan, history, timeline } = facts
   const { faults, outages, watched } = timeline
@@ -343,7 +347,7 @@ function checkResponseCount(facts: Facts): Objection | undefined {
   return tooFew('after the last outage', from, Math.min(watched.to, from + 5000), from + 10_000)
 }
 
-/** Judges whether all replicas hold the same data. No doubt can excuse a difference. */
+/** Judges whether all replicas hold the same data. A difference fails even on a disturbed run. */
 export function judgeReplicas(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
   const { entries = 0, different: value, saw } = findChecks(events, 'replicas').at(-1) ?? {}
   if (entries === 0) {

@@ -95,7 +95,7 @@ function findEarlyFailures(facts: Facts): readonly Doubt[] {
     const because = 'client requests failed before the first fault'
     return wasBusy(facts, span) ? blameBusyHost(because) : doubtAll('early-outage', because)
   })
-  // One health check that times out splits the span of a leader, without any election.
+  // Require a different node: after a timed-out health check, the same leader is listed again.
   const leader = timeline.leaders.find(
     ({ node, from }, i, all) => from >= steady.from && from < begun && node !== all[i - 1]?.node,
   )
@@ -115,7 +115,7 @@ function findUnexplainedOutages(facts: Facts): readonly Doubt[] {
     const led = leaders.findLast((leader) => leader.from < from)
     return findNodesDown(facts, from, to).some(({ key }) => key === led?.node)
   }
-  // Before the first fault, the scenario itself may let a leader step down.
+  // Ignore outages before the first fault, when the scenario may cause a step-down on purpose.
   const broken = faults[0]?.issued ?? 0
   return recoveries
     .filter(({ from }) => from > broken)

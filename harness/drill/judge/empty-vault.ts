@@ -26,7 +26,7 @@ export function judgeEmptyVault(
   const lost = faults.findLast(({ at }) => restore === undefined || at < restore.from)?.at
   if (lost === undefined) return NO_FAULT
   const since = history.filter(({ lane, call }) => isBalancerLane(lane) && call > lost)
-  // The server replaces its data only after the restore command has returned.
+  // A restore is asynchronous, so it counts as complete only when a later request succeeds.
   const served = since.find(({ outcome, call }) => outcome === 'ok' && restore && call > restore.to)
   const meanwhile = since.filter(({ call }) => served === undefined || call < served.call)
   const answered = meanwhile.filter(({ outcome, status = 0, call, end = call }) => {

@@ -95,7 +95,7 @@ const JUDGES: Judges<Facts> = {
 function listImplicitObjectives({ plan, dataLosses, environment }: Facts): readonly Objective[] {
   const { clients, objectives } = plan
   const source = 'every run'
-  // An informational objective fails no run, so it replaces nothing.
+  // Only an enforced objective replaces an implicit one; an informational objective does not.
   const isListed = (...kinds: readonly Objective['kind'][]) =>
     objectives.some(({ kind, isInformational }) => !isInformational && kinds.includes(kind))
   const always: Objective[] = []
@@ -130,13 +130,13 @@ function summarizeGameDay({ events }: Facts): Pick<Verdict, 'gameDay'> {
   return { gameDay: { isTerminal, commands, hints, performed } }
 }
 
-/** Reasons that a busy host alone can cause in a run that has not failed. */
+/** The reasons for an inconclusive result that a busy host can explain. */
 const SPEED_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
 
 /** Whether a busy host is the only reason why a run has no clear result. A failure is final. */
 function mayPassAlone({ result, reasons }: Verdict, ending: Ending | undefined, facts: Facts) {
   const { plan, host } = facts
-  // A load runs alone anyway, and an operator should not repeat manual steps.
+  // No retry for load tests, which already ran alone, or for runs that involve a person.
   if (plan.load !== undefined || plan.isGameDay || plan.attended) return false
   if (result === 'error') return ending?.kind === 'timeout' && wasOftenBusy(host)
   if (ending !== undefined) return false

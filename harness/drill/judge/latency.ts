@@ -158,7 +158,7 @@ function sliceLoad<Name extends string>(name: Name, load: readonly LoadLine[], s
   return { name, ...span, lines: load.filter(({ at }) => at >= span.from && at < span.to) }
 }
 
-/** The requests of a part that count for an objective. */
+/** The requests of one load phase that an objective is judged on. */
 type Sample = {
   /** The latencies in milliseconds, ascending. A failed request counts as infinitely slow. */
   readonly times: readonly number[]
@@ -195,7 +195,7 @@ function judgePart(objective: LoadObjective, facts: Facts, part: LoadPhase): Jud
   return { ...all, detail, result: 'inconclusive', reason: 'busy-host', because }
 }
 
-/** A little steal time must not hide a server that hangs in the same second. */
+/** Finds requests in the excluded seconds that were slower than the host noise can explain. */
 function findUnexplained(
   objective: LoadObjective,
   facts: Facts,
@@ -251,7 +251,7 @@ function toBestCase(part: LoadPhase, facts: Facts, isMostlySlow: boolean): LoadP
   const lines = part.lines.map((line) => {
     if (!('ms' in line)) return line
     if (isDuring(stalls, line.at)) return { ...line, ms: 0, ok: true }
-    // A delay leaves a backlog.
+    // Extend each delay by twice its length, the time needed to work off the backlog.
     const met = delays.filter(
       ({ from, to, ms }) => from < line.at + line.ms && line.at < to + 2 * ms,
     )

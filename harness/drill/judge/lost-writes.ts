@@ -17,7 +17,7 @@ import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { type DataLoss, findOlderBackup } from './timeline.ts'
 
-/** Judges lost writes or the RPO. No doubt can excuse the loss of an acknowledged write. */
+/** Judges lost writes or the RPO. A lost acknowledged write fails even on a disturbed run. */
 export function judgeWrites(
   objective: ObjectiveOf<'no-lost-writes' | 'rpo'>,
   facts: Facts,
@@ -55,7 +55,7 @@ export function judgeWrites(
   return objective.kind === 'rpo' ? requireSchedule(objective, judged) : judged
 }
 
-/** The snapshot of a drill is seconds old. Without a schedule, that says nothing about an RPO. */
+/** An RPO needs `backups.every` to pass, because the drill's own backup is only seconds old. */
 function requireSchedule(objective: ObjectiveOf<'rpo'>, judged: Judgement): Judgement {
   const hasLimit = Number.isFinite(objective.withinMs)
   if (!hasLimit || objective.backupEveryMs !== undefined) return judged
@@ -86,7 +86,8 @@ function addSchedule(
 ): Judgement {
   const isRestored = dataLosses.some(({ needsBackup }) => needsBackup)
   if (backupEveryMs === undefined || !isRestored || judged.result !== 'met') return judged
-  // The age of a backup from before the run is measured. A schedule that is too slow still fails.
+  // A backup from before the run has a realistic age, so the backup interval is not added to it.
+  // The interval itself must still be within the RPO.
   const wasScheduled = dataLosses.every(({ sha256 }) => findOlderBackup(events, sha256))
   if (wasScheduled && backupEveryMs <= withinMs) return judged
   const ofRun: Partial<Judgement> = wasScheduled ? {} : judged
@@ -135,10 +136,10 @@ function judgeLoss(
   const count = `${lost.length} of ${kept.length + lost.length} writes`
   const snapshot = ofType(events, 'snapshot').findLast(({ sha256 }) => sha256 === loss.sha256)
   const effective = faults.length > 0 ? findMax(faults.map((fault) => fault.effective)) : from
-  // Lost disks explain only the loss of writes from before the last fault.
+  // Without a restore, only writes from before the last fault may be lost.
   const to = loss.sha256 === undefined ? effective : loss.to
   const old = kept.filter((write) => getEndTime(write) < from)
-  // No write of the clients can date a backup that is older than the run.
+  // If the backup predates the run, use its own timestamp: it contains none of the clients' writes.
   const older = findOlderBackup(events, loss.sha256)
   const lastKept = findMax([older?.from ?? 0, ...old.map(({ call }) => call)])
   const firstLost = older?.to ?? findMin(lost.map(getEndTime))

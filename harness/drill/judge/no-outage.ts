@@ -21,7 +21,7 @@ export function judgeNoOutage(
   const from = isQuiet ? watched.from : findFirstChange(timeline)
   const outages = timeline.outages.filter(({ to, isHole }) => to > from && !isHole)
   const judged = joinFlapping(outages).map((outage): Judgement => {
-    // The outage may have begun in a hole just before its first failed request.
+    // If clients sent nothing just before the outage, it may have begun during that gap.
     const hole = timeline.outages.find(({ lane, to, isHole }) => {
       return isHole && lane === outage.lane && to === outage.from
     })
@@ -52,8 +52,8 @@ export function judgeNoOutage(
 }
 
 /**
- * Joins the outages of a lane when clients got errors for longer than they were served in between.
- * Timeouts stay apart: a busy host causes them in bursts.
+ * Merges consecutive outages of a lane if the errors lasted longer than the service in between.
+ * Outages with only timeouts are not merged, because a busy host causes bursts of timeouts.
  */
 function joinFlapping(outages: readonly Outage[]): readonly Outage[] {
   return [...Map.groupBy(outages, ({ lane }) => lane).values()].flatMap((ofLane) => {

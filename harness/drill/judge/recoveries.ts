@@ -17,9 +17,9 @@ export type Recovery = {
   readonly certainTo: number
   /** Whether clients were then served for `holdMs`. */
   readonly isOver: boolean
-  /** Clients were certainly not served for this long. */
+  /** The lower bound of the recovery time, in milliseconds. */
   readonly low: number
-  /** Clients were certainly served again after this long. */
+  /** The upper bound of the recovery time, in milliseconds. */
   readonly high: number
   /** The individual outages. Clients may have been served between them. */
   readonly outages: readonly Outage[]
@@ -30,8 +30,8 @@ type Cause = { readonly what: string; readonly issued: number; readonly effectiv
 /** Faults, or outages, that are closer together than this count as one. */
 export const TOGETHER_MS = 1000
 /**
- * Good service for this share of `holdMs` is enough. The run ends as soon as the clients report
- * `holdMs`, and that report can come some requests early.
+ * The share of `holdMs` for which the history must show uninterrupted service. It is below 1,
+ * because the clients may report a complete hold a few requests early, which ends the run.
  */
 export const HELD = 0.9
 
@@ -74,7 +74,7 @@ type Incident = {
   readonly latest: Cause | undefined
   readonly cause: Cause | undefined
   readonly outages: Outage[]
-  /** The latest end of its outages. */
+  /** When the last outage of the incident ended. */
   to: number
 }
 
@@ -90,11 +90,11 @@ export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: numb
 function measure(incident: Incident, record: DrillRecord, timeline: Timeline): Recovery {
   const { cause, outages, to } = incident
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
-  // It is unknown whether clients would have been served in a hole from before the fault.
+  // If the cause is known, a gap in the clients' requests must not move the start before it.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
   const from = findMin([issued, ...counted.map((outage) => outage.from)])
   const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
-  // A later outage that the host alone explains may not have happened on an idle one.
+  // For the lower bound, ignore later outages that a busy host fully explains.
   const certain = outages.filter((outage) => {
     const isLater = outage.from > (outages[0]?.to ?? 0)
     return !isLater || estimateBestCaseDelay(record, timeline, outage) < outage.to - outage.from

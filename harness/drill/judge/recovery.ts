@@ -70,8 +70,8 @@ function countFromAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
 }
 
 /**
- * Returns the worst of all outages. An outage between two requests is not seen, so each blind spot
- * after `since` counts as a possible one.
+ * Returns the worst outage. Each gap between requests after `since` counts as a possible outage,
+ * because nothing observed the service then.
  */
 export function pickWorstOutage(
   outages: readonly Judgement[],
@@ -99,7 +99,7 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
     return { result: 'inconclusive', reason: 'too-few-requests', measured: 'not observed', because }
   }
   if (1000 / perSecond > withinMs) {
-    const because = `clients asked only every ${formatMs(1000 / perSecond)}`
+    const because = `clients sent a request only every ${formatMs(1000 / perSecond)}`
     return { result: 'inconclusive', reason: 'too-few-requests', measured: 'not observed', because }
   }
   const [longest] = blindSpots

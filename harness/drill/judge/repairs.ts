@@ -42,7 +42,7 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
     const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
     const what = `"${formatFaultName({ kind, nodes })}"`
     const ran = steps.filter(({ from, to }) => to > issued && from < at)
-    // In a game day, the player may run single procedures.
+    // In a game day, credit the repair to the player, even if the player also ran procedures.
     const player =
       ran.length === 0 ? BY_HAND : ran.find(({ origin }) => origin === 'shell')?.procedure
     const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
@@ -87,10 +87,10 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
       return [{ ...REPAIR, detail: what, measured, ...open }]
     }
-    // Another fault came after the procedure.
+    // Do not blame the procedure if another fault was injected after it.
     if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
     const isGone = findChecks(events, 'repair', 'met').some((each) => each.fault === fault)
-    // Healing does nothing to a fault that the platform has ended.
+    // The healing did not restore service if the fault was already gone.
     if (isGone && (endsByItself || awaitedElection(facts, healed, outage.to))) return []
     const detail = `${what}, by ${step.procedure}`
     const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
@@ -99,8 +99,8 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
 }
 
 /**
- * Whether only an election was missing when the healing began. Most nodes were unsealed then, and
- * one of them became the leader before clients were served. The RTO judges how long that took.
+ * Whether the cluster was only waiting for an election when the healing began: a majority of nodes
+ * was unsealed, and one of them became the leader before service returned.
  */
 function awaitedElection({ history, timeline }: Facts, healed: number, served: number): boolean {
   const says = new Map<string, Operation['value']>()
@@ -151,7 +151,7 @@ export function needsNoProcedure(
   { procedure, at }: Pick<EventOf<'check'>, 'procedure' | 'at'>,
   { plan, events, timeline }: Facts,
 ): boolean {
-  // The steps of a user's procedure have the name of its file.
+  // A user's procedure is recorded under its file name, so match it by origin.
   const begun = timeline.steps.findLast((step) => {
     return (step.procedure === procedure || step.origin === 'user') && step.from <= at
   })

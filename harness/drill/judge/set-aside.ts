@@ -10,9 +10,9 @@ import { getSampledSpan, overlap, sum } from './busy-host.ts'
 const MAX_STEAL = 0.03
 /** The tolerated CPU share of other programs, well above the kernel's accounting error. */
 const MAX_FOREIGN = 0.1
-/** With less pressure, the host has enough cores for the other programs. */
+/** Below this CPU pressure, other programs do not count as noise: the host has spare cores. */
 const MIN_PRESSURE = 0.05
-/** With more than this share set aside, the remaining seconds give no verdict. */
+/** If host noise excludes more than this share of a measurement, the result is inconclusive. */
 export const MAX_SET_ASIDE = 0.5
 /** k6's users connect all at once, which alone makes responses late on a small host. */
 export const WARM_UP_MS = 3000
@@ -49,11 +49,11 @@ export function findDisturbances(host: readonly HostSample[]): readonly Disturba
   return spans
 }
 
-/** Returns how many milliseconds of a span are set aside. */
+/** Returns how many milliseconds of a span are excluded because of host noise. */
 export const measureSetAside = (host: readonly HostSample[], span: Span): number =>
   sum(findDisturbances(host).map((disturbance) => overlap(disturbance, span)))
 
-/** Whether a measurement has its undisturbed time, or has gone on so long that it cannot get a verdict. */
+/** Whether a measurement can stop: it has `wantedMs` without noise, or its maximum length. */
 export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: number): boolean {
   const lengthMs = span.to - span.from
   return (

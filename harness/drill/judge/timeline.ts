@@ -41,7 +41,8 @@ function findLaneOutages(
   const outages: Outage[] = []
   let open: Omit<Outage, 'lane' | 'to' | 'isOpen'> | undefined
   let previous = requests[0]?.at ?? watched.from
-  // Between two good requests, a gap below the clients' timeout is only a blind spot.
+  // Treats a long gap between requests as an outage. Between two successful requests, the gap must
+  // also exceed the clients' timeout.
   const checkForHole = (next: number, isGood: boolean): void => {
     if (next - previous <= Math.max(HOLE * intervalMs, isGood ? CLIENT_TIMEOUT_MS : 0)) return
     open ??= { from: previous, noticed: next, isHole: true, hasErrors: false }
@@ -50,7 +51,7 @@ function findLaneOutages(
     checkForHole(at, isGood)
     previous = at
     if (!isGood) {
-      // The hole ends here. It is unknown whether clients would have been served in it.
+      // Record the preceding gap in requests separately, because the service was not observed.
       if (open?.isHole) outages.push({ lane, ...open, to: at, isOpen: false })
       const begun = open?.isHole === false ? open : { from: at, noticed: end, isHole: false }
       open = { ...begun, lastBad: at, hasErrors: isError || open?.hasErrors === true }
@@ -82,7 +83,7 @@ export function findBlindSpots(
   })
 }
 
-/** A skipped request doubles the interval. Timers fire up to some milliseconds late. */
+/** A gap of this many intervals means a skipped request. It is below 2 to allow timer jitter. */
 const SKIPPED = 1.9
 
 /** Returns the time of the first fault, step or planned restart. */

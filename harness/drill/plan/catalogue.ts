@@ -89,7 +89,7 @@ type Found = Omit<Catalogue, 'suites'>
 
 const getFileStem = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
 
-/** A misspelt name would silently shorten a suite, or leave an objective unenforced. */
+/** Rejects unknown scenario names in the project file, which would otherwise be ignored. */
 function checkNames(project: Project, { scenarios, broken }: Found): void {
   const lists = [
     ...Object.entries(project.suites).map(([suite, names]) => ({ keys: ['suites', suite], names })),
@@ -110,7 +110,7 @@ function checkNames(project: Project, { scenarios, broken }: Found): void {
   }
 }
 
-/** A limit for an alert or for latency needs a scenario that measures it. */
+/** Rejects an alert or latency limit for a scenario that does not measure it. */
 function checkEntries({ objectives, citeKey }: Project, scenarios: Catalogue['scenarios']): void {
   for (const [i, entry] of objectives['per-scenario'].entries()) {
     for (const name of entry.scenarios) {

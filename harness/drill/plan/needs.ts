@@ -57,7 +57,7 @@ export function findUnmetNeed(
 export const findFirstTarget = (scenario: Scenario) =>
   TARGETS.find((target) => !findUnmetNeed(target, scenario)) ?? TARGETS[0]
 
-/** @throws {WrongInput} for an undeclared capability, which `list` and `--dry-run` cannot see */
+/** @throws {WrongInput} if a fault needs a capability that the scenario has not declared */
 export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {
   for (const { kind } of faults) {
     const missing = kind.needs?.find((each) => !declared.includes(each))

@@ -116,7 +116,7 @@ export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
   if (Object.hasOwn(EXAMPLES, unused) || Object.hasOwn(TIMED, unused)) {
     const hint = EXAMPLES[unused]
       ? `${EXAMPLES[unused]} has it`
-      : 'objectives.per-scenario of the project file adds it'
+      : 'add it to objectives.per-scenario in the project file'
     throw new WrongInput(
       `--limit ${unused}: no chosen scenario has this objective; ${hint}. ${theirs}`,
     )

@@ -31,7 +31,7 @@ import { planReplacements } from './replacements.ts'
 import { explainSkip, findSkipReason } from './skip-reasons.ts'
 import { resolveSystem, type System } from './system.ts'
 
-/** What distinguishes the plans of one run. */
+/** The fields in which the plans of one run differ from each other. */
 type Variant = Pick<Plan, 'name' | 'product' | 'version' | 'upgradeTo' | 'seed'>
 
 /**
@@ -163,7 +163,7 @@ function planStandbyReads(
   return { standbyReads: reachableMs === undefined ? {} : { reachableMs } }
 }
 
-/** Adds the longest time limit (except an RPO), and the time for several saves and restores. */
+/** Returns the scenario's timeout, extended by its longest time limit and by snapshot transfers. */
 function computeDeadline(scenario: Scenario, objectives: Objective[], cluster: ClusterOptions) {
   const { synthetic, bandwidth = Number.POSITIVE_INFINITY } = cluster
   const waits = objectives.map((each) =>

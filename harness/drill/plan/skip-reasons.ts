@@ -57,7 +57,7 @@ function checkProduct(scenario: Scenario, products?: readonly Product[]) {
   return { why: `runs only on ${product}`, hint: `Run it with --product ${product}` }
 }
 
-/** A scenario may enlarge a three-node cluster, but an enlarged single node is a different system. */
+/** Checks the node count. A scenario may add nodes to a cluster, but not to a single-node setup. */
 function checkSize(scenario: Scenario, { cluster }: System) {
   const needed = countRequiredNodes(scenario)
   if (cluster.nodes > 1 || needed === 1) return undefined
@@ -70,7 +70,7 @@ function checkSite({ requires = [] }: Scenario, { cluster: { names } }: System) 
   if (!requires.includes('autoRestart') && !requires.includes('startLimit')) return undefined
   const { restart, restartSec, startLimitBurst, startLimitIntervalSec } = names.service
   if (restart === 'no') return 'needs automatic restarts, and site.service.restart is no'
-  // A server takes about 2 s to fail.
+  // Each restart cycle takes `restartSec`, plus about 2 s until the server crashes again.
   const hitsLimit =
     startLimitBurst > 0 && startLimitBurst * (restartSec + 2) < startLimitIntervalSec
   if (!requires.includes('startLimit') || hitsLimit) return undefined

@@ -77,7 +77,7 @@ export function resolveSystem(
   const { file, server, backups } = written
   const { product: asked = 'auto', vaultVersion, bandwidth = backups.bandwidth } = overrides
   const product = asked === 'auto' ? (server.product ?? asked) : asked
-  // The products number their releases independently.
+  // `server.version` applies only to the project's product: Vault and OpenBao versions differ.
   const isSameProduct = product === (server.product ?? product)
   const version = vaultVersion ?? (isSameProduct ? server.version : undefined)
   const target = getTarget(overrides.on)
@@ -121,7 +121,7 @@ export function buildSystem<T extends Target>(
   return { project, overrides: {}, target, runbook, cluster, product, files: {} }
 }
 
-/** Without a chosen product, files that were written for OpenBao would be tested on Vault. */
+/** Rejects files that mention OpenBao if no product is chosen, as they would be tested on Vault. */
 function refuseOpenbaoFiles({ config, values, alerts }: ServerFiles): void {
   for (const path of [config, values, alerts]) {
     if (path === undefined || !/^[^#\n]*openbao/im.test(readFile(path, String))) continue

@@ -52,7 +52,7 @@ test.each<[string, Curve, string | RegExp]>([
   [
     'unknown, if the largest size has no time',
     curve(LINE, 130, [{ bytes: 400e6, because: 'The host was busy.', hasFailed: false }]),
-    'met up to 200 MB. An estimate needs times at three sizes, and at the largest. No time at 400 MB',
+    'met up to 200 MB. An estimate needs times at three sizes, including the largest. No time at 400 MB',
   ],
   [
     'not at a size whose time may be within the limit',

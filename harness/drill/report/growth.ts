@@ -11,15 +11,15 @@ type DrillRun = ScenarioRun<Plan>
 
 type Point = {
   readonly bytes: number
-  /** The upper bound of the time. */
+  /** The upper bound of the measured recovery time. */
   readonly ms: number
-  /** The limit is between the bounds of the time, or within what a busy host may have added. */
+  /** The time is too close to the limit to tell whether the objective is met. */
   readonly isClose?: boolean
 }
 
-/** One objective of one scenario on one product. */
+/** The measured times by data size, for one objective, scenario and product. */
 export type Curve = {
-  /** `full-restore on vault 2.0.1: RTO`. */
+  /** For example, `full-restore on vault 2.0.1: RTO`. */
   readonly title: string
   readonly limitMs: number
   /** Sorted by size. */
@@ -35,7 +35,7 @@ export type Curve = {
   readonly ownBytes?: number | undefined
 }
 
-/** Reasons that only concern a limit. Any other reason makes the measured time unusable. */
+/** Verdict reasons that leave the measured time valid, because they only compare it to a limit. */
 const LIMIT_REASONS: readonly Reason[] = [
   'slow-recovery',
   'limit-inside',
@@ -92,7 +92,7 @@ function buildCurve(title: string, { id, limit = 0 }: ObjectiveResult, runs: rea
   return { title, limitMs: limit, points, gaps, ownBytes: runs[0]?.plan.projectBytes }
 }
 
-/** In milliseconds, or in bytes. */
+/** An estimate with its bounds, in milliseconds or in bytes. */
 type Range = { readonly low: number; readonly likely: number; readonly high: number }
 
 /** Estimates the time at a size beyond the measured ones. */
@@ -180,7 +180,8 @@ function describeMeasured(curve: Curve): readonly string[] {
 
 function describeEstimate(curve: Curve, largest: number): string {
   const estimate = fitEstimate(curve)
-  if (estimate === undefined) return 'An estimate needs times at three sizes, and at the largest.'
+  if (estimate === undefined)
+    return 'An estimate needs times at three sizes, including the largest.'
   const { low, likely, high } = findCrossing(curve, estimate)
   const reach = formatBytes(REACH * largest)
   if (Number.isFinite(likely)) {

@@ -190,7 +190,7 @@ class AllClients {
   async #useRegister(clients: LaneClients, due: number, slot: number, client: number) {
     const choice = this.#random(`${slot}/${client}`)
     if (choice < 0.2) return this.#createOrDelete(clients, due)
-    // All clients of one slot use the same secret, so that their requests overlap.
+    // Clients in the same time slot use the same secret, so that their requests overlap.
     const place = Math.floor(this.#random(`${slot}`) * REGISTERS_IN_USE)
     let register = this.#registers[place]
     if (register === undefined || register.operations === OPERATIONS_PER_REGISTER) {
@@ -258,9 +258,9 @@ export type ClientsStatus = {
   readonly recentWrites: number
 }
 
-/** The interval of status messages. A wait for the clients can end this much too late. */
+/** The interval between status messages, which limits the precision of waits for the clients. */
 const STATUS_EVERY_MS = 50
-/** A longer stall, added to the interval between requests, can leave a gap in the history. */
+/** A longer pause of this process counts as a stall, as it can leave a gap in the history. */
 const STALL_MS = 750
 /**
  * The offset of each lane within its interval. Writes and reads alternate, so that at the default

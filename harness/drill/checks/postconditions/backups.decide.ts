@@ -10,7 +10,7 @@ const SMALLEST_BYTES = 4096
 
 export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_BYTES
 
-/** Returns the S3 prefix that a user's procedure must use in a sandbox. Others may use any. */
+/** Returns the S3 prefix that a backup must have. Only a user's procedure in a sandbox has one. */
 export const getRequiredPrefix = (
   { origin, isOwnLocation }: Pick<ProcedureRun, 'origin'> & { isOwnLocation: boolean },
   prefix: string | undefined,
@@ -31,14 +31,17 @@ export function listAddedSince<File extends Listed>(
   throw new Error(`${added.at(-1)?.name} is outside backups.location, ${location}`)
 }
 
-/** `is` describes an unusable file. `isLocked` marks an encrypted file, which may be usable. */
+/**
+ * A backup file after inspection. The field `is` says why the file is unusable. `isLocked` marks an
+ * encrypted file, whose content is unknown.
+ */
 export type ExaminedBackup = {
   readonly name: string
   readonly is?: string | undefined
   readonly isLocked?: boolean
 }
 
-/** An encrypted file may be a backup only if it is large enough. */
+/** Marks an encrypted file as unusable if it is too small to contain a snapshot. */
 export function describeUnreadable(item: ExaminedBackup, file: Listed): ExaminedBackup {
   if (!item.isLocked || mayBeSnapshot(file)) return item
   return { name: item.name, is: `too small for a snapshot: ${file.bytes} bytes` }
@@ -56,7 +59,7 @@ type Examined = Pick<Snapshot, 'problem' | 'savedAt' | 'seal'> & {
   mounts: readonly { id: string }[]
 }
 
-/** Describes a snapshot that is not a new, restorable backup of `source`. Else returns `undefined`. */
+/** Returns why a snapshot is not a new, restorable backup of `source`, or `undefined` if it is. */
 export async function explainUnusable(
   { problem, mounts, savedAt = '', seal }: Examined,
   source: SourceCluster,
@@ -73,7 +76,7 @@ export async function explainUnusable(
   return undefined
 }
 
-/** One usable snapshot in the added files is enough. */
+/** Checks that the new files contain at least one usable snapshot. */
 export function backupStored(added: readonly Listed[], found: ExaminedBackup[]): string {
   const good = found.find(({ is }) => is === undefined)
   if (good) return good.name

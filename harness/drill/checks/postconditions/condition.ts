@@ -39,7 +39,7 @@ type Prepare = (context: ProcedureRun) => Promise<Observe | undefined> | Observe
 /** Checks a condition that does not depend on the state before the procedure. */
 type ObserveCluster = (context: ProcedureRun, signal: AbortSignal) => Promise<string>
 
-/** Called once after the last step. It leaves the decision to a function in `NAME.decide.ts`. */
+/** Checks a condition after the last step. The pass/fail logic is in `NAME.decide.ts`. */
 type Observe = Check['observe']
 
 export type ProcedureRun = {
@@ -58,7 +58,7 @@ export type ProcedureRun = {
 
 export type PreparedCheck = { readonly check: Check; readonly isDisruptive: boolean }
 
-/** Takes the samples for the conditions that apply, and returns their checks. */
+/** Reads the state before a procedure, and returns a check for each condition that applies. */
 export async function prepareChecks(
   context: ProcedureRun,
   conditions: readonly Condition[],
@@ -74,7 +74,7 @@ export async function prepareChecks(
   return (await Promise.all(all)).flat()
 }
 
-/** Takes the sample of a condition, if it needs one, and returns the function that checks it. */
+/** Reads the initial state that a condition needs, and returns the function that checks it. */
 export function prepareCondition(condition: Condition, context: ProcedureRun): ReturnType<Prepare> {
   if ('prepare' in condition) return condition.prepare(context)
   return (signal) => condition.observe(context, signal)

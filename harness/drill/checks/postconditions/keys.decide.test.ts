@@ -91,7 +91,7 @@ testDecision(decide.kmsKeyEnabled, [
 ])
 
 const finished = '[INFO]  core: root generation finished: nonce=1\n'
-const notLogged = new Error('no server has logged a completed generation')
+const notLogged = new Error('no server has logged a completed root token generation')
 
 testDecision(decide.rootTokenGenerated, [
   ['the first one is logged', ['', finished], 'the leader has logged it'],

@@ -32,7 +32,7 @@ export async function sharesRotated(
 ): Promise<string> {
   if (await accepts(old)) throw new Error('the old shares still generate a root token')
   const now = await readStored()
-  // The new shares may have been handed to key holders, or lost.
+  // No new shares were stored. Key holders may have them, so this does not prove a failure.
   if (now[0]?.reveal() === stored[0]?.reveal()) {
     throw new Unchecked(
       `the old shares are refused, but ${KEY_SHARES_SECRET} in Secrets Manager has no new ones to try`,
@@ -50,7 +50,7 @@ export function parseSealKeys(status: number, snapshot: Pick<Snapshot, 'seal' | 
   return seal?.keyIds ?? []
 }
 
-/** The seal must have a KMS key, and none that it had before. */
+/** Checks that the seal uses at least one KMS key, and none of its previous keys. */
 export function sealKeysReplaced(before: readonly string[], now: readonly string[]): void {
   if (now.length === 0) throw new Error('the seal has no KMS key')
   const kept = now.find((key) => before.includes(key))
@@ -68,7 +68,7 @@ export function rootTokenGenerated(earlierLog: string, log: string): string {
   const count = (log: string) => log.match(/\broot generation finished\b/g)?.length ?? 0
   if (count(log) > count(earlierLog)) return 'the leader has logged it'
   if (!/\[INFO\]|"@level":"info"/.test(log)) throw new Unchecked('the check needs log_level "info"')
-  throw new Error('no server has logged a completed generation')
+  throw new Error('no server has logged a completed root token generation')
 }
 
 /** The unsealing server must accept the token of each node. */

@@ -17,7 +17,10 @@ export function nodesRestarted(begunMs: number, starts: ByNode<string | undefine
   return joinNames(starts)
 }
 
-/** A disk is old if it was created before the procedure. @param births in whole seconds; 0 if unknown */
+/**
+ * Checks whether the disks were created before (`old`) or during (`new`) the procedure.
+ * @param births creation times in whole seconds; 0 if unknown
+ */
 export function disksAre(wanted: 'new' | 'old', begunMs: number, births: ByNode<number>): string {
   if (![...births.values()].every(Boolean)) {
     throw new Unchecked('the file system does not say when a file was created')
@@ -29,7 +32,10 @@ export function disksAre(wanted: 'new' | 'old', begunMs: number, births: ByNode<
   throw new Error(`these nodes ${verb} their old data: ${joinNames(wrong)}`)
 }
 
-/** Returns the nodes in the variable `node`. For a repair, the fault's witness checks them instead. */
+/**
+ * Returns the nodes that the procedure's variable `node` names. Returns none for a repair, because
+ * the fault's own probes check those nodes.
+ */
 export const namedNodes = ({ values, isRepair }: Pick<ProcedureRun, 'values' | 'isRepair'>) =>
   isRepair ? [] : (values.node ?? '').split(' ').filter(Boolean)
 
@@ -48,7 +54,7 @@ export function versionInstalled({ wanted, direction, before }: Goal, now: ByNod
   throw new NotYet([...now].map(([node, its]) => `${node} runs ${its}`).join(', '))
 }
 
-/** Unless a seal is named, a migration leads from Shamir to KMS, and from any other seal to Shamir. */
+/** Returns the target of a seal migration. The default is KMS after Shamir, and else Shamir. */
 export const wantedSeal = (named: string | undefined, before: SealStatus | undefined): string =>
   named || (before?.type === 'shamir' ? 'awskms' : 'shamir')
 

@@ -24,7 +24,7 @@ export const NODES_RESTARTED: Condition = {
   },
 }
 
-/** A disk's age is the age of `raft.db`, which a restore keeps, unlike `vault.db`. */
+/** Builds a condition on disk age. It dates `raft.db`, because a restore replaces `vault.db`. */
 const disksAre = (
   wanted: 'new' | 'old',
   title: string,

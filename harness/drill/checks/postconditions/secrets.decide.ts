@@ -48,7 +48,7 @@ export async function revocationsRepeated(
   valid: readonly string[],
   computeHmac: (accessor: string) => Promise<string>,
 ): Promise<string> {
-  // Nothing revokes a synthetic token, and each one would cost a request.
+  // Skip synthetic tokens: they are never revoked, and each HMAC costs a request.
   for (const accessor of valid.filter((each) => !each.startsWith(SYNTHETIC))) {
     if (revoked.has(await computeHmac(accessor)) || revoked.has(accessor)) {
       throw new Error(`the token with the accessor ${accessor} is valid again`)

@@ -60,7 +60,7 @@ export function dnsLeadsTo(wanted: string, serving: string): string {
   return serving
 }
 
-/** The check is repeated until it holds, so a single timeout of an open region must not count. */
+/** How many consecutive writes must fail. A single timeout does not prove a region is closed. */
 const FAILED_WRITES = 3
 
 /** Several writes in a row to the old region must fail. */

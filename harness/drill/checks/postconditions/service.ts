@@ -116,7 +116,7 @@ export const SECOND_REGION_CLOSED: Condition = {
 /** Writes a marker secret as the procedure begins. No backup has it, so a restore removes it. */
 export const DATA_REPLACED: Condition = {
   id: 'data-replaced',
-  title: 'the data is that of a backup',
+  title: 'the data was restored from a backup',
   worksWithoutAdmin: true,
   async prepare(context) {
     const { cluster } = context

@@ -42,7 +42,7 @@ import {
 } from './service.ts'
 import { BACKUPS_CONTINUE, PODS_LOG_IN } from './workloads.ts'
 
-/** The clients' token exists only in this cluster's data. So an empty cluster does not pass. */
+/** Conditions for a working cluster. An empty cluster fails them: it lacks the clients' token. */
 const SERVES = [ALL_NODES_VOTE, writesSucceed()]
 
 /** Keyed by procedure name. A row also applies to the user's procedure of that name. */

@@ -28,7 +28,7 @@ export function schedulesKept(earlier: readonly CronJob[], now: readonly CronJob
   )
 }
 
-/** There must be a login to try. A failed login misses the check even if the sample is missing. */
+/** Checks that pods can log in. A failed login fails the check even without a baseline. */
 export async function podsLogIn(
   sample: Promise<readonly Alias[]>,
   countLogins: (aliases: readonly Alias[]) => Promise<number>,

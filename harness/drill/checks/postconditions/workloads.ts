@@ -12,7 +12,7 @@ import * as decide from './workloads.decide.ts'
 /** Runs each CronJob once. Applies only if an earlier procedure has created a CronJob. */
 export const BACKUPS_CONTINUE: Condition = {
   id: 'backups-continue',
-  title: 'if a CronJob made the backups, one makes them again',
+  title: 'backups by CronJob, if there were any, still work',
   worksWithoutAdmin: true, // it applies only after a procedure has left a CronJob
   isDisruptive: true,
   prepare(context) {
@@ -23,7 +23,7 @@ export const BACKUPS_CONTINUE: Condition = {
       const { cronJobs, runCronJob } = cluster.need('workloads')
       const jobs = await cronJobs()
       decide.schedulesKept(earlier.jobs, jobs)
-      // The job may overwrite the file that was restored.
+      // Identify the restored backup first, because the CronJob may overwrite that file.
       await recordUnseenRestores(cluster, events, await cluster.logs())
       const findBackup = await prepareCondition(BACKUP_STORED, context)
       for (const job of jobs) await runCronJob(job, signal)
@@ -34,7 +34,7 @@ export const BACKUPS_CONTINUE: Condition = {
 
 export const PODS_LOG_IN: Condition = {
   id: 'pods-log-in',
-  title: 'each ServiceAccount that a role names logs in, and gets the entity that it had',
+  title: 'each ServiceAccount bound to a role can log in, and keeps its entity',
   async prepare(context) {
     const { cluster } = context
     const sample = await takeSample(context, () => readAliases(cluster.vault('balancer')))

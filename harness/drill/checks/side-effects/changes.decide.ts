@@ -9,7 +9,7 @@ export type InventoryDiff = {
   readonly unread: readonly { readonly part: Part; readonly why: string }[]
 }
 
-/** Returns the event of the check, which any unintended change misses. */
+/** Builds the result of the side-effect check, which fails on any unintended change. */
 export function checkSideEffects({ procedures, changes, unread }: InventoryDiff): EventBody {
   const { job = [], declared, no: unintended } = Object.groupBy(changes, ({ meant }) => meant)
   const procedure = procedures.join(' or ')
@@ -30,7 +30,7 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
   return { ...about, outcome: 'met', saw: saw ?? '' }
 }
 
-/** These names differ from run to run, so a rule cannot have them. */
+/** Whether the changed item is named differently in each run, so that no rule can name it. */
 const hasRandomName = ({ verb, part }: Change): boolean =>
   part === 'backups' || (part === 'kms-keys' && verb === 'adds')
 

@@ -41,7 +41,7 @@ export const policy = (text: string) => ({
   'hash of text': hash('sha256', text.trim()).slice(0, 12),
 })
 
-/** Each autopilot setting is an item. */
+/** Converts the autopilot configuration to one inventory item per setting. */
 export const autopilot = (settings: Record<string, unknown>): Items =>
   mapValues(settings, (value) => ({ value }))
 

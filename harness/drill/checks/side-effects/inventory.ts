@@ -12,7 +12,7 @@ import type { Part } from '../../../verdict/record/changes.ts'
 import type { Items } from './inventory.decide.ts'
 import * as decide from './inventory.decide.ts'
 
-/** Each part is in `items`, or `unread` says why it is not. */
+/** The cluster's inventory: the `items` of each readable part, and the error of each other part. */
 export type Reading = {
   readonly items: Readonly<Partial<Record<Part, Items>>>
   readonly unread: Readonly<Partial<Record<Part, string>>>
@@ -20,7 +20,7 @@ export type Reading = {
 
 type Reader<Source> = (source: Source) => Promise<Items>
 
-/** A restore takes these parts back to the state of its snapshot. */
+/** The parts of the inventory that a restore rolls back. */
 export const IN_SNAPSHOT = {
   'audit-devices': (api) => readMounts(api, 'sys/audit'),
   policies: inEachNamespace(readPolicies),

@@ -19,7 +19,7 @@ type Parts = {
   readonly read: () => Promise<Reading>
 }
 
-/** A procedure may end during an election. */
+/** How long to retry reading the inventory, because a procedure may end during an election. */
 export const READABLE_WITHIN_MS = seconds(20)
 
 /**
@@ -104,7 +104,9 @@ export class SideEffects {
     return this.#readings.at(-1) as Reading
   }
 
-  /** Records one event for the parts that the same procedures may have changed. */
+  /**
+   * Records the side effects, in one event for each set of procedures that may have caused them.
+   */
   #record(parts: readonly Part[], inventory: Reading): void {
     const listWindowProcedures = (part: Part) => [...(this.#windows.get(part)?.procedures ?? [])]
     for (const group of Map.groupBy(parts, (part) => listWindowProcedures(part).join()).values()) {
