@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream'
 /** A backup location that existed before the run. */
 export type Backups = {
   readonly location: string
-  /** The UUID of the clients' mount, which identifies the snapshots of this cluster. */
+  /** The UUID of the mount that clients write to. A snapshot with it comes from this cluster. */
   readonly mountId: string
   /** Lists the files that were written since the drill began, the newest last. */
   listNew(): Promise<readonly BackupFile[]>
@@ -12,11 +12,11 @@ export type Backups = {
 }
 
 export type BackupFile = {
-  /** A URL, or `host:path`. */
+  /** The file's location: a URL, or `host:path`. */
   readonly name: string
   /** The modification time, in seconds since 1970. */
   readonly atSeconds: number
   readonly bytes: number
-  /** The caller destroys the stream. */
+  /** Opens the file for reading. The caller must destroy the stream. */
   readonly open: () => Promise<Readable>
 }

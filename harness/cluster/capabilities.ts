@@ -61,7 +61,7 @@ export type CapabilityTable<Cluster> = {
     readonly observerIp: string
   }
   readonly partitions: {
-    /** Starts what the other methods need on a node. */
+    /** Prepares a node for partitions. Call it before the other methods. */
     prepare(node: string): Promise<void>
     add(node: string, id: number, partition: Partition): Promise<void>
     remove(node: string, id: number): Promise<void>
@@ -69,7 +69,7 @@ export type CapabilityTable<Cluster> = {
     connects(from: string, to: string): Promise<boolean>
   }
   readonly shaping: {
-    /** Starts what the witness needs. @throws {WrongInput} if the host has no such link */
+    /** Prepares a host for `responseMs`. @throws {WrongInput} if the host has no such link */
     prepare(host: string, to: Destination): Promise<void>
     add(host: string, to: Destination, id: number, shape: Shape): Promise<void>
     remove(host: string, to: Destination, id: number): Promise<void>
@@ -78,7 +78,7 @@ export type CapabilityTable<Cluster> = {
   }
   /** The link from each host to AWS. A blocked link stays blocked when a server or pod restarts. */
   readonly awsLink: {
-    /** Starts what the other methods need. */
+    /** Prepares a host for AWS faults. Call it before the other methods. */
     prepare(host: string): Promise<void>
     block(host: string, how: Blockage, id: number): Promise<void>
     unblock(host: string, how: Blockage, id: number): Promise<void>
@@ -167,7 +167,7 @@ export type CapabilityTable<Cluster> = {
     logIn(host: string, context: LoginContext, user?: string): Promise<Login>
   }
   readonly release: {
-    /** What else `install` changes, as a sentence for the record. */
+    /** A sentence for the run's record that describes a side effect of `install`. */
     readonly sideEffect?: string | undefined
     /**
      * Installs a release on a node, and restarts nothing. Where all nodes share one image, the
@@ -182,7 +182,7 @@ export type CapabilityTable<Cluster> = {
     /** Creates the load generator in the network of the clients, without starting it. */
     create(spec: LoadSpec): Promise<LoadGenerator>
   }
-  /** The network of the clients, for containers of the user. */
+  /** How the user's application containers join the clients' network and reach Vault. */
   readonly applications: {
     /** The name of the Docker network. */
     readonly network: string
@@ -204,7 +204,7 @@ export type CapabilityTable<Cluster> = {
     readonly own: Region
     /** The ID of the seal's KMS key, which is the same in both regions. */
     readonly sealKeyId: string
-    /** The DNS server, and the name of the region for each address that it may return. */
+    /** The DNS server's address, and a map from each IP address in its records to a region name. */
     readonly dns: { readonly server: string; readonly regions: Readonly<Record<string, string>> }
     /** Returns the second region. The caller closes it. */
     second(): Cluster
@@ -212,7 +212,7 @@ export type CapabilityTable<Cluster> = {
     serving(): Promise<Cluster>
     /** Makes the DNS server serve the records of Route 53. */
     publishZone(): Promise<void>
-    /** A frozen DNS server does not respond. */
+    /** Freezes the DNS server, so that queries get no response. */
     freezeDns(): Promise<void>
     thawDns(): Promise<void>
   }
@@ -234,12 +234,12 @@ export type CapabilityTable<Cluster> = {
 
 export type Capability = keyof CapabilityTable<unknown>
 
-/** What a target has to have for each capability, for error messages. */
+/** A description of each capability, for the error message when a target lacks it. */
 export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   admin: 'the root token and the key shares',
   rootShell: 'a root shell with access to the disks of each node',
   process: 'server processes that can be killed and frozen',
-  machine: 'hosts that can be destroyed and provided',
+  machine: 'hosts that can be destroyed and replaced',
   power: 'machines with pods, which can be powered off',
   firewall: 'iptables on each host',
   partitions: 'nodes that can be partitioned from each other',
@@ -251,11 +251,11 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   balancer: 'a load balancer on its own host',
   pods: 'servers in pods',
   namespace: 'a namespace that can be deleted',
-  rebuild: 'a Kubernetes that can be replaced',
+  rebuild: 'a Kubernetes cluster that can be replaced',
   workloads: 'CronJobs and ServiceAccounts',
   drain: 'machines with pods, which can be drained',
   logins: 'hosts with an SSH login',
-  release: 'servers that can get another release',
+  release: 'servers on which another release can be installed',
   load: 'a network that k6 can join',
   applications: 'a network that the containers of applications can join',
   monitoring: 'Prometheus and Alertmanager, as with up --monitoring',
@@ -290,20 +290,20 @@ type LoadGenerator = {
   remove(): Promise<void>
 }
 
-/** The connections that a node loses: with `peers`, only outbound to `peers`, or with every host. */
+/** Which traffic of a node is dropped: to and from `peers`, only to `peers`, or all of it. */
 export type Partition = {
   readonly scope: 'peers' | 'outbound' | 'everything'
   readonly peers: readonly string[]
 }
 
-/** The other end of a host's links. */
+/** Selects the network links of a host: to the Vault nodes, or to AWS. */
 export type Destination = 'nodes' | 'aws'
 
 export type Shape =
   | { readonly latencyMs: number; readonly jitterMs: number }
   | { readonly kbPerSecond: number }
 
-/** How connections fail. */
+/** The ways in which a blocked connection to AWS can fail. */
 export const BLOCKAGES = ['refused', 'timeout', 'reset'] as const
 export type Blockage = (typeof BLOCKAGES)[number]
 

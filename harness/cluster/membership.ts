@@ -16,7 +16,7 @@ export async function findClusters(cluster: Cluster): Promise<readonly Members[]
     const leaders = members.filter(({ isLeader }) => isLeader)
     const peers =
       leaders.length > 1 ? leaders.map(({ node }) => readPeerIds(cluster.vault(node))) : []
-    // A split lists only the leaders, because the ID does not show which one a standby follows.
+    // After a split brain, list only the leaders: the ID does not show whom a standby follows.
     const isSplit = new Set((await Promise.all(peers)).flat()).size > 1
     const parts = isSplit ? leaders.map((leader) => [leader]) : [members]
     return parts.map((part) => ({ id, nodes: part.map(({ node }) => node) }))

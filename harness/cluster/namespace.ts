@@ -6,11 +6,11 @@ import type { Cluster } from './cluster.ts'
 import type { VaultApi } from './vault/api.ts'
 import { hasFeature } from './vault/products.ts'
 
-/** A namespace stores its mounts, policies and tokens separately, so a restore could miss them. */
+/** The Vault namespace that is seeded to check that a restore also brings back namespaces. */
 const NAMESPACE = 'team'
 const SECRETS = { 'app/database': 'first value', 'app/api-key': 'second value' }
 const POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
-/** The reader's token is stored in the cluster, so that later runs on that cluster find it. */
+/** The secret that stores the namespace's read token, for later runs on the same cluster. */
 const TOKEN = `${NAMESPACE}/secret/data/reader-token`
 
 /** Creates a namespace with a KV mount, secrets, a policy, and a token that may read them. */

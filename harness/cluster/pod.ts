@@ -15,7 +15,7 @@ export type PodSpec = {
 
 /** Optional settings default to the values of the image. */
 export type PodContainerSpec = {
-  /** Also a host name, which resolves to the pod's loopback address. */
+  /** The container's name. Inside the pod, it resolves to the loopback address. */
   readonly name: string
   readonly image: string
   readonly entrypoint?: readonly string[] | undefined

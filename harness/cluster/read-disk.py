@@ -15,7 +15,7 @@ BRANCH_ELEMENT = struct.Struct('<IIQ')  # offset and length of the key, page
 LEAF_ELEMENT = struct.Struct('<4xIII')  # offset and length of the key, length of the value
 META = struct.Struct('<16xI12xQ24xQ')  # magic, root page, transaction
 
-# An average. Part boundaries depend only on the keys, so they are the same on all nodes.
+# The average number of entries per checksum. All nodes split their data at the same keys.
 ENTRIES_PER_PART = 256
 # Sorts after every key, because keys are decoded as Latin-1.
 END = '\u0100'

@@ -5,14 +5,20 @@ import type { EventBody } from '../verdict/record/record.ts'
 
 type Comparison = {
   readonly entries: number
-  /** The replicas that differ from the majority: in how many entries, and one of their keys. */
+  /** Each replica that differs from the majority, with a count of entries and an example key. */
   readonly different: readonly { node: string; entries: number; example: string }[]
 }
 
-/** Asks for the checksums of the parts `after` a key, the entries in `ranges`, or just the position. */
+/**
+ * A request to read-disk.py. With `after`, it returns checksums of the key ranges after that key.
+ * With `ranges`, it returns their entries. With neither, it returns only the Raft position.
+ */
 export type DiskRequest = { readonly after?: string; readonly ranges?: readonly Range[] }
 
-/** A write by the server truncates `items`. `position` is null if a write interrupted its read. */
+/**
+ * The response of read-disk.py. If the server writes during the scan, `items` is incomplete.
+ * `position` is the last applied Raft entry, or null if a write interrupted reading it.
+ */
 export type DiskResponse<Item> = {
   readonly position: string | null
   readonly items: readonly Item[]
@@ -21,14 +27,14 @@ export type DiskResponse<Item> = {
 /** Returns at least one item for each node, all read at the same Raft index. */
 type ReadAll = <Item>(request: DiskRequest) => Promise<(readonly Item[])[]>
 
-/** The keys are read as Latin-1. */
+/** A range of storage keys, from `after` (exclusive) to `last` (inclusive), decoded as Latin-1. */
 type Range = { readonly after: string; readonly last: string }
 type Part = Range & { readonly entries: number; readonly sum: string }
 type Entry = readonly [key: string, sha256: string]
 
 /** Sorts after every key, and so marks the end of the last part. */
 const END = '\u0100'
-/** About 16,000 entries. */
+/** Limits one response to about 16,000 entries. */
 const RANGES_PER_REQUEST = 64
 
 /**
@@ -79,7 +85,7 @@ async function compareSums(readAll: ReadAll) {
   while (after !== END) {
     const scans = await readAll<Part>({ after })
     const [reached = END] = scans.map((parts) => parts.at(-1)?.last).sort()
-    // A node that lacks the last key of a part has one part in place of two.
+    // Match the parts by their last key, not by index: a node that lacks a key may have fewer.
     const byLast = Map.groupBy(scans.flat(), ({ last }) => last)
     for (const last of [...byLast.keys()].filter((key) => key <= reached).sort()) {
       const parts = byLast.get(last) ?? []
@@ -106,7 +112,7 @@ export function atSameIndex<Item>(
   throw new NotYet(seen.join(', '))
 }
 
-/** Returns the scans. @throws {NotYet} if a write has ended one before its first item */
+/** Returns `scans` unchanged. @throws {NotYet} if a concurrent write has left any scan empty */
 export function requireProgress<Item>(scans: (readonly Item[])[]) {
   if (scans.some(({ length }) => length === 0)) throw new NotYet('the servers keep writing')
   return scans

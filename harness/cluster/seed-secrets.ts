@@ -18,7 +18,7 @@ export async function seedSecrets(
   const { secrets } = cluster.data.options
   if (secrets === undefined) return
   const root = cluster.vault('balancer')
-  // `drill shell` has not loaded a project, and may be the first to use a cluster from `--keep`.
+  // Load the project if needed: `drill shell` has not, and may get an unseeded `--keep` cluster.
   const byPath = seeded ?? loadProject(secrets.project).server.secrets ?? {}
   for (const [path, data] of Object.entries(byPath)) {
     const values = Object.values(data).map(String).filter(isMaskable)

@@ -12,11 +12,11 @@ import type { Stub } from './stubs/stub.ts'
 import type { NodeOverrides } from './vault/adapt-config.ts'
 import type { Release } from './vault/products.ts'
 
-/** What manages the servers. The runbook has the verbs of each in `lib/<platform>.sh`. */
+/** The supported service managers. `runbook/lib/<platform>.sh` has the commands for each. */
 export const PLATFORMS = ['systemd', 'kubernetes'] as const
 export type Platform = (typeof PLATFORMS)[number]
 
-/** What a procedure finds on the operator's host. */
+/** Describes the operator's host, on which procedures run. */
 export type OperatorHost = {
   readonly platform: Platform
   /** The stubs of this target, in addition to the stubs that all targets have. */
@@ -37,7 +37,7 @@ export type ServerFiles = {
 
 /** The settings that were read from the {@link ServerFiles}. */
 export type Servers = {
-  /** These options go into each plan. Each target reads only its own options. */
+  /** Cluster options derived from the files. Every plan gets them; other targets ignore them. */
   readonly options?: Partial<ClusterOptions>
   readonly config?: UserConfig | undefined
   /** The user's values that the sandbox has replaced. */
@@ -47,7 +47,7 @@ export type Servers = {
 /** The container engine of this host. */
 type Engine = { readonly isLocal: boolean; readonly isRootless: boolean; readonly arch: string }
 
-/** A place where clusters run. This is what is known about it before anything starts. */
+/** The static description of a place where clusters run, such as Docker or Kubernetes. */
 export type Target = {
   /** The target's name in a plan. */
   readonly name: string
@@ -55,12 +55,12 @@ export type Target = {
   readonly title: string
   /** The capabilities of the target's clusters. Some also need a cluster option. */
   readonly offers: readonly Capability[]
-  /** If set, the target injects only these faults. Each text tells the owner what the fault does. */
+  /** If set, the only faults allowed: fault name → a description for the cluster's owner. */
   readonly onlyFaults?: Readonly<Record<string, string>>
   /** Warnings that are printed with each plan. */
   readonly warnings?: readonly string[]
   readonly operator: OperatorHost
-  /** A larger cluster of the project gets this many nodes. */
+  /** The largest supported cluster. A project with more nodes is scaled down to this size. */
   readonly maxNodes?: 3
   /**
    * How long the load balancer may still send requests to a former leader. If unset, open
@@ -72,7 +72,7 @@ export type Target = {
   listNodeNames(product: Product, options: ClusterOptions): readonly string[]
   /** Returns an option that the target does not support, such as `5 nodes`, if there is one. */
   lacks(options: ClusterOptions): string | undefined
-  /** The scenarios of `nightly`, if the whole suite is too slow here. `weekly` gets the rest. */
+  /** If set, the `nightly` suite has only these scenarios, and the others move to `weekly`. */
   readonly nightly?: readonly string[]
   /** How many cores of this host one cluster keeps busy. */
   readonly cores?: number

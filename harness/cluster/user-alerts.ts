@@ -52,7 +52,7 @@ export function readAlerts(
   const withinMs: Record<string, number> = {}
   for (const { interval, rules } of groups) {
     for (const rule of rules.filter(({ alert }) => alert)) {
-      // Prometheus evaluates a rule once per interval, and again when `for` has passed.
+      // Allow two evaluation intervals: one for the alert to become pending, and one to fire.
       const ms =
         parsePrometheusDuration(rule.for) + 2 * parsePrometheusDuration(interval) + DELIVERY_MS
       withinMs[String(rule.alert)] = Math.max(ms, withinMs[String(rule.alert)] ?? 0)
@@ -121,7 +121,7 @@ function findGroups(value: unknown, field: readonly PropertyKey[]): readonly Gro
   if (typeof value === 'string')
     return /^groups:/m.test(value) ? parseEmbeddedGroups(value, field) : []
   if (typeof value !== 'object' || value === null) return []
-  // Values of the official charts and Ansible variables list rules without groups.
+  // Helm values and Ansible variables may list rules without a group, so wrap them in one.
   if (Array.isArray(value) && value.some((each) => each?.alert)) {
     return [{ name: 'rules', rules: checkShape(z.array(Rule), value, field) }]
   }

@@ -104,6 +104,6 @@ export function requireImage({ images }: Pick<StackData, 'images'>, name: Option
   return image
 }
 
-/** Builds the doubt about a change that no fault explains. */
+/** Builds the event that casts doubt on a run because something else changed the cluster. */
 export const toInterference = (text: string) =>
   ({ type: 'doubt', kind: 'interference', text }) as const

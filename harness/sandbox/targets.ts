@@ -77,7 +77,7 @@ export async function replaceCluster(
   options: Omit<SandboxOptions, 'run'>,
 ): Promise<Cluster | undefined> {
   const { replace } = getTargetRow(used.target.name)
-  // If the options are at fault, such as the user's Helm values, the new start reports that.
+  // Do not rethrow: the caller starts a new cluster, which fails too if the options are wrong.
   return replace?.(used as never, { ...options, run: used.data.run }).catch((error) => {
     if (!options.signal?.aborted)
       say(`${used.target.title} cannot be reused, and is started again: ${getErrorMessage(error)}`)

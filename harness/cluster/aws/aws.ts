@@ -140,7 +140,7 @@ export async function copyBackups(endpoint: string, bucket: string, until: Date)
 // --- Route 53 ----------------------------------------------------------------------------------
 
 type DnsRecord = {
-  /** Fully qualified, with the trailing dot. */
+  /** The fully qualified DNS name, with the trailing dot. */
   readonly name: string
   readonly ttl: number
   readonly address: string
@@ -206,7 +206,7 @@ export const buildLocalStackEnvironment = ({ secondRegion }: ClusterOptions) => 
   DISABLE_EVENTS: '1',
   SKIP_SSL_CERT_DOWNLOAD: '1',
   DNS_ADDRESS: '0',
-  // Validate an object's KMS key, as AWS does.
+  // Make LocalStack check that the KMS key of an S3 object exists, as AWS does.
   S3_SKIP_KMS_KEY_VALIDATION: '0',
   // A closed port keeps LocalStack from calling its vendor.
   API_ENDPOINT: 'http://127.0.0.1:9',

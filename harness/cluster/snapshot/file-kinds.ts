@@ -23,7 +23,7 @@ export type FileKind = {
 
 /** The keys that decrypt the files of a backup job. */
 export type FileKeys = {
-  /** The GPG passphrase, either of the file or of the secret key in the user's keyring. */
+  /** The GPG passphrase: for a symmetrically encrypted file, or for the user's private key. */
   readonly passphrase?: Secret | undefined
   /** The content of an `age` identity file. */
   readonly identity?: Secret | undefined
@@ -86,11 +86,11 @@ const BINARIES: readonly Row[] = [
   ],
   [
     /^1fefbfbd|^fffe/,
-    'a backup that PowerShell has written as text because of ">": it is lost. Let the vault command write the file',
+    'a backup that PowerShell has corrupted beyond repair, because its ">" writes text. Let the vault command write the file',
   ],
   [
     /^485454502f([2-7].|0[9ad])+1f8b08/,
-    'a snapshot after the headers of an HTTP response, which servers refuse: leave out -i of curl',
+    'a snapshot with HTTP headers in front of it, which servers refuse: run curl without -i',
   ],
   [
     /^(0[9ad]|1b|[2-9a-f].)+1f8b08/,

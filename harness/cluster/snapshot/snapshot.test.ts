@@ -248,19 +248,19 @@ describe('a damaged snapshot has one problem, its first', () => {
       /the seal was unavailable/,
     ],
     ['one file more', () => changed((files) => ({ ...files, n: valid })), /packed with n, which/],
-    ['one appended to another', () => Buffer.concat([valid, valid]), /servers restore the oldest/],
+    ['one appended to another', () => Buffer.concat([valid, valid]), /restore only the oldest/],
     ['messages in front', () => Buffer.concat([Buffer.from('Schlüssel\n'), valid]), /"2>&1"/],
     [
       'the header of an HTTP response in front',
       () => Buffer.concat([Buffer.from('HTTP/1.1 200 OK\r\n\r\n'), valid]),
-      /leave out -i of curl/,
+      /run curl without -i/,
     ],
     ['a damaged archive under a valid gzip', () => gzipSync(flip(unpacked, 100)), /^a damaged/],
     ['a second half', () => valid.subarray(10_000), /encrypted, incomplete, or not a backup/],
     [
       'through a terminal',
       () => Buffer.from(valid.toString('latin1').replaceAll('\n', '\r\n'), 'latin1'),
-      /leave out -t/,
+      /without -t/,
     ],
     ['written as text', () => Buffer.from(valid.toString('utf8')), /written as text/],
   ])('%s', async (_, make, problem) => {

@@ -164,7 +164,7 @@ async function readArchive(
     if (type === 'directory') continue
     if (!FILES.includes(name)) return describeForeignFile(name.slice(0, 200), files.size > 0)
     if (files.has(name)) {
-      return 'several snapshots one after the other, of which servers restore the oldest: make the job write with ">", not ">>"'
+      return 'several snapshots in one file, and a server would restore only the oldest: make the job write with ">", not ">>"'
     }
     if (Number.isNaN(at.getTime())) return describeForgery(`${name} has an invalid date`)
     const hash = createHash('sha256')
@@ -203,10 +203,10 @@ function describeDamage({ message }: Error, head: Buffer): string {
   if (ENDS_EARLY.test(message)) {
     return 'a snapshot that is truncated. Was the disk full, did the job time out, or could the leader not use its seal?'
   }
-  // A terminal writes CR LF for each LF.
+  // Detect a file that was piped through a terminal, which turns each LF into CR LF.
   const lines = head.toString('latin1').split('\n').slice(0, -1)
   if (lines.length > 8 && lines.every((line) => line.endsWith('\r'))) {
-    return 'a snapshot that a terminal has changed: leave out -t of "kubectl exec" or "docker exec"'
+    return 'a snapshot that a terminal has corrupted: run "kubectl exec" or "docker exec" without -t'
   }
   return `a damaged snapshot: it cannot be unpacked (${message})`
 }
@@ -238,7 +238,9 @@ const LONGEST_KEY = 32_768
 /** The memory limit for names of mounts, policies and plugins. It fits about 400,000 names. */
 const MAX_NAMES_BYTES = 64 * 1024 * 1024
 
-/** The parser keeps the value of an entry that matches KEPT_VALUE, and only the key for KEPT_KEY. */
+/**
+ * For storage keys that match KEPT_VALUE, the parser keeps the value; for KEPT_KEY, only the key.
+ */
 const KEPT_VALUE = /^core\/(seal-config|recovery-config|hsm\/barrier-unseal-keys)$/
 const KEPT_KEY = /^core\/(root-key$|master$|versions\/|plugin-catalog\/)|^sys\/policy\//
 
@@ -249,10 +251,10 @@ const VERSION = /^v?\d{1,4}\.\d{1,4}\.\d{1,4}([+~-][\w.+~-]{1,60})?$/
 /** Parses `state.bin`, a stream of key-value pairs in protobuf. The keys are not encrypted. */
 class StateParser {
   #unread: Buffer[] = []
-  /** The bytes still missing from the current entry. Its chunks are joined once they are there. */
+  /** How many more bytes must arrive before the current entry can be parsed. */
   #missingBytes = 0
   #namesBytes = 0
-  /** Once set, parsing stops. The caller keeps reading: a wrong checksum is the better diagnosis. */
+  /** The first parse error. It is reported late, so that a checksum error takes precedence. */
   #defect: string | undefined
   readonly #mounts = new Map<string, { entries: number; secrets: number; hasData: boolean }>()
   readonly #system = new Map<string, Buffer | undefined>()
@@ -344,7 +346,7 @@ class StateParser {
       throw new Malformed('its version is not a release number')
     }
     return {
-      // OpenBao renamed the root key.
+      // The storage path of the root key tells the products apart.
       product: system.has('core/root-key')
         ? ('openbao' as const)
         : system.has('core/master')

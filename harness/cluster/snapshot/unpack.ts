@@ -40,7 +40,7 @@ export type BackupSource = {
   readonly keys?: FileKeys | undefined
   /** Set if the file is on this host, and so can be used without copying. */
   readonly path?: string
-  /** When the snapshot was saved. Unset if the file is wrapped in another format, or no snapshot. */
+  /** When the snapshot was saved, as Unix time in ms. Set only for a plain snapshot file. */
   readonly savedAt?: number | undefined
 }
 
@@ -75,9 +75,9 @@ export async function* unpack(
   }
 }
 
-/** The initial budget. It allows for logs and sparse files, which compress very well. */
+/** How much any file may unpack to, whatever its size. Logs and sparse files compress very well. */
 const FREE_BYTES = 64 * 2 ** 20
-/** Each start of a program is charged to the budget: it takes as long as unpacking this much. */
+/** The bytes charged to the unpacking budget for each program start, to limit their number. */
 const PROGRAM_BYTES = 2 ** 18
 /** Limits the recursion, because an archive can contain itself. */
 const MAX_LAYERS = 8
@@ -126,8 +126,8 @@ async function* unpackLayer(
       }
     }
   } else {
-    // A name like `a.snap` permits quoting the content. An inner layer must not get that
-    // permission, because it may be a decrypted key share.
+    // `detectFileKind` may quote the content of a file named like `a.snap`. Withhold the name for
+    // inner layers, whose content could be a decrypted key share.
     const outerName = depth === 0 ? name : ''
     const { is, isLocked, withKey, withoutKey, ...kind } = unpacked
       ? GZIP

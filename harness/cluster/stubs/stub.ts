@@ -27,7 +27,7 @@ export type Stub<Call = unknown, On = unknown> = {
 /** Where a stub is called. */
 export type Place = {
   readonly site: SiteNames
-  /** Is `unknown` if only the run can tell the host, as in `ssh "$host"`. */
+  /** The kind of host. It is `unknown` if a variable names the host, as in `ssh "$host"`. */
   readonly host: 'operator' | 'node' | 'balancer' | 'unknown'
   /** Whether a word is not yet expanded, such as `$node`. Always false during the run. */
   readonly isVariable: (word: string) => boolean

@@ -152,7 +152,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/^listener\.tls_key_file$|\.leader_client_key_file$/, 'certificate', to((it) => it.files.key)],
   [/^listener\.tls_client_ca_file$|\.leader_ca_cert_file$/, 'certificate', to((it) => it.files.ca)],
   [/\.leader_(ca_cert|client_cert|client_key)$/, 'certificate', adaptInlineCertificate],
-  // Every certificate of the sandbox is valid for `localhost`.
+  // Use `localhost` as the TLS server name: every sandbox certificate is valid for it.
   [/\.leader_tls_servername$/, 'certificate', to(() => 'localhost')],
   [/^listener\.tls_(require_and_verify_client_cert|acme_\w+)$/, 'certificate', leaveOutIf(isOn)],
 
@@ -350,7 +350,7 @@ const show = (settings: readonly ConfigSetting[]): string =>
       const { value = '…', settings: inner } = each
       const isHidden = each.name === 'token' || /\n|\\n/.test(value)
       if (inner === undefined) return `${formatSettingTitle(each)} = ${isHidden ? '…' : value}`
-      // The content of the user's opaque blocks was dropped, but the sandbox's seal can be shown.
+      // Show `…` for a block whose content was dropped during parsing, as it may hold secrets.
       const isUnread = isOpaque(each) && inner.every(({ name }) => name === 'disabled')
       return `${formatSettingTitle(each)} { ${isUnread ? '…' : show(inner)} }`
     })

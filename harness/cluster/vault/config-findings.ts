@@ -13,7 +13,7 @@ export function detectConfigSettings(text: string): readonly ImpliedSetting[] {
     ),
   )
   const nodeHosts = [...peers, ...findStrings(settings, 'cluster_addr')].map(parseUrlHostname)
-  // Often `api_addr` is the address of the node itself, which clients do not use.
+  // Take `api_addr` as the public address only if it is a DNS name that belongs to no node.
   const addresses = findStrings(settings, 'api_addr').filter(
     (address) =>
       !nodeHosts.includes(parseUrlHostname(address)) && isName(parseUrlHostname(address)),

@@ -108,7 +108,7 @@ const formatListenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file
   tls_key_file    = "${key}"
   tls_min_version = "tls13"`
 
-/** OpenBao has this setting in its listener block. */
+/** The listener setting that lets OpenBao generate a root token without authentication. */
 export const LISTENER_GENERATE_ROOT = `  # Lets recovery keys generate a root token.
   disable_unauthed_generate_root_endpoints = false
 `

@@ -44,7 +44,7 @@ const LABELS: readonly (readonly [RegExp, number])[] = [
   [/^(service_registration|user_lockout)$/, 1],
 ]
 
-/** Blocks about services that the sandbox does not have. Any value in them may be a secret. */
+/** Matches blocks for external services. Their content is dropped, because it may hold secrets. */
 const OPAQUE =
   /^(cloud|entropy|ha_storage|hcp|initialize|kms_library|replication|audit "(?!file")|plugin "(?!kms" "awskms")|seal "(?!awskms"|shamir")|service_registration "(?!kubernetes"))/
 

@@ -2,7 +2,7 @@ import type { NetworkNames } from '../../verdict/record/plan.ts'
 import { getLinkIp } from './layout.ts'
 
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'
-/** Certificate and key. Used only if the load balancer terminates TLS. */
+/** The file with HAProxy's certificate and key. Used only if the load balancer terminates TLS. */
 export const BALANCER_CERTIFICATE = '/etc/haproxy/tls.pem'
 const BALANCER_STATES = '/etc/haproxy/servers.state'
 const BALANCER_STATS_PORT = 9999

@@ -16,7 +16,7 @@ import { buildBalancerSpec, buildNetnsSpec, pickRandomSubnet } from './start.ts'
 
 const RUN = 'compose'
 const LINKS = '/etc/toxiproxy.json'
-/** The same capabilities that `createContainer` adds. */
+/** The Linux capabilities that `createContainer` adds to each container. */
 const CAPABILITIES = ['IPC_LOCK']
 
 /**
@@ -84,7 +84,7 @@ async function buildHostServices(cluster: DockerCluster, folder: string): Promis
   const { names, product } = cluster
   const { images } = cluster.data
   const services: Services = {}
-  // Docker fills a new volume with the image's files at the mount point.
+  // This service only provides the CLI: Docker copies it from the image into the new volume.
   services['command-line'] = {
     image: images.server.reference,
     entrypoint: images.server.entrypoint,
@@ -110,7 +110,7 @@ async function buildHostServices(cluster: DockerCluster, folder: string): Promis
   services.account = hostRuns({ path: '/opt/account.sh', content: ACCOUNT })
   for (const node of cluster.nodes) {
     const spec = await cluster.buildServerSpec(node)
-    // Compose creates a folder only as a mount point.
+    // Mount a volume at the data path, because Compose has no other way to create that folder.
     const volumes = { ...spec.volumes, [cluster.volume(node, 'data')]: names.paths.data }
     const service = writeService(folder, node, { ...spec, volumes })
     services[node] = { ...service, depends_on: after('account') }

@@ -11,7 +11,7 @@ import { until } from '../../lib/until.ts'
 import { requireImage } from '../stack.ts'
 import type { DockerStack } from './stack.ts'
 
-/** In seconds. */
+/** The TTL of the DNS records, in seconds. */
 const TTL = 60
 
 /** Starts the DNS server. The public host name points to the first region. */

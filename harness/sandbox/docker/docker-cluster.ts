@@ -31,7 +31,7 @@ export class DockerCluster extends DockerStack {
     return new DockerCluster(this.docker, this.data, SECOND_REGION)
   }
 
-  /** Removes the operator's host and the backups. A changed configuration prevents the reuse. */
+  /** Removes the operator's host and the backups. Returns false if the cluster is not reusable. */
   override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
     const { dns, monitoring, options } = this.data
     // An alert, a DNS record or a database user of this scenario could affect the next one.

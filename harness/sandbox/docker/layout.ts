@@ -24,7 +24,7 @@ export type NetnsLayout = {
 export const TOXIPROXY_PORT = 8474
 export const GATEWAY_PORT = 9091
 
-/** The link of a node to itself. */
+/** The name of the proxy through which a node reaches its own API at localhost. */
 export const OWN_LINK = 'own'
 export const AWS_LINK = '127.0.2.1'
 const GATEWAY_LINK = '127.0.2.2'
@@ -45,7 +45,7 @@ type LayoutOptions = {
   readonly hasSecondRegion: boolean
 }
 
-/** Docker assigns the lowest addresses to containers without a static one. */
+/** Static IP addresses begin at this offset, because Docker assigns the lowest ones dynamically. */
 const FIRST_ADDRESS = 1000
 
 /** Returns the layout of each host, beginning with the node that is started first. */

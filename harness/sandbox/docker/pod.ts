@@ -43,7 +43,7 @@ async function createConfinedPod(
   const prefix = `drill-${data.run}-app-${spec.name}`
   const volumes = Object.keys(spec.volumes).map((name) => `${prefix}-${name}`)
   for (const Name of volumes) await docker.createVolume({ Name, Labels: buildRunLabels(data.run) })
-  // An application may mount a volume read-only, so the namespace container writes the files.
+  // Write the initial files from a helper container: the application's mounts may be read-only.
   const filled = Object.entries(spec.volumes).flatMap(([name, files]) =>
     files === undefined ? [] : { volume: `${prefix}-${name}`, root: `/volumes/${name}`, files },
   )

@@ -35,7 +35,7 @@ export class Service extends Container {
   readonly #limit: StartLimit
   #journal: LogLine[] = []
   #restarts = 0
-  /** Set while an exit of the process must trigger the restart policy. */
+  /** Set while the process is supervised, which means that its exit triggers the restart policy. */
   #supervised: { readonly isSignalled: boolean } | undefined
   #restartTimer: NodeJS.Timeout | undefined
   #restarting: Promise<void> | undefined
@@ -151,7 +151,7 @@ export class Service extends Container {
       await this.#launch(() => super.start())
       return true
     }
-    // systemd keeps the result of an earlier failure.
+    // Like systemd, report `start-limit-hit` only if the last exit was clean.
     const before = classifyExit((await this.raw.inspect()).State)
     const result = before === 'success' ? 'start-limit-hit' : before
     await this.#settle({ state: 'failed', result })

@@ -87,7 +87,7 @@ function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSign
     if (state === 'sealed') await unseal(api, keys, signal)
     if (state !== 'leader') throw new NotYet(`the server is ${state}`)
   }
-  return until('the unsealing server serves', serves, { withinMs: 60_000, signal })
+  return until('the unsealing server is ready', serves, { withinMs: 60_000, signal })
 }
 
 /** Stores the nodes' seal token and the operator's credentials in each region's Secrets Manager. */

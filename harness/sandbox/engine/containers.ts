@@ -10,7 +10,7 @@ import { NotYet, until } from '../../lib/until.ts'
 
 const HEADER_BYTES = 8
 
-/** Docker cannot remove a memory limit: 0 means "unchanged". */
+/** Stands in for "no memory limit". Docker cannot remove a limit, as it reads 0 as "unchanged". */
 const UNLIMITED_BYTES = 2 ** 50
 
 /**
@@ -318,7 +318,7 @@ const buildExecOptions = (command: readonly string[], { env, cwd }: Partial<Open
   AttachStderr: true,
 })
 
-/** What nested containers need, in addition to capabilities. */
+/** The Docker settings that let a container run containers, apart from Linux capabilities. */
 const NESTING: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
   SecurityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'],
   MaskedPaths: [],

@@ -91,7 +91,10 @@ export async function connectEngine(): Promise<Engine> {
   }
 }
 
-/** Returns how far the engine's time lies outside of `from`…now, in ms. 0 if it sent no time. */
+/**
+ * Returns the engine's clock skew in ms: how far its timestamp `theirs` lies outside the duration
+ * of the request, which began at `from`. Returns 0 if the engine sent no timestamp.
+ */
 const measureSkew = (theirs: number, from: number): number =>
   theirs - Math.min(Math.max(theirs, from), Date.now()) || 0
 
@@ -131,7 +134,7 @@ async function refuseRemoteHost({ modem }: Dockerode): Promise<void> {
   const found = await lookup(host).catch(() => undefined) // the next request says what is wrong
   const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses)
   if (own.some(({ address }) => address === found?.address)) return
-  // The name may be an alias in the SSH configuration.
+  // An unresolvable name counts as remote only for ssh://, where it may be an SSH alias.
   if (!found && !process.env.DOCKER_HOST?.startsWith('ssh:')) return
   throw new EngineMissing(
     `DOCKER_HOST or your Docker context points to another host, ${host}, whose containers are unreachable from here: run vault-drill on that host, or in a container that has its /var/run/docker.sock. To use the local Docker: DOCKER_HOST=unix:///var/run/docker.sock`,

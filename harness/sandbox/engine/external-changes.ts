@@ -128,8 +128,8 @@ export async function watchExternalChanges(
       forgetKills(docker, event)
       // A process killed by a signal has the exit code 128 + signal.
       const signal = Number(Attributes.exitCode) - 128
-      // NaN stands for Podman, which does not report the signal. After SIGKILL, any exit code is
-      // accepted, because Docker has none for a process that hangs in the kernel.
+      // Check whether a signal sent through the engine explains the exit. Any exit code matches NaN
+      // (Podman omits the signal) and SIGKILL (a hung process reports no exit code).
       const isKnown = sent.some((each) => [signal, SIGKILL, Number.NaN].includes(each))
       return signal > 0 && !isKnown ? `killed ${name}` : undefined
     }

@@ -104,7 +104,7 @@ export const STARTED = readStartTime(process.pid)
 const processId = (): string => [identifyPidNamespace(), process.pid, STARTED].join('|')
 
 function identifyPidNamespace(): string {
-  // A Mac's host name changes with its network. No other host uses its Docker.
+  // Use a constant on macOS, where the host name changes with the network and Docker is not shared.
   if (process.platform === 'darwin') return 'macOS'
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

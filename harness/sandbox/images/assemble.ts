@@ -38,7 +38,7 @@ export async function assemble(
 ): Promise<string> {
   const tag = buildImageTag(name, version)
   const sayWait = () => {
-    // Waiting for the base is normal, because the images of one run share it.
+    // Stay silent for the base image: the builds of one run routinely wait for it.
     if (name !== 'base') say(`${name}: waiting for another build of this image`)
   }
   const unlock = await lockBuild(tag, sayWait, signal)
@@ -94,7 +94,7 @@ function readProxySettings(): Readonly<Record<string, string>> {
   const names = ['http_proxy', 'https_proxy', 'no_proxy']
   const settings = names.map((name) => {
     const value = process.env[name] ?? process.env[name.toUpperCase()]
-    // From Docker Desktop's VM, this host is host.docker.internal.
+    // Outside Linux, builds run in a VM, and reach a local proxy at host.docker.internal.
     const isUnchanged = process.platform === 'linux' || name === 'no_proxy'
     return [
       name,

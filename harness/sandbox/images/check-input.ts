@@ -15,7 +15,7 @@ import { type Image, type ImageRef, restrictPrivileges } from './images.ts'
 export type Refusal = { readonly policy?: string; readonly says: string }
 
 type ServerInput = Pick<ClusterOptions, 'config' | 'policies'> & {
-  /** False if the environment supplies the addresses and the node ID, as in a Helm chart. */
+  /** Whether the configuration has the addresses and node ID. A Helm chart sets them separately. */
   readonly isComplete?: boolean
 }
 

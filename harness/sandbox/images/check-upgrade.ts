@@ -51,7 +51,7 @@ export async function explainRefusal(
 const HOST_ERRORS =
   /cannot assign|lock memory|no such (file|host)|lookup |dial tcp|service_registration|wrap(ping|per) key|credentials|kms_?key/i
 
-/** Mistakes in the file itself. They count also when both releases refuse it. */
+/** Configuration errors that are reported even if the old release also rejects the file. */
 const FILE_ERRORS = /disable_mlock must|already set/
 
 /** Returns the newer release's error for a configuration, unless the upgrade is not its cause. */

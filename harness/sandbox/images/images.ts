@@ -120,7 +120,7 @@ async function resolveImage(
       tried.push(`${source}: succeeded, but Docker does not list the image`)
     } catch (error) {
       signal.throwIfAborted()
-      // The base image is missing.
+      // Assembling throws ImageMissing if it cannot get the base image.
       if (error instanceof ImageMissing) {
         tried.push(...error.tried)
         missing = error.missing
@@ -129,7 +129,7 @@ async function resolveImage(
         const isLimited = /too ?many ?requests|rate limit/i.test(why)
         const problem = `${source}: ${why}${isLimited ? LOG_IN : ''}`
         tried.push(problem)
-        // Otherwise the user would wait minutes for the build without knowing why.
+        // Report the rate limit now, to explain the slow build that follows.
         if (isLimited) say(problem)
       }
     }

@@ -42,7 +42,7 @@ export async function provideProgram(
   // The path has the full ID, because an attacker could build an image with the same short ID.
   const path = `${FOLDER}/${id.slice(7)}/${basename(source)}`
   if (await viewer.has(path)) return { id, path }
-  // Docker fills a new volume with the image's files at the mount point.
+  // Extract the binary by mounting a new volume over its folder: Docker copies the files into it.
   const name = `drill-${run}-program-${id.slice(7, 19)}`
   const labels = buildRunLabels(run)
   await docker.createVolume({ Name: name, Labels: { ...labels } })

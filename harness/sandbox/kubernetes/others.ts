@@ -50,7 +50,7 @@ type PodObservation = {
  */
 export function findExternalPodChanges(seen: PodObservation): readonly string[] {
   const { before, after, events, touched } = seen
-  // With some values two pods share a host, and a host failure kills both.
+  // Ignore all pods on a worker host that the run may have broken, as two pods can share a host.
   const workers = before
     .filter((pod) => touched.has(pod?.metadata.name ?? ''))
     .map((pod) => pod?.spec.nodeName)

@@ -17,8 +17,8 @@ import { convertYaml } from '../../lib/yaml.ts'
 import type { KubernetesOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
 
 /**
- * The user's values that the sandbox keeps, because they decide how Vault behaves. Each run's plan
- * stores them, so none may be a secret. The built-in chart supports them all.
+ * The user's Helm values that the sandbox keeps, because they decide how Vault behaves. Each run's
+ * plan stores them, so none may be a secret. The built-in chart supports them all.
  */
 export const KEPT = [
   'global.tlsDisable',
@@ -41,7 +41,7 @@ export const KEPT = [
   'server.updateStrategyType',
 ]
 
-/** Values that the sandbox sets. Except for `ADDED`, they are the defaults of the official charts. */
+/** Helm values that the sandbox sets. All but `ADDED` equal the defaults of the official charts. */
 const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   csi: { enabled: false },
   'global.enabled': true,
@@ -71,7 +71,7 @@ const STANDALONE_CONFIG = 'server.standalone.config'
 export const REPLICAS = 'server.ha.replicas'
 export const TAG = 'server.image.tag'
 
-/** Values that `installVault` sets, with the placeholders that reports show for them. */
+/** Helm values that `installVault` sets, with the placeholders that reports show for them. */
 const SET_AT_INSTALL: Readonly<Record<string, string>> = {
   'server.extraEnvironmentVars': '<KMS endpoint and credentials; with TLS, the CA file>',
   'server.service.activeNodePort': '<port of the clients>',
@@ -79,10 +79,10 @@ const SET_AT_INSTALL: Readonly<Record<string, string>> = {
   'server.volumes': '<certificates, KMS plugin>',
 }
 
-/** Values that the sandbox overrides, whatever the user or a procedure sets. */
+/** Helm values that the sandbox overrides, whatever the user or a procedure sets. */
 export const ALWAYS_REPLACED = [...ADDED, CONFIG, ...Object.keys(SET_AT_INSTALL)]
 
-/** Values that the sandbox sets at installation, and that a procedure may change later. */
+/** Helm values that the sandbox sets at installation, and that a procedure may change later. */
 const INITIAL = [TAG, REPLICAS, 'server.service.targetPort']
 
 /** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
@@ -94,7 +94,7 @@ const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
  */
 const FOR_STANDALONE = ['server.ha.enabled', 'server.ha.raft.enabled', REPLICAS]
 
-/** Values that must be true, each with its default in the chart. */
+/** The Helm values that must be true for a drill, mapped to their defaults in the chart. */
 const NEEDED = {
   'server.dataStorage.enabled': true,
   'server.ha.enabled': false,
@@ -104,7 +104,7 @@ const NEEDED = {
 const REGISTRATION = 'service_registration "kubernetes"'
 /** The hint for collecting all values in one file. Argo CD creates no Helm release to query. */
 const ALL_VALUES_HINT =
-  'helm get values vault -n vault > all.yaml (with Argo CD: your files in one, with a line --- between them)'
+  'helm get values vault -n vault > all.yaml (with Argo CD: join your values files, separated by --- lines)'
 /** The default server configuration of the official charts. */
 const DEFAULT_CONFIG = `ui = true
 listener "tcp" {
@@ -125,7 +125,7 @@ const FOREIGN = {
     /topologyKey: +["']?((?!kubernetes\.io\/hostname|topology\.kubernetes\.io\/zone)[\w./-]+)/,
 }
 
-/** Charts skip `""`, `false` and `[]` as they skip a missing value. */
+/** Makes a schema optional. As in Helm templates, `""`, `false` and `[]` count as missing. */
 const unlessEmpty = (schema: z.ZodType) =>
   z.preprocess(
     (value) => (!value || (Array.isArray(value) && value.length === 0) ? undefined : value),
@@ -134,7 +134,7 @@ const unlessEmpty = (schema: z.ZodType) =>
 
 const buildMapSchema = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
 
-/** Charts iterate over a list and a map in the same way. */
+/** Builds a schema for a list or a map of objects, because Helm's `range` accepts both. */
 const buildItemsSchema = (fields: z.ZodRawShape) =>
   unlessEmpty(
     z.preprocess(
@@ -143,7 +143,7 @@ const buildItemsSchema = (fields: z.ZodRawShape) =>
     ),
   )
 
-/** Only the fields that we read. Helm validates the rest. */
+/** The Helm values that vault-drill reads. Helm validates the rest. */
 const Values = z.object({
   server: buildMapSchema({
     image: buildMapSchema({ tag: Scalar }),
@@ -180,7 +180,7 @@ export function readValues(text: string): Yaml {
   return user
 }
 
-/** Returns the values for a project that has none. */
+/** Returns the default Helm values, for a project without a values file. */
 export const builtInValues = (): string => String(sandboxValues())
 
 function sandboxValues(): Document {
@@ -230,7 +230,7 @@ export function adaptValues(
   const written = INITIAL.filter((path) => get(path)).map((path) => [path, String(get(path))])
   const hcl = get(isAlone ? STANDALONE_CONFIG : CONFIG)
   if (typeof hcl === 'string') written.push([CONFIG, hashConfig(hcl)])
-  // Only a standalone server can lack service registration here. HA without it was rejected above.
+  // Add service registration if it is missing, which is allowed only for a standalone server.
   const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
   const additions = added.map(
     ({ name }): Difference => ({ setting: name, used: `${REGISTRATION} {}`, reason: 'sandbox' }),
@@ -296,11 +296,11 @@ function listReplacedSettings(get: Get, nodes: number, isAlone: boolean): readon
   const added = isAlone ? [...ADDED, ...FOR_STANDALONE] : ADDED
   const fixed = Object.entries<unknown>({ ...SANDBOX_VALUES, [REPLICAS]: nodes }).flatMap(
     ([path, used]) => {
-      // A chart replaces `-` with its default.
+      // In the official charts, the value `-` means "use the default".
       const written = get(path) === '-' ? undefined : (get(path) ?? undefined)
       const isSame = show(written) === show(used) || (isOff(used) && written?.enabled === false)
       if (written === undefined ? !added.includes(path) : isSame) return []
-      // The settings of other components may hold secrets.
+      // Hide the settings of components such as the injector, because they may hold secrets.
       const isPlain =
         written === undefined || path.startsWith('server.') || !(used instanceof Object)
       return difference(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
@@ -391,7 +391,7 @@ const withReleaseName = (rules: string): string =>
       /(app\.kubernetes\.io\/(?:name|instance)["']?(?::|\s+operator: In\s+values:\s*[-[]) *)["']?(?:\{\{.*?\}\}|[\w.-]+)["']?/g,
       '$1"{{ .Release.Name }}"',
     )
-    // The built-in chart has no such named templates.
+    // Also replace helper templates such as `vault.name`, which the built-in chart lacks.
     .replace(/\{\{[^}]*"(vault|openbao)\.(full)?name"[^}]*\}\}/g, '{{ .Release.Name }}')
 
 /** Any YAML value. */

@@ -12,7 +12,7 @@ import {
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { type Engine, getAvailableMemory } from '../engine/engine.ts'
 
-/** In bytes. */
+/** Memory and disk space, in bytes. */
 export type Resources = { readonly memory: number; readonly disk: number }
 
 const MB = 1e6
@@ -36,7 +36,7 @@ export function estimateResources(amounts: Amounts, options: ClusterOptions): Re
   const inTransaction = Math.min(bytes, (bytes / Math.max(1, secrets + leases)) * ENTRIES_AT_ONCE)
   const heap = 250 * MB + 4 * inTransaction + 6000 * entities + 4000 * leases
   const backupBytes = 7 * bytes // two in S3, and the copies that procedures make
-  // The data file is memory-mapped. If it does not fit into memory, a run measures the host's disk.
+  // Count the memory-mapped data file as memory: paging it from disk would distort the timings.
   const fileBytes =
     options.dataMiB === undefined ? estimateDataFileBytes(amounts) : estimateNodeDiskBytes(amounts)
   return {

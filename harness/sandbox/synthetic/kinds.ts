@@ -14,7 +14,7 @@ export const SYNTHETIC = 'synthetic'
 type Secrets = {
   readonly count: number
   readonly valueBytes: number
-  /** Defaults to 1,000. */
+  /** The number of secrets in each folder. Defaults to 1,000. */
   readonly perFolder?: number
 }
 
@@ -107,7 +107,7 @@ function createSegmentCipher(mountKey: Buffer, context: string): (segment: strin
 }
 
 const BASE62 = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
-/** BigInt division is slow, so each one yields as many digits as fit into a number. */
+/** The digits to extract with each BigInt division. Batching them avoids many slow divisions. */
 const DIGITS_AT_ONCE = 8
 const DIVISOR = 62n ** BigInt(DIGITS_AT_ONCE)
 

@@ -171,7 +171,7 @@ function checkNames(
   }
   if (place.host === 'operator') throw new NotOnNode(program)
   if (place.host === 'balancer') {
-    throw new Unsupported('the load balancer runs in no container', { word: program })
+    throw new Unsupported('the load balancer does not run in a container', { word: program })
   }
   const { name, service } = container
   const word = names.find(

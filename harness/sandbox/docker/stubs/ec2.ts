@@ -95,8 +95,8 @@ function readFilter(word: string): (instance: Ec2Instance) => boolean {
   const [, name = '', values = ''] = /^Name=([^,]+),Values=(.*)$/.exec(word) ?? []
   if (!Object.hasOwn(FILTERS, name)) {
     const known = `Name=NAME,Values=VALUES with ${Object.keys(FILTERS).join(', ')}`
-    // The check before the run ignores an error whose `word` contains `*`, as a shell expansion.
-    // Filter values often contain `*`, so pass only the filter's name.
+    // Set `word` to the filter's name only. Filter values often contain `*`, and the static check
+    // of a procedure ignores errors about such words, taking them for shell globs.
     throw new Unsupported(`the filter ${word} is not supported, only ${known}`, {
       word: name || word,
     })

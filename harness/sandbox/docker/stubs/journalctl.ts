@@ -18,7 +18,7 @@ const OPTIONS = {
 }
 
 type Call = LogRange & {
-  /** Without `-u`, this is `[undefined]`: the host's main unit, the only one that logs. */
+  /** The units given with `-u`. The default, `[undefined]`, selects the host's main unit. */
   readonly units: readonly (string | undefined)[]
   readonly format: 'short' | 'cat'
   readonly isReversed: boolean

@@ -73,8 +73,8 @@ export const ssh: HostStub<Session> = {
     let script: string
     try {
       const { shell } = await logIn(host, context)
-      // Only scripts get the strict shell. A single command's exit status is enough, and `pgrep -f`
-      // would match a wrapping shell.
+      // Apply the calling step's error handling only to scripts. A single command does not need a
+      // wrapper shell, and `pgrep -f` would match that shell.
       const text = command || 'bash -l'
       const isScript = /[;&|(`\n]|\bbash\b/.test(text)
       const strict = isScript ? await context.withCallersRules(text, shell) : text
@@ -104,7 +104,7 @@ export const scp: HostStub<void> = {
 
 export const rsync: HostStub<void> = {
   names: ['rsync'],
-  // The value of an option such as `--chown vault:vault` looks like a remote file.
+  // Skip option values that look like `host:path`, as in `--chown vault:vault`.
   parse: (args, place) =>
     checkRemoteFiles(
       args.filter((_, i) => !/^--(chown|usermap|groupmap|filter)$/.test(args[i - 1] ?? '')),

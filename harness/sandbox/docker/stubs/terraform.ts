@@ -59,7 +59,7 @@ type Call = {
 /** `serial` increases with each apply that changes a host, which makes earlier plans stale. */
 const terraformState = () => ({ serial: 0, tainted: new Set<string>() })
 
-/** A node that is in both lists is replaced. */
+/** A saved Terraform plan. A node in both `create` and `destroy` is replaced. */
 const Plan = z.object({
   serial: z.int(),
   create: z.array(z.string()),
@@ -201,7 +201,10 @@ async function loadPlan(path: string, { shell }: HostContext): Promise<Plan | un
   }
 }
 
-/** Without `-target`, plans the region of the replaced hosts, which defaults to the first region. */
+/**
+ * Plans which hosts to create and destroy. Without `-target`, the plan covers one region: the
+ * second if a host there is being replaced, and otherwise the first.
+ */
 async function makePlan(call: Call, { cluster, state }: HostContext): Promise<Plan> {
   const { serial, tainted } = state(terraformState)
   const replaced = [...call.replaced, ...tainted]

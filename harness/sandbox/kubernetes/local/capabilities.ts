@@ -37,7 +37,7 @@ export function buildKubernetesCapabilities(cluster: KubernetesStack): Partial<C
     namespace: buildNamespaceCapability(cluster),
     rebuild: buildRebuildCapability(cluster),
     workloads: buildWorkloadsCapability(cluster),
-    // Pods always have the initial seal token: see `installVault`.
+    // The pods' seal token never changes, because `installVault` puts it in their environment.
     ...(transit && {
       transit: buildTransitCapability(cluster, transit, async () => transit.token),
     }),

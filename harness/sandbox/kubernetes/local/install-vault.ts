@@ -183,7 +183,7 @@ export function buildPodSandbox(
     product,
     version,
     hasRegistry: true,
-    // The official charts add disable_mlock themselves, also at the user's site.
+    // Add disable_mlock only for the built-in chart. The official charts add it themselves.
     addsMlock: options.kubernetes?.chart === undefined,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',

@@ -52,7 +52,7 @@ async function findKinds(api: KubernetesApi) {
 }
 
 function hashDesiredState({ metadata: { labels, deletionTimestamp }, ...item }: Item): string {
-  // A controller fills in the rules of an aggregated role.
+  // For an aggregated ClusterRole, hash only its selector: a controller rewrites its rules.
   const wanted = item.aggregationRule ?? { ...item, status: undefined }
   return hash('sha256', JSON.stringify([labels, deletionTimestamp, wanted]))
 }

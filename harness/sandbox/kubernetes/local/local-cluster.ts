@@ -21,7 +21,7 @@ import { type KubernetesClusterData, KubernetesStack } from './stack.ts'
 export type Origin = {
   /** The address of this process in the network, if vault-drill runs in a container. */
   readonly own: string | undefined
-  /** The objects before the installation of Vault, and after it. */
+  /** The Kubernetes objects before (`empty`) and after (`installed`) the installation of Vault. */
   readonly empty: Inventory
   readonly installed: Inventory
 }
@@ -58,7 +58,7 @@ export class LocalCluster extends KubernetesStack {
       }).catch(ignore(409)) // created concurrently
       await container.start()
     }
-    // The volume may have been replaced since the last call.
+    // Link the data path on every call, because the node's volume may have been replaced.
     const { data } = this.paths
     const disk = (await this.findVolumeFolder(node)) ?? '$(mktemp -d)'
     await container.script(`mkdir -p $(dirname ${data}) && ln -sfn ${disk} ${data}`)
@@ -119,7 +119,7 @@ export class LocalCluster extends KubernetesStack {
     const { state, lastState } = pod?.status.containerStatuses?.[0] ?? {}
     const isOff = (await this.can.power?.isOn(machine)) === false
     const isRunning = state?.running !== undefined && !isOff
-    // A server that has exited restarts within seconds, unless it is in a crash loop.
+    // Report a server as down only if Kubernetes will not restart it within seconds.
     const isLost = isOff || state?.waiting?.reason === 'CrashLoopBackOff'
     if (!isRunning && !isLost) return undefined
     const startedAt = state?.running?.startedAt ?? ''
@@ -136,7 +136,7 @@ export class LocalCluster extends KubernetesStack {
   /** Returns a pod's last warning event, which explains why a pod without a log does not start. */
   async #findLastWarning(node: string): Promise<string> {
     const events = await this.#events(`fieldSelector=type=Warning,involvedObject.name=${node}`)
-    // "Error: ErrImagePull" says less than the warning before it.
+    // Skip generic messages such as "Error: ErrImagePull". The previous warning has the cause.
     return events.findLast(({ message }) => !/^Error: \w+$/.test(message))?.message ?? ''
   }
 
@@ -182,7 +182,7 @@ export class LocalCluster extends KubernetesStack {
     return { ...logs, kubernetes: await events, service: String(await service) }
   }
 
-  /** Also waits for the first readiness probes. With some probes, a standby never becomes ready. */
+  /** Also waits until each pod was probed, but not until it is ready: a standby may never be. */
   override async settled(signal?: AbortSignal): Promise<void> {
     await super.settled(signal)
     const areProbed = async () => {
@@ -208,7 +208,7 @@ export class LocalCluster extends KubernetesStack {
     return super.watch(onAct)
   }
 
-  /** Also records a doubt for each server that was evicted, OOM-killed or killed externally. */
+  /** Also reports each server that was evicted, OOM-killed or killed by another process. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const entered = String(await this.kubernetes.control.read('/run/log/exec.log'))
     for (const node of this.nodes)

@@ -80,7 +80,7 @@ async function collectOperatorFiles(cluster: KubernetesStack): Promise<readonly 
   values.setIn(REPLICAS.split('.'), cluster.nodes.length)
   const { control } = cluster.kubernetes
   const [chart, rules] = await Promise.all([control.read(CHART), control.read(HELM_RULES)])
-  // The file must include the server configuration: the `helm` wrapper adds none that is missing.
+  // Put the server configuration into the values file: the `helm` wrapper would not add it.
   values.setIn(CONFIG.split('.'), JSON.parse(String(rules)).values.server.ha.raft.config)
   return [
     { path: VALUES, content: String(values) },

@@ -64,7 +64,7 @@ export async function findMissingImages(control: Container): Promise<readonly Ev
   }))
 }
 
-/** The names of the official images, and the usual names of the official charts. */
+/** The official image repository of each product. Its Helm chart usually has the same name. */
 export const REPOSITORIES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
 
 const PATH = 'PATH=/usr/local/bin:/usr/bin:/bin'
@@ -92,7 +92,7 @@ export function listUserRepositories(values: string): readonly string[] {
   ]
 }
 
-/** The programs in Amazon's image. A job that needs `tar` or `openssl` fails there, and here. */
+/** The programs in Amazon's AWS CLI image. Like that image, the imitation lacks tar and openssl. */
 const AWS_IMAGE_PROGRAMS = `[ base64 basename bash cat chmod chown cp curl cut date dd df dirname du
   echo env expr false find grep head id jq ln ls md5sum mkdir mktemp mv od printenv printf pwd
   python3 readlink realpath rm rmdir sed seq sha1sum sha256sum sha512sum sleep sort stat sync tail

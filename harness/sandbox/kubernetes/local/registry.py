@@ -36,7 +36,7 @@ class Registry(BaseHTTPRequestHandler):
         reason = f"the sandbox has no image {repository}:{tag}, only {', '.join(known)}"
         with open("/shared/missing-images", "a") as file:
             print(reason, file=file)
-        # containerd shows the reason phrase, unless the status is 404.
+        # Respond with 403, because containerd hides the reason phrase of a 404.
         self.respond(403, reason)
 
     do_HEAD = do_GET
