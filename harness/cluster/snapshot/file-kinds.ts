@@ -86,7 +86,7 @@ const BINARIES: readonly Row[] = [
   ],
   [
     /^1fefbfbd|^fffe/,
-    'a backup that PowerShell has corrupted beyond repair, because its ">" writes text. Let the vault command write the file',
+    'a backup that was written as text by ">" in PowerShell, and cannot be repaired. Let the vault command write the file',
   ],
   [
     /^485454502f([2-7].|0[9ad])+1f8b08/,
