@@ -11,7 +11,7 @@ import { buildSnapshotInventory, countSecrets } from './judge/expected-data.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
 
-/** The peak number of secrets within this period is a baseline too, to reveal a gradual loss. */
+/** How far back to look for the test with the most secrets, which reveals a gradual loss. */
 const DECLINE_MS = hours(30 * 24)
 
 /** A test that restored the newest snapshot of a location, or a named file. */
@@ -20,7 +20,7 @@ type EarlierTest = {
   /** Milliseconds since 1970. */
   readonly started: number
   readonly savedAt: number
-  /** The test found the expected data, even if it failed for another reason. */
+  /** Whether the test found the expected data, even if it failed for another reason. */
   readonly wasExpected: boolean
   /** The run that this test named with `--accept`. */
   readonly accepted: string | undefined
@@ -35,7 +35,7 @@ type Search = {
   readonly accept?: string | undefined
   /** The value of `backups.expect.cluster-id`. If set, tests of other clusters are ignored. */
   readonly clusterId?: string | undefined
-  /** With `--random`, when the chosen snapshot was saved. Later snapshots are poor baselines. */
+  /** When the snapshot that `--random` chose was saved. Its baselines should not be newer. */
   readonly olderSavedAt?: string | undefined
 }
 
@@ -50,7 +50,7 @@ export async function findBaselines(search: Search): Promise<Expectations> {
   const accepted = search.accept && resolveRunName(search.accept)
   if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
     throw new WrongInput(
-      `--accept ${accepted}: ${out} has no such test that restored ${location} without --random`,
+      `--accept ${accepted}: expected the name of a snapshot test in ${out} that restored ${location}. Tests run with --random cannot be accepted`,
     )
   }
   const about = { accepted, ...(unreadable.length > 0 && { unreadable }) }
@@ -69,7 +69,7 @@ export async function findBaselines(search: Search): Promise<Expectations> {
     return { baselines: next ? [next.baseline] : [], exception: next && 'older', ...about }
   }
   const current = earlier.slice(Math.max(0, earlier.findLastIndex(isAccepted)))
-  // A test without a token sees less, so it must not replace one that had a token.
+  // A test without a token sees fewer mounts, so also keep baselines that listed all mounts.
   const complete = current.filter(({ baseline }) => baseline.hasAllMounts)
   return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeak))], ...about }
 }
@@ -107,11 +107,11 @@ async function readTests({ out, location }: Search) {
 
 async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {
   const path = join(folder, 'plan.json')
-  // A scenario's name may also contain "snapshot-test".
+  // Check the run's kind, because a scenario's name may also contain "snapshot-test".
   if (readJson(path, AnyPlan.loose()).kind !== SNAPSHOT_TEST.name) return undefined
   const plan = readJson(path, SNAPSHOT_TEST.schema)
   const { backup, run } = plan
-  // A part of a location may resemble a credential, and is then masked in the plan.
+  // Plans mask anything that resembles a credential, so compare with the masked location.
   if (backup.location !== maskCredentials(location) || backup.choice?.kind === 'random')
     return undefined
   const events = await readEventFile(folder, SNAPSHOT_TEST)

@@ -29,7 +29,7 @@ export async function chooseBackup(
     const kind = isNamed && newestSource.name === place ? 'named' : 'newest'
     return { ...newest, choice: { kind } }
   }
-  // An older file of the same job counts even if it is damaged: that is what this test looks for.
+  // Damaged files of the same backup job are candidates too, so that `--random` can detect them.
   const isBackup = (source: BackupSource) =>
     source.savedAt !== undefined || isNamedLike(newestSource, source)
   const isNewest = (source: BackupSource) =>
@@ -50,9 +50,9 @@ export async function chooseBackup(
 const PARALLEL_READS = 16
 
 /**
- * Adds `savedAt` to the objects of a store that may be the newest snapshot. The last upload may be a
- * copy of an old one. No snapshot is uploaded before it is saved, so earlier uploads are not read.
- * @param sources the last upload first
+ * Reads the snapshot time (`savedAt`) of a bucket's latest uploads, because the last upload may be
+ * a copy of an old snapshot. Stops at files uploaded before the newest snapshot time so far.
+ * @param sources sorted by upload time, newest first
  */
 export async function dateLastUploads(
   sources: readonly BackupSource[],
@@ -66,7 +66,7 @@ export async function dateLastUploads(
     const read = await Promise.all(next.map(withSavedAt))
     dated.push(...read)
     newest = Math.max(newest, ...read.map(({ savedAt = 0 }) => savedAt))
-    // Packed and encrypted files show no date, so only their upload time can count.
+    // Stop if no snapshot time was found, as with archives and encrypted files.
   } while (newest > 0 && (sources[dated.length]?.at ?? 0) > newest)
   return [...dated, ...sources.slice(dated.length)]
 }

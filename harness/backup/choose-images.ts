@@ -23,7 +23,7 @@ export type ImageChoice = {
   readonly declared: Declared
   /** The container image of the user's servers. */
   readonly image?: string | undefined
-  /** A newer release, or its image, that is then started on the same data. */
+  /** The release or image to upgrade to after the restore (`--upgrade-to`). */
   readonly upgradeTo?: string | undefined
   /** The user's checks, which need the operator image. */
   readonly procedure?: object | undefined
@@ -31,7 +31,7 @@ export type ImageChoice = {
   readonly signal: AbortSignal
 }
 
-/** `server` restores the snapshot. `newer` is then started on its data, unless it is the same. */
+/** The images of a test: `server` restores the snapshot, and `newer` is the upgrade target. */
 export type Images = Awaited<ReturnType<typeof chooseImages>>
 
 /**
@@ -89,9 +89,9 @@ export async function chooseImages(
 }
 
 /**
- * Whether the official image of the version in a snapshot may get the keys. A forged version must not
- * select a release with known vulnerabilities. So it must be a final release, and not older than the
- * project's version, or without one the previous pinned release. The current one is always allowed.
+ * Whether the release that a snapshot names may be started and given the unseal keys. A forged
+ * snapshot must not select a vulnerable release. Allows the current release, and final releases
+ * from the project's version on (by default, from the previous pinned release on).
  */
 export function isAllowedRelease(product: Product, version: string, declared: Declared): boolean {
   const ofProject = (declared.product ?? 'vault') === product ? declared.version : undefined

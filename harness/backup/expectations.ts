@@ -9,7 +9,7 @@ import type { Choice, Expectations } from './record/expectations.ts'
 /** Allows for a daily backup whose job takes up to an hour. */
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
 
-/** The example project of a checkout describes another system, so it counts as no project. */
+/** Whether the project is the user's own, and not the example in this repository. */
 const isUserProject = (project: Project): boolean =>
   project.file !== undefined && !isExample(project)
 
@@ -21,7 +21,7 @@ export const resolveBackupRpo = (
     ? { limit: project.objectives.rpo.limit, source: `the RPO in ${project.file}` }
     : DEFAULT_RPO
 
-/** What a snapshot test adds to its plan, besides the restore. */
+/** The expectations for a backup, which a snapshot test records in its plan. */
 export type Expected = {
   readonly objectives: readonly Objective[]
   readonly facts: { readonly location?: string; readonly expected?: Expectations }
@@ -66,7 +66,7 @@ export async function resolveExpectations(
   }
 }
 
-/** Includes the endpoint, because two stores may have a bucket of the same name. */
+/** Returns a location's ID. It includes the endpoint, as two stores may share a bucket name. */
 const identifyLocation = ({ place, endpoint }: Options): string =>
   `${normalizeLocation(place)}${endpoint && detectStore(place) !== 'folder' ? ` at ${endpoint}` : ''}`
 

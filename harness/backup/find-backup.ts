@@ -34,7 +34,7 @@ export type Backup = {
 type Other = { readonly name: string; readonly is: string }
 type OtherFile = Other & { readonly source: BackupSource; readonly isLocked: boolean }
 
-/** Folders that are one backup: a file that identifies the format, and the command to extract it. */
+/** Backup formats that are whole folders: a marker file, a description, and how to extract. */
 const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[] = [
   [/\/snapshots\/[0-9a-f]{64}$/, 'a repository of restic', 'restic dump latest FILE'],
   [/\/hints\.\d+$/, 'a repository of borg', 'borg extract --stdout REPOSITORY::ARCHIVE FILE'],
@@ -56,7 +56,7 @@ export async function findNewestBackup(
   place: string,
   folder: string,
 ): Promise<Backup> {
-  // Copying a folder changes the times of its files. So the times inside the snapshots count.
+  // Prefer the timestamps stored in the snapshots, because copying changes modification times.
   const newest = all.reduce((latest, { savedAt = 0 }) => Math.max(latest, savedAt), 0)
   const wanted = all.filter(({ savedAt = newest }) => savedAt === newest)
   const sources = wanted.filter(({ savedAt }, i) => savedAt !== undefined || i < MAX_SEARCHED_FILES)
@@ -121,12 +121,12 @@ function listDamagedFiles(backup: Backup, found: readonly Backup[]): readonly Ot
 const reportTruncated =
   ({ bytes }: BackupSource) =>
   (error: Error): Pick<Backup, 'snapshot' | 'file'> => {
-    // A pipe also ends early when its writer fails.
+    // Do not blame the backup for an I/O error, or for a pipe, whose writer may have failed.
     if (bytes === undefined || isIoError(error)) throw error
     return { snapshot: describeNonSnapshot(`truncated or damaged: ${error.message}`) }
   }
 
-/** Yields the snapshots in one file, and what else it contains. */
+/** Unpacks a backup file, and yields each snapshot or other file in it. */
 export async function* unpackSource(
   source: BackupSource,
   folder: string,
@@ -158,7 +158,8 @@ export function isNamedLike(backup: BackupSource, source: BackupSource, name = s
   const maskNumbers = (file: BackupSource) => basename(file.name).replace(/\d+/g, '#')
   const [one, other] = [maskNumbers(backup), maskNumbers(source)]
   const ending = (file: string) => file.slice(file.indexOf('.'))
-  // Any job can write a `.gz`. Then the first word identifies the job, unless it is a weekday.
+  // An extension such as `.gz` does not identify a backup job, so also compare the first word of
+  // the name, unless that word is a weekday.
   const owner = (file: string) => /^(?!\w*day)[a-z]{4,}/i.exec(file)?.[0]
   const isSameJob =
     ending(one) === ending(other) && (/snap/.test(ending(one)) || owner(one) === owner(other))

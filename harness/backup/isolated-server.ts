@@ -22,7 +22,7 @@ import {
   type UploadListener,
 } from './upload.ts'
 
-/** A second listener has the user's limits, so that they apply only to the upload. */
+/** The port of a second listener, which applies the user's request limits to the upload only. */
 const UPLOAD_PORT = 8210
 const PORTS = [8200, UPLOAD_PORT]
 
@@ -32,7 +32,7 @@ export const OWN_PORTS: readonly number[] = [...PORTS, 8201]
 /** The configuration file that registers OpenBao's KMS plugin. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
 
-/** The user's auto-unseal, as the isolated server gets it. Settings and files stay on tmpfs. */
+/** The user's auto-unseal settings and files for the isolated server. They stay on tmpfs. */
 export type SealAccess = Required<SealConnection> & {
   readonly type: string
   readonly settings: Readonly<Record<string, string>>
@@ -55,7 +55,7 @@ export type IsolatedServer = {
   readonly callOutside: () => Promise<string>
   /** Returns the setup errors in the server's log: `auth method ldap/: plugin not found`. */
   readonly failures: () => Promise<readonly string[]>
-  /** Redirects unreachable audit sockets to a local sink. Without one, every request fails. */
+  /** Redirects unreachable audit sockets to a local sink, or Vault would fail every request. */
   readonly receiveAudit: () => Promise<void>
   /** Stops the server, and starts another release on the same data, as an upgrade does. */
   readonly upgrade: (image: Image) => Promise<IsolatedServer>
@@ -233,7 +233,7 @@ const buildAuditRedirects = (addresses: readonly string[]): string =>
     })
     .join('\n')
 
-/** Calls an address that does not exist. The firewall refuses that; without it, the call times out. */
+/** Tests the firewall by calling an unused address, which should be refused and not time out. */
 async function callOutside(netns: Container): Promise<string> {
   const call = `import socket
 try: socket.create_connection(("192.0.2.1", 443), 3); print("connected")
@@ -269,7 +269,7 @@ export async function startShell(
     labels: buildRunLabels(run),
     network: { of: `drill-${run}-netns` },
     endsWith: `drill-${run}-netns`,
-    // The engine writes these to disk, so the token is not among them. Bash reads it from the file.
+    // Docker writes environment variables to disk, so bash reads the token from a file instead.
     env: { VAULT_ADDR: 'http://127.0.0.1:8200', BASH_ENV: `${HOME}/.token` },
     volumes: { [home]: HOME, [temporary]: '/tmp', ...PROGRAMS },
   })
@@ -298,7 +298,7 @@ iptables -A OUTPUT -j REJECT
 iptables -P INPUT DROP
 [ ! -e /proc/net/if_inet6 ] || ip6tables -P OUTPUT DROP`
 
-/** Enables generate-root in the syntax of both products. Each ignores the other's setting. */
+/** Returns the server's configuration, with generate-root enabled for both Vault and OpenBao. */
 const configuration = (limits: Limits, autoUnseal: SealAccess | undefined): string =>
   JSON.stringify({
     disable_mlock: true,

@@ -17,7 +17,7 @@ export type KeySource = {
   readonly tokenFd?: number | undefined
 }
 
-/** npx and Docker pass on only descriptor 0. */
+/** Returns the hint on how to pass keys. It prefers stdin, which npx and Docker forward. */
 const howToGive = (option: string): string =>
   `${option} 0 < FILE, or ${option} 3 3< FILE when the snapshot comes through a pipe`
 

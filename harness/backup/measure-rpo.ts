@@ -20,7 +20,7 @@ type Measurement = {
   readonly location: string
   readonly access: LocationOptions
   readonly project: Project
-  /** Defaults to 7 days, or less if the snapshots do not reach back that far. */
+  /** The period to measure. Defaults to 7 days, or less if the oldest snapshot is younger. */
   readonly periodMs: number | undefined
   /** Where the folder of the run is created. */
   readonly out: string
@@ -81,7 +81,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     name: 'snapshot-rpo',
     title: `Measure the RPO of ${location}`,
     source: 'snapshot rpo',
-    // No server runs. Without a version, reports name no product.
+    // A placeholder: no server runs, and reports omit the product if it has no version.
     product: 'vault',
     version: '',
     objectives: buildLocationObjectives(measurement, backups, periodMs),

@@ -1,7 +1,7 @@
 import type { StateSize } from '../cluster/snapshot/snapshot.ts'
 import { formatBytes } from '../lib/bytes.ts'
 
-/** In bytes. */
+/** Memory sizes in bytes. */
 export type Memory = {
   /** The memory available to containers: the minimum of host, Docker engine and cgroup. */
   readonly available: number

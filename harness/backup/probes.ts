@@ -105,7 +105,7 @@ async function encryptAndDecrypt(api: VaultApi, url: string, name: string, key: 
   const decrypted = await ask<Texts>(api, `${url}decrypt/${name}`, { ciphertext, context })
   return decrypted.plaintext === plaintext
     ? used('encrypted and decrypted')
-    : failed('decryption returns another text')
+    : failed('decryption does not return the original text')
 }
 
 type PkiRole = { allowed_domains?: string[]; allow_subdomains: boolean }
@@ -149,7 +149,7 @@ export const formatVaultErrors = ({ errors, status }: VaultError): string =>
       .trim(),
   ) || `status ${status}`
 
-/** A listing of 200,000 secrets in one folder takes far longer than the usual 5 s. */
+/** The request timeout. Listing 200,000 secrets takes far longer than the default of 5 s. */
 const REQUEST_MS = minutes(5)
 
 /** Sends a GET, or with a body a POST, and returns the response's `data`. @throws {VaultError} */
@@ -164,7 +164,7 @@ export async function list(api: VaultApi, path: string): Promise<readonly string
     const { keys = [] } = await ask<{ keys?: readonly string[] }>(api, `${path}?list=true`)
     return keys.map(encodePath)
   } catch (error) {
-    // An empty folder has a 404 without errors.
+    // Vault answers the listing of an empty folder with a 404 that has no error messages.
     if (error instanceof VaultError && error.status === 404 && error.errors.length === 0) return []
     throw error
   }

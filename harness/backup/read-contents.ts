@@ -6,7 +6,7 @@ import { ask, encodePath, formatVaultErrors, list, probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, MountProbe, VaultMount } from './record/contents.ts'
 
-/** A failure that the user's own servers may not have. It counts as not checked. */
+/** A failure that may be specific to the test server, and so is reported as "not checked". */
 export type Excuse = 'missing-plugin' | 'refused-policy'
 
 type Options = {
@@ -23,7 +23,7 @@ type Listed = Readonly<Record<'id' | 'namespace' | 'path' | 'type' | 'url', stri
   readonly hasVersions: boolean
 }
 
-/** Every server or namespace has these. */
+/** The mount types that every server or namespace has by default. */
 const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|token|agent.registry)$/
 
 /**
@@ -97,7 +97,7 @@ async function listMounts(api: VaultApi, namespace: string) {
   const get = <T>(path: string) => ask<T>(api, `${namespace}sys/${path}`).catch(ignoreRefusal)
   const [engines, methods] = [await get<Table>('mounts'), await get<Table>('auth')]
   const isComplete = engines !== undefined && methods !== undefined
-  // Any token may ask for the mounts on which it has some capability.
+  // Fall back to the UI's endpoint, which lists the mounts that this token has access to.
   const own = isComplete
     ? undefined
     : await get<{ secret: Table; auth: Table }>('internal/ui/mounts')

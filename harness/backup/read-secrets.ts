@@ -119,7 +119,7 @@ async function readSecret(api: VaultApi, tally: Tally, name: string): Promise<vo
   }
 }
 
-/** KV version 2 responds with 404 and the metadata when the current version has no value. */
+/** Classifies a failed read. For a deleted or destroyed secret, KV v2 sends 404 with metadata. */
 function classifyReadError({ status, data }: VaultError, hasVersions: boolean) {
   if (status === 403) return 'denied'
   if (status !== 404 || !hasVersions) return 'unreadable'

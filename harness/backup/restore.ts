@@ -8,7 +8,7 @@ import { getErrorMessage, isBug, NotYet, pause, until } from '../lib/until.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { CutOff, upload } from './upload.ts'
 
-/** Enough for a restore of many GB. */
+/** The timeout of a restore, long enough for a snapshot of many GB. */
 const RESTORE_MS = minutes(15)
 
 /** The snapshot cannot be restored, even with the right keys. Other errors leave it untested. */
@@ -36,7 +36,7 @@ export async function restore(
     )
   }
   const isShamir = seal.type === 'shamir'
-  // Uses the snapshot's key threshold, because the server keeps its own after the restore.
+  // Initialize with the snapshot's key threshold, because a restore does not change it.
   const initial = await initialize(api, isShamir ? 'shamir' : 'awskms', signal, seal)
   if (isShamir) await unseal(api, initial.keys.slice(0, seal.threshold))
   await waitUntil('leader', server)
@@ -99,7 +99,7 @@ async function waitUntil(
   await until(`the server is ${wanted}`, probe, { withinMs: RESTORE_MS, signal })
 }
 
-/** Retries, because a server discards the keys that it gets while it is sealing. */
+/** Unseals the server, with retries: it discards keys that arrive while it is still sealing. */
 async function unseal(api: VaultApi, keys: readonly Secret[]): Promise<void> {
   for (let attempt = 1; attempt <= 5; attempt++) {
     await api.call('PUT', 'sys/unseal', { body: { reset: true } })

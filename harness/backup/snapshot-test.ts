@@ -241,7 +241,7 @@ async function restoreFile(context: Context): Promise<void> {
       const isConclusive = isSameRelease && !getErrorMessage(cause).includes('no namespace')
       if (isConclusive || !(cause instanceof RestoreFailed)) throw cause
       throw new Error(
-        `${version} cannot restore the snapshot, but your servers may. Name their image with --image NAME. ${getErrorMessage(cause)}`,
+        `${version} cannot restore the snapshot, but your own servers might be able to. Name their image with --image NAME. ${getErrorMessage(cause)}`,
         { cause },
       )
     }),

@@ -20,7 +20,7 @@ import {
   TOLERANCE_MS,
 } from './record/listing.ts'
 
-/** Limits for one location. docs/rpo.md states them. */
+/** The maximum numbers of downloads from one location, as documented in docs/rpo.md. */
 const MAX_DOWNLOADS = { full: 20, ranged: 5000 }
 const SAMPLE = 32
 const SAMPLE_OF_SUSPECTS = 100
@@ -29,7 +29,7 @@ const PARALLEL_READS = 16
 
 /** A file that is smaller than this share of the next snapshot may be truncated. */
 const USUAL_SHARE = 0.9
-/** A file is also suspect below `share` of the largest of its `width` neighbours on each side. */
+/** A file is suspect if smaller than `share` times the largest file within `width` positions. */
 const DIP = { share: 0.99, width: 24, enoughValid: 3 }
 
 type Options = {
@@ -66,7 +66,7 @@ export async function survey(
   const files = filterBackupFiles(candidates)
   if (since !== undefined && newest !== undefined) {
     const older = newestFirst(files).filter((file) => getFileTime(file) <= getFileTime(newest))
-    // The last snapshot before the period ends its first gap.
+    // Include the last snapshot before the period, because the first gap is measured from it.
     const start = older.findIndex((file) => getFileTime(file) < since)
     const inPeriod = start === -1 ? older : older.slice(0, start + 1)
     // The oldest snapshot shows whether the whole period is from the same cluster.
@@ -117,7 +117,7 @@ function filterBackupFiles(files: readonly File[]): readonly File[] {
   const models = spread(snapshots, SAMPLE).map(({ source }) => source)
   return files.filter(({ source, name, savedAt, content }) => {
     if (savedAt !== undefined) return true
-    // The job may have begun to compress or encrypt its files.
+    // Keep names such as `x.snap.gz`: the job may have begun to compress or encrypt its files.
     const mayBePacked = content === undefined || content === 'locked'
     if (mayBePacked && /\.snap(shot)?\./.test(name)) return true
     return models.some((model) => isNamedLike(model, source))
@@ -148,7 +148,7 @@ async function compareTimes(files: readonly File[], reader: Reader): Promise<voi
   })
   const usualMs = pairs.map(({ afterMs }) => afterMs).sort((a, b) => a - b)[pairs.length >> 1] ?? 0
   const suspects = [
-    // With SSE-KMS, each upload of the same file gets another ETag.
+    // Equal sizes suggest a duplicate. ETags cannot show that: with SSE-KMS, they always differ.
     pairs.filter(({ file, before }) => file.bytes === before.bytes),
     pairs.filter(({ afterMs }) => Math.abs(afterMs - usualMs) > usualMs / 2),
   ].flatMap((some) => spread(some, SAMPLE_OF_SUSPECTS).map(({ file }) => file))
@@ -179,7 +179,7 @@ async function compareSizes(files: readonly File[], newest: File, reader: Reader
   let usual = newest.bytes
   for (const file of files) {
     if (file.bytes < USUAL_SHARE * usual && !(await reader.readAll(file))) file.isSuspect = true
-    // Otherwise one large file would make all older ones suspect.
+    // Limit the growth of the usual size, or one large file would make all older ones suspect.
     else if (mayBeValid(file))
       usual = file.content === 'valid' ? file.bytes : Math.min(file.bytes, usual / USUAL_SHARE)
   }
@@ -216,7 +216,7 @@ async function readPacked(files: readonly File[], newest: File, reader: Reader):
   const groups = Map.groupBy(packed, ({ bytes, packing }) => `${bytes} ${packing?.start}`)
   for (const alike of groups.values().filter(({ length }) => length > 1)) {
     await read(alike.slice(0, 2))
-    // Archives of different snapshots can begin alike.
+    // Different archives can have the same first bytes. Read all only if two are true duplicates.
     if (alike[0]?.savedAt === alike[1]?.savedAt) await read(alike)
   }
 }
@@ -314,7 +314,7 @@ function classifySnapshot(snapshot: Snapshot): Found {
   return { content: 'valid', mounts: mounts.map(({ id }) => id), ...time }
 }
 
-/** An archived object or a broken connection says nothing about the backup. */
+/** Marks a file that cannot be downloaded (cold storage, network) as `locked`, not as damaged. */
 function asLocked(error: unknown): Found {
   if (isBug(error)) throw error
   return { content: 'locked', is: `not readable: ${getErrorMessage(error)}` }

@@ -17,7 +17,7 @@ import type { EventLog } from '../verdict/record/event-log.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { resumeAfterRestart } from './restore.ts'
 
-/** Releases whose public images start only with this capability. */
+/** The releases whose official images need the IPC_LOCK capability to start. */
 const NEEDS_IPC_LOCK = /^(1\.19\.17|1\.20\.11|1\.21\.6|2\.0\.1)$/
 
 /** An upgrade from the release that has restored a snapshot to a newer one. */
@@ -34,7 +34,7 @@ type Upgrade = {
 export async function checkConfig({ engine, old, newer, events }: Upgrade, userConfig: string) {
   const release = formatImageRelease(newer)
   const refusal = await explainRefusal(engine, old, newer, userConfig)
-  // An error about this host is no failure, but the server has not checked the rest of the file.
+  // A host-specific startup error does not fail the check, but leaves the rest unvalidated.
   const stop = refusal === undefined ? await findStartupError(engine, newer, userConfig) : undefined
   if (stop === undefined) {
     events.check(`${release} accepts your configuration`, 'no error', refusal)
@@ -107,7 +107,7 @@ export async function tryUpgrade(upgrade: Upgrade, old: IsolatedServer): Promise
   events.check(becomesLeader, 'a leader')
   const { version } = server
   events.add({ type: 'server', node: 'isolated', version, image: image.id })
-  // Each Vault 2 has the engine agent-registry, used or not.
+  // Ignore a missing agent-registry engine: Vault 2 mounts it even if nobody uses it.
   const missing = (await server.failures()).filter(
     (failure) => !before.includes(failure) && !failure.includes(' agent-registry/: '),
   )

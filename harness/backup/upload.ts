@@ -74,12 +74,12 @@ export type UploadListener = { readonly http: HttpClient; readonly limits: Limit
 /** A limit of the listener has ended the upload. */
 export class CutOff extends Error {
   override readonly name = 'CutOff'
-  /** The limit is only a default. The user's servers may have another. */
+  /** True if the limit is an assumed default, and not from the user's configuration. */
   readonly isAssumed: boolean
   constructor(setting: string, bytes: number, { source }: Limits) {
     const fix = source
       ? `raise that limit in the listener at ${source}`
-      : 'that is the default, so name your configuration with --vault-config'
+      : 'that is the default limit. If your servers allow more, name your configuration with --vault-config'
     super(`the upload of ${formatBytes(bytes)} is cut off by ${setting}: ${fix}`)
     this.isAssumed = source === undefined
   }

@@ -29,9 +29,9 @@ export type Consent = z.output<typeof Consent> & {
 /** What the pre-flight has found. */
 export type ClusterIdentity = {
   readonly clusterId: string
-  /** The fingerprints of the ssh host keys. A copy of the cluster cannot have them. */
+  /** The fingerprints of the ssh host keys, which tell a cluster from a restored clone. */
   readonly hostKeys: readonly string[]
-  /** `path` of the cluster's entry, with its namespace. */
+  /** The cluster's `path` from the project file, including the namespace. */
   readonly path: string
   /** The later of the server's time and this host's time, in milliseconds since 1970. */
   readonly now: number
@@ -57,7 +57,7 @@ export function readConsent(
   }
   if (consent.hosts.toSorted().join() !== hostKeys.toSorted().join()) {
     throw new Error(
-      `"hosts" of the consent does not name this cluster. A restore copies the cluster ID and the consent, so check that this is not another one, such as production`,
+      `"hosts" of the consent does not name this cluster. A restore copies the cluster ID and the consent, so check that you are not connected to the wrong cluster, such as production`,
     )
   }
   if (consent.path !== path)
@@ -115,7 +115,7 @@ const countNodes = (faults: readonly Fault[], nodes: number): number =>
 export function proposeConsent(place: string, subject: ClusterIdentity): string {
   const { clusterId, hostKeys, path, now } = subject
   const until = `${new Date(now + parseMs('1d')).toISOString().slice(0, 16)}:00Z`
-  // The owner pastes this command into a shell, and the server has chosen these values.
+  // Prevent shell injection: these values come from the server, and the owner runs the command.
   if (!/^[\w@./-]+$/.test(clusterId + path))
     throw new Error('the cluster ID or the mount is invalid')
   return [

@@ -2,13 +2,13 @@ import { describeLackOfSpace } from '../cluster/disk-space.ts'
 import type { HealVerb } from './ssh/hosts.ts'
 import type { HostState } from './ssh/types.ts'
 
-/** `failures` has a message for each host whose state is unknown. */
+/** The state of the hosts. `failures` has a message for each host whose state is unknown. */
 export type Observed = {
   readonly hosts: readonly HostState[]
   readonly failures: readonly string[]
 }
 
-/** A step ends on all its hosts before the next one begins. */
+/** One step of `heal`. It finishes on all its hosts before the next step begins. */
 export type HealStep = { readonly verb: HealVerb; readonly hosts: readonly HostState[] }
 
 /** A plan has either automatic steps or manual instructions. With neither, the cluster serves. */
@@ -20,13 +20,13 @@ export type HealPlan = { readonly steps: readonly HealStep[]; readonly manual: r
  * @param mayReplaceData `--old-data`: the old data may replace what a repair has written
  */
 export function planHeal({ hosts, failures }: Observed, mayReplaceData: boolean): HealPlan {
-  // One host that is down must not keep the others broken.
+  // Undo the faults on the reachable hosts first, even if another host is unreachable.
   const faulty = hosts.filter(({ runningDrill, hasUndo }) => runningDrill || hasUndo)
   if (faulty.length > 0) return perform({ verb: 'undo_leftovers', hosts: faulty })
   if (failures.length > 0) {
     return leaveToPerson(
       ...failures,
-      'Make each host reachable. A host that does not answer may have the leader',
+      'Make each host reachable. A host that does not answer may be the leader',
     )
   }
   const leaders = hosts.filter(({ health }) => health === 'leader')
@@ -39,7 +39,7 @@ export function planHeal({ hosts, failures }: Observed, mayReplaceData: boolean)
   return leader ? planJoin(hosts, leader) : planRollback(hosts, mayReplaceData)
 }
 
-/** A cluster that has a leader is never rolled back. */
+/** Plans how the other nodes rejoin the leader. A cluster with a leader is never rolled back. */
 function planJoin(hosts: readonly HostState[], leader: HostState): HealPlan {
   if (hosts.some(({ oldData }) => oldData?.clusterId && oldData.clusterId !== leader.clusterId)) {
     return leaveToPerson(
@@ -54,9 +54,9 @@ function planJoin(hosts: readonly HostState[], leader: HostState): HealPlan {
       `${leader.node} leads, and another cluster runs on ${listNodes(strangers)}. Decide which has the right data, and replace the other nodes`,
     )
   }
-  // Old data beside the data of a repair could form a second cluster.
+  // Nodes with pre-fault data could form a second cluster next to the repaired one.
   const stale = hosts.filter(({ data, health }) => data === 'old' && health !== 'standby')
-  // A survivor can lead without a majority only after a quorum recovery.
+  // If a surviving node leads while most nodes are stale, a quorum recovery must have run.
   const isRepaired = leader.oldData ? leader.data === 'other' : stale.length > hosts.length / 2
   if (isRepaired && stale.length > 0) {
     return leaveToPerson(
@@ -80,7 +80,7 @@ function planRollback(hosts: readonly HostState[], mayReplaceData: boolean): Hea
         ? advise(survivors)
         : [`Recover the quorum on ${listNodes(survivors)} with your runbook`]),
       repaired.length > 0
-        ? `--old-data is refused, because ${listNodes(repaired)} would forget what it has acknowledged`
+        ? `--old-data is refused, because ${listNodes(repaired)} would lose acknowledged writes`
         : 'If nobody has changed the Raft peers since the fault, you can add --old-data instead',
     )
   }
@@ -98,7 +98,7 @@ function planRollback(hosts: readonly HostState[], mayReplaceData: boolean): Hea
   return perform(
     { verb: 'copy_old_data', hosts: lacking },
     { verb: 'halt_sealed_server', hosts: lacking },
-    // No node gets its old data while another still has the data of the repair.
+    // Move the repair's data aside on all nodes before any node gets its pre-fault data back.
     { verb: 'keep_newer_data', hosts: repaired },
     { verb: 'install_old_data', hosts: lacking },
     { verb: 'start_server', hosts: hosts.filter(({ oldData }) => oldData) },
@@ -117,7 +117,7 @@ function planStart(hosts: readonly HostState[]): HealPlan {
 const findSurvivors = (hosts: readonly HostState[]): readonly HostState[] =>
   hosts.filter(({ oldData, data }) => !oldData && data !== 'none')
 
-/** An unsealed server may be about to become the leader, for example after it has loaded its data. */
+/** Whether a server may be unsealed, and so could become the leader at any moment. */
 const mayBeUnsealed = ({ health }: HostState): boolean =>
   !['stopped', 'sealed', 'uninitialized', 'removed'].includes(health)
 

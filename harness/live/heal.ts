@@ -11,7 +11,7 @@ import type { HostState } from './ssh/types.ts'
 import { connect } from './watch/preflight.ts'
 
 type Options = {
-  /** The old data may replace what a repair has written, unless a node leads. */
+  /** `--old-data`: allows a rollback to the pre-fault data, unless the cluster has a leader. */
   readonly oldData?: true
   readonly say: (...lines: readonly string[]) => void
   /** The code that confirms the plan. Without it, a person at the terminal is asked. */
@@ -21,11 +21,11 @@ type Options = {
 const ELECTION_MS = seconds(10)
 
 const STEPS: Readonly<Record<HealVerb, string>> = {
-  undo_leftovers: 'end a running drill with its repair, and undo its faults',
+  undo_leftovers: 'end any running drill or repair, and undo its faults',
   copy_old_data: 'copy the old data',
   halt_sealed_server: 'stop the server, unless it is unsealed',
   keep_newer_data:
-    'move the data of the repair aside; the cluster will lack all that was written to it',
+    'move the data of the repair aside; the cluster loses all writes since the repair began',
   install_old_data: 'move the copy into the data folder',
   start_server: 'start the server',
   close_aside: 'mark the old data as no longer needed; it is not deleted',

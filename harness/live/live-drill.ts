@@ -45,7 +45,7 @@ export async function runLiveDrill(
   return verdict
 }
 
-/** The cluster stays in use, so its owner has to know whether a stopped drill has lost writes. */
+/** Verifies the writes even after a stop: the owner must know if the cluster has lost any. */
 const READ_BACK_AFTER_STOP: Task<DrillState> = {
   title: 'read the data back after a stop',
   phase: 'read-back',

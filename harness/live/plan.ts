@@ -18,7 +18,7 @@ import { spawnShell } from './ssh/ssh.ts'
 import { SSH } from './ssh/target.ts'
 import { listShells, tryShell } from './try-shells.ts'
 
-/** Vault's default. */
+/** Vault's default for `performance_multiplier`. */
 const RAFT_MULTIPLIER = 5
 
 /** Builds the system from the live cluster as it is. The project's sandbox settings do not apply. */

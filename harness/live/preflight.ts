@@ -93,7 +93,7 @@ export async function readStoredConsent(api: VaultApi, path: string): Promise<un
   try {
     return (await api.call<{ data: { data: unknown } }>('GET', path, { withinMs: 2000 })).data.data
   } catch (error) {
-    // During a restore, a missing mount gives 404 too, but with a message.
+    // A plain 404 means "no consent". A 404 with a message is a mount missing during a restore.
     if (error instanceof VaultError && error.status === 404 && error.errors.length === 0)
       return undefined
     throw error

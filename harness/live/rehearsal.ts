@@ -11,7 +11,7 @@ import { mayCostQuorum } from './consent.ts'
 import type { PreflightResult } from './preflight.ts'
 import { enter } from './session.ts'
 
-/** The restart of one standby. `procedure` starts it, because the drill itself cannot unseal. */
+/** A trial restart of one standby. `procedure` starts the node if it must be unsealed. */
 export type Rehearsal = { readonly procedure?: 'start-nodes' }
 
 const END_THE_SERVER = ['kill', 'stop', 'host-destroyed']

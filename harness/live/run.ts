@@ -51,14 +51,14 @@ export async function repeatPreflight(first: PreflightResult): Promise<Preflight
   throw new WrongInput('the consent has changed since the plan was confirmed')
 }
 
-/** Returns whether a further scenario may run. */
+/** Runs one scenario, and returns whether the next one may run. */
 async function runJob(job: Job, options: LiveRunOptions, secrets: Secret[]): Promise<boolean> {
   const { folder, host, askWho, onVerdict } = options
   const onEvent = (event: Event) => options.onEvent(job, event)
   const { faults, rehearsal } = await checkJob(options.cleared, job)
   const rehearsedOn =
     rehearsal && (await rehearse(rehearsal, options.cleared, job, { ...options, onEvent }))
-  // The consent, the token and the backup have aged during the rehearsal.
+  // Repeat the pre-flight: the consent, token or backup may have expired during the rehearsal.
   const cleared = rehearsal ? await repeatPreflight(options.cleared) : options.cleared
   const names = faults.map(({ kind }) => kind.name)
   const cluster = await enter(cleared, job.plan, names, options.signal)
@@ -75,7 +75,7 @@ async function runJob(job: Job, options: LiveRunOptions, secrets: Secret[]): Pro
     onVerdict(job, verdict, true)
     return verdict.result === 'passed' && !noFurtherFault.aborted
   } finally {
-    // The drill has already left, unless its record could not be opened.
+    // Release the cluster, in case the drill failed before it could do so. `leave` is idempotent.
     await cluster.leave({ add: () => {} })
     secrets.push(...cluster.secrets)
     cluster.close()

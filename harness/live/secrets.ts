@@ -4,7 +4,7 @@ import { SESSION_ID } from './ssh/types.ts'
 import type { KvPath } from './watch/preflight.ts'
 import { ignoreFailure } from './watch/token.ts'
 
-/** The server's listing is untrusted, so it must fit the names and folders that clients create. */
+/** The key names that the clients create. The server's listing is validated against this. */
 const KEY = /^\w[\w.-]*\/?$/
 const MAX_FOLDERS = 100
 

@@ -33,7 +33,7 @@ export async function enter(
   const ended = new AbortController()
   const stop = new StopSwitch()
   stop.followProcess(interrupt)
-  // A lost terminal may have aborted `interrupt`, but a person must still be able to end the repair.
+  // `interrupt` fires only once. After a lost terminal, SIGTERM must still end the repair.
   onAbort(interrupt, () =>
     process.once('SIGTERM', () => stop.byPerson('the process has received SIGTERM')),
   )
@@ -48,7 +48,7 @@ export async function enter(
     data: { run: id, product, version, options, clientsToken: token, awsUrl: '' },
     endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
     faults,
-    // The drill times out before the hosts do, because only the drill can report the reason.
+    // Give the hosts 10 s more, so that the drill times out first and can report the reason.
     longestMs: consent.longest_drill + seconds(10),
     clientPath: `${folder.mount}data/${folder.path}/${id}/`,
     backups: {

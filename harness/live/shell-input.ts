@@ -89,7 +89,7 @@ const listHosts = ({ address, nodes, ssh }: ClusterEntry): readonly string[] =>
     ...Object.values(ssh?.hosts ?? {}).map((destination) => destination.replace(/.*@/, '')),
   ].map((host) => host.toLowerCase())
 
-/** The programs of the operating system are not part of a plan. */
+/** The folders of system programs, which are left out of the plan that the user confirms. */
 const SYSTEM_FOLDER = /^(\/usr)?\/s?bin\/?$/
 
 /**

@@ -30,7 +30,7 @@ export function findLiveSkipReason(scenario: Scenario, system: System): SkipReas
 function whyNoPlan(scenario: Scenario, { onlyFaults = {}, title }: Target, { server }: Project) {
   const { before, repair, body, fault = [], cluster = {}, load, applications } = scenario
   if (body || [before, repair].some((action) => action && !isProcedureCall(action))) {
-    return 'has code, which no plan can show'
+    return 'has code, whose actions cannot be listed in the plan that you confirm'
   }
   const kinds = [fault].flat().map(({ kind }) => kind)
   const other = kinds.find(

@@ -6,7 +6,7 @@ import { getErrorMessage, pause } from '../lib/until.ts'
 import type { Consent } from './consent.ts'
 import { type PreflightResult, readStoredConsent, runStopCommand } from './preflight.ts'
 
-/** A failure counts after this time. A shorter one may be a slow response or an election. */
+/** How long a failure must last to stop the drill. A shorter one may be just an election. */
 const CONFIRMED_MS = seconds(2)
 /** The grace period after a procedure, which may end while a restarted node is still sealed. */
 const UNSEAL_MS = seconds(15)
@@ -20,7 +20,7 @@ export type Observation = {
   readonly tokenRefusedMs: number
   /** How long each node has not served, except for the nodes that a fault was aimed at. */
   readonly downMs: Readonly<Record<string, number>>
-  /** This is 0 while a procedure runs. */
+  /** The time since the last procedure ended, or 0 while one runs. */
   readonly sinceProcedureMs: number
   /** The consent as it was last read, or `undefined` if it was deleted. */
   readonly stored: unknown
@@ -32,11 +32,11 @@ export function findStopReason(consent: Consent, seen: Observation): string | un
   if (seen.drillMs > consent.longest_drill) {
     return `the drill has exceeded longest_drill, ${formatMs(consent.longest_drill)}`
   }
-  // Standbys of OpenBao serve reads without a leader.
+  // Also count the time without a leader, because OpenBao's standbys still serve reads then.
   if (Math.max(seen.noLeaderMs, seen.unservedMs) > consent.longest_outage) {
     return `the outage has exceeded longest_outage, ${formatMs(consent.longest_outage)}`
   }
-  // A restore begins with an empty cluster, which does not know the token.
+  // Tolerate a refused token during a procedure: a restore begins with an empty cluster.
   if (Math.min(seen.tokenRefusedMs, seen.sinceProcedureMs) >= CONFIRMED_MS) {
     return "the cluster refuses the drill's token"
   }
@@ -59,7 +59,7 @@ export class Observer {
     this.#stored = consent.written
   }
 
-  /** Each `now` is in milliseconds since the start of the drill. */
+  /** Records the health of the nodes. `now` is in milliseconds since the start of the drill. */
   noteNodes(healths: Healths, touched: ReadonlySet<string>, now: number): void {
     this.#note('no leader', ![...healths.values()].includes('leader'), now)
     for (const node of this.#nodes) {

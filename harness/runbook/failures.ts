@@ -64,7 +64,7 @@ export function findUnhandledFailures(
   if (isRepeated && place?.isPipelineOpen) return []
   return members.flatMap(({ command, isSimple }, i) => {
     const status = statuses[i] ?? 0
-    // Python ignores SIGPIPE. It prints this error, and exits with a status of its own.
+    // Treat Python's "Broken pipe" error like SIGPIPE, which Python ignores.
     const hasLostReader =
       output.includes('[Errno 32] Broken pipe') &&
       members.some((reader, k) => k > i && statuses[k] === 0 && STOPS_EARLY.test(reader.command))
@@ -161,7 +161,7 @@ function findCommandSite(
   const found = listCommandSites(source).filter(({ key: other, lines: [first, last] }) => {
     return other === key && first <= line && line <= last
   })
-  // A line may contain the same command twice. If the ERR trap ran, the `plain` one has failed.
+  // If a line has the same command twice and the ERR trap ran, prefer the unhandled occurrence.
   const order: readonly FailureContext[] = isError
     ? ['plain', 'before-and', 'handled']
     : ['before-and', 'handled', 'plain']

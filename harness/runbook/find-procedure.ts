@@ -227,7 +227,7 @@ function readMasked(read: () => Procedure, runbook: UserRunbook | undefined): Pr
   }
 }
 
-/** Larger files are not copied: a snapshot may be in the folder of a procedure. */
+/** The size limit for files copied to a host. It excludes snapshots in a procedure's folder. */
 const LARGEST_FILE_BYTES = 10 * 2 ** 20
 /** Files that are not copied to a host. The runbook's folder may be the project's root. */
 const NOT_COPIED = /^(\..+|node_modules|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/

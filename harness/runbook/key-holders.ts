@@ -54,6 +54,6 @@ function findFirstUse(procedure: Procedure, platform: string): Step | undefined 
       blocks.some(hasShares) ||
       findCalls({ ...procedure, steps: steps.slice(0, i + 1) }, platform).has('three_shares'),
   )
-  // A script may read a variable that no step names.
+  // If a variable holds key shares, any script may read it, so assume that the first step does.
   return first ?? (variables.length > 0 ? steps[0] : undefined)
 }

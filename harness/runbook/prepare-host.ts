@@ -32,7 +32,7 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
   // The copy in the second region stands in for the replication of the secret.
   const regions = cluster.data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
   const shares = regions.map((region) => storeKeyShares(cluster, region))
-  // `runbook run` may use a kept cluster that another project has started.
+  // Do not write this project's secrets to a kept cluster that another project has started.
   const isSameProject = runbook?.project === cluster.data.options.secrets?.project
   const seeding = seedSecrets(cluster, isSameProject ? runbook?.seeded : undefined)
   const [all] = await Promise.all([Promise.all(files), seeding, ...shares])

@@ -10,7 +10,7 @@ import { hideOnCallToken } from './user-shell.ts'
 
 /** Where an operator runs procedures. */
 export type ProcedureHost = Setting & {
-  /** The hosts are the user's own, so no file may be added or removed there. */
+  /** True on a live cluster, whose hosts must not have files added or removed. */
   readonly isReal: boolean
   /** Is called before each procedure. The result is disposed of when the procedure ends. */
   beginProcedure(procedure: Procedure): Promise<Disposable | AsyncDisposable | undefined>
@@ -33,7 +33,7 @@ type Setting = {
 }
 
 export type ShellPlace = {
-  /** An empty name means the operator's host. */
+  /** The node on which the shell runs, or an empty string for the operator's host. */
   readonly node: string
   /** The folder of the procedure on this host. */
   readonly folder: string

@@ -29,7 +29,7 @@ export async function runBlock(
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
   let exitCode: number | undefined
   const tolerate = (failure: Failure): boolean => {
-    // "Expected: exit status 2" is the procedure's own way to handle a failure.
+    // Tolerate a failure that the step announces, as in "Expected: exit status 2".
     if (failure.status === expectedStatus) {
       exitCode = expectedStatus
       return true

@@ -51,9 +51,9 @@ export const maskSubstitution = (
 export const DRILL_SECRETS = {
   'root-token': 'the root token of the original cluster',
   'key-share-N': 'an unseal or recovery key of the original cluster',
-  'next-key-share': 'another of these keys at each call, for a prompt in a loop',
+  'next-key-share': 'the next key of the original cluster at each call, for a prompt in a loop',
   'new-root-token': 'the root token that the procedure has printed last',
   'new-key-share-N': 'one of the keys that the procedure has printed last',
-  'next-new-key-share': 'another of these keys at each call',
-  'printed LABEL': 'the last value that the procedure has printed behind a label, such as Nonce',
+  'next-new-key-share': 'the next of the newly printed keys at each call',
+  'printed LABEL': 'the last value that the procedure has printed after a label, such as Nonce',
 } as const

@@ -4,12 +4,12 @@ import type { Caveat } from '../../verdict/caveats.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import type { Contents, SecretCounts, VaultMount } from '../record/contents.ts'
 
-/** A mount with fewer destroyed secrets does not fail a test by itself: it may just be retired. */
+/** The number of destroyed secrets from which one mount can fail a test by itself. */
 const MANY_DESTROYED = 10
 
 const CHECK = { kind: 'check', source: 'snapshot test', isInformational: false } as const
 
-/** One result. Without a `problem`, it is met if fully checked (`isShown`), and else informational. */
+/** The result of one content check. `isShown` is true if the check was complete. */
 type ContentResult = {
   readonly measured: string
   readonly problem: string
@@ -92,12 +92,12 @@ function judgeSecrets({ access, mounts, isSample }: Contents): ContentResult {
   const each = seen.map(
     (mount) => `${formatMountPath(mount)} (${formatCount(sumSecrets([mount]).returned)})`,
   )
-  // A sample stands for all secrets only if each of them could have been drawn.
+  // A sample is representative only if the token could list and read every secret.
   const isFairSample = isSample && total.denied === 0 && seen.every(isListed)
   return {
     measured: `${parts.join(', ')}${seen.length > 0 ? `; in ${joinFirstTen(each)}` : ''}`,
     problem: joinFirstTen(problems, '; '),
-    // An unseen mount may be a KV version 1, whose secrets the file does not show.
+    // A mount that the token cannot see may hold uncounted KV v1 secrets.
     isShown:
       total.returned > 0 && !mounts.some(isUnseen) && (countUnread(total) === 0 || isFairSample),
   }
@@ -180,7 +180,7 @@ function sumSecrets(mounts: readonly VaultMount[]): SecretCounts {
   }
 }
 
-/** Counts the secrets whose state the server has revealed. */
+/** Counts the secrets that were read or found to be deleted, destroyed or unreadable. */
 export const countExamined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
   returned + deleted + destroyed + unreadable
 

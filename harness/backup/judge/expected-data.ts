@@ -18,7 +18,7 @@ type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | '
 /** The tolerated decrease in the number of secrets, overall and in one mount. */
 const DROP = { ofAll: 0.2, ofMount: 0.4 }
 
-/** A smaller sample says too little about the share of deleted secrets. */
+/** The minimum sample size for estimating the share of deleted secrets. */
 const SMALLEST_SAMPLE = 500
 
 /**
@@ -106,7 +106,7 @@ function compareWithProject(
     objections.push(reportMissingData(because, found.hasAllMounts && unseen.length === 0))
   }
   if (countSecrets(found) < secrets) {
-    // An entry of an unseen mount may be a secret of KV version 1.
+    // A mount that the token cannot see may be KV v1, so each storage entry could be a secret.
     const possible = sum(unseen.map((mount) => (mount.secrets === undefined ? mount.entries : 0)))
     const because = `the test found ${count(countSecrets(found), 'secret')}, and backups.expect.secrets is ${secrets}`
     objections.push(reportMissingData(because, countSecrets(found) + possible < secrets))
@@ -140,7 +140,7 @@ function compare(
 /** Describes the mounts that are gone, and large decreases in the number of secrets. */
 function findLosses(found: SnapshotInventory, baseline: Baseline): readonly string[] {
   const pairs = baseline.mounts.map((before) => {
-    // A mount keeps its UUID when it is moved, and its path when it is made again.
+    // Match by UUID or by path: a moved mount keeps its UUID, and a recreated one its path.
     const now =
       found.mounts.find(({ id }) => id === before.id) ??
       found.mounts.find(({ path }) => path !== undefined && path === before.path)
@@ -171,13 +171,14 @@ function countInBothTests(before: InventoryMount, now: InventoryMount | undefine
   return { was: before.secrets ?? before.entries, is: now.secrets ?? now.entries }
 }
 
-/** Whether a count fell by more than `share`. One deleted secret counts only if it was the last. */
+/** Whether a count fell by more than `share`. A drop of one is ignored unless none is left. */
 const hasDropped = ({ was, is }: { was: number; is: number }, share: number): boolean =>
   was - is > share * was && (was - is > 1 || is === 0)
 
 const EXCEPTIONS = {
   pipe: 'a pipe has no earlier test to compare with',
-  changed: 'not compared with an earlier test: a change was accepted around its time',
+  changed:
+    'not compared with an earlier test: --accept confirmed a change of the data around the time of this snapshot',
   older: 'older than all tested snapshots, so only its cluster ID was compared with them',
 }
 

@@ -74,7 +74,7 @@ const measureSpan = ({ from, to }: Span): number => to - from
 const findLongestGap = (gaps: readonly Span[]): Span | undefined =>
   gaps.toSorted((a, b) => measureSpan(b) - measureSpan(a))[0]
 
-/** Judges bad files. A bad file is a miss if no good one follows, or if it leaves too long a gap. */
+/** Judges bad backup files. They fail if no good snapshot follows, or the gap exceeds the RPO. */
 function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement {
   const { all, now, newest } = points
   const since = now - periodMs
@@ -160,7 +160,7 @@ function findUncovered({ limitMs, periodMs }: Objective, { now, counted }: Point
   return [{ code: 'period-not-covered', coveredMs, periodMs }]
 }
 
-/** Judges the replication lag: the age of the oldest snapshot that is newer than the whole copy. */
+/** Judges the replication lag: how long the next snapshot has been waiting to be copied. */
 function judgeCopy(
   { limitMs, rpoMs = 0 }: Objective,
   primary: Points,
@@ -178,13 +178,14 @@ function judgeCopy(
     return { measured: 'another cluster', ...missed('mixed-clusters', because) }
   }
   const measureLag = ({ time, file }: Point) => {
-    // The original may be dated only by its upload, and so look newer than its copy.
+    // Skip this file's own original, which looks newer if only its upload time is known.
     const isOriginal = (point: Point) =>
       point.file.name === file.name && point.file.savedAt === undefined
     const possible = listPossiblePoints(primary)
     const next = possible.find((point) => point.time > time && !isOriginal(point))
     if (next === undefined) return 0
-    // The primary may have expired older snapshots. The next snapshot was due within the RPO.
+    // If `next` is the primary's oldest snapshot, earlier ones may have expired without being
+    // copied. Assume that one was taken at most one RPO after the last copied snapshot.
     const due = next === possible[0] ? Math.min(next.time, time + rpoMs) : next.time
     return Math.max(0, primary.now - due)
   }
@@ -197,7 +198,7 @@ function judgeCopy(
   return { ...about(last), ...missed('stalled-copy', because) }
 }
 
-/** The longest gap as a share of the retention. It allows thinning, but not one stray old file. */
+/** Snapshots before a gap longer than this share of the retention do not count as retained. */
 const LONGEST_HOLE_SHARE = 1 / 4
 
 function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judgement {
@@ -205,7 +206,7 @@ function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judg
   const longestHole = Math.max(rpoMs, LONGEST_HOLE_SHARE * limitMs)
   const findOldestRetained = (some: readonly Point[]) =>
     some.findLast(({ time }, i) => time - (some[i - 1]?.time ?? 0) > longestHole)
-  // Expiry removes a snapshot at the end of the retention, so the oldest one is a little younger.
+  // Allow up to one RPO of slack: expiry keeps the oldest snapshot younger than the retention.
   const isKept = ({ time }: Point) => now - time >= limitMs - Math.min(rpoMs, limitMs / 2)
   const about = (point: Point) => citeSnapshot(Math.max(0, now - point.time), point, 'back to ')
   const proven = findOldestRetained(counted)

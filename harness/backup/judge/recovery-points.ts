@@ -107,11 +107,11 @@ export const isFromOtherCluster = ({ mounts = [] }: ListedFile, other: ListedFil
   other.mounts !== undefined &&
   new Set(mounts).isDisjointFrom(new Set(other.mounts))
 
-/** Maps each duplicate to its original, which has the same digest or the same archive time. */
+/** Maps each duplicate to its original, which has the same digest or snapshot timestamp. */
 function mapDuplicates(files: readonly ListedFile[]): ReadonlyMap<ListedFile, ListedFile> {
   const first = new Map<string | number, ListedFile>()
   const originals = new Map<ListedFile, ListedFile>()
-  // A second upload may replace one that was cut off.
+  // Skip damaged files, so that the retry of a truncated upload does not count as a duplicate.
   for (const file of files.filter(({ content }) => !(content && REASONS[content]))) {
     const keys = [file.digest, file.savedAt].filter((key) => key !== undefined)
     const [original] = keys.flatMap((key) => first.get(key) ?? [])
@@ -121,7 +121,7 @@ function mapDuplicates(files: readonly ListedFile[]): ReadonlyMap<ListedFile, Li
   return originals
 }
 
-/** For each position, returns the latest file so far that has an archive time or is locked. */
+/** For each file, returns the nearest one at or before it that has `savedAt` or is `locked`. */
 function listLastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefined)[] {
   let last: ListedFile | undefined
   return files.map((file) => {
@@ -130,7 +130,7 @@ function listLastOpened(files: readonly ListedFile[]): readonly (ListedFile | un
   })
 }
 
-/** Classifies a file. Its listed time is trusted only if its neighbors' archives match the listing. */
+/** Classifies a file. Its upload time is trusted unless a neighbor's upload time proved wrong. */
 function classifyListedFile(
   file: ListedFile,
   neighbors: readonly (ListedFile | undefined)[],

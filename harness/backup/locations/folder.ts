@@ -25,7 +25,7 @@ export async function listLocalFiles(place: string): Promise<readonly BackupSour
   return (await Array.fromAsync(files, withSavedAt)).filter(mayBeRead)
 }
 
-/** Refuses links, except to plain snapshots. A planted link could expose any file of this host. */
+/** Rejects symlinks unless they lead to a plain snapshot: they could expose any local file. */
 function mayBeRead({ name, savedAt }: BackupSource): boolean {
   const isLink = lstatSync(name, { throwIfNoEntry: false })?.isSymbolicLink()
   if (!isLink || savedAt !== undefined) return true

@@ -8,7 +8,7 @@ import { listAzureFiles, listGcsFiles } from './rclone.ts'
 export type LocationOptions = {
   /** The URL of a store that is not the provider's own: MinIO, Ceph, an emulator. */
   readonly endpoint?: string | undefined
-  /** For files that the backup job has encrypted. */
+  /** The keys that decrypt files which the backup job has encrypted. */
   readonly keys?: FileKeys | undefined
 }
 
@@ -42,9 +42,9 @@ async function list(place: string, endpoint: string | undefined): Promise<readon
 
 const byName = new Intl.Collator('en', { numeric: true })
 
-/** Checksum and signature files. */
+/** Whether a file is a checksum or a signature. */
 const isCompanion = (name: string): boolean => /\.(sha\d+(sum)?|md5|sig)$/i.test(name)
 
-/** An object may have `..` in its name. A client or proxy that resolves it would read another bucket. */
+/** Detects path traversal: `..` in an object's name could lead a client to another bucket. */
 const leavesLocation = (name: string, place: string): boolean =>
   name.slice(place.length).split('/').includes('..')

@@ -104,7 +104,7 @@ const toSource = (
   },
 })
 
-/** For a file that was deleted after the listing, `rclone cat` prints nothing and succeeds. */
+/** Downloads a file and checks its size, because `rclone cat` succeeds for a deleted file. */
 async function* download(remote: Remote, path: string, range: readonly string[], bytes: number) {
   let received = 0
   for await (const chunk of rclone(remote, path, ['cat', ...range])) {
@@ -117,7 +117,7 @@ async function* download(remote: Remote, path: string, range: readonly string[],
   }
 }
 
-/** Without these, rclone retries for minutes when a store is down. */
+/** Flags that make rclone fail fast. By default, it retries for minutes if a store is down. */
 const LIMITS = ['--retries=1', '--low-level-retries=2', '--contimeout=15s', '--timeout=1m']
 
 /** Yields the output of rclone. @throws {StoreFailed} after the output, if rclone fails */

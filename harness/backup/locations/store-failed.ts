@@ -1,4 +1,4 @@
-/** A store cannot be listed, or a file cannot be downloaded. That says nothing about a backup. */
+/** Listing a store or downloading a file failed. The backup itself may still be intact. */
 export class StoreFailed extends Error {
   override readonly name = 'StoreFailed'
   /** Makes `isIoError` treat this error like a network or disk error. */

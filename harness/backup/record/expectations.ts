@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { list } from '../../verdict/record/files.ts'
 
-/** A secrets engine or auth method, as far as two snapshots can be compared. */
+/** The facts about a secrets engine or auth method that are compared between snapshots. */
 const InventoryMount = z.strictObject({
   /** The mount's UUID. */
   id: z.string(),
@@ -16,7 +16,7 @@ const InventoryMount = z.strictObject({
 })
 export type InventoryMount = z.infer<typeof InventoryMount>
 
-/** What a snapshot holds. */
+/** A summary of a snapshot's data, for comparison with other snapshots. */
 const SnapshotInventory = z.strictObject({
   clusterId: z.string(),
   /** Whether a token could list the mounts. If not, `mounts` lacks the empty ones. */
@@ -25,7 +25,7 @@ const SnapshotInventory = z.strictObject({
 })
 export type SnapshotInventory = z.infer<typeof SnapshotInventory>
 
-/** An earlier test of the same location. The plan has a copy, so the verdict needs no other run. */
+/** The inventory from an earlier test of the same location, copied into the plan. */
 const Baseline = SnapshotInventory.extend({
   /** Name of the run's folder. */
   run: z.string(),
@@ -38,7 +38,7 @@ export const Expectations = z.strictObject({
   clusterId: z.string().optional(),
   mounts: list(z.string()).optional(),
   secrets: z.int().optional(),
-  /** The last test, and an earlier one with more secrets if there is any. */
+  /** Earlier tests to compare with to detect data loss: the latest, and the recent largest. */
   baselines: list(Baseline),
   /**
    * Why the comparison with earlier tests is limited:
@@ -57,7 +57,7 @@ export type Expectations = z.infer<typeof Expectations>
 /** How a snapshot was chosen. */
 export const Choice = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.enum(['newest', 'named']) }),
-  /** A random choice among `of` older backups. */
+  /** `--random` chose the snapshot. `of` is the number of older backups to choose from. */
   z.strictObject({ kind: z.literal('random'), of: z.int() }),
 ])
 export type Choice = z.infer<typeof Choice>

@@ -13,7 +13,7 @@ const ListedFile = z.strictObject({
   digest: z.string().optional(),
   /** The upload time, or the modification time in a folder. Copying the file changes it. */
   listedAt: Instant,
-  /** The time inside the archive. */
+  /** When the snapshot was taken, according to the timestamp stored in the file. */
   savedAt: Instant.optional(),
   /**
    * What reading the file showed, if it was read. `valid` needs a full read, and `header` only the
@@ -37,9 +37,9 @@ export const Listing = z.strictObject({
   location: z.string(),
   /** The files of the backup job, by `listedAt`, the oldest one first. */
   files: list(ListedFile),
-  /** How many other files the location has. */
+  /** The number of files in the location that do not belong to the backup job. */
   ignored: z.int(),
-  /** How many files were requested in full, and how many with a range. */
+  /** The numbers of full downloads and of partial (range) downloads. */
   downloads: z.strictObject({ full: z.int(), ranged: z.int() }),
 })
 export type Listing = z.infer<typeof Listing>
@@ -47,12 +47,12 @@ export type Listing = z.infer<typeof Listing>
 /** The tolerance for clock skew, and for the delay between a snapshot and its upload. */
 export const TOLERANCE_MS = 5 * 60_000
 
-/** Returns the time inside the archive if it was read, and otherwise the listed time. */
+/** Returns when a snapshot was taken, or the file's upload time if that is unknown. */
 export const getFileTime = ({ savedAt, listedAt }: ListedFile): number => savedAt ?? listedAt
 
 /** Returns the file name with its numbers masked. Files of one job usually share this pattern. */
 export const getNamePattern = ({ name }: ListedFile): string => name.replace(/\d+/g, '#')
 
-/** Whether the archive contradicts the time of the listing. */
+/** Whether a file's upload time disagrees with the timestamp stored in the snapshot. */
 export const isMisdated = (file: ListedFile): boolean =>
   Math.abs(file.listedAt - getFileTime(file)) > TOLERANCE_MS

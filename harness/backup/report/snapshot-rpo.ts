@@ -129,7 +129,7 @@ export function listRpoAnswers(measured: readonly ScenarioRun<LocationPlan>[]): 
 const MEASURES = [
   ['age', 'backup_age', 'Age of the newest snapshot at the time of the run.'],
   ['gap', 'backup_gap', 'Longest time without a snapshot in the period: the measured RPO.'],
-  ['copy-lag', 'backup_copy_lag', 'Age of the oldest snapshot that the copy still waits for.'],
+  ['copy-lag', 'backup_copy_lag', 'Age of the oldest snapshot that has not been copied yet.'],
   ['retention', 'backup_retention', 'How far the snapshots reach back.'],
 ] as const
 
@@ -144,7 +144,7 @@ export const RPO_METRICS: readonly Metric[] = [
   ]),
   {
     name: 'backup_bad_files',
-    help: 'Files of the backup job in the period that are no usable snapshot.',
+    help: 'Files of the backup job in the period that are not usable snapshots.',
     read: (run) => findMeasure(run, 'files')?.value,
   },
 ]

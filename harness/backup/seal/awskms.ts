@@ -23,7 +23,7 @@ export async function connectKms(stanza: Stanza, { keyIds }: StoredSeal): Promis
     throw new Error('the snapshot names no valid KMS key. Check who can write to its location')
   }
   stanza.fill('region', /^arn:[^:]+:kms:([^:]+)/.exec(named)?.[1], 'the snapshot')
-  // A replica of a multi-Region key decrypts as well.
+  // Any replica of a multi-Region key can decrypt, so the region in the ARN may be replaced.
   const keyId = named.replace(/(?<=:kms:)[^:]+(?=:\d+:key\/mrk-)/, stanza.get('region'))
   stanza.fill('kms_key_id', keyId, 'the snapshot')
   const client = createSealClient(stanza)
@@ -100,7 +100,7 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
 /** Describes an unusable key. Returns `undefined` for a transient state, such as `Creating`. */
 function describeKeyProblem(key: KeyMetadata, options: string): string | undefined {
   const enable = `aws kms enable-key ${options}`
-  // A key is disabled after its deletion was cancelled.
+  // Cancelling the deletion leaves the key disabled, so the user must also enable it.
   const cancel = `"aws kms cancel-key-deletion ${options} && ${enable}" cancels the deletion`
   const loss = 'all backups under this key become useless'
   switch (key.KeyState) {

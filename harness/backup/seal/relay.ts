@@ -40,7 +40,7 @@ export async function checkRoute({ url, port }: Route): Promise<void> {
   }
 }
 
-/** Helpers that read what the server sends run as this user, who cannot change the firewall. */
+/** The unprivileged user for helpers that read server traffic. It cannot change the firewall. */
 export const NOBODY = 65_534
 
 /** The relay listens on one port for each route, from this one up. */
@@ -93,7 +93,7 @@ function redirect({ url: { hostname }, portInside }: Route, index: number): stri
   const known = hostname === 'localhost' ? '127.0.0.1' : isIPv4(hostname) && hostname
   const ip = known || `127.0.2.${index + 1}`
   const rule = `iptables -t nat -A OUTPUT -p tcp -d ${ip} --dport ${portInside} -j REDIRECT --to-ports ${FIRST_PORT + index}`
-  // After the redirect, the filter still sees the interface of the original address.
+  // Redirected packets keep their original interface, so they need their own ACCEPT rule.
   const accept = `iptables -I OUTPUT -p tcp -d 127.0.0.1 --dport ${FIRST_PORT + index} -j ACCEPT`
   return [rule, accept, ...(known ? [] : [`echo "${ip} ${hostname}" >> /etc/hosts`])].join('\n')
 }

@@ -18,14 +18,14 @@ type SealType = {
   readonly connect: (stanza: Stanza, seal: StoredSeal) => SealConnection | Promise<SealConnection>
 }
 
-/** The variables are those that the servers read. docs/seals.md has this table for users. */
+/** The supported seal types and their environment variables. Keep docs/seals.md in sync. */
 const SEALS: Readonly<Record<string, SealType>> = {
   awskms: {
     // The SDK finds region and credentials, and the snapshot names the key.
     variables: { endpoint: ['AWS_KMS_ENDPOINT'] },
     required: [],
     secrets: ['secret_key', 'session_token'],
-    // Loading the SDK takes 0.2 s.
+    // Import the AWS SDK lazily, because loading it takes 0.2 s.
     connect: async (stanza, seal) => (await import('./awskms.ts')).connectKms(stanza, seal),
   },
   transit: {
@@ -139,7 +139,7 @@ export async function resolveSealAccess(
   }
 }
 
-/** Adds what a server would take from its host: environment variables and files. */
+/** Completes a seal stanza with this host's environment variables and files. */
 function complete(
   stanza: Stanza,
   { variables, required, files = [] }: SealType,
@@ -161,7 +161,7 @@ function complete(
   const missing = required.find((name) => !stanza.settings.get(name))
   if (missing === undefined) return
   throw new Error(
-    `the snapshot needs ${describeKeys(seal)}, and no stanza seal "${seal.type}" gives ${missing}: name the configuration of your servers with --vault-config FILE, or set ${variables[missing]?.at(-1)}`,
+    `the snapshot needs ${describeKeys(seal)}, but the setting ${missing} of the seal "${seal.type}" is missing: name the configuration of your servers with --vault-config FILE, or set ${variables[missing]?.at(-1)}`,
   )
 }
 
@@ -183,7 +183,7 @@ function connectAzure(stanza: Stanza): SealConnection {
   return { routes: [vault, login].map(parseRoute) }
 }
 
-/** The credentials are in the configuration file of the `oci` command, which names a key file. */
+/** Connects to an OCI KMS seal, with the configuration and key file of the `oci` CLI. */
 function connectOci(stanza: Stanza): SealConnection {
   const path = process.env.OCI_CONFIG_FILE ?? `${homedir()}/.oci/config`
   const text = String(stanza.read('the API key', path))

@@ -48,7 +48,7 @@ export class Stanza {
     return this.files.get(this.settings.get(name)?.replace(/^file:\/\//, '') ?? '')
   }
 
-  /** @param how describes the change, following the setting's name: `comes from VAULT_ADDR` */
+  /** Changes a setting. `how` explains the change in the record: `comes from VAULT_ADDR`. */
   set(name: string, value: string, how: string): void {
     if (this.settings.get(name) === value) return
     this.settings.set(name, value)
@@ -104,7 +104,7 @@ export const listSealStanzas = (config: string): readonly Setting[] =>
 const listBlockSettings = (value: Value): readonly Setting[] =>
   isBlock(value) ? value.settings : []
 
-/** Servers read each setting of a seal as a string. */
+/** Converts a seal setting to a string, as the server does. */
 function plain(value: Value): string {
   if (typeof value !== 'string') return isBlock(value) ? '' : value.map(plain).join(',')
   return /^<<.*\n([\s\S]*\n).*$/.exec(value)?.[1] ?? unquoteHcl(value)
@@ -119,8 +119,8 @@ export type SealConnection = {
    * @throws {RestoreFailed} when the key is lost or disabled. Any other error means "not tested".
    */
   readonly check?: () => Promise<void>
-  /** The server encrypts with the very key that the snapshot names. */
+  /** True if the seal is known to use the same key that encrypted the snapshot. */
   readonly isKeyOfSnapshot?: boolean
-  /** Must not contain secrets, because Docker writes the environment to disk. */
+  /** The server's environment. It must not contain secrets, because Docker writes it to disk. */
   readonly env?: Readonly<Record<string, string>>
 }

@@ -8,7 +8,7 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { listEndCaveats } from './watch.ts'
 
-/** Comparing the replicas would copy all of the user's data from their hosts. */
+/** How live drills are judged. Replicas are not compared: that would copy the user's data. */
 export const LIVE_CLUSTER: DrillEnvironment = {
   comparesReplicas: false,
   hasOlderBackups: true,

@@ -19,7 +19,7 @@ export type Rollback = {
   readonly seenAt: number
   /** The newest surviving write. Unset if the restored data is older than the watch. */
   readonly lastKept: Operation | undefined
-  /** A secret had a lower version than its last write. A deletion or `kv rollback` cannot cause that. */
+  /** True if a secret's version number went down, which only a restore can cause. */
   readonly hasOldVersion: boolean
   /** The lost writes, the oldest first. */
   readonly lost: readonly [Operation, ...Operation[]]
@@ -82,7 +82,7 @@ function groupMisses(misses: readonly Miss[]): readonly (readonly Miss[])[] {
   return groups
 }
 
-/** The ring shows only the newest lost writes. All others since the last kept one are lost too. */
+/** Builds a rollback, counting every write after the last surviving one as lost. */
 function buildRollback(
   misses: readonly Miss[],
   acknowledged: readonly Operation[],
@@ -142,7 +142,7 @@ export function findProbeGaps(history: readonly Operation[], perSecond: number):
   return gaps
 }
 
-/** A refused token or a rate limit concerns one client, and is no downtime of the cluster. */
+/** Whether a request hit a refused token or a rate limit. Neither is downtime of the cluster. */
 export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
 
 /** Converts the gaps with failed requests into outages for the timeline. */

@@ -19,10 +19,10 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { type Gap, isRejected, type WatchFacts } from './ring.ts'
 
-/** Service counts as restored after this long without a failure. A witness may lag by as much. */
+/** The failure-free time that ends an incident, and how late a server may confirm an outage. */
 const SETTLED_MS = 5000
 
-/** Each outage counts from its own beginning, because nobody knows when its fault was injected. */
+/** Judges the outages. Each is measured from its own start, as the fault's time is unknown. */
 export function judgeOutages(
   { withinMs, isFailover }: ObjectiveOf<'recovery'>,
   facts: WatchFacts,
@@ -30,7 +30,7 @@ export function judgeOutages(
   const { plan, gaps } = facts
   const witnesses = findWitnesses(facts)
   const failing = gaps.filter(({ failed }) => failed.length > 0)
-  // A late witness belongs to the next outage, if that has already begun.
+  // A server's report that arrives after the next outage has begun confirms that next outage.
   const nextFailureAt = new Map(failing.map((gap, i) => [gap, failing[i + 1]?.failed[0]?.call]))
   const isWitnessed = (gap: Gap) => {
     const deadline = Math.min(gap.to + SETTLED_MS, nextFailureAt.get(gap) ?? Infinity)
@@ -75,7 +75,7 @@ type Witness = { readonly at: number; readonly isNewLeader?: boolean }
 /** The states that only a server itself can report, apart from `leader` and `standby`. */
 const NOT_SERVING = ['sealed', 'uninitialized', 'removed']
 
-/** Finds the moments at which a server reported that something had happened to the cluster. */
+/** Finds the server reports (witnesses) that confirm an election, a sealed node or a restore. */
 function findWitnesses({ events, history, writes: { rollbacks } }: WatchFacts): readonly Witness[] {
   const states = ofType(events, 'node')
   const leaders = states.filter(({ state }) => state === 'leader')
@@ -92,7 +92,7 @@ function findWitnesses({ events, history, writes: { rollbacks } }: WatchFacts): 
     ...history
       .filter(({ outcome, status = 0 }) => outcome === 'refused' && status >= 500)
       .map(({ call }) => ({ at: call })),
-    // Missing secrets may have been deleted. Only a restore lowers the version of a secret.
+    // Only a lower version number proves a restore. A missing secret may just have been deleted.
     ...rollbacks.filter(({ hasOldVersion }) => hasOldVersion).map(({ seenAt }) => ({ at: seenAt })),
     ...ofType(events, 'canary').filter(({ nextBy }) => nextBy !== undefined),
   ]
@@ -139,8 +139,9 @@ function groupGaps(gaps: readonly Gap[]): readonly (readonly Gap[])[] {
 }
 
 /**
- * Judges one incident. Its whole length must meet the limit, but only proven downtime can miss it.
- * @param low the longest proven downtime in it, in milliseconds
+ * Judges one incident. It passes if its whole length is within the limit, and fails only if the
+ * proven downtime exceeds the limit.
+ * @param low the longest proven downtime in the incident, in milliseconds
  */
 function judgeIncident(
   parts: readonly Gap[],

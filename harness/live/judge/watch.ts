@@ -72,7 +72,7 @@ function findWatchEnding({ history }: RunRecord, timeline: Timeline): Ending | u
     return { result: 'inconclusive', reason: 'short-watch', because }
   }
   if (history.findLast(({ f }) => f !== 'health')?.status !== 403) return undefined
-  // An empty cluster refuses the token too, and so does one that has lost it in a restore.
+  // A 403 is ambiguous: the token has expired, the cluster is empty, or a restore lost the token.
   const because =
     'the token was refused until the end. It may have expired, or be newer than the backup'
   return { result: 'inconclusive', reason: 'token-refused', because }

@@ -32,7 +32,7 @@ declare module '../../verdict/record/record.ts' {
 }
 
 const rules: EventRules<LiveEvent> = {
-  // A person types a remark in order to have it recorded.
+  // Keep remarks unredacted, because the user typed them for the record.
   remark: { text: (text) => text },
   node: names('node', 'state'),
   leader: names('change'),

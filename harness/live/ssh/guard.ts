@@ -48,7 +48,8 @@ export async function startGuard(ssh: Ssh, session: LiveSession): Promise<Guard>
     if (output.includes('stopped-by-person')) session.stop.byPerson(`somebody has stopped ${unit}`)
     else session.stop.automatically(`${unit} has ended, or its connection is lost`)
     if (session.stop.signal.aborted) return
-    // The repair goes on, so it needs its lock and its stop button back. This guard allows no fault.
+    // The repair continues, so restart the guard, with no faults allowed. The guard locks out other
+    // drills, and lets the owner end the repair with `systemctl stop vault-drill`.
     const restart = () => startGuard(ssh, { ...session, faults: [] })
     const wait = { withinMs: hours(24), everyMs: 2000, signal: ended.signal }
     successor = until(`${unit} runs again`, restart, wait).catch(() => undefined)

@@ -68,7 +68,7 @@ export function readResponse(line: string) {
 export async function checkDataCanMove(hosts: readonly Ssh[]): Promise<void> {
   const checks = hosts.map(async (ssh) => {
     const { one } = await ssh.facts('measure_data')
-    // The old data stays. A restore or a join stores the snapshot, and builds a new file from it.
+    // A restore or join needs twice the data size: for the snapshot, and for the new database.
     const bytes = 2 * Number.parseInt(one('dataBytes'), 10)
     const freeBytes = Number.parseInt(one('freeBytes'), 10)
     const lack = describeLackOfSpace(ssh.settings.node, 'the repair', { bytes, freeBytes })

@@ -90,7 +90,7 @@ describe_aside() {
       echo "asideCopy=$(cat "$folder/copy-id" 2> /dev/null)"
     fi
     echo "asideBytes=$(used_bytes "$folder")"
-    # A new copy replaces the copy of an interrupted "heal".
+    # Count the copy that an interrupted "heal" left as free space, because it will be replaced.
     echo "freeBytes=$(($(free_bytes .) + $(used_bytes "${folder%.open}.copy")))"
   done
 }
@@ -110,7 +110,7 @@ free_bytes() { df -B1 --output=avail "$1" | tail -n 1 | xargs; }
 
 has_data() { [ -e "$1/vault.db" ] || [ -e "$1/raft" ]; }
 
-# A rename keeps the inode and the birth time, and a server never replaces its raft.db.
+# Prints an ID of the Raft data that survives a rename: the inode and birth time of raft.db.
 identify_data() { stat -c %i-%W "$1/raft/raft.db" 2> /dev/null || echo partial; }
 
 clock() { date +%s%3N; }
@@ -124,7 +124,8 @@ server_state() {
   [ ! -e "$data/raft/raft.db" ] || echo "disk=$(identify_data "$data")"
 }
 
-# A host refuses a connection at once while its server is down. Only a partition makes it wait.
+# connects HOST PORT: tests for a partition. A refused connection means only that the server is
+# down, whereas a partition causes a timeout.
 connects() {
   local error status=0
   # shellcheck disable=SC2016 # The inner bash expands them.
@@ -184,7 +185,7 @@ disarm() {
 
 undo_all() {
   disarm
-  # What could not be undone stays for "heal".
+  # If an undo has failed, keep the state folder so that "heal" can retry it.
   rmdir "$state/undo" 2> /dev/null && rm -r "$state"
 }
 
@@ -253,8 +254,8 @@ drop_table() { nft "add table inet $1; delete table inet $1"; }
 # The service user owns the data folder and often its parent, so it can replace either with a link at
 # any time. Root therefore opens each folder once, checks what it has opened, and uses only that.
 
-# A procedure may empty or remove the data folder, so old data goes beside it. If that is another
-# file system, it goes inside, where "rm -r *" does not find it. A rename needs no time and no space.
+# Prints the folder for old data: beside the data folder, which a procedure may remove. If the data
+# folder is a mount point, old data is hidden inside it, as a rename cannot cross file systems.
 aside() {
   if mountpoint -q "$real"; then echo "$real/.vault-drill"; else echo "$real.vault-drill"; fi
 }
@@ -262,7 +263,7 @@ aside() {
 # Makes the folder for old data the working directory. Fails if it is missing or a link.
 enter_aside() {
   cd -P "$(aside)" 2> /dev/null && [ "$(readlink /proc/self/cwd)" = "$(aside)" ] || return 1
-  # A command of an interrupted "heal" may still be running.
+  # Lock the folder, because a command of an interrupted "heal" may still be running.
   exec 8< .
   ! is_private || flock -w 90 8 || fail "data is still being copied in $PWD; try again later"
 }
@@ -314,7 +315,7 @@ data_aside() {
 # data_back FOLDER: returns the data to its original folder, even if a symlink has changed since.
 data_back() {
   real=$1
-  # Once a procedure restores a node, old data on the others would form a second cluster.
+  # Do nothing once the repair has begun: nodes with old data could form a second cluster.
   [ ! -e "$state/repairing" ] || return 0
   if [ -d "$(aside)/$id.open" ]; then
     enter_private_aside
@@ -330,7 +331,7 @@ data_back() {
 
 # --- The steps of "heal". Each is idempotent. ---
 
-# The server gets a copy, because a command of a procedure may still run and empty the data folder.
+# Copies the old data and keeps the original, as a running procedure may empty the data folder.
 copy_old_data() {
   enter_private_aside
   rm -rf "$id.open/copy-id" "$id.copy"
@@ -340,7 +341,7 @@ copy_old_data() {
   identify_data "$id.copy" > "$id.open/copy-id"
 }
 
-# halt_sealed_server URL: the key holders may have unsealed the server since it was observed.
+# halt_sealed_server URL: stops the server, unless it was unsealed since it was last observed.
 halt_sealed_server() {
   [ "$(property MainPID)" = 0 ] || [[ $(ask "$1" health) =~ \ (501|503|530)$ ]] ||
     fail 'the server is no longer sealed, so it was not stopped'

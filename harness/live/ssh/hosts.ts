@@ -14,7 +14,7 @@ import { Ssh } from './ssh.ts'
 import { SshCluster } from './ssh-cluster.ts'
 import type { Claims, HostState, LiveSession } from './types.ts'
 
-/** The verbs of `host.sh` that `heal` uses. */
+/** The functions of `host.sh` that `heal` calls. */
 export type HealVerb =
   | 'undo_leftovers'
   | 'copy_old_data'
@@ -99,7 +99,7 @@ export class SshHosts {
     }
   }
 
-  /** Runs a step of `heal` on the host with the observed key. @throws {HostUnreachable} */
+  /** Runs a step of `heal` on a host, pinned to its ssh host key. @throws {HostUnreachable} */
   async apply(verb: HealVerb, { node, key, oldData }: HostState): Promise<void> {
     const ssh = this.connections.find(({ settings }) => settings.node === node) as Ssh
     const session = oldData && { id: oldData.drill }

@@ -3,7 +3,7 @@ import { hostName, observeHost, readResponse } from './host-state.ts'
 import type { HostFacts, Ssh } from './ssh.ts'
 import { type Claims, type HostState, leadsSince } from './types.ts'
 
-/** A host that has proved which node it is. */
+/** A host that was verified to be the configured node. */
 export type ProvenHost = {
   /** A connection that is pinned to the host key. */
   readonly ssh: Ssh
@@ -13,7 +13,7 @@ export type ProvenHost = {
   readonly raft: { readonly host: string; readonly port: number }
 }
 
-/** The clocks must agree, because the time of a restore comes from the server's log. */
+/** The tolerated clock skew. It matters because restore times come from the server's log. */
 const MAX_SKEW_MS = 500
 
 const splitAddress = (address: string): ProvenHost['raft'] => {
@@ -80,7 +80,7 @@ export function checkHost(
     refuse('an earlier drill has left a fault or old data; run "./drill heal" for this cluster')
   }
   if (!(skewMs < MAX_SKEW_MS)) refuse('its clock differs from the local clock; synchronize both')
-  // Root puts these addresses into the firewall rules of the other hosts.
+  // Validate the addresses, because root puts them into firewall rules on the other hosts.
   const addresses = facts.one('addresses').split(' ')
   if (!addresses.every(isIP)) refuse('the host has reported no valid network address')
   return { addresses, apiPort: api.port, raft }

@@ -148,7 +148,7 @@ export class SshCluster extends Cluster {
     return (await Promise.all(all)).flat()
   }
 
-  /** Repeats the checks that may have changed since the pre-flight. No fault is accepted before. */
+  /** Rechecks the inputs, disk space and cluster health. Faults are refused until this has run. */
   async checkBeforeFault(): Promise<void> {
     this.#session.checkInputs()
     if (this.#session.faults.includes('host-destroyed')) {
@@ -205,7 +205,7 @@ export class SshCluster extends Cluster {
     const results = await this.#runOnAll('begin_repair')
     const failure = results.find((each) => each.status === 'rejected')
     if (failure !== undefined) {
-      // The guard of that host undoes its fault, so the other hosts have to do the same.
+      // The failed host will undo its fault, so cancel the repair and undo the faults everywhere.
       await this.#runOnAll('cancel_repair')
       await this.#endGuards()
       throw failure.reason
@@ -221,9 +221,10 @@ export class SshCluster extends Cluster {
     if (this.stop.signal.aborted || this.#left !== undefined) return
     const why: string = this.stop.noFurtherFault.reason
     events.add({ type: 'no-further-fault', why })
-    // The procedure must not get the credit for what the hosts undo. They do not put data back.
+    // The hosts now undo every fault except `host-destroyed`. Record a doubt, because a recovery no
+    // longer proves that the procedure works.
     if (this.#session.faults.some((fault) => fault !== 'host-destroyed')) {
-      const text = `the hosts have undone whatever the repair had left of the fault, because ${why}`
+      const text = `the hosts have undone any remaining fault during the repair, because ${why}`
       events.add({ type: 'doubt', kind: 'fault-ended', text })
     }
     void this.#runOnAll('disarm')
@@ -255,7 +256,7 @@ export class SshCluster extends Cluster {
       ))
     const all = this.nodes.map((node) =>
       this.#recordLeftovers(node, isHealthy, events).catch((error) => {
-        const text = `it is unknown what is left on ${node}: ${getErrorMessage(error)}; ${this.#healHint}`
+        const text = `could not check ${node} for leftover faults or old data: ${getErrorMessage(error)}; ${this.#healHint}`
         events.add({ type: 'doubt', kind: 'doubt', text })
       }),
     )
@@ -269,7 +270,7 @@ export class SshCluster extends Cluster {
       await ssh.run('close_aside')
       events.add({ type: 'old-data', node, folder: oldData.folder })
     } else if (oldData || hasUndo) {
-      const left = oldData ? 'its old data is still aside' : 'a fault could not be undone'
+      const left = oldData ? 'its old data has not been moved back' : 'a fault could not be undone'
       const text = `${node} needs a clean-up: ${left}; ${this.#healHint}`
       events.add({ type: 'doubt', kind: 'doubt', text })
     }
@@ -326,7 +327,7 @@ export class SshCluster extends Cluster {
     const others = peers.map((peer) => this.#getHost(peer))
     const listPorts = (hosts: readonly ProvenHost[]) =>
       [...new Set(hosts.flatMap(({ apiPort, raft }) => [apiPort, raft.port]))].join(', ')
-    // All hosts may have the same address on a local bridge.
+    // Skip addresses that this host has too, such as that of Docker's bridge.
     const addresses = others
       .flatMap((peer) => peer.addresses)
       .filter((each) => !own.addresses.includes(each))

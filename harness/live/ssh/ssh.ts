@@ -8,7 +8,7 @@ import { shellQuote } from '../../lib/quoted.ts'
 import { minutes } from '../../lib/time.ts'
 import type { ShellPlace } from '../../runbook/procedure-host.ts'
 
-/** bash stops reading at the final `exit`, so the verb gets the rest of standard input. */
+/** The script sent to each host. It ends in `exit`, so bash does not run the rest of stdin. */
 const SCRIPT = `${readFileSync(join(import.meta.dirname, 'host.sh'), 'utf8')}\nmain "$@"; exit\n`
 
 /** ssh never prompts. All other settings come from the user's configuration. */
@@ -28,18 +28,18 @@ type Settings = {
   readonly config: string | undefined
   readonly unit: string
   readonly data: string
-  /** The fingerprint of the expected host key. If set, any other host refuses every verb. */
+  /** The fingerprint of the expected host key. If set, any other host refuses all commands. */
   readonly key?: string
   /** The ID of the session, and the socket of its shared connection. */
   readonly session?: { readonly id: string; readonly socket?: string } | undefined
-  /** The timeout of a verb. The default is 2 min. */
+  /** The timeout of a `host.sh` call. The default is 2 min. */
   readonly withinMs?: number
 }
 
-/** The `name=value` lines that a verb has printed. A name may occur more than once. */
+/** The `name=value` lines that `host.sh` has printed. A name may occur more than once. */
 export type HostFacts = { one(name: string): string; all(name: string): readonly string[] }
 
-/** Reads the output of a verb. The values are untrusted. */
+/** Parses the output of `host.sh`. The values are untrusted. */
 export function parseFacts(output: string): HostFacts {
   const lines = [...output.matchAll(/^(\w+)=(.*)$/gm)]
   const all = (name: string) => lines.flatMap(([, key, value = '']) => (key === name ? value : []))
@@ -58,7 +58,7 @@ export class Ssh {
     return new Ssh({ ...this.settings, ...settings })
   }
 
-  /** Returns what the verb has printed. @throws {HostUnreachable} with the last line of its error */
+  /** Runs a function of `host.sh`, and returns its output. @throws {HostUnreachable} */
   async run(verb: string, ...args: readonly (string | number)[]): Promise<string> {
     const { node, destination, withinMs = minutes(2) } = this.settings
     const words = this.#arguments(this.#command(verb, args), 'ControlMaster=no', IMPATIENT)
@@ -72,7 +72,7 @@ export class Ssh {
     return parseFacts(await this.run(verb, ...args))
   }
 
-  /** Starts a verb whose input stays open. Other calls share its connection. */
+  /** Starts a function of `host.sh` with stdin left open. Other calls share its connection. */
   open(verb: string, ...args: readonly (string | number)[]): ChildProcessWithoutNullStreams {
     const child = this.#spawn(this.#command(verb, args), 'ControlMaster=yes', IMPATIENT)
     child.stdin.write(SCRIPT)
@@ -89,7 +89,7 @@ export class Ssh {
   }
 
   #spawn(command: readonly string[], ...options: readonly string[]) {
-    // Ctrl-C must reach only the drill, which decides in which order things end.
+    // Detach ssh so that Ctrl-C reaches only the drill, which then shuts down in order.
     const child = spawn('ssh', this.#arguments(command, ...options), { detached: true })
     child.stdin.on('error', () => {}) // the caller listens for `close`
     return child
@@ -123,7 +123,7 @@ export function spawnShell(
 ): OpenProcess {
   const words = user === undefined ? command : ['sudo', '-n', '-H', '-u', user, ...command]
   const [program = '', ...args] = words
-  // In its own process group, the shell can end all that it has started when this process dies.
+  // Use a separate process group, so that the shell can kill its children if this process dies.
   const here = { cwd: folder, env: environment, detached: true }
   const ssh = hosts.find(({ settings }) => settings.node === node)
   const child = node === '' ? spawn(program, args, here) : ssh?.spawn(words)

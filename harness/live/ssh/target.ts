@@ -4,7 +4,7 @@ import type { Target } from '../../cluster/target.ts'
 const UNDONE = 'If the drill ends first, the host starts the server again, but cannot unseal it'
 const RULES = "in an nftables table of its own. Other ports and the host's own rules stay"
 
-/** The user's own hosts with systemd, through their `ssh` and `sudo`. */
+/** The target of live drills: the user's systemd hosts, reached with `ssh` and `sudo`. */
 export const SSH: Target = {
   name: 'ssh',
   title: 'your hosts',

@@ -42,7 +42,8 @@ export async function dateSnapshot(api: VaultApi, canary: Canary, lostUtc: numbe
   const kept = versions.findLast(({ createdUtc }) => createdUtc <= lostUtc)
   if (kept === undefined) return undefined
   if (kept.createdUtc > newest.createdUtc) throw new Error('this is not the restored data')
-  // The job may have paused after `kept`, but later versions were at least the shortest gap apart.
+  // To bound the time of the version after `kept`, assume that the job never wrote faster than its
+  // shortest observed interval.
   const times = atStart.map(({ createdUtc }) => createdUtc)
   const gaps = times.slice(1).map((time, i) => time - (times[i] ?? time))
   const shortestMs = gaps.length > 0 ? Math.min(...gaps) : 0
@@ -51,7 +52,7 @@ export async function dateSnapshot(api: VaultApi, canary: Canary, lostUtc: numbe
   return { from: kept.createdUtc, to: later > 0 && nextBy > kept.createdUtc ? nextBy : undefined }
 }
 
-/** `createdUtc` is on this host's clock, in milliseconds since 1970. */
+/** Reads the canary's versions. `createdUtc` is on this host's clock, in ms since 1970. */
 async function readVersions(api: VaultApi, path: string, skewMs: number) {
   const { versions } = parseResponse(Metadata, await api.call('GET', path), path).data
   return Object.entries(versions).map(([number, { created_time }]) => {

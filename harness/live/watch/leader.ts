@@ -1,4 +1,4 @@
-/** The witness of a watch. `sys/leader` needs no token, and works through a load balancer. */
+/** Detects leader changes in a watch. `sys/leader` needs no token, and works through a balancer. */
 
 import { z } from 'zod'
 import type { VaultApi } from '../../cluster/vault/api.ts'
@@ -6,7 +6,7 @@ import type { EventOf } from '../../verdict/record/record.ts'
 import { parseResponse } from './token.ts'
 
 export type Leader = {
-  /** Empty if the server knows no leader. It is only compared, and never called or recorded. */
+  /** The leader's address, or empty if there is none. Used only to detect a leader change. */
   readonly address: string
   /** When the node became active, in milliseconds since 1970. Only the leader itself reports it. */
   readonly activeSince: number | undefined
@@ -26,7 +26,7 @@ export async function readLeader(api: VaultApi): Promise<Leader> {
   const leader = parseResponse(Response, response, 'sys/leader')
   const since = leader.active_time?.getTime() ?? 0
   return {
-    // All nodes may advertise the load balancer as their API address.
+    // Prefer the cluster address: all nodes may advertise the load balancer as their API address.
     address: leader.leader_cluster_address || leader.leader_address,
     activeSince: leader.is_self && since > 0 ? since : undefined,
   }

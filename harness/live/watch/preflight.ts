@@ -131,11 +131,11 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
     expects === 'restore' ? rpo() : noLostWrites(),
     slo({ informational: true }), // the rate is too low for an SLO
   ]
-  // The age of the real backup is measured, so no schedule is assumed.
+  // Ignore the backup schedule, because a watch measures the age of the real backup.
   const backups = { ...project.backups, every: undefined }
   const ofCluster = { ...applyClusterEntry(name, project), backups }
   const objectives = applyProjectLimits(`watch-${name}`, listed, ofCluster)
-  // The first two objectives require a witness. Without them, an untouched cluster would pass.
+  // Only the first two objectives check that a drill took place, so neither may be informational.
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
     throw new WrongInput(
@@ -164,7 +164,7 @@ function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): vo
   }
 }
 
-/** Refuses a node that is already down or belongs to another cluster: it would be a false witness. */
+/** Refuses a node that is already down or in another cluster: it would look like a fault. */
 async function checkNodes({ nodes, clusterId }: LiveConnection): Promise<void> {
   const leaders: string[] = []
   for (const [node, endpoint] of Object.entries(nodes)) {
@@ -216,7 +216,7 @@ function suggestSetting(error: unknown): string {
     return '. Redirects are not followed; use the address of the active node or of a load balancer'
   }
   if (error instanceof VaultError && error.status === 403)
-    return '. The token must be valid, and needs the "default" policy and the documented one'
+    return '. The token must be valid, and needs the "default" policy and the policy in docs/watch.md or docs/own-cluster.md'
   if (!(error instanceof RequestFailed)) return ''
   const { code = '' } = error.cause as NodeJS.ErrnoException
   return `. ${HINTS.find(([pattern]) => pattern.test(code))?.[1]}`

@@ -4,7 +4,7 @@ import type { Clock } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
 import type { Lane, Operation } from '../../verdict/record/record.ts'
 
-/** At two probes a second, each write is read 16 s later. */
+/** The number of secrets in the ring. At two probes a second, each write is read 16 s later. */
 export const KEYS = 32
 const TIMEOUT_MS = 2000
 
@@ -12,9 +12,9 @@ type Slot = { readonly key: string; writtenAt?: number; isBusy: boolean }
 type Lanes = readonly [read: Lane, write: Lane]
 
 export type ProbeResult = {
-  /** The request that failed, or else the write. */
+  /** The probe's last request: its read if that failed, and otherwise its write. */
   readonly last: Operation
-  /** The time of the last write, if the secret has vanished, as after the restore of an old backup. */
+  /** When the secret was last written. Set only if it has vanished, as after a restore. */
   readonly lostAt: number | undefined
 }
 
@@ -70,7 +70,7 @@ export class Probes {
   }
 
   async #probe(slot: Slot, [readLane, writeLane]: Lanes, due: number): Promise<ProbeResult> {
-    // An old connection would hide that DNS or the balancer leads new clients elsewhere.
+    // Reconnect each second, so that the probes follow DNS and load balancer changes.
     if (due - this.#closedAt >= 1000) {
       this.close()
       this.#closedAt = due

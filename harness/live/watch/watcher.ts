@@ -10,13 +10,13 @@ import type { Watched } from './preflight.ts'
 import { type ProbeResult, Probes } from './probes.ts'
 import { ignoreFailure } from './token.ts'
 
-/** What a watch sees now. Verdicts come from the record. */
+/** The current state of a watch, for display only. */
 export type WatchStatus = {
   /** Milliseconds since the start of the watch. */
   readonly at: number
   /** The state of each node: `leader`, `sealed`, `unreachable` and so on. */
   readonly nodes: ReadonlyMap<string, string>
-  /** Unset while clients are served. */
+  /** The current outage, if any. */
   readonly outage: { readonly from: number; readonly error: string } | undefined
 }
 
@@ -31,7 +31,7 @@ type Setup = WatcherOptions & TaskRun
 /** After its end, a watch waits this long for a cluster that is down. */
 const LAST_WAIT_MS = minutes(1)
 
-/** Measures a cluster, and breaks nothing. It keeps no request in memory. */
+/** Probes a cluster without injecting faults. Requests are recorded, and not kept in memory. */
 export class Watcher {
   readonly #setup: Setup
   readonly #recorder: Recorder
@@ -165,7 +165,7 @@ export class Watcher {
       const { from, to } = taken
       events.add({ type: 'canary', writtenAt: from - origin, ...(to && { nextBy: to - origin }) })
     }
-    // A second restore may follow.
+    // Allow the canary to be read again after 5 s, in case a second restore follows.
     setTimeout(() => {
       this.#canaryRead = undefined
     }, 5000).unref()

@@ -55,7 +55,7 @@ export function importProcedure(context: ImportContext): Imported {
   if (first === undefined)
     findings.push({ line: 1, says: `"${title}" has no commands`, stops: true })
   else if (steps.every(({ blocks }) => blocks.join('').trim() === '')) {
-    const says = `the procedure has no commands; name those that do "${first.title}"`
+    const says = `the procedure has no commands; add the commands for the step "${first.title}"`
     const keys = buildProcedureKeys(context, 'steps', first.title)
     findings.unshift(...requireEntry(first.line, says, keys, { commands: 'COMMANDS' }))
   }

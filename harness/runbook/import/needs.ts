@@ -82,7 +82,8 @@ export function findNeeds(
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
     .flatMap((call) => checkProgram(call, text, context))
-  // Check names only if the procedure replaces a built-in one. Others may run on a real snapshot.
+  // Check secret and host names only for a procedure that replaces a built-in one. Any other
+  // procedure may run on a real snapshot, where the sandbox's names do not apply.
   const inSandbox = listProcedureNames().includes(context.name ?? '') ? calls : []
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
   const ofNames = inSandbox.flatMap((call, i) => [

@@ -114,8 +114,8 @@ const proposeHosts = (
 ): readonly ImportFinding[] =>
   calls.flatMap(({ name, host, step, line }) => {
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
-    const says = `"${name}" runs on a node, and the text names none. Use "down" for all unavailable nodes, or "survivor" for one remaining node; the drill then finds them for the operator`
-    // Only these procedures act on the nodes that are down. Others need the user's choice.
+    const says = `"${name}" runs on a node, but the procedure does not say which. Use "down" for all unavailable nodes, or "survivor" for one remaining node; the drill then finds them for the operator`
+    // Propose `down` for procedures that act on unavailable nodes. Otherwise, ask the user.
     const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
     const value = isOpen ? 'NODES' : 'down'
     return { line, says, entry: { keys: buildProcedureKeys(context, 'hosts'), value, isOpen } }

@@ -33,7 +33,7 @@ export function readPieces(
     if (part.type === 'code') return readCode(part)
     return readText(part, isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text')
   })
-  // The same inline code may be a command here and a name there, so add its sentence to the key.
+  // Repeated inline code may be a command in only one place, so add its sentence to the key.
   const pieces = found.map((piece) => {
     const { key, part, line } = piece
     const isRepeated =
@@ -55,7 +55,7 @@ export function readPieces(
 
 export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
 
-/** Whether text clearly asks for no action of its own. All other text is a manual step. */
+/** Whether text only introduces or explains something. All other text becomes a manual step. */
 function isCaption(
   part: MarkdownPart,
   before: readonly MarkdownPart[],

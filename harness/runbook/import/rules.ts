@@ -101,7 +101,7 @@ export const LINE_RULES: readonly Rule[] = [
   {
     name: 'message',
     kind: 'output',
-    reason: 'no command has this form',
+    reason: 'it does not look like a command',
     example: fenced('sh', '$ vault status\nError: connection refused'),
     places: ['plain', 'mixed'],
     test: (text) => MESSAGES.some((form) => form.test(text)),

@@ -39,7 +39,7 @@ export type Extras = {
   readonly deployments?: Deployments | undefined
 }
 
-/** @param words the program and its arguments */
+/** Called for an unsupported stub call. `words` holds the program and its arguments. */
 type Listener = (words: readonly string[], error: Unsupported) => void
 
 /** Handles the stub calls from all hosts on which procedures run. */

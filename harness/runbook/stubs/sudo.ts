@@ -14,7 +14,7 @@ const SUDO = {
 export const sudo: Stub<Nested | undefined> = {
   names: ['sudo'],
   parse(args, place) {
-    // The value of this option is optional.
+    // Drop the optional value of `--preserve-env`, so that it parses as a flag.
     const words = args.map((arg) => arg.replace(/^(--preserve-env)=.*/, '$1'))
     const { options, operands } = readOptions('sudo', words, SUDO, 'operand')
     if (options.query) return undefined
