@@ -27,7 +27,9 @@ import { resolveAmounts } from '../sandbox/synthetic/count.ts'
 import type { UserConfig } from '../verdict/record/plan.ts'
 import { print } from './print.ts'
 
-/** Resolves the system with its data, and warns about settings that a sandbox run cannot honour. */
+/**
+ * Resolves the system under test and its data. Warns about settings that a sandbox cannot apply.
+ */
 export async function readSystem(written: Project, overrides: Overrides): Promise<SandboxSystem> {
   const data = overrides.data ?? (await resolveAmounts(written))
   const system = resolveSystem(written, overrides, data)
@@ -121,7 +123,7 @@ const withMlock = (config: UserConfig): UserConfig =>
     ? config
     : { ...config, settings: [...config.settings, NO_MLOCK] }
 
-/** Returns `line 12 of vault.hcl, max_lease_ttl`, or `the policy trading`. */
+/** Names what the server rejected: `line 12 of vault.hcl, max_lease_ttl` or `the policy app`. */
 function nameRefused({ policy, says }: Refusal, config: UserConfig | undefined): string {
   if (policy !== undefined || config === undefined) return `the policy ${policy}`
   const setting = findMentionedSetting(config, says)
@@ -139,7 +141,7 @@ export async function checkUpgrades(
   plans: readonly Plan[],
   config: string | undefined,
 ): Promise<void> {
-  // A suite with other scenarios does not mean that the user plans an upgrade.
+  // Check only if all scenarios are upgrades. The user of a mixed suite may not plan to upgrade.
   if (config === undefined || plans.some(({ upgradeTo }) => upgradeTo === undefined)) return
   const text = readFileSync(config, 'utf8')
   const pairs = new Map(

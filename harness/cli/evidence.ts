@@ -63,7 +63,7 @@ export function evidenceCommand(): Command {
     .argument('[scenario]', 'only drills with this scenario')
     .addOption(FROM)
     .addOption(PROJECT)
-    .addOption(buildDurationOption('--max-age', 'the oldest pass that counts', '90d'))
+    .addOption(buildDurationOption('--max-age', 'maximum age of the last passed drill', '90d'))
     .addOption(signers())
     .action(status)
   evidence
@@ -86,7 +86,7 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
     return
   }
   const { hash, review, notCompared } = await signRun(folder, KINDS, { key, role, name: operator })
-  print(`${chalk.green('✓')} signed as ${role}; the list of files has the SHA-256 ${hash}`)
+  print(`${chalk.green('✓')} signed as ${role}; the hash of SHA256SUMS is ${hash}`)
   print(...notCompared.map(describeUnverified))
   const { approver, actions } = review
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
@@ -113,7 +113,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     approver === ''
       ? '· no approval was required'
       : `${good} ${describePerson(approver, true)} has approved it`,
-    `${good} no file was changed; the list of files has the SHA-256 ${hashChecksumFile(folder)}`,
+    `${good} no file was changed; the hash of SHA256SUMS is ${hashChecksumFile(folder)}`,
     `${good} the reported verdicts match the raw files`,
     ...notCompared.map(describeUnverified),
     '',

@@ -31,7 +31,7 @@ export const exploreCommand = (): Command =>
   new Command('explore')
     .description('chaos testing: run random fault sequences, and shrink failures')
     .addOption(buildDurationOption('--for', 'how long to search, such as 8h', '1h'))
-    .option('--seed <text>', 'determines the rounds; reuse a seed to resume its search', 'a')
+    .option('--seed <text>', 'random seed; reuse it to resume a search', 'a')
     .option('--steps <n>', 'steps in a round', parseCount(50), 4)
     .addOption(
       new Option('--kinds <kinds...>', 'kinds of faults').choices(KINDS).default(KINDS, 'all'),

@@ -8,7 +8,7 @@ export const gamedayCommand = (): Command =>
     .description('practise an incident: diagnose and repair a hidden fault')
     .argument('[options...]', 'options of ./drill run, such as --seed, --product and --operator')
     .addOption(
-      new Option('--level <n>', '1: one fault; 2: two at once; 3: one that looks like another')
+      new Option('--level <n>', '1: one fault; 2: two at once; 3: misleading symptoms')
         .choices(['1', '2', '3'])
         .default('1'),
     )

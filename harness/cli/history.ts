@@ -17,7 +17,7 @@ import { print, printJson } from './print.ts'
 
 export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
 
-/** Builds `--since`. The help shows its default `day` as `name`. */
+/** Builds the `--since` option. `day` is its default, and `name` describes that in the help. */
 export const buildSinceOption = (day: string, name: string): Option =>
   new Option('--since <date>', 'the first day, such as 2026-10-01')
     .argParser(parseDate)

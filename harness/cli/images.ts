@@ -12,7 +12,6 @@ import {
 import { print } from './print.ts'
 import { createStopSignal } from './stop-signal.ts'
 
-/** Builds the `images` command. For saving and removing images, its help refers to Docker. */
 export function imagesCommand(): Command {
   const images = new Command('images').description('list, pull or build the container images')
   images

@@ -71,7 +71,7 @@ function init({ runbook, ...options }: Options): void {
 
 function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbook = false): void {
   const settings: InitialSettings = {
-    // Helm values come last and win: `replicas` is more reliable than `retry_join`.
+    // Helm values override the config: `replicas` counts nodes better than `retry_join`.
     ...takeFrom(vaultConfig, 'server.config', detectConfigSettings, readUserConfig),
     ...takeFrom(helmValues, 'targets.kubernetes.values', inferSettingsFromValues, adaptValues),
     'objectives.rto': options.rto,
@@ -80,7 +80,7 @@ function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbo
     'backups.every': options.backupEvery,
     'runbook.folder': hasRunbook ? COPY : undefined,
   }
-  // A relative path to a project-local installation works in every checkout.
+  // If vault-drill is installed in the project, use a relative path: it works in every checkout.
   const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
   writeFileSync(PROJECT_FILE, formatProjectFile(settings, schema), { flag: 'wx' })
   print(`Wrote ${PROJECT_FILE}.`)
@@ -96,7 +96,7 @@ function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbo
 }
 
 /**
- * Returns the valid settings that a user's file implies, and prints which were taken.
+ * Infers project settings from a server config or Helm values. Prints and returns the valid ones.
  * @param pathKey the project key that is set to the file's path, if `validate` accepts the file
  */
 function takeFrom(
@@ -131,7 +131,7 @@ function takeFrom(
 /** Matches an empty `runbook:` section, with the commented example that `init` wrote. */
 const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
 
-/** Sets `runbook.folder`, unless the project has runbook settings that the folder would affect. */
+/** Adds `runbook.folder` to the project file, unless the file already has runbook settings. */
 function addRunbook(): void {
   readYamlFile(PROJECT_FILE, ProjectFile) // refuses an invalid file before anything is copied
   const text = readText(PROJECT_FILE)

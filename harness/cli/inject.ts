@@ -19,7 +19,7 @@ export const injectCommand = (): Command =>
   new Command('inject')
     .description('inject a fault')
     .argument('<fault>', 'a name from "./drill list --faults"')
-    .argument('[target]', 'leader, standby, a node, …; optional if the fault has only one')
+    .argument('[target]', 'leader, standby, a node, …; optional if only one target is possible')
     .addOption(buildPairsOption('--set <name=value>', 'a setting of the fault', 'how=timeout'))
     .action(inject)
 

@@ -26,7 +26,7 @@ export type LocationFlags = {
 
 /**
  * Returns the backup location of a project.
- * @throws {WrongInput} for the default and the example project: those buckets may be a stranger's
+ * @throws {WrongInput} if it is only a default or an example: a stranger may own that bucket
  */
 export function getLocation(project: Project): string {
   const { location } = project.backups

@@ -96,7 +96,7 @@ export function buildRunHeader(
   const { policies } = project.server
   const { upgradeTo, repeat, attended } = options
   const files = { project: project.file, config, policies, runbook, alerts, values, chart }
-  // A procedure may be outside the runbook's folder.
+  // Hash each procedure separately, because it may be outside the runbook's folder.
   const procedurePaths = Object.values(procedures).map(({ path }) => path)
   // The project folder is not hashed: it may hold files that change, such as this command's log.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
@@ -109,7 +109,7 @@ export function buildRunHeader(
     .sort()
     .join(' ')
   return {
-    // The same suite has different scenarios and durations on each target.
+    // Append the target to the suite's name, because scenarios and durations differ by target.
     ...(suite !== undefined && { suite: target === undefined ? suite : `${suite}-${target}` }),
     selection: { scenarios: all, servers },
     ...(notApplicable.length > 0 && { notApplicable }),
@@ -222,7 +222,7 @@ export async function reopenRun(
   // A plan omits the values of substitutions and secrets, so they come from the project file.
   const file = first.runbook?.project ?? first.cluster.secrets?.project
   const runbook = resolveRunbook(file === undefined ? DEFAULT_PROJECT : loadProject(file))
-  // The project's own folder is not hashed, so `inputs` does not show a new procedure there.
+  // Look for new procedures. The hashes above miss one that was added to the project folder.
   const added = Object.keys(runbook.procedures).find((name) => !first.runbook?.procedures[name])
   if (added !== undefined) {
     throw new WrongInput(`the procedure ${added} was added after ${path} began; start a new run`)

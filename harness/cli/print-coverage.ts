@@ -56,7 +56,7 @@ export async function describeCoverage(
   ]
 }
 
-/** Returns `vault: 2 passed, 5 days ago; 2 of 4 never run`, with the age of the oldest result. */
+/** Summarizes results: `vault: 2 passed, 5 days ago; 2 of 4 never run`. The age is the oldest. */
 function describeResults(all: readonly Evidence[], scenarios: number, now: number): string {
   if (all.length === 0) return chalk.yellow('never run')
   const products = [...Map.groupBy(all, ({ product }) => product)].map(([product, results]) => {

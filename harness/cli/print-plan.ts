@@ -21,7 +21,7 @@ import type { Objective } from '../verdict/record/objectives.ts'
 /** Returns the output of `run --dry-run`: the project, each scenario's plan, and the total. */
 export function describePlans({ project, target }: System, jobs: readonly Job[]): string[] {
   const times = jobs.flatMap(({ scenario: { takesMs, load }, plan }) => {
-    // The project's rate and limits can make a load longer.
+    // The project's request rate and latency limits can extend the load test.
     const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
     return takesMs === undefined ? [] : takesMs + addedMs
   })

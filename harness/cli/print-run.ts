@@ -49,7 +49,7 @@ export class RunScreen {
   verdict = (job: Job, verdict: Verdict, isFinal: boolean): void => {
     this.#status.finish(job, isFinal)
     const options = isFinal ? {} : { next: 'This host was busy, so the scenario runs again alone.' }
-    // A drill's own sections are left out: they would repeat the events above.
+    // Print only the common sections. The drill-specific ones repeat events already printed.
     this.above(() => print(...describeVerdict(job.plan.name, verdict, options)))
   }
 

@@ -74,15 +74,13 @@ async function merge(folders: readonly string[], out: string | undefined): Promi
     const shard = await verifyRun(folder, KINDS)
     if (!isInvalid(shard)) continue
     const lines = shard.run.problems.map(({ text }) => `\n  ${text}`)
-    throw new WrongInput(
-      `${folder} is not as it was recorded, so nothing was merged:${lines.join('')}`,
-    )
+    throw new WrongInput(`${folder} failed verification, so nothing was merged:${lines.join('')}`)
   }
   mergeRuns(folders, out, KINDS)
   return out
 }
 
-/** Explains a write error, which is likely if the run is on read-only storage. */
+/** Rethrows a write error with a hint to use `--out`. The run may be on read-only storage. */
 function suggestFolder(error: NodeJS.ErrnoException): never {
   if (!['EACCES', 'EPERM', 'EROFS'].includes(error.code ?? '')) throw error
   throw new WrongInput(

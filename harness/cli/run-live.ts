@@ -28,7 +28,10 @@ import { RunScreen } from './print-run.ts'
 import { listNotApplicable } from './print-verdict.ts'
 import { findGivenOption, type Options } from './run-options.ts'
 
-/** The live cluster determines these options, or they would repeat a fault without a confirmation. */
+/**
+ * Options that a live drill refuses. They either configure a sandbox cluster, or would repeat a
+ * fault without the user's confirmation.
+ */
 const ONLY_IN_SANDBOX = [
   'vaultVersion',
   'upgradeTo',

@@ -56,7 +56,7 @@ export const PROJECT = new Option(
 export const buildDurationOption = (flag: string, description: string, usual: string): Option =>
   new Option(`${flag} <duration>`, description).argParser(parseMs).default(parseMs(usual), usual)
 
-/** Builds `--product`. The choices are both products, and `others`. */
+/** Builds the `--product` option. Its choices are `vault`, `openbao` and any in `others`. */
 export const buildProductOption = (description: string, ...others: readonly string[]): Option =>
   new Option('--product <product>', description).choices(['openbao', 'vault', ...others])
 
@@ -92,10 +92,10 @@ export const buildRunCommand = (): Command =>
     )
     .option(
       '--data <amounts>',
-      'in place of the project\'s "data": bytes=500MB,secrets=100000,leases=2000,entities=50',
+      'override the project\'s "data", such as bytes=500MB,secrets=100000,leases=2000,entities=50',
       parseAmountsOption,
     )
-    .option('--bandwidth <rate>', 'in place of backups.bandwidth: 100Mbit/s', parseBandwidth)
+    .option('--bandwidth <rate>', 'override backups.bandwidth: 100Mbit/s', parseBandwidth)
     .option('--seed <text>', 'repeat the random choices of a run')
     .option('--repeat <n>', 'how many times each scenario runs', parseCount(1000), 1)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
@@ -104,7 +104,7 @@ export const buildRunCommand = (): Command =>
         .argParser(parseShardOption)
         .default([1, 1], '1/1'),
     )
-    .option('--durations <file>', 'balance the shards by this file of "report --durations"')
+    .option('--durations <file>', 'balance shards with the times from "report --durations"')
     .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
     .option('--fail-fast', 'start no further scenario after one that did not pass')
     .option('--offline', 'pull nothing from a container registry')

@@ -91,7 +91,7 @@ async function printScenarios({ replaces }: FileImport, project: Project, { on }
     return
   }
   const command = `./drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
-  print('', `Next: "${command}" also checks hosts, units and other calls of stubs.`)
+  print('', `Next: "${command}" also checks the hosts, units and simulated commands.`)
   if (others.length > 0) print(`Other scenarios with ${replaces}: ${others.slice(0, 5).join(', ')}`)
 }
 

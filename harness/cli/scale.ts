@@ -23,7 +23,7 @@ const SCENARIOS = ['full-restore', 'node-replacement:standby', 'leader-crash']
 /** The default data if the project has none: secrets of 4 kB. */
 const DEFAULT_SHAPE = syntheticData({ bytes: 250e6 })
 
-/** Fractions of the largest size. The middle two show whether the growth is linear. */
+/** The default sizes, as fractions of the largest. Four points show whether growth is linear. */
 const STEPS = [0.04, 0.4, 0.7, 1]
 
 /** The options of `run` that apply here too. */
@@ -46,7 +46,7 @@ export function scaleCommand(): Command {
     .argument('[scenario...]', `names from "./drill list" (default: ${SCENARIOS.join(', ')})`)
     .option(
       '--sizes <sizes>',
-      'such as 10MB,100MB,250MB (default: four, up to your size or what this host can hold)',
+      'snapshot sizes, such as 10MB,100MB,250MB (default: four sizes, up to your size or what this host can hold)',
       parseSizes,
     )
   for (const option of buildRunCommand().options) {

@@ -50,7 +50,7 @@ export const snapshotTestCommand = (): Command =>
     .option('--image <reference>', 'the container image of your servers')
     .option(
       '--upgrade-to <release>',
-      'then start this version or image on the same data',
+      'after the restore, test an upgrade to this version or image',
       (text) => (/[:/]/.test(text) ? text : parseVersion(text)),
     )
     .option(
@@ -73,7 +73,7 @@ export const snapshotTestCommand = (): Command =>
       parseMs,
     )
     .option('--random', 'test a random older backup instead of the newest')
-    .option('--accept <run>', 'accept the change of data that failed this earlier test')
+    .option('--accept <run>', 'accept the data change that made this earlier test fail')
     .option('--offline', 'pull nothing from a container registry')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)

@@ -43,7 +43,7 @@ async function inspect(place: string, { json, ...flags }: LocationFlags) {
   const all: Seen[] = []
   const listed = await listLocation(place, readAccess(place, flags))
   const sources = listed.toSorted((a, b) => a.name.localeCompare(b.name))
-  // A folder may have hundreds of snapshots.
+  // Print one line per snapshot if there are several, because a folder may have hundreds.
   const describe = sources.length > 1 ? summarize : describeInFull
   await inNewFolder(async (folder) => {
     for (const source of sources) {
@@ -68,11 +68,14 @@ type Seen = {
   readonly source: BackupSource
   readonly snapshot: Snapshot
   readonly isOther: boolean
-  /** The file could not be opened, so it may still be a good backup. */
+  /** The file is encrypted and could not be decrypted. It may still be a valid backup. */
   readonly isLocked: boolean
 }
 
-/** Other files are ignored, unless their names look like those of snapshots. */
+/**
+ * Whether a file is a broken backup. A file that is not a snapshot counts only if it is named like
+ * one, or if no snapshot was found.
+ */
 function isBad(seen: Seen, all: readonly Seen[]): boolean {
   const backups = all.filter(({ isOther }) => !isOther)
   return seen.isOther

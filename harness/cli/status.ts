@@ -53,7 +53,7 @@ async function describeProcess(cluster: Cluster, node: string): Promise<string> 
   return state.running ? 'running' : `exited with ${state.exitCode}`
 }
 
-/** A leader whose disk hangs still reports that it is healthy. Only a write shows the fault. */
+/** Tests the cluster with a write, because a leader whose disk hangs still reports good health. */
 async function tryToWrite(cluster: Cluster) {
   const from = performance.now()
   const error = await cluster

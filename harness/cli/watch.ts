@@ -44,7 +44,7 @@ export const watchCommand = (): Command =>
     .addOption(PROJECT)
     .action(run)
 
-/** The judge reads the whole record into memory. This limit allows 28 h at the default rate. */
+/** Caps the probes of a watch, which are all judged in memory. This is 28 h at the default rate. */
 const MAX_PROBES = 200_000
 
 async function run(name: string, options: Options): Promise<void> {
@@ -70,7 +70,7 @@ async function run(name: string, options: Options): Promise<void> {
   )
   const screen = new WatchScreen()
   const timer = setTimeout(screen.end, options.for)
-  const afterwards = 'the secrets of the watch then stay, and "./drill report" judges the record'
+  const afterwards = 'the probe secrets then stay in Vault, and "./drill report" gives the verdict'
   const path = await watch({
     ...request,
     name,

@@ -12,7 +12,7 @@ export type CorrectiveAction = {
   readonly owner: string
   /** A date, or `done`. */
   readonly due: string
-  /** Ties the row to a failure, however it is worded. Empty in a row that was added by hand. */
+  /** Identifies the failure, even if the row is reworded. Empty in a row that was added by hand. */
   readonly id: string
 }
 
@@ -44,7 +44,7 @@ const listMissedObjectives = ({ verdict }: ScenarioRun) =>
 
 function describeFailure(scenario: ScenarioRun): string {
   const { name, because } = scenario.verdict
-  // Without a target, "Data: 32 secrets" or "Restore: no" does not say what is wrong.
+  // For an objective without a target, give the reason: "Data: 32 secrets" explains nothing.
   const missed = listMissedObjectives(scenario).map(
     (each) =>
       (each.target === undefined && each.because) ||
@@ -58,10 +58,13 @@ const getFailureId = (scenario: ScenarioRun): string =>
 
 const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
 
-/** Settings that may differ in a correcting drill. `corrects` compares their effect, if any. */
+/** Settings that need not be equal in a failed drill and the later drill that corrects it. */
 const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth']
 
-/** Returns what a correcting drill must repeat. The user's files may change: that may be the fix. */
+/**
+ * Returns the setup that a later drill must share with a failed one to correct it. The contents of
+ * the user's files are not part of it, because editing them may be the fix.
+ */
 function getRequiredSetup(scenario: ScenarioRun) {
   const { name, product, run } = scenario.plan
   const settings = Object.fromEntries(
@@ -90,7 +93,7 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
   )
 }
 
-/** Returns how long applications may lag behind Vault. Only the plan has this limit. */
+/** Returns the time that applications may take to recover after Vault has recovered. */
 const getDelayLimit = ({ plan }: ScenarioRun): number =>
   plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
 

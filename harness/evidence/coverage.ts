@@ -33,20 +33,20 @@ export type Coverage = {
 export type CoverageRow = {
   /** `RTO`, or the title of a requirement. */
   readonly title: string
-  /** `30 min`, `0.1 %`. */
+  /** The limit as text, such as `30 min` or `0.1 %`. */
   readonly target: string | undefined
   readonly source: string
-  /** Empty if `notTested` is set. */
+  /** The scenarios that test this row. Empty if `notTested` is set. */
   readonly tests: readonly Test[]
   readonly notTested?: string | undefined
 }
 
-/** A scenario, and the objectives that a run of it must enforce to be evidence for a row. */
+/** A scenario that tests a coverage row, and the objectives that its runs must enforce to count. */
 type Test = {
   readonly scenario: string
   readonly isBuiltIn: boolean
   readonly objectives: readonly Objective[]
-  /** A run with less data, or with a faster link, is no evidence. */
+  /** The project's data size and bandwidth. Runs with less data or more bandwidth do not count. */
   readonly size: Size
   /** Why the scenario does not apply to the project. If set, none of its runs is evidence. */
   readonly notApplicable: string | undefined
@@ -82,7 +82,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
     const test = { scenario: name, isBuiltIn, objectives, size, notApplicable }
     const stated = objectives
       .filter((each) => !scenario.objectives?.includes(each) && isStated(each, name, there))
-      // The examples are no evidence for the applications of the project.
+      // A scenario that brings its own example applications does not test the user's.
       .filter(({ kind }) => kind !== 'application' || scenario.applications === undefined)
       .map((objective) => ({ objective, test }))
     return { test, stated }
@@ -125,7 +125,7 @@ function buildObjectiveRows(
 ): readonly CoverageRow[] {
   const described = stated.map(({ objective, test }) => {
     const { label, target } = describeObjective(objective)
-    // Each alert has its own label, and so has a planned failover.
+    // Labels vary among alerts and among failovers. Use one title each, so that they share a row.
     const usual = objective.id === 'failover' ? 'Failover' : label
     const title = objective.kind === 'alert' ? 'Time to alert' : usual
     const rank = ORDER.includes(objective.id) ? ORDER.indexOf(objective.id) : ORDER.length
@@ -228,11 +228,11 @@ export const wasLooser = (run: ScenarioRun, { objectives, project }: Coverage): 
     .flatMap(({ tests }) => tests.filter((test) => matchesTest(run, test)))
     .some((test) => !isAsStrict(run, test, project))
 
-/** Compares the origin too, because a user's scenario may have the name of a built-in one. */
+/** Whether a run is of this test's scenario. A user's scenario never matches a built-in one. */
 const matchesTest = (run: ScenarioRun, test: Test): boolean =>
   run.entry.name === test.scenario && isBuiltIn(run) === test.isBuiltIn
 
-/** Returns whether a run had enough data and strict enough limits. Live clusters have real data. */
+/** Whether a run had strict enough limits and enough data. A live cluster always has enough. */
 function isAsStrict(run: ScenarioRun, { objectives, size }: Test, project: Project): boolean {
   const plan = run.plan as Plan // only a drill has the name of a scenario
   const hasData = run.verdict.cluster !== undefined || coversSize(plan.cluster ?? {}, size)
@@ -244,7 +244,7 @@ function enforces(plan: Plan, wanted: Objective, { site }: Project): boolean {
   const enforced = plan.objectives.filter(
     ({ kind, isInformational }) => kind === wanted.kind && !isInformational,
   )
-  // The user's alert rules replace the built-in ones, and have another id.
+  // Fall back to any alert objective, because the user's alerts have IDs of their own.
   const judged =
     enforced.find(({ id }) => id === wanted.id) ?? enforced.find(({ kind }) => kind === 'alert')
   if (judged === undefined) return false
@@ -254,7 +254,7 @@ function enforces(plan: Plan, wanted: Objective, { site }: Project): boolean {
   )
 }
 
-/** Returns the assumed time that is added to a measurement. Assuming less loosens the limit. */
+/** Returns the time that is assumed rather than measured, such as the provisioning of hosts. */
 function assumedMs(objective: Objective, provisioningMs = 0): number {
   if (objective.kind === 'rpo') return objective.backupEveryMs ?? 0
   if (objective.kind === 'recovery') return objective.includesManualSteps ? provisioningMs : 0

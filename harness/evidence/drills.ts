@@ -34,7 +34,7 @@ export async function readDrills(
     .sort((a, b) => a.run.file.started.localeCompare(b.run.file.started))
 }
 
-/** Returns whether `merged` replaces `shard`. A signed shard is replaced only by a duplicate. */
+/** Whether `merged` makes `shard` redundant. If `shard` is signed, only an exact duplicate does. */
 const contains = (merged: VerifiedRun, shard: VerifiedRun): boolean =>
   shard.contents.isSubsetOf(merged.contents) &&
   (!countsAsEvidence(shard) || shard.contents.size === merged.contents.size)
@@ -46,7 +46,7 @@ export const countsAsEvidence = ({ run, isSigned }: VerifiedRun): boolean =>
 /** Returns whether all scenarios of a run passed without a problem, signed or not. */
 export const hasPassed = ({ run }: VerifiedRun): boolean => buildOverview(run).result === 'passed'
 
-/** The newest drill that passed, and the findings that weaken it. */
+/** The newest drill that passed, plus the failed runs and open actions to report with it. */
 type Standing = {
   readonly lastGood: VerifiedRun | undefined
   /** Later runs that did not pass, and all invalid runs, whose dates cannot be trusted. */

@@ -32,7 +32,7 @@ export function renderActions(actions: readonly CorrectiveAction[]) {
 export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${commit}${isChanged ? ', with changes' : ''}`
 
-/** Summarizes one field of the reviews. An answer that only some drills give has a count. */
+/** Summarizes one field of all reviews. If not all drills give an answer, it says how many do. */
 export function summarizeReviews(
   drills: readonly Reviewed[],
   read: (review: Review) => string,
@@ -46,7 +46,7 @@ export function summarizeReviews(
     .join('; ')
 }
 
-/** `items` are listed below the answer. */
+/** An auditor's question, its answer, and optional list items to show below the answer. */
 type Answer = readonly [question: string, answer: string, ...items: string[]]
 
 export function renderAnswers(answers: readonly Answer[]) {
@@ -106,8 +106,8 @@ function describeSubjects(scenarios: readonly ScenarioRun[]): string {
 }
 
 /**
- * Describes the worst data loss for each result. A restore may lose many writes, and must not hide
- * a smaller loss that is forbidden, or writes that could not be read back.
+ * Describes the worst data loss, separately for each result. Otherwise a large but permitted loss
+ * after a restore would hide a smaller loss that failed a drill, or unreadable writes.
  */
 function describeWorstLoss(scenarios: readonly ScenarioRun[]): string {
   const numbers = scenarios.map(({ verdict }) => verdict.numbers)
@@ -151,7 +151,7 @@ const SIGNATURES: Section = {
   ],
 }
 
-/** Renders what these kinds of run cannot show. */
+/** Renders the limitations of each kind of run that occurs in `runs`. */
 export function renderLimitations(runs: readonly Run[]): Html {
   const kinds = groupByKind(runs.flatMap(({ scenarios }) => scenarios))
   const sections = [...kinds.map(([kind]) => kind.limitations), SIGNATURES]

@@ -38,7 +38,7 @@ import { ABOUT_STANDARDS, listConclusive, STANDARDS, supportsStandard } from './
 import { isInvalid, type VerifiedRun } from './verify.ts'
 
 export type Period = {
-  /** The first day and the last one, such as `2026-10-01`, UTC. */
+  /** The first day of the period in UTC, such as `2026-10-01`. `until` is the last day. */
   readonly since: string
   readonly until: string
 }
@@ -71,7 +71,7 @@ export function renderPeriodPage(
   const when = `${formatAuditDay(period.since)} to ${formatAuditDay(period.until)}`
   const link: Link = ({ run, notCompared }) =>
     html`<a href="${encodeLink(relative(folder, run.folder))}/evidence.html">${getRunTitle(run)}</a>${notCompared.length > 0 && html` <small>Written by another version, and not verified: ${notCompared.join(', ')}</small>`}`
-  // Only drills that count are listed. With a list of signers, each of their signatures was checked.
+  // If a list of signers was given, every person on this page was verified against it.
   const name = (person: string) => person && describePerson(person, signers !== undefined)
   const answers = [
     ...listAuditAnswers([...drills, ...measurements], open.length),
@@ -112,7 +112,7 @@ type Audit = ReturnType<typeof buildAudit>
 type Link = (drill: VerifiedRun) => Html
 
 function buildAudit(all: readonly VerifiedRun[], period: Period, coverage: Coverage) {
-  // The date of an invalid run may be forged too.
+  // Include invalid runs whatever their date, because the date may be forged.
   const inPeriod = all.filter(
     (drill) => isInvalid(drill) || isWithinPeriod(period, drill.run.file.started),
   )
@@ -172,7 +172,7 @@ function buildAuditHeadline({ drills, months, open, unsignedBad, rejected, ...ro
   }
 }
 
-/** A longer list of scenarios is collapsed. */
+/** A list of scenarios with more names than this is collapsed. */
 const MAX_NAMES = 4
 
 const renderCoverageTable = (name: string, rows: Audit['objectives']) =>
@@ -220,7 +220,7 @@ const renderDrillTable = (drills: Audit['drills'], link: Link, name: (person: st
     }),
   )
 
-/** Renders each important caveat once. Substitutions are left out, because an answer lists them. */
+/** Renders each important caveat once, except substitutions, which the page lists elsewhere. */
 function renderCaveatTable(drills: readonly VerifiedRun[], link: Link) {
   const found = drills.flatMap((drill) =>
     collectCaveats(drill.run.scenarios)
@@ -256,7 +256,7 @@ const renderMeasurementTable = (measurements: readonly VerifiedRun[], link: Link
 
 const renderStandardsTable = (passed: readonly VerifiedRun[], link: Link) =>
   renderTable(
-    ['Standard', 'Requirement', 'Newest passed drill that is evidence'],
+    ['Standard', 'Requirement', 'Evidence (newest passed drill)'],
     STANDARDS.map((standard) => {
       const newest = passed.findLast((drill) => supportsStandard(standard, drill))
       const shown = newest && html`${link(newest)}, ${formatAuditDay(newest.run.file.started)}`

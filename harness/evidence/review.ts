@@ -58,7 +58,7 @@ ${Object.values(LINES)
 | --- | --- | --- | --- | --- |
 ${withFailures(run, earlier).map(formatActionRow).join('')}`
 
-/** Adds the failures of a run that have no row. */
+/** Adds a corrective action for each failure of the run that `rows` does not cover yet. */
 const withFailures = (run: Run, rows: Actions): Actions => [
   ...rows,
   ...draftActions(run).filter(({ id }) => !rows.some((row) => row.id === id)),

@@ -77,7 +77,7 @@ export async function signRun(
   const { run, notCompared } =
     role === 'operator' ? await openReview(folder, kinds, name) : await verifyRun(folder, kinds)
   const review = readReview(run)
-  // A run is incomplete until the approver has signed, so only an invalid run is refused then.
+  // The approver may sign an incomplete run, because it is incomplete without that signature.
   const problems =
     role === 'operator'
       ? [...(await findLeaks(run)), ...findWrongSigners(run, review)]

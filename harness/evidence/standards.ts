@@ -13,11 +13,11 @@ export const ABOUT_STANDARDS = FILE.slice(0, FILE.indexOf('\n'))
 
 /** A requirement of a regulation or a standard, and the facts in a record that are evidence for it. */
 export type Standard = {
-  /** `DORA, art. 12(2)`. */
+  /** The citation, such as `DORA, art. 12(2)`. */
   readonly name: string
   readonly requires: string
   readonly shown: string
-  /** One scenario must show all of these. */
+  /** The facts that a single scenario must show to be evidence for the requirement. */
   readonly needs: readonly Fact[]
 }
 
@@ -71,7 +71,7 @@ const FACTS: Readonly<Record<string, Fact>> = {
         ({ origin, outcome }) => origin === 'user' && (outcome === 'done' || outcome === 'failed'),
       ),
   },
-  // A player who took a hint, or let vault-drill run a procedure, had help.
+  // A game day is unaided if the player took no hint, and left no procedure to vault-drill.
   unaided: {
     where: 'verdict.gameDay',
     holds: ({ verdict: { gameDay } }) =>

@@ -53,7 +53,7 @@ export type VerifiedRun = {
   readonly isSigned: boolean
   /** Files that differ from what this version derives, perhaps because another version wrote them. */
   readonly notCompared: readonly string[]
-  /** Keys for the scenarios and their results. A merged run has a superset of each shard's keys. */
+  /** One key per scenario result, used to detect duplicate runs and shards that were merged. */
   readonly contents: ReadonlySet<string>
 }
 
@@ -211,7 +211,7 @@ function findOmissions(
   return [...omissions.map(incomplete), ...listAdmittedProblems(file)]
 }
 
-/** Lists the results and numbers on which all versions must agree. A newer version may add some. */
+/** Lists the results and numbers of a verdict that every version of vault-drill must reproduce. */
 function listStableFacts(verdict: StoredVerdict): ReadonlySet<string> {
   const { result, product, version, images, started, ended, numbers, objectives } = verdict
   const facts = [
@@ -278,15 +278,15 @@ function checkSignatures(run: Run, review: Review, signers?: string): readonly R
 /** The page that an auditor reads first. */
 export const FIRST_PAGE = 'evidence.html'
 
-/** The file that identifies the code that wrote the pages. Other code may word them differently. */
+/** Records which version of vault-drill wrote the pages, since wording differs between versions. */
 const WRITER = 'pages.json'
 const Writer = z.strictObject({ format: Format, code: Code, sha256: z.string().optional() })
 type Writer = z.infer<typeof Writer>
 
-/** A cache, because asking Git takes longer than judging a scenario. */
+/** Caches the result of `identifyWriter`, because calling Git is slow. */
 let thisWriter: Writer | undefined
 
-/** Identifies this code. The commit is not enough if the work tree has changes. */
+/** Identifies the running version of vault-drill, including any uncommitted changes. */
 function identifyWriter(): Writer {
   const code = thisWriter?.code ?? readCodeVersion()
   thisWriter ??= { format: FORMAT, code, ...(code.isChanged && { sha256: fingerprint() }) }
@@ -323,7 +323,7 @@ async function comparePages(run: Run) {
  */
 const normalizePage = (page: string): string =>
   page
-    // Only the logs are unpacked, and then hashed, so that compressed text cannot stand in for markup.
+    // Compare embedded logs by hash. Inlining their text would let a forged log imitate markup.
     .replaceAll(/(?<=class="packed">)[^<]*/g, (logs) => hash('sha256', unpackInline(logs)))
     .replaceAll(/\.\/drill\b|Vault-drill/g, 'vault-drill')
     .replaceAll(/ {2,}/g, '  ')

@@ -11,7 +11,7 @@ export type Authority = {
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const LIFETIME_MS = 30 * 24 * 3_600_000
-/** The clock of a Docker VM may be behind this host's. */
+/** Certificates are backdated by this much, because a Docker VM's clock may lag the host's. */
 const BACKDATED_MS = 600_000
 
 export async function createAuthority(): Promise<Authority> {

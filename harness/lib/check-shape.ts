@@ -40,7 +40,7 @@ function describe(issue: z.core.$ZodRawIssue): string | undefined {
   return issue.input === null ? `is empty; it ${wanted}` : wanted
 }
 
-/** A YAML value that its readers convert to a string. It may be missing or empty. */
+/** The schema of an optional YAML scalar. Callers convert the value to a string. */
 export const Scalar = z
   .union([z.string(), z.number(), z.boolean(), z.date()], { error: 'must be a single value' })
   .nullish()

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** The folders whose code affects a run. A user's scenario may be elsewhere in the checkout. */
+/** The folders of vault-drill's own code, as opposed to a user's files in the same checkout. */
 const OUR_CODE = ['harness', 'scenarios', 'load']
 const PARTS = [...OUR_CODE, 'runbook', 'compose', 'package-lock.json']
 
@@ -56,7 +56,7 @@ export function fingerprint(userPath?: string): string {
 
 const IGNORED_FILES = /(^|\/)(\.|node_modules\/)|\.test\./
 
-/** Inputs of a run that are not paths: the built-in files, and the images that the user chose. */
+/** The names under which a run records the hashes of the built-in files and the image overrides. */
 const HARNESS_INPUT = 'vault-drill itself'
 const RUNBOOK_INPUT = 'the runbook of vault-drill'
 const IMAGES_INPUT = 'DRILL_IMAGE_*'

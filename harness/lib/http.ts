@@ -22,7 +22,7 @@ export type Endpoint = {
   readonly isUntrusted?: boolean
 }
 
-/** The largest legitimate response is the list of a drill's secrets, at about 10 bytes each. */
+/** The size limit for untrusted responses. The largest valid one lists a drill's secrets. */
 const MAX_UNTRUSTED_BYTES = 4 * 2 ** 20
 
 type Request = {
@@ -54,7 +54,7 @@ export type Lookup = () => Promise<{ readonly address: string; readonly place: s
 export class HttpClient {
   readonly endpoint: Endpoint
   readonly #agent: HttpAgent | HttpsAgent
-  /** The location of the latest connection, if there is a `lookup`. */
+  /** The `place` (such as the region) that `lookup` returned for the latest connection. */
   place: string | undefined
 
   /** `keepAlive: false` opens a new connection for every request. */

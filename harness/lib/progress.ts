@@ -1,7 +1,7 @@
 import { say } from './say.ts'
 import { formatMs, seconds } from './time.ts'
 
-/** Sets the function that gives the text of progress lines: `uploaded 40 MB of 1 GB`. */
+/** Registers a callback that describes the current progress, such as `uploaded 40 MB of 1 GB`. */
 export type Progress = (describe: () => string) => void
 
 /**

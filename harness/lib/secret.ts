@@ -102,7 +102,7 @@ const CREDENTIALS: readonly RegExp[] = [
     String.raw`(\b(?:Authorization|Cookie|(?:X|Private|DD|Ocp)-[\w-]{0,40}(?:Token|Key|Secret)|Api-?Key):\s{0,9}(?:${SCHEME} )?)(?!${SCHEME}\b)${LITERAL}[^"'\x60\n]+`,
     'gi',
   ),
-  // Variables
+  // Assignments to variables with secret names, such as `PGPASSWORD=…`
   new RegExp(`(${NAME}=["']?)${VALUE}`, 'g'),
 ]
 

@@ -9,7 +9,9 @@ type Listed = Pick<ProjectFile, 'applications'> & {
   readonly citeKey: (keys: KeyPath) => string
 }
 
-/** All instances run at once, so each needs its own port. */
+/**
+ * Matches a localhost URL with `$PORT`. Instances run concurrently, so a fixed port would clash.
+ */
 const LOCAL_URL = /^http:\/\/(localhost|127\.0\.0\.1|\[::1\]):(\$PORT|\$\{PORT\})(\/\S*)?$/
 
 /**

@@ -1,7 +1,7 @@
 import { Document, stringify } from 'yaml'
 import { ProjectFile } from './schema.ts'
 
-/** InitialSettings of a new project file by their dotted keys: `{ 'objectives.rto': '10min' }`. */
+/** The settings of a new project file, by dotted key: `{ 'objectives.rto': '10min' }`. */
 export type InitialSettings = Readonly<Record<string, string | number | undefined>>
 
 /** A setting that one of the user's files implies. */
@@ -16,29 +16,29 @@ export type ImpliedSetting = {
 /** Each key of a new file: an example of its value, and a comment. */
 const KEYS: readonly (readonly [key: string, example: string, comment: string])[] = [
   ['objectives.rto', '{ limit: 30min, source: example }', 'recovery time, with manual steps'],
-  ['objectives.rpo', '{ limit: 1h, source: example }', 'data loss, with the time between backups'],
-  ['objectives.failover', '{ limit: 15s, source: DR policy 4.2 }', 'when the leader is lost'],
+  ['objectives.rpo', '{ limit: 1h, source: example }', 'data loss, including the backup interval'],
+  ['objectives.failover', '{ limit: 15s, source: DR policy 4.2 }', 'outage after leader loss'],
   ['objectives.latency', '{ p99: 50ms, errors: 0.1% }', 'SLO under load'],
   ['backups.location', 's3://example-vault-backups/', 'or a folder; "snapshot" reads it'],
   ['backups.copy', 's3://example-vault-backups-dr/', '"snapshot rpo" measures its lag'],
   ['backups.retention', '90d', '"snapshot rpo" checks it'],
-  ['backups.every', '10min', 'no drill meets the RPO without it'],
-  ['data.bytes', '500MB', 'of a snapshot; drills start with as much synthetic data'],
+  ['backups.every', '10min', 'backup interval; required to judge the RPO'],
+  ['data.bytes', '500MB', 'snapshot size; drills generate this much synthetic data'],
   ['server.product', 'vault', 'or openbao'],
   ['server.version', '2.0.1', ''],
   ['server.nodes', '3', 'or 1, or 5'],
   ['server.config', 'vault.hcl', ''],
   ['site.hosts', '[vault-1, vault-2, vault-3]', 'the nodes, as your procedures name them'],
-  ['site.address', 'https://vault.example.com:8200', 'of the load balancer'],
+  ['site.address', 'https://vault.example.com:8200', 'URL of the load balancer'],
   ['site.kms-alias', 'alias/vault-unseal', 'key for auto-unseal'],
-  ['site.provisioning-time', '4min', 'of a new host; added to the measured RTO'],
+  ['site.provisioning-time', '4min', 'time to provision a new host; added to the RTO'],
   ['runbook.folder', 'runbook/', 'your procedures; "init --runbook" copies the built-in ones'],
   ['alerts.rules', 'alerts.yml', 'your Prometheus rules'],
-  ['targets.kubernetes.values', 'vault-values.yaml', 'of the Helm chart'],
-  ['targets.kubernetes.chart', 'https://helm.releases.hashicorp.com', 'else a built-in chart runs'],
+  ['targets.kubernetes.values', 'vault-values.yaml', 'your Helm values'],
+  ['targets.kubernetes.chart', 'https://helm.releases.hashicorp.com', 'default: a built-in chart'],
 ]
 
-/** Keys that are never commented out. Reports show their example values with the source "example". */
+/** Keys that a new project file always sets, with an example value if the user gives none. */
 export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
 
 /**

@@ -3,7 +3,7 @@ import { existsSync, realpathSync } from 'node:fs'
 /** The naming rules of S3. A name must not look like an IP address. */
 const S3_URL = /^s3:\/\/(?![^/]*\.\.|(\d+\.){3}\d+(\/|$))[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/|$)/
 const GCS_URL = /^gs:\/\/[a-z0-9][\w.-]+(\/|$)/
-/** Only Azure's own domains, because the host gets the user's credentials. */
+/** Matches an Azure Blob URL. Only Azure's domains match, since the host receives credentials. */
 const AZURE_URL =
   /^https:\/\/[a-z0-9]+\.blob\.core\.(windows\.net|usgovcloudapi\.net|chinacloudapi\.cn)\/[a-z0-9-]+(\/|$)/
 
@@ -28,7 +28,10 @@ type Backups = { readonly location: string } & Readonly<
   Partial<Record<'copy' | 'endpoint', string | undefined>>
 >
 
-/** Returns `backups.endpoint` if `place` is in the project's bucket, or its copy in that store. */
+/**
+ * Returns `backups.endpoint` if it applies to `place`. It applies to the bucket of
+ * `backups.location`, and to that of `backups.copy` if both are in the same kind of store.
+ */
 export function findStoreEndpoint(
   place: string,
   { location, copy, endpoint }: Backups,
@@ -45,7 +48,7 @@ export function findLocationProblem(location: string): string | undefined {
   return `expected ${LOCATIONS}. From any other store, pipe the file: COMMAND | ./drill snapshot test -`
 }
 
-/** Returns why `backups.location` is invalid. Any store is allowed: scenarios never read it. */
+/** Returns why `backups.location` is invalid: it has credentials, or is a malformed S3 URL. */
 export function findProjectLocationProblem(location: string): string | undefined {
   if (hasCredentials(location)) return NO_CREDENTIALS
   if (!/^s3:/i.test(location) || S3_URL.test(location)) return undefined

@@ -50,7 +50,7 @@ export const fitHosts = (hosts: readonly string[], count: NodeCount = 3): readon
 /** The port of Toxiproxy's API on each host. */
 const RESERVED_PORT = 8474
 
-/** The sandbox's other hosts, and the words that select nodes in a fault. */
+/** Names that a node cannot have: other sandbox hosts, and fault targets such as `leader`. */
 const RESERVED_NAME =
   /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|all|down|survivor|first|second|third)$/
 
@@ -135,8 +135,8 @@ export const chooseScheme = (hasTls: boolean): 'https' | 'http' => (hasTls ? 'ht
 const stripDomain = (host: string): string => host.replace(/\..*/, '')
 
 /**
- * Reads the client listener of a configuration, by the keys of `site`. Omitted settings get the
- * server's defaults, and a templated value is `undefined`.
+ * Reads the client listener's settings from a server configuration, keyed like `site`. Omitted
+ * settings get the server's defaults, and a templated value is `undefined`.
  */
 function readListener(file: string) {
   const listener = findClientListener(readHclOrNothing(readText(file)))

@@ -64,15 +64,15 @@ export const failover = timed('failover')
 export const rpo = timed('rpo')
 
 /**
- * From the first fault until the procedure has ended, including manual steps and provisioning.
- * Clients may be served all the time.
+ * Limits the time from the first fault until the repair procedure ends, including manual steps and
+ * provisioning. Unlike the RTO, it applies even if clients see no outage.
  * @example repairTime() // the RTO of the project, unless it sets `repair-time` for the scenario
  * @example repairTime(minutes(15))
  */
 export const repairTime = timed('repair-time')
 
 /**
- * From the change of a DNS record until no client that obeys the TTL goes to the old region.
+ * Limits the time from a DNS change until all clients that obey the TTL have left the old region.
  * @example dnsFailover() // the RTO of the project, unless it sets `dns` for the scenario
  * @example dnsFailover(minutes(5))
  */
@@ -155,8 +155,8 @@ export const noOutage = ({
 })
 
 /**
- * Between the loss of all data and its restore, no client gets 403, 404 or 501 from an empty Vault,
- * and none of its writes is accepted.
+ * Requires that no client reaches an empty Vault between a total data loss and the restore: no
+ * request gets 403, 404 or 501 from it, and no write is accepted.
  * @example noEmptyVault()
  */
 export const noEmptyVault = untimed('no-empty-vault', 'empty-vault')
@@ -183,9 +183,9 @@ export const plannedRestart = (): ProjectObjective => ({
 })
 
 /**
- * From the fault until the alert is delivered. The scenario needs `cluster.monitoring`. The
- * project's `objectives.alert` replaces the limit.
- * @param options `lateMs`: the part of the limit until a metric shows the fault
+ * Limits the time from the fault until the alert is delivered. The scenario needs
+ * `cluster.monitoring`. The project's `objectives.alert` overrides the limit.
+ * @param options `lateMs`: how long a metric takes to show the fault, as part of the limit
  * @example alertWithin('VaultSealedOrDown', minutes(2))
  */
 export const alertWithin = (

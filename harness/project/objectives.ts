@@ -9,7 +9,7 @@ export type ProjectObjective = {
   readonly isInformational?: true
   /** The failover is planned, so the limit applies to the longest outage. */
   readonly isPlanned?: true
-  /** The planned change restarts the leader. A single node has no failover then, so the RTO applies. */
+  /** The procedure restarts the leader. A single node cannot fail over, so its limit is the RTO. */
   readonly restartsLeader?: true
 }
 
@@ -88,7 +88,7 @@ export function applyProjectLimits(
   return [...specific, ...alerts].reduce(addObjective, limited)
 }
 
-/** The default application limit. With the RTO, a drill would wait too long for a dead application. */
+/** The default limit for application recovery. It is short, since a drill may wait this long. */
 const USUAL_DELAY: Limit = { limit: minutes(2), source: 'default' }
 
 const isInformational = ({ informational }: Limit): boolean => informational === true
@@ -109,7 +109,7 @@ const findEntries = (scenario: string, project: Project): readonly Entry[] =>
 export const isNamed = (scenario: string, name: string): boolean =>
   scenario === name || scenario.startsWith(`${name}:`)
 
-/** Adds an objective. If its ID is taken, it replaces that objective unless it is informational. */
+/** Adds an objective. An enforced one replaces any existing objective with the same ID. */
 function addObjective(all: readonly Objective[], added: Objective): readonly Objective[] {
   if (!all.some(({ id }) => id === added.id)) return [...all, added]
   if (added.isInformational) return [...all, { ...added, id: `${added.id}-informational` }]

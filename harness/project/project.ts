@@ -47,7 +47,7 @@ export const DEFAULT_PROJECT: Project = {
   citeKey: (keys) => keys.join('.'),
 }
 
-/** Whether this is the example project of a checkout. The package has none. */
+/** Whether this is the example project in vault-drill's own repository. */
 export const isExample = ({ file }: Project): boolean =>
   file !== undefined && realpathSync(file) === join(import.meta.dirname, '../..', PROJECT_FILE)
 
@@ -127,7 +127,7 @@ function readProject(file: string): Project {
   value.requirements &&= existing(value.requirements, ['requirements'], 'file')
   const files = scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i])))
   const project = { ...value, scenarios: files, file, citeKey }
-  // These throw for contradictory settings, so that every command reports them.
+  // Called only to validate, so that every command reports contradictory settings.
   resolveSiteNames(project)
   listProjectApplications(project)
   return project
@@ -203,7 +203,7 @@ export function findContradictions({ objectives, backups, site, citeKey }: Proje
   )
 }
 
-/** A backup itself takes time, so the RPO must be longer than the backup interval. */
+/** Returns an error message unless the RPO is longer than the backup interval. */
 export const whyRpoIsImpossible = (rpoMs: number, everyMs = 0): string | undefined =>
   everyMs < rpoMs
     ? undefined

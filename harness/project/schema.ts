@@ -21,7 +21,7 @@ import { findEndpointProblem, findProjectLocationProblem } from './location.ts'
  * from it, so each key has a description for users.
  */
 
-/** A parser may refuse a value that rounds to 0, such as `0.1B`. */
+/** Whether a quantity is positive. Text that the parser rejects, such as `0.1B`, is not. */
 function isAboveZero(text: string, parse: (text: string) => number): boolean {
   try {
     return parse(text) > 0
@@ -209,7 +209,7 @@ const OBJECTIVES = {
         .max(10_000)
         .optional()
         .describe(
-          "Requests per second, from 1 to 10000. Default: the scenario's rate, 90 or 180. A load that doubles keeps its own.",
+          "Requests per second, from 1 to 10000. Default: the scenario's rate, 90 or 180. Scenarios that double their load ignore it.",
         ),
       errors: Percentage.optional().describe('Limit for the error rate.'),
       ...ABOUT_OBJECTIVE,
@@ -219,7 +219,7 @@ const OBJECTIVES = {
     'How long after Vault recovers, or a procedure ends, each application may take to work again. The RTO applies to it too. Default: 2min.',
   ),
   alert: limit(
-    "From the failure until an alert is delivered. Default: the `for` of the alert's rule, and the time to deliver it.",
+    "Limit for the time from the failure until an alert is delivered. Default: the `for` of the alert's rule plus the delivery time.",
   ),
 }
 
@@ -256,9 +256,13 @@ const PerScenario = z
     'rto-after-alert': limit(
       'The automated recovery time, counted from the delivery of the alert.',
     ),
-    'repair-time': limit('From the failure until the procedure has ended. Default: the RTO.'),
-    dns: limit('From the change of a DNS record until all clients follow it. Default: the RTO.'),
-    'backup-every': Duration.describe('Another backup schedule for the `rpo` of this entry.'),
+    'repair-time': limit(
+      'Limit for the time from the failure until the procedure ends. Default: the RTO.',
+    ),
+    dns: limit(
+      'Limit for the time from a DNS change until all clients follow it. Default: the RTO.',
+    ),
+    'backup-every': Duration.describe('Overrides `backups.every` for the `rpo` of this entry.'),
   })
   .partial()
   .extend({
@@ -394,7 +398,7 @@ const ClusterEntry = z.strictObject({
     .describe('The address of each node, by name. `watch` sends them no token. `run` needs all.'),
   'cluster-id': Text.optional().describe('If set, a cluster with any other ID is refused.'),
   canary: KvPath.optional().describe(
-    'A secret that you write every few seconds. It dates a backup that is older than the watch.',
+    'A secret that you write every few seconds. After a restore, it shows the age of a backup that was taken before the watch began.',
   ),
   consent: KvPath.optional().describe("For `run`: the secret with the owner's consent."),
   ssh: SshEntry.optional().describe('For `run`: the nodes are hosts with systemd.'),
@@ -494,7 +498,7 @@ export const ProjectFile = z.strictObject({
           Text.transform((name) => ({ name, service: name })),
           z.strictObject({
             name: Text.describe('The name of the container.'),
-            service: Text.describe('The name of its service in Compose, if that is another one.'),
+            service: Text.describe('The Compose service, if it differs from the container name.'),
           }),
         ])
         .optional()
@@ -531,7 +535,7 @@ export const ProjectFile = z.strictObject({
           'The variables that a login on a node has, as in `/etc/environment`. Default: `VAULT_ADDR` for that node, and `VAULT_CACERT`.',
         ),
       'provisioning-time': Duration.optional().describe(
-        'How long a new host takes. It is added to the RTO, because a container takes only seconds.',
+        'How long it takes to provision a new host. It is added to the RTO, because a container takes only seconds.',
       ),
       'incident-commander': Text.optional().describe('Who makes the decisions in manual steps.'),
       operator: Text.optional().describe('Who does the other manual steps.'),
@@ -542,10 +546,10 @@ export const ProjectFile = z.strictObject({
   data: z
     .strictObject({
       like: Path.optional().describe(
-        'A Raft snapshot whose amounts are counted. No key is needed, and nothing is copied. The other keys replace its amounts.',
+        'A Raft snapshot from which to take the size and the counts. No unseal key is needed, and no data is copied. The other settings override these numbers.',
       ),
       bytes: Size.optional().describe(
-        'The size of a snapshot, such as `500MB`. Default: what the other amounts take, with values of 200 bytes.',
+        'The size of a snapshot, such as `500MB`. Default: computed from the other keys, with 200 bytes per secret value.',
       ),
       secrets: Amount.optional().describe(
         'KV version 2 secrets. Default: as many of 4 kB as fill `bytes`.',
@@ -570,7 +574,7 @@ export const ProjectFile = z.strictObject({
         'The time between two backups. A disaster can come just before the next one, so a drill adds it to the RPO, and labels the sum "assumed". Without it, the RPO of a drill is inconclusive.',
       ),
       bandwidth: Bandwidth.optional().describe(
-        "Between `location`, the operator's host and the nodes, such as `100Mbit/s`. Default: no limit.",
+        "The bandwidth between `location`, the operator's host and the nodes, such as `100Mbit/s`. Default: no limit.",
       ),
       copy: Location.optional().describe(
         'Where the snapshots are replicated to, such as a bucket in the second region. `snapshot rpo` measures its lag.',
@@ -630,7 +634,7 @@ export const ProjectFile = z.strictObject({
         .record(Text, z.array(ChangeRule).min(1).meta({ title: 'list of changes' }))
         .optional()
         .describe(
-          'By procedure, the changes that it may make besides its job: `backup: [removes backups]`. The verdict lists those that it made.',
+          'The allowed side effects of each procedure: `backup: [removes backups]`. The verdict lists those that occurred.',
         ),
       reviewed: Day.optional().describe('When the runbook was last reviewed.'),
     })
@@ -671,7 +675,10 @@ export const ProjectFile = z.strictObject({
       z
         .string()
         .regex(/^[a-z][a-z0-9-]*$/, 'expected a name such as staging')
-        .refine((name) => !Object.hasOwn(TARGETS, name), 'a target of --on has this name'),
+        .refine(
+          (name) => !Object.hasOwn(TARGETS, name),
+          'this name is reserved for a sandbox target',
+        ),
       ClusterEntry,
     )
     .default({})

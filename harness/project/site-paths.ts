@@ -28,7 +28,7 @@ export function resolveSitePaths({ site, server, citeKey }: Parts): SitePaths {
       )
       .filter((each) => each.name === setting)
       .flatMap(({ value, line }) => {
-        // A relative path or a template says nothing about the node.
+        // Ignore relative and templated paths, because their location on the node is unknown.
         const path = ProjectPaths.shape[name].safeParse(unquoteHcl(String(value))).data
         return path === undefined ? [] : [{ path, line }]
       })

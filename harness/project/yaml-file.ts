@@ -82,7 +82,7 @@ function findUnquoted(document: Document): number | undefined {
   return offset
 }
 
-/** As numbers, the account 012345678901 and the version 1.20 would lose a digit. */
+/** Keeps numbers as text where parsing would drop a digit, as in 012345678901 or 1.20. */
 function keepNumbersAsWritten(document: Document): void {
   visit(document, {
     Scalar(_, scalar) {

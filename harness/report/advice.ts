@@ -97,12 +97,12 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['no-fault', 'no-objective'],
-    cause: 'As it is written, the scenario cannot show anything.',
+    cause: 'The scenario injects no fault or enforces no objective, so it proves nothing.',
     action: 'See docs/first-scenario.md.',
   },
   {
     reasons: ['not-tested', 'doubt'],
-    cause: 'The snapshot test or the scenario lacked something.',
+    cause: 'The snapshot test or the scenario lacked a prerequisite, such as a key.',
     action: 'Provide what the verdict names, and run it again.',
   },
   {
@@ -115,7 +115,7 @@ export const ADVICE: readonly Advice[] = [
 /** Returns what to do about an inconclusive run, and `undefined` for any other result. */
 export function findAdvice({ result, reasons: [reason], cluster }: Verdict): string | undefined {
   if (result !== 'inconclusive') return undefined
-  // The table is about the sandbox, where a run can be repeated.
+  // `ADVICE` assumes a sandbox, where a run can simply be repeated. Live clusters get other advice.
   if (cluster !== undefined)
     return 'Before the next drill, read docs/watch.md and docs/own-cluster.md.'
   return ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action

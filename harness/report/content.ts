@@ -53,7 +53,7 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
     { style: 'objectives', ...tabulate(enforced) },
     {
       title: `${count(informational.length, 'informational objective')}, not enforced`,
-      // Informational rows have the details of what the headline calls "not checked".
+      // Expand this section if the headline mentions skipped checks, because it has the details.
       isFolded: listHeadlinePhrases(caveats).length === 0,
       style: 'objectives informational',
       ...tabulate(informational),
@@ -63,7 +63,7 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
   ]
 }
 
-/** Lists all caveats except a doubt that is the reason for the result, and so is shown already. */
+/** Lists the caveats, except one that is already shown as the reason for the result. */
 export const listFurtherCaveats = ({ caveats, because }: Verdict): readonly Caveat[] =>
   caveats.filter((each) => toSentence(describeCaveat(each)) !== because)
 
@@ -121,7 +121,7 @@ function alignObjectives(shown: readonly ObjectiveResult[], verdict: Verdict): r
     ...align(instances.map(formatObjective), Infinity),
     ...checks.map((check) => `${chooseMark(check)} ${check.label}: ${check.measured}`),
   ]
-  // Without a restore, all rows are inconclusive for one reason, which the verdict states.
+  // If the restore failed, the verdict says so. Do not repeat that reason in every row.
   const lacksRestore = objectives.some(({ kind, result }) => kind === 'restore' && result !== 'met')
   return [...others, ...instances, ...checks].flatMap((each, i) => {
     if (!shown.includes(each)) return []
@@ -150,7 +150,7 @@ function formatObjective(objective: ObjectiveResult): readonly string[] {
 const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive: chalk.yellow('?') }
 
 function chooseMark({ kind, result, target, isInformational }: ObjectiveResult): string {
-  // A check mark beside "200 days" would say that this age is good.
+  // A snapshot age without a limit gets no check mark, which would suggest that it is acceptable.
   const isUnjudged = kind === 'snapshot-age' && result === 'met' && target === undefined
   return isInformational || isUnjudged ? '·' : MARKS[result]
 }

@@ -6,7 +6,7 @@ import { buildOverview, type Figure, type OverviewRow } from './overview.ts'
 import { type Run, readEvents } from './read-run.ts'
 import { renderMarkdown, renderMarkdownTable, type Section } from './section.ts'
 
-/** GitHub limits a job summary to 1 MiB, so further scenarios get only their caveats. */
+/** How many scenarios are shown in detail. GitHub limits a job summary to 1 MiB. */
 const MAX_DETAILED = 50
 
 /** Renders the summary of a CI job. Only scenarios that did not pass have a list of events. */

@@ -61,7 +61,7 @@ export function renderMetrics(run: Run): string {
     }),
     ...[...missing].flatMap((scenario) => listResultSamples({ scenario, product: '' }, 'missing')),
   ]
-  // node_exporter rejects a series that appears in two files.
+  // Label the series by kind of run: node_exporter rejects a series that appears in two files.
   const ofRun = scenarios[0]?.kind.labelMetrics?.(scenarios[0].plan) ?? {}
   const metrics = [...METRICS, ...groupByKind(scenarios).flatMap(([kind]) => kind.metrics ?? [])]
   const lines = [

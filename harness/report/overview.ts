@@ -48,7 +48,7 @@ export type OverviewRow = {
 /** A measured value and its target, as text. */
 export type Figure = {
   readonly measured: string
-  /** `RTO target 30 min`. */
+  /** The limit as text, such as `RTO target 30 min`. */
   readonly target: string | undefined
   readonly result: ObjectiveResult['result']
   /** The amount of data with which a time was measured. */
@@ -212,7 +212,7 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
   const { name, result } = entry
   const outage = recovery ?? noOutage
   const loss = lostWrites ?? verdict.objectives.find(isBackupGap)
-  // For a pass, the reason would only repeat the figures in the same row.
+  // A passed row shows the scenario's title, because its summary would repeat the row's figures.
   const because = result === 'passed' && (outage || lostWrites) ? verdict.title : verdict.because
   const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
   const more = [

@@ -29,7 +29,7 @@ for (const scenario of document.querySelectorAll('.scenario')) {
   scenario.ontoggle()
 }
 
-// A link in the overview leads to a scenario that may be closed.
+// Expand a collapsed scenario when a link in the overview jumps to it.
 window.onhashchange = () => {
   const target = document.getElementById(decodeURIComponent(location.hash.slice(1)))
   if (target?.matches('.scenario')) target.open = true
@@ -277,7 +277,7 @@ const longTime = (seconds) => {
   return `${seconds < 0 ? '−' : ''}${Math.floor(size / 60)}:${rest}`
 }
 
-/** Returns the readout for the second that contains `at`. */
+/** Formats the responses and latency of the second that contains `at`. */
 function readout(at, responses, latency) {
   const findRow = (rows) => rows.find(([from]) => from <= at && at < from + 1) ?? []
   const [, good = 0, bad = 0] = findRow(responses)

@@ -11,7 +11,7 @@ import type { Section } from './section.ts'
  * holds the table of kinds and passes it down, so shared code never asks which kind it serves.
  */
 export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
-  /** What no run of this kind can show. The audit report lists it. */
+  /** The limitations of this kind of run, for the audit report. */
   readonly limitations: Section
   /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
   describeSubject?(plan: Planned): Subject
@@ -25,7 +25,9 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   listRunSections?(scenarios: readonly ScenarioRun<Planned>[]): readonly Section[]
   /** Lists further questions of an auditor, with their answers. */
   listAnswers?(scenarios: readonly ScenarioRun<Planned>[]): readonly (readonly [string, string])[]
-  /** Returns whether `later` tests at least the data of `earlier`, and so can correct its failure. */
+  /**
+   * Whether `later` tested at least the same data as `earlier`. Only then can it clear a failure.
+   */
   coversData?(later: Planned, earlier: Planned): boolean
   /** Further Prometheus metrics. */
   readonly metrics?: readonly Metric[]
@@ -35,7 +37,7 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
 
 type Subject = {
   readonly name: string
-  /** The words before the name in a sentence: `Watched on`. */
+  /** The phrase that introduces the subject's name in a report, such as `Watched on`. */
   readonly lead: string
   /** The checksum, if the subject is a file. */
   readonly sha256?: string | undefined
@@ -62,7 +64,10 @@ export type ScenarioRun<Planned = AnyPlan> = {
   readonly lostWrites: ObjectiveResult | undefined
 }
 
-/** Repeats the recorded options after a fixed command, so that a forged record cannot choose one. */
+/**
+ * Builds the arguments that repeat a run: `command`, then the recorded options. The command is not
+ * read from the record, so that a forged record cannot suggest a different one.
+ */
 export const repeatCommand =
   (...command: readonly string[]): RunKind['listArguments'] =>
   ({ plan }) => [...command, ...(plan.run?.options.slice(command.length) ?? [])]

@@ -79,7 +79,7 @@ function aggregateBySecond(samples: readonly Sample[], zero: number) {
   const bySecond = Map.groupBy(samples, ({ at }) => Math.floor((at - zero) / 1000))
   const all = [...bySecond.keys()]
   const [first = 0, last = -1] = [all[0], all.at(-1)]
-  // A long gap gets only its edges, so that a forged time in a record costs no memory.
+  // Keep only seconds next to a sample, so that a forged timestamp cannot create a huge array.
   const near = all.flatMap((second) => [second - 1, second, second + 1])
   const seconds = [...new Set(near)].filter((second) => second >= first && second <= last)
   return seconds.map((second) => {

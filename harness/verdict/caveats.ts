@@ -4,8 +4,8 @@ import { REPLACEMENT_REASONS, type Replacement } from './record/plan.ts'
 import type { Substitution } from './record/record.ts'
 
 /**
- * Something that a run assumed, replaced, doubted or did not check: a code, and the data for its
- * sentence. Fields named `text`, `title` and `why` hold wording, and are not stored.
+ * A limitation of a result, such as an assumption or a skipped check. It consists of a code and the
+ * data for its message. The fields `text`, `title` and `why` are not stored.
  */
 export type Caveat<Code extends CaveatCode = CaveatCode> = {
   [Each in Code]: Readonly<{ code: Each } & Parameters<(typeof CAVEATS)[Each]['describe']>[0]>
@@ -29,19 +29,19 @@ const gap = <Data>(headline: (data: Data) => string, describe = headline): Rule<
   headline,
 })
 
-/** A caveat that is counted, and listed on request. */
+/** Defines a minor caveat. Reports show only the number of these until the reader asks for more. */
 const routine = <Data>(
   describe: (data: Data) => string,
   isRoutine: (data: Data) => boolean = () => true,
 ): Rule<Data> => ({ describe, isRoutine })
 
-/** `upgrade` names the release if the gap exists only on the upgraded server. */
+/** Adds `upgrade`, the new release, for a caveat that applies only to the upgraded server. */
 type OnServer<Data> = Data & { upgrade?: string | undefined }
 type Unread = OnServer<{ unread: number; stored: number; sample?: number | undefined }>
 type Listing = { role: string; location: string; files: number; ignored: number; valid: number }
 
 const CAVEATS = {
-  // Any run
+  // Caveats of any kind of run
   doubt: important<{ reason: string; text: string }>(({ text }) => text),
   'not-checked': gap<{ what: string; why: string }>(
     ({ what }) => `${what} not checked`,
@@ -53,7 +53,7 @@ const CAVEATS = {
     ({ reason, setting }) => ROUTINE_REPLACEMENTS.includes(reason) && !NEVER_ROUTINE.test(setting),
   ),
 
-  // Drills
+  // Caveats of drills
   target: important<{ text: string }>(({ text }) => text),
   'built-in-procedure': important<{ name: string; project: string | undefined }>(
     ({ name, project }) =>
@@ -91,7 +91,7 @@ const CAVEATS = {
       'this run measured the age of one backup; "./drill snapshot rpo" measures the gaps between all backups',
   ),
 
-  // Applications
+  // Caveats about applications
   'application-not-proven': gap<{ name: string }>(
     ({ name }) => `${name} not proven, as its health check noticed no outage`,
     ({ name }) => `the run proves nothing about ${name}, whose health check noticed no outage`,
@@ -113,7 +113,7 @@ const CAVEATS = {
     () => 'drill-app stood in for your deployment tool, which may take longer',
   ),
 
-  // Backups
+  // Caveats about backups
   'secrets-not-read': gap<Unread>((data) => `${nameServer(data)}${describeUnread(data)}`),
   'no-token': gap<Unread>(
     (data) => `${nameServer(data)}${describeUnread(data)}, and nothing else checked (no token)`,
@@ -139,7 +139,7 @@ const CAVEATS = {
     },
   ),
 
-  // Watches
+  // Caveats of the `watch` command
   'node-not-serving': gap<{ node: string; state: string }>(
     ({ node, state }) => `${node} is ${state} at the end`,
     ({ node, state }) => `the node ${node} was ${state} when the watch ended`,
@@ -228,7 +228,7 @@ const ROUTINE_REPLACEMENTS = ['address', 'certificate', 'logs', 'mlock', 'path']
 /** Peer discovery, mutual TLS and ACME can each block a recovery, so their removal matters. */
 const NEVER_ROUTINE = /\.(retry_join|tls_require_and_verify_client_cert|tls_acme_\w+)$/
 
-/** Returns the place, the change and the reason. */
+/** Returns the table cells for a replaced setting: its location, the change and the reason. */
 export function tabulateReplacement(replacement: Replacement): readonly string[] {
   const { file, line, setting, written = 'absent', used = 'left out', reason } = replacement
   const place = line === undefined ? `${file}: ${setting}` : `${file}:${line}`

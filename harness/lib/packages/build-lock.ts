@@ -11,7 +11,7 @@ const LOCKS = join(STATE, 'locks')
 export async function lockBuild(name: string, onWait?: () => void, signal?: AbortSignal) {
   mkdirSync(LOCKS, { recursive: true })
   const path = join(LOCKS, name.replace(/\W/g, '-'))
-  // Another process may be waiting on this file, so it is not deleted.
+  // Keep the lock file after unlocking, because another process may be waiting on it.
   const lock = () => lockFile(path, { isKept: true })
   const unlock = lock()
   if (unlock !== undefined) return unlock

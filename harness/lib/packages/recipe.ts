@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { parseEnv } from 'node:util'
 
 export const imageNames = [
-  // The first two are the base images of the others.
+  // `debian` and `base` are the base images of the others.
   'debian',
   'base',
   'openbao',

@@ -20,7 +20,7 @@ export function judgeChecks(
       const measured = `${saw}; the platform may have done that by itself`
       return { ...result, measured, isInformational: true }
     }
-    // A procedure that prepares another one, such as a backup, is tested by that one.
+    // An unchecked postcondition is tolerated if more steps follow: a restore tests its backup.
     const isPreparation = ofType(events, 'step').some(({ from }) => from > at)
     return { ...result, isInformational: outcome === 'not-checked' && isPreparation }
   })

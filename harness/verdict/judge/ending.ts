@@ -9,7 +9,7 @@ export type Ending = Objection & {
   readonly result: 'failed' | 'error' | 'inconclusive'
   /** The kind of the error that ended the run, if any. */
   readonly kind?: EventOf<'error'>['kind']
-  /** The error came after the read-back, so it cannot explain what the clients saw. */
+  /** The error came after the data was read back, so it cannot have affected the measurements. */
   readonly isLate?: boolean
 }
 
@@ -22,13 +22,13 @@ export function findInterruption({ events, history }: RunRecord): Ending | undef
   }
   const errors = all.filter(({ blame }) => blame !== 'stopped')
   const stop = all.find(({ blame }) => blame === 'stopped')
-  // Stopping a run does not take back a failure that came before.
+  // A stopped run is inconclusive, unless the cluster had already failed.
   if (stop !== undefined && all[0]?.blame !== 'cluster') {
     return { result: 'inconclusive', reason: 'stopped', because: stop.message }
   }
   const isLate = (at: number) =>
     history.some(({ lane, outcome, call }) => lane === 'read-back' && outcome === 'ok' && call < at)
-  // After the cluster has failed, commands of the harness may hang on it too.
+  // Do not blame the harness for a timeout after an earlier error: a broken cluster causes those.
   const ofHarness = errors.find(({ at, blame, kind }, i) => {
     return blame !== 'cluster' && (i === 0 || (kind !== 'timeout' && !isLate(at)))
   })

@@ -118,7 +118,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   const missed = open.filter(({ result }) => result === 'missed')
   const disturbances = doubts.filter(({ about }) => about === 'all')
   const endings = (result: Ending['result']) => (ending?.result === result ? [ending] : [])
-  // A missing alert makes the scenario time out. The missed objective explains that better.
+  // If the scenario timed out while waiting for an alert, report the late alert as the cause.
   const causes = missed.filter(
     ({ reason }) => reason === 'late-alert' && ending?.kind === 'timeout',
   )
@@ -128,7 +128,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   const hasHarnessFailed = ending?.result === 'error' && !ending.isLate
   const unclear = [...disturbances, ...endings('inconclusive'), ...doubts, ...open]
   const groups: readonly (readonly [Verdict['result'], readonly Objection[]])[] = [
-    // The sandbox has cut a procedure short, so what followed says nothing about that procedure.
+    // Wrong input takes precedence: it aborted the procedure, so later failures prove nothing.
     ['error', ending?.reason === 'wrong-input' ? [ending] : []],
     ['failed', missed.filter(({ reason }) => isAboutData(reason))],
     ['failed', isStopped && !isDisturbed ? missed.filter(isRecoveryMissed) : []],
@@ -152,7 +152,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   return { result: 'passed', because, reasons }
 }
 
-/** A recovery limit that was exceeded before the stop is final. A retry must not replace it. */
+/** Whether recovery was too slow or never happened. This fails even a run that was then stopped. */
 const isRecoveryMissed = ({ reason }: Objection): boolean =>
   reason === 'slow-recovery' || reason === 'no-recovery'
 

@@ -1,12 +1,14 @@
 import { formatInterval, formatMs } from '../../lib/time.ts'
 import type { FaultOnTimeline, ObjectiveResult, Reason } from '../record/verdict.ts'
 
-/** What a judge adds to an objective. */
+/** The outcome of judging one objective: the result, the measurement and the reason. */
 export type Judgement = Omit<
   ObjectiveResult,
   'id' | 'kind' | 'label' | 'source' | 'isInformational'
 > & {
-  /** Overrides the objective's flag, for a result that says nothing about what was tested. */
+  /**
+   * Overrides the objective's `isInformational`, so that an irrelevant result cannot fail a run.
+   */
   readonly isInformational?: boolean
 }
 

@@ -6,7 +6,7 @@ import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
 /** Service is back only after this long without a failed request. */
 export const RELAPSE_MS = 5000
 
-/** Lanes whose successful requests mean that clients are served. */
+/** The client workloads (lanes) whose successful requests show that the service is up. */
 export const SERVICE_LANES = ['write', 'read', 'fresh'] as const
 export type ServiceLane = (typeof SERVICE_LANES)[number]
 
@@ -114,7 +114,7 @@ function listRegionShares(history: readonly Operation[]): Timeline['regions'] {
 const isServiceLane = (lane: Lane): lane is ServiceLane =>
   (SERVICE_LANES as readonly Lane[]).includes(lane)
 
-/** Lists the faults in order, each with its witness and the time of its healing. */
+/** Lists the injected faults in order, each with its confirmation and the time it was healed. */
 export function listInjectedFaults(events: readonly Event[]): readonly FaultOnTimeline[] {
   const witnessed = ofType(events, 'witnessed')
   const healed = ofType(events, 'healed')
@@ -129,9 +129,9 @@ export function listInjectedFaults(events: readonly Event[]): readonly FaultOnTi
 }
 
 /**
- * Whether the service manager was restarting every affected node, and had not given up when the
- * fault ended. A procedure gets no credit for being faster than a scheduled restart. It does get
- * the credit for starting a unit that would have stayed down.
+ * Whether the service manager would have ended the fault without a procedure: it was restarting
+ * every affected node, and had not given up. If so, the recovery is not credited to the procedure,
+ * even if that was faster.
  */
 function isLeftToServiceManager(
   { fault, kind, nodes, issued, isFinal, endsWithRestart }: Omit<EventOf<'fault'>, 'type' | 'at'>,
@@ -149,7 +149,7 @@ function isLeftToServiceManager(
   return nodes.every((node) => {
     const ofNode = decisions.filter((each) => each.node === node)
     const before = ofNode.findLast(({ at }) => at <= (firstStep?.from ?? endedAt))
-    // A crash needs no step to be restarted, even if the first step is faster than the decision.
+    // After a crash, assume an automatic restart even if the service manager has not logged it yet.
     const wasRestarting = before ? before.decision === 'restarts' : kind === 'crash'
     return wasRestarting && ofNode.at(-1)?.decision === 'restarts'
   })

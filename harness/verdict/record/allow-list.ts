@@ -18,31 +18,35 @@ import type { CommonEvent, Event, EventOf, Operation, Substitution } from './rec
  * The clients' process imports this file, so it must not load zod.
  */
 
-/** Only a drill in a sandbox is exempt, so a new kind of run is restricted by default. */
+/** Whether the allow-list applies to a run's record. It applies to all but sandbox drills. */
 const isRestricted = (plan: AnyPlan & { readonly cluster?: ClusterOptions }): boolean =>
   plan.kind !== 'drill' || plan.cluster?.live !== undefined
 
-/** Whether the record that is being written to this folder is restricted. `up` has no plan. */
+/** Whether the allow-list applies to the record in this folder. False if there is no plan. */
 export function isRestrictedFolder(folder: string): boolean {
   const path = join(folder, 'plan.json')
   return existsSync(path) && isRestricted(JSON.parse(readFileSync(path, 'utf8')))
 }
 
-/** Returns a plan as `plan.json` may hold it. */
+/** Prepares a plan for `plan.json`: removes what the allow-list does not permit. */
 export const filterPlan = <Planned extends AnyPlan>(plan: Planned, kind: RecordKind): Planned =>
   maskTexts(isRestricted(plan) ? applyRule(kind.planRules, plan) : plan) as Planned
 
-/** Returns an event as `events.jsonl` may hold it. */
+/**
+ * Prepares an event for `events.jsonl`: masks credentials, and applies the allow-list if needed.
+ */
 export function filterEvent(event: Event, isRestricted: boolean, kind?: RecordKind): Event {
   const rules: Readonly<Record<string, object>> = { ...EVENTS, ...kind?.events?.rules }
   const allowed = isRestricted ? applyRule({ type: 'name', ...rules[event.type] }, event) : event
   return maskTexts(allowed) as Event
 }
 
-/** Returns a client's request as `history.jsonl` may hold it. */
+/**
+ * Prepares a request for `history.jsonl`: masks its error, and applies the allow-list if needed.
+ */
 export function filterOperation(operation: Operation, isRestricted: boolean): Operation {
   const allowed = isRestricted ? applyRule(OPERATION, operation) : operation
-  // Masking each successful request would delay the clients.
+  // Mask only failed requests, because masking every request would slow the clients down.
   return (operation.error === undefined ? allowed : maskTexts(allowed)) as Operation
 }
 
@@ -101,7 +105,7 @@ function maskTexts(value: unknown, key = ''): unknown {
 export const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
   Object.fromEntries(Object.entries(value).map(([key, field]) => [key, map(field as never, key)]))
 
-/** Assigns the rule `name` to each of these fields. */
+/** Allows these fields to be recorded, by giving each the rule `name`. */
 export const names = <Key extends string>(...keys: readonly Key[]) =>
   Object.fromEntries(keys.map((key) => [key, 'name'])) as Record<Key, 'name'>
 
@@ -124,7 +128,7 @@ const EVENTS: EventRules<CommonEvent> = {
   healed: { left: 'sentence' },
   step: {
     ...names('procedure', 'origin', 'outcome', 'asked', 'by'),
-    // The importer makes titles from a procedure's prose and commands.
+    // Hide the titles of the user's steps: they are derived from text that may contain secrets.
     title: (title, { origin, line }) => (origin === 'built-in' ? title : `[title in line ${line}]`),
     why: 'omit',
     output: 'omit',
@@ -146,7 +150,7 @@ const EVENTS: EventRules<CommonEvent> = {
     ...names('kind', 'id', 'outcome', 'procedure'),
     title: 'sentence',
     expected: 'sentence',
-    // These two kinds quote the cluster's data without marking it as foreign text.
+    // Omit `saw` for these two kinds of check, because it quotes the cluster's data unmarked.
     saw: (saw, { kind }) =>
       kind === 'side-effects' || kind === 'after-restore' ? NOT_RECORDED : omitForeign(saw),
     detail: 'omit',
@@ -161,7 +165,10 @@ const EVENTS: EventRules<CommonEvent> = {
   error: { ...names('blame', 'kind'), message: 'sentence' },
 }
 
-/** Keeps a variable's name and an exit status. A hash would not protect a short password. */
+/**
+ * Redacts a substitution, except for a variable's name or an exit status. The text is dropped
+ * rather than hashed, because the hash of a short password can be cracked.
+ */
 function filterSubstitution(substitution: Substitution, place: string): Substitution {
   const { kind, written, executed } = substitution
   return {
@@ -178,13 +185,13 @@ const OPERATION: Rules<Operation> = {
   error: 'sentence',
 }
 
-/** Each value that our clients write ends with its own checksum. */
+/** Whether a value was written by the drill's clients, whose values end with a checksum. */
 function isClientValue(value: string): boolean {
   const [text = ''] = value.split(', sha256 ')
   return value === `${text}, sha256 ${hash('sha256', text)}`
 }
 
-/** Any part of a URL's query may be a credential. */
+/** Removes the query from URLs, because any part of it may be a credential. */
 const omitQuery = (text: string): string => text.replace(/(:\/\/[^?\s]*)\?\S*/g, '$1')
 
 /** The rules for the fields that all plans have. Each kind of run adds rules for its own fields. */

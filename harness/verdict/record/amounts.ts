@@ -23,7 +23,7 @@ type SomeAmounts = { readonly [Name in keyof Amounts]?: Amounts[Name] | undefine
 /** Snapshot bytes per item, excluding a secret's value. fill.contract.test.ts verifies them. */
 const ITEM_BYTES = { secret: 615, lease: 2030, entity: 330 }
 
-/** Lengths of a secret's value. Raft refuses an entry above 1 MiB. */
+/** The bounds and defaults for the size of a synthetic secret. Raft refuses entries above 1 MiB. */
 const VALUE_BYTES = { min: 16, ofSmall: 200, ofFiller: 4096, max: 500_000 }
 
 /**
@@ -76,7 +76,7 @@ export const estimateLoadMs = (amounts: Amounts | undefined): number =>
     ? 0
     : Math.round(amounts.bytes / 5000 + countStorageEntries(amounts) / 20 + amounts.entities / 2)
 
-/** The factors that slow a recovery. `bandwidth` is in bits per second. */
+/** The amount of data and the bandwidth (bits per second), which both affect the recovery time. */
 export type Size = {
   readonly synthetic?: Amounts | undefined
   readonly bandwidth?: number | undefined
@@ -85,7 +85,7 @@ export type Size = {
 /** Data grows between drills, so a run with 90 % of today's data still counts. */
 const ENOUGH = 0.9
 
-/** Whether a run counts for the wanted size: it had enough data of each kind, and no faster link. */
+/** Whether a run had enough data of each kind, and no more bandwidth than `wanted`. */
 export const coversSize = (ran: Size, wanted: Size): boolean =>
   (ran.bandwidth ?? Infinity) <= (wanted.bandwidth ?? Infinity) &&
   (['bytes', 'secrets', 'leases', 'entities'] as const).every(

@@ -19,7 +19,9 @@ export const Format = z.literal(FORMAT, {
 /** The maximum size of a whole file or of one line. A listing of 100,000 backups has 20 MB. */
 export const MAX_TEXT_BYTES = 64e6
 
-/** The samples of k6 shrink to about a tenth. A decompression bomb shrinks to a thousandth. */
+/**
+ * The highest accepted compression ratio. k6 samples reach about 10, a decompression bomb 1,000.
+ */
 const MAX_COMPRESSION = 100
 
 /**
@@ -119,7 +121,7 @@ function parseJson(text: string): unknown {
 export function validate<Value>(value: unknown, schema: z.ZodType<Value>, where: string): Value {
   if (isDeeperThan(MAX_DEPTH, value)) throw new WrongInput(`${where} is nested too deeply`)
   const { issues = [] } = schema.safeParse(value).error ?? {}
-  // A file of another format differs in many fields, and its format explains them all.
+  // Report an unsupported format version first, because it explains all other errors.
   const issue = issues.find(({ path }) => path[0] === 'format') ?? issues[0]
   if (issue === undefined) return value as Value
   const field = issue.path.length === 0 ? '' : `${z.core.toDotPath(issue.path)}: `
@@ -143,7 +145,10 @@ function unreadable(path: string, cause: unknown): WrongInput {
 /** A read-only array. */
 export const list = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()
 
-/** Milliseconds since the start of a run, or a duration in milliseconds. A `Date` can hold any sum of them. */
+/**
+ * A duration, or a time since the start of a run, in milliseconds. The bounds keep sums within the
+ * range of a `Date`.
+ */
 export const Ms = z.number().min(-1e14).max(1e14)
 
 /** A path that stays below its folder. */

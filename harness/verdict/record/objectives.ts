@@ -24,9 +24,9 @@ export const Objective = z.discriminatedUnion('kind', [
     withinMs: Limit,
     /** Whether the time assumed for manual steps is added. */
     includesManualSteps: z.boolean(),
-    /** Another node takes over, without a person. Only the label depends on it. */
+    /** Labels the objective as an automatic failover. It does not change how it is judged. */
     isFailover: z.literal(true).optional(),
-    /** Counts from the alert, where one was delivered, instead of from the fault. */
+    /** Starts the measurement when the alert was delivered (if one was), not at the fault. */
     from: z.literal('alert').optional(),
   }),
   /** The time from the first fault until the procedure ends, even without an outage. */
@@ -68,7 +68,7 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('alert', {
     alert: z.string(),
     withinMs: Limit,
-    /** The part of the limit until a metric shows the fault. `quick` monitoring does not shorten it. */
+    /** How long a metric takes to show the fault. `quick` monitoring cannot shorten this part. */
     lateMs: Limit.optional(),
   }),
   /** No alert is delivered. */
@@ -79,12 +79,12 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('snapshot-age', { maxAgeMs: Limit.optional() }),
   /** The snapshot is not empty, and its contents match `plan.backup.expected`. */
   kind('expected-data', {}),
-  /** One measure of a real backup location, by `snapshot rpo`. */
+  /** One property of a backup location, such as its retention, that `snapshot rpo` measures. */
   kind('location', {
     measure: z.enum(['files', 'age', 'gap', 'copy-lag', 'retention']),
     /** A minimum for `retention`, the RPO for `files`, and a maximum for the other measures. */
     limitMs: Limit,
-    /** How far back gaps and bad files count. */
+    /** The length of the period that is searched for gaps and bad files. */
     periodMs: Limit,
     /** The snapshots must reach back to the start of the period. */
     isWholePeriod: z.boolean().optional(),

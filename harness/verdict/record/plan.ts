@@ -68,7 +68,7 @@ export const REPLACEMENT_REASONS = {
   logs: 'the drill reads the log',
   mlock: 'a container cannot lock memory',
   'node-id': 'each host has its own',
-  'outside-service': 'needs what the sandbox lacks',
+  'outside-service': 'not available in the sandbox',
   path: 'path',
   sandbox: 'needed by the sandbox',
   scenario: 'needed by the scenario',
@@ -176,13 +176,13 @@ export const DEFAULT_PATHS: SitePaths = {
   audit: '/var/log/vault/audit.log',
 }
 
-/** Whether each container needs its own copy of a folder, so that no disk can be mounted there. */
+/** Whether a path is a system folder such as `/etc`, over which no volume can be mounted. */
 export const isSystemFolder = (folder: string): boolean =>
   /^\/(etc|opt|root|run|tmp|var|var\/run|usr(\/(local|share))?|(usr\/(local\/)?)?(s?bin|lib)|(proc|sys|dev)(\/.*)?)?$/.test(
     folder,
   )
 
-/** The project's names, which a cluster uses for its own DNS records, KMS key and bucket. */
+/** The names from the project file that a sandbox gives to its DNS records, KMS key and bucket. */
 export const SiteNames = z.strictObject({
   ...NetworkNames.shape,
   ...ServiceNames.shape,
@@ -209,7 +209,7 @@ export type SiteNames = z.infer<typeof SiteNames>
 /** Alias of the KMS key that encrypts backups. It is the same in every project. */
 export const BACKUP_KEY = 'alias/vault-backup-key'
 
-/** runbook/lib.sh has the same defaults. */
+/** The names that apply if the project sets none. Keep them in sync with runbook/lib.sh. */
 export const DEFAULT_NAMES: SiteNames = {
   hosts: ['vault-1', 'vault-2', 'vault-3'],
   nodeIds: [],
@@ -236,7 +236,7 @@ export type Seal = z.infer<typeof Seal>
 
 export const DEFAULT_KEY_SHARES = { shares: 5, threshold: 3 }
 
-/** The sizes of a Raft cluster. An even number tolerates no more failures than the one below it. */
+/** The supported cluster sizes. An even number of nodes adds no fault tolerance. */
 export const NodeCount = z.literal([1, 3, 5])
 
 export type NodeCount = z.infer<typeof NodeCount>
@@ -247,7 +247,7 @@ const LiveClusterPlan = z.strictObject({
   cluster: z.string(),
   address: z.string(),
   clusterId: z.string(),
-  /** The owner's consent, as the cluster has stored it. */
+  /** The owner's consent to the drill, as read from a secret in the cluster. */
   consent: TextsByName,
 })
 
@@ -260,11 +260,11 @@ export const ClusterOptions = z.strictObject({
   /** Set only in a live drill. */
   live: LiveClusterPlan.optional(),
   kubernetes: KubernetesOptions.optional(),
-  /** The project's names, which a scenario cannot set. The default is `DEFAULT_NAMES`. */
+  /** Host, key and bucket names. Only the project sets them; the default is `DEFAULT_NAMES`. */
   names: SiteNames.optional(),
-  /** The default is 3. */
+  /** The number of nodes. The default is 3. */
   nodes: NodeCount.optional(),
-  /** If unset, a scenario accepts any seal, and a plan uses `awskms`. */
+  /** The seal that a scenario requires. If unset, the project's seal or `awskms` is used. */
   seal: Seal.optional(),
   /** The key shares of a Shamir seal. The default is `DEFAULT_KEY_SHARES`. */
   keyShares: z.strictObject({ shares: z.int(), threshold: z.int() }).optional(),
@@ -296,7 +296,7 @@ export const ClusterOptions = z.strictObject({
   secondRegion: z.boolean().optional(),
   /** PostgreSQL beside the nodes, in which Vault can create dynamic credentials. */
   database: z.boolean().optional(),
-  /** Changes to the built-in server configuration. Such a scenario does not run with the user's. */
+  /** Overrides for the built-in server configuration. They cannot be combined with a user's. */
   settings: z
     .strictObject({
       /** Whether `generate-root` requires a token, as it does by default in Vault 2. */
@@ -365,7 +365,7 @@ export const AnyPlan = z.strictObject({
   objectives: list(Objective),
   /** Options that changed this plan, as given: `--limit rto=10min`. */
   changes: Texts,
-  /** Set when the run begins. */
+  /** The run that this plan belongs to. Set when the run begins. */
   run: RunHeader.optional(),
 })
 export type AnyPlan = z.infer<typeof AnyPlan>

@@ -22,7 +22,7 @@ export type RecordKind<Planned extends AnyPlan = AnyPlan> = {
   judge(record: RunRecord<Planned>): Verdict
   /** Why `--resume` refuses such a run. The text follows the path of the run's folder. */
   readonly resumeRefusal?: string
-  /** Such a run cannot be repeated, so `report` judges the partial record of a killed one. */
+  /** Whether `report` judges the partial record of a killed run, because it cannot be repeated. */
   readonly isJudgedWhenKilled?: boolean
   /** No server takes part, so reports name no product or version. */
   readonly hasNoServer?: boolean

@@ -123,7 +123,7 @@ export const DeliveredAlert = z.strictObject({
   receiver: z.string(),
 })
 
-/** What a check expected, and what it saw. Unlike an objective, a check has no limit. */
+/** The expected and the observed value of a pass/fail check. */
 const CheckResult = z.strictObject({
   /**
    * - `fact`: a value is as a scenario or a task expects
@@ -142,7 +142,7 @@ const CheckResult = z.strictObject({
   outcome: z.enum(['met', 'missed', 'not-checked']),
   /** The observation, or why the check was impossible. */
   saw: z.string(),
-  /** Background for a reader, which no verdict quotes. */
+  /** Additional detail for the reader. It is never used as the reason for a verdict. */
   detail: z.string().optional(),
   /** What to do if the check is missed. */
   hint: z.string().optional(),
@@ -154,7 +154,7 @@ const CheckResult = z.strictObject({
 })
 export type CheckResult = z.infer<typeof CheckResult>
 
-/** The cause of an error. `input` is an unsupported procedure or a broken application. */
+/** Who caused an error. `input` means the user's procedure or application. */
 const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
 export type Blame = z.infer<typeof Blame>
 
@@ -162,7 +162,9 @@ export type Blame = z.infer<typeof Blame>
 export const DOUBTS = [
   /** Another person or program changed the cluster. No result can be believed, not even a failure. */
   'interference',
-  /** A fault ended before the scenario healed it. This also invalidates a failure. */
+  /**
+   * A fault ended before the scenario healed it, so neither a pass nor a failure can be trusted.
+   */
   'fault-ended',
   'input-changed',
   'step-skipped',
@@ -282,10 +284,10 @@ export interface EventGroups {
 /** One line of `events.jsonl`. */
 export type Event = EventGroups[keyof EventGroups]
 export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
-/** An event before the log gives it its time. */
+/** An event without its timestamp, which `EventLog` adds. */
 export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
 
-/** The `procedure` of a step that a person ran in a game day, without `--operator`. */
+/** The name recorded as `procedure` for commands typed in a game day, if `--operator` is unset. */
 export const BY_HAND = 'the operator'
 
 /**
@@ -337,16 +339,16 @@ export type Operation = z.infer<typeof Operation>
 
 /** The load of the container host during about one second. Shares range from 0 to 1. */
 export const HostSample = z.strictObject({
-  /** By default, the sample covers one second. */
+  /** The start of the sampled interval. The default is one second before `at`. */
   from: Ms.optional(),
   at: Ms,
-  /** How late a timer in a container fired at worst. A stall of more than 250 ms ends at `at`. */
+  /** The worst delay of a timer in a container. If it exceeds 250 ms, `at` is the stall's end. */
   delayMs: Ms,
   /** The idle share of all CPUs. */
   idle: z.number(),
   /** The share of all CPUs that the hypervisor took. */
   steal: z.number().optional(),
-  /** The share of all CPUs that neither this cluster, vault-drill, the engine nor the kernel used. */
+  /** The CPU share of unrelated processes: not this cluster, vault-drill, Docker or the kernel. */
   foreign: z.number().optional(),
   /** The share of the time in which any task waited for a CPU (Linux PSI). */
   pressure: z.number().optional(),

@@ -31,7 +31,7 @@ const AttemptEntry = z.strictObject({
 const ScenarioEntry = z.strictObject({
   name: z.string(),
   ...AttemptEntry.shape,
-  /** All attempts in order, if the scenario ran more than once. The entry repeats the last. */
+  /** All attempts in order, if there were several. The other fields describe the last attempt. */
   attempts: list(AttemptEntry).optional(),
 })
 
@@ -80,7 +80,7 @@ export type Attempt<Kind = RecordKind> = {
   readonly kind: Kind
   readonly folder: string
   readonly plan: BegunPlan
-  /** Unset if the attempt is in progress or was killed. */
+  /** The attempt's verdict. Unset if the attempt is in progress or was killed. */
   readonly outcome?: StoredVerdict | undefined
 }
 
@@ -243,13 +243,13 @@ export function chooseExitCode(
 /** Lists missing, surplus and inconsistent attempts, using the scenario's number in each plan. */
 export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   const getPlan = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
-  // The host may have been upgraded before the run was resumed.
+  // Ignore `host` when comparing headers: it may have been upgraded before the run was resumed.
   const getHeader = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
   const gaps = groupByScenario(attempts).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
       const { folder } = each
       if (getPlan(each) !== getPlan(all[0]))
-        return `${folder} has another plan than ${all[0].folder}`
+        return `${folder} and ${all[0].folder} have different plans`
       if (getScenarioState(all.slice(0, i + 1)) !== 'done') return []
       return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
     }),

@@ -29,7 +29,7 @@ export const RunHeader = z.strictObject({
   /** Name of the run's folder: `20260118T020000Z-nightly`. */
   id: z.string(),
   suite: z.string().optional(),
-  /** Set when other hosts run the other shards. */
+  /** Which shard this is. Set only if the run is split with `--shard`. */
   shard: Shard.optional(),
   /** What all shards together have to run. */
   selection: z.strictObject({ scenarios: Names, servers: list(Server) }),

@@ -46,7 +46,7 @@ function listEncodings(secret: string): readonly string[] {
   const value = secret.split('\n').sort((a, b) => b.length - a.length)[0] ?? ''
   if (value.length < 8) return []
   const bytes = Buffer.from(value)
-  // In base64 the letters depend on what precedes the secret.
+  // Base64 encodes groups of three bytes, so search for the secret at all three alignments.
   const inBase64 = [0, 1, 2].map((before) =>
     Buffer.concat([Buffer.alloc(before), bytes])
       .toString('base64')
@@ -73,7 +73,7 @@ async function findFiles(
   return found
 }
 
-/** The end may be missing when the process that wrote it was killed. */
+/** zlib options that accept a truncated file, which a killed process may leave behind. */
 const MAY_BE_TRUNCATED = { finishFlush: constants.Z_SYNC_FLUSH }
 
 async function* readUnpacked(path: string): AsyncGenerator<string> {

@@ -16,7 +16,9 @@ type Shard = NonNullable<RunHeader['shard']>
 /** What the shards of one run have in common. */
 const SHARED = ['suite', 'selection', 'settings', 'inputs', 'userScenarios'] as const
 
-/** Long enough for a queued or retried CI job, but too short for a shard of the previous night. */
+/**
+ * How far apart the shards of one run may start. It allows CI retries, but not last night's run.
+ */
 const MAX_APART_MS = hours(12)
 
 const getShard = ({ header }: RunPart): Shard => header.shard ?? { index: 1, count: 1 }
@@ -57,7 +59,7 @@ export function findMissing(parts: readonly RunPart[]) {
   return { shards, scenarios: [...new Set(scenarios)], leftOut: [...new Set(leftOut)].sort() }
 }
 
-/** Says why these parts are not of one run, one sentence each. Empty when they fit together. */
+/** Returns a sentence for each conflict between the parts of a merged run. */
 export function findDisagreements(parts: readonly RunPart[]): readonly string[] {
   const whole = groupShards(parts).filter(
     (group) => new Set(group.map((part) => getShard(part).index)).size === getShard(group[0]).count,
@@ -65,7 +67,7 @@ export function findDisagreements(parts: readonly RunPart[]): readonly string[] 
   const isInWhole = (part: RunPart) => whole.some((group) => group.includes(part))
   return parts.flatMap((a, i) =>
     parts.slice(i + 1).flatMap((b) => {
-      // Two complete runs of a suite may differ, for example in the product.
+      // Shards of one suite must agree, unless both belong to complete runs (say, of two products).
       const areSiblings = a.header.suite === b.header.suite && !(isInWhole(a) && isInWhole(b))
       return compare(a, b, areSiblings).map(
         (what) => `${describeRunPart(a)} and ${describeRunPart(b)} ${what}`,

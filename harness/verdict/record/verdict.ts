@@ -14,7 +14,7 @@ import {
   Span,
 } from './record.ts'
 
-/** Reasons why a snapshot is not the expected one. `backup/expectations.test.ts` tests each. */
+/** Reasons why a snapshot fails the project's expectations. See `backup/expectations.test.ts`. */
 export const SNAPSHOT_REASONS = [
   'empty-snapshot',
   'future-snapshot',
@@ -24,7 +24,7 @@ export const SNAPSHOT_REASONS = [
   'other-cluster',
 ] as const
 
-/** Reasons that the data itself proves. They fail a run even if it is otherwise inconclusive. */
+/** Reasons that mean lost or inconsistent data. They fail even an otherwise inconclusive run. */
 const DATA_REASONS = [
   ...SNAPSHOT_REASONS,
   'damaged-write',
@@ -140,20 +140,20 @@ const StoredObjective = z.strictObject({
   low: z.number().optional(),
   /** False if the measured time had not ended, so that `value` is only a lower bound. */
   hasEnded: z.boolean().optional(),
-  /** In milliseconds, or a share for the error rate. */
+  /** The objective's limit: milliseconds, or a fraction for the error rate. */
   limit: z.number().optional(),
   phases: list(SloPhase).optional(),
   reason: Reason.optional(),
 })
 
-/** Adds the texts, which are only for display. */
+/** A stored objective, plus the texts that reports display. */
 const ObjectiveResult = StoredObjective.extend({
   /** `RTO`, `p99 latency`, or the title of a check. */
   label: z.string(),
   /** `limit` as text: `30 min`, `0.1 %`. */
   target: z.string().optional(),
   source: z.string().optional(),
-  /** `2.1–2.24 s`, `0 of 916 writes`. */
+  /** The measurement as text, such as `2.1–2.24 s` or `0 of 916 writes`. */
   measured: z.string(),
   /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
   detail: z.string().optional(),
@@ -174,13 +174,13 @@ export type FaultOnTimeline = z.infer<typeof FaultOnTimeline>
  */
 const Outage = Span.extend({
   lane: z.enum(['write', 'read', 'fresh']),
-  /** When the first failed response came, or the first request after a hole was sent. */
+  /** When the first failure arrived or, if clients had stopped sending, when they resumed. */
   noticed: Ms,
   /** When the last failed request was sent. Unset if no request was sent during the outage. */
   lastBad: Ms.optional(),
   /** The outage had not ended when the clients stopped. */
   isOpen: z.boolean(),
-  /** No request was sent for a while, and no request failed. */
+  /** True for a gap in the measurement: clients sent no requests, so none failed. */
   isHole: z.boolean(),
   /** A request got an error or a wrong value. Otherwise the requests only timed out. */
   hasErrors: z.boolean(),
@@ -204,12 +204,12 @@ export type InstanceOnTimeline = z.infer<typeof InstanceOnTimeline>
  */
 const Timeline = z.strictObject({
   phases: list(Span.extend({ name: Phase })),
-  /** From the steady phase to the last request of a client. */
+  /** The observed period: from the start of the steady phase to the last client request. */
   watched: Span,
   faults: list(FaultOnTimeline),
-  /** When each node led, by its own `sys/health`. */
+  /** The periods in which each node reported itself as leader in `sys/health`. */
   leaders: list(Span.extend({ node: z.string() })),
-  /** When clients at the balancer were not served, by lane. */
+  /** The outages seen through the load balancer, separately for each client workload. */
   outages: list(Outage),
   steps: list(PerformedStep.required({ manualMs: true })),
   /** Nodes that were restarted on purpose, and not by a step. */
