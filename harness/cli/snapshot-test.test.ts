@@ -103,7 +103,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     [
       'under a seal that is not there',
       () => [snapshot('openbao-transit'), ['--project', fileWith(MAY_BE_EMPTY)]],
-      /the snapshot needs version 1 of a transit key, .* gives key_name: name the configuration of your servers with --vault-config FILE/,
+      /the snapshot needs version 1 of a transit key, .* setting key_name .* is missing: name the configuration of your servers with --vault-config FILE/,
     ],
     ['when the folder is empty', () => [newFolder()], /there is no file in /],
     [

@@ -96,7 +96,7 @@ test('OCI gets copies of its configuration and of the key that this names', asyn
 
 test.each([
   ['pkcs11', '', /can use only shamir, awskms, transit/],
-  ['transit', transit(''), /setting address .* is missing: .*--vault-config FILE, or set VAULT_ADDR/],
+  ['transit', transit(''), /address .* is missing: .*--vault-config FILE, or set VAULT_ADDR/],
   ['transit', transit('address = "unix:///agent"'), /must be an HTTP URL/],
   ['static', 'seal "static" { current_key = "env://BAO_NONE" }', /needs the variable BAO_NONE/],
   [
