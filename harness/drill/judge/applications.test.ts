@@ -334,6 +334,12 @@ test.each<[string, Case, Outcome]>([
   ['fails through its redeployment', { events: [redeployed(11_000)] }, 'inconclusive'],
   ['fails while another is redeployed', { events: [redeployed(11_000, 'other')] }, 'met'],
   ['passes again in an outage of 20 s', LONG, 'check-proves-nothing'],
+  ['passes just before our reads do', { vault: [[10_000, 31_500]], down: [10_000, 31_000] }, 'met'],
+  [
+    'passes seconds before our reads do',
+    { vault: [[10_000, 33_500]], down: [10_000, 31_000] },
+    'check-proves-nothing',
+  ],
   ['follows DNS before our clients do', { ...LONG, events: [moved(9000), moved(14_010)] }, 'met'],
   [
     'is newer than the restored snapshot',

@@ -10,6 +10,7 @@ import {
   type Symptom,
 } from '../../verdict/record/applications.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type {
   Downtime,
   InstanceOnTimeline,
@@ -158,8 +159,14 @@ function hasNoticed(instance: InstanceOnTimeline, facts: Facts): boolean {
   }
   // The drill's clients cache an address for its TTL. Applications may follow DNS at once.
   const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
-  const end = findMin([outage.lastBad ?? 0, stopped, ...moves])
-  return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
+  const wasFailingAt = (at: number) => {
+    const end = findMin([at, stopped, ...moves])
+    return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
+  }
+  // After a restore, the clients read a lost secret until their next write succeeds. Vault already
+  // serves applications in that last moment of the outage.
+  const { lastBad = 0 } = outage
+  return wasFailingAt(lastBad) || wasFailingAt(lastBad - CLIENT_TIMEOUT_MS)
 }
 
 /**
