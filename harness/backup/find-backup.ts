@@ -158,8 +158,8 @@ export function isNamedLike(backup: BackupSource, source: BackupSource, name = s
   const maskNumbers = (file: BackupSource) => basename(file.name).replace(/\d+/g, '#')
   const [one, other] = [maskNumbers(backup), maskNumbers(source)]
   const ending = (file: string) => file.slice(file.indexOf('.'))
-  // An extension such as `.gz` does not identify a backup job, so also compare the first word of
-  // the name, unless that word is a weekday.
+  // Unrelated files may share an extension such as `.gz`, so their first words must match too.
+  // A weekday is ignored, because it changes with each backup.
   const owner = (file: string) => /^(?!\w*day)[a-z]{4,}/i.exec(file)?.[0]
   const isSameJob =
     ending(one) === ending(other) && (/snap/.test(ending(one)) || owner(one) === owner(other))

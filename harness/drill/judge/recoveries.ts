@@ -15,7 +15,7 @@ export type Recovery = {
   readonly to: number
   /** The end of the last outage that a busy host does not explain. */
   readonly certainTo: number
-  /** Whether clients were then served for `holdMs`. */
+  /** Whether the recovery is complete: clients were served for `holdMs` after the last outage. */
   readonly isOver: boolean
   /** The lower bound of the recovery time, in milliseconds. */
   readonly low: number

@@ -49,7 +49,7 @@ export class Stubs {
   readonly #tools: Readonly<Record<string, Tool>>
   /** Relays by the boot ID of their host. */
   readonly #relays = new Map<string, OpenProcess>()
-  /** The terminals that report failures inside `ssh HOST 'a; b'`, by the boot ID of their host. */
+  /** One terminal per host, keyed by boot ID, which reports failed commands in an ssh session. */
   readonly #reporters = new Map<string, Promise<Terminal>>()
   #getActiveTerminal: () => Terminal | undefined = () => undefined
   readonly #listeners = new Set<Listener>()
