@@ -8,7 +8,8 @@ import { EVENT_SCHEMAS } from '../support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 
 /** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
-const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
+const MISSING_EVENTS: Readonly<Record<string, string>> = {
+  'check/after-restore': './drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'cron-jobs': 'the case kubernetes-restore',
   'game-day': 'cli/gameday.contract.test.ts',
@@ -24,8 +25,12 @@ const real = keptRuns()
   .filter((name) => !name.startsWith('made-'))
   .map((name) => {
     const { plan, events } = readKeptRun(name)
-    return { kind: nameKind(plan), types: events.map(({ type }) => type) }
+    return { kind: nameKind(plan), types: events.map(nameEvent) }
   })
+
+function nameEvent(event: Event): string {
+  return event.type === 'check' ? `check/${event.kind}` : event.type
+}
 
 function nameKind({ kind, cluster }: Plan): string {
   return kind === 'drill' ? `drill on ${cluster.target ?? 'docker'}` : kind
@@ -41,7 +46,11 @@ test('each kind of run has a real record', () => {
 })
 
 test('each type of event has a real record, or is listed as missing', () => {
-  const types = EVENT_SCHEMAS.map(({ shape }) => shape.type.value)
+  const types = EVENT_SCHEMAS.flatMap(({ shape }) =>
+    shape.type.value === 'check' && 'kind' in shape
+      ? shape.kind.options.map((kind: string) => `check/${kind}`)
+      : shape.type.value,
+  )
   const missing = types.filter((type) => !real.some((run) => run.types.includes(type)))
   expect(missing.sort()).toEqual(Object.keys(MISSING_EVENTS).sort())
 })
