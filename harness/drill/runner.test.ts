@@ -100,7 +100,7 @@ test.each([
 
 test.each([
   ['a failed assertion fails the run', 'assert.equal(2, 3)', 'cluster', 'assertion', '2 !== 3'],
-  ['a programming error is no failure of the cluster', 'undefined.x', 'harness', 'other', "'x'"],
+  ['a programming error is blamed on the harness', 'undefined.x', 'harness', 'other', "'x'"],
 ])('in a scenario, %s, with its file and line', async (_, code, blame, kind, says) => {
   const file = join(newFolder(), 'my drill.scenario.mjs')
   const lines = [

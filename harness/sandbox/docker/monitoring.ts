@@ -122,7 +122,7 @@ const listScrapeTargets = ({ nodes, names, data }: DockerStack): readonly string
   nodes.map((node) => `${node}:${findMetricsListener(data.options.config)?.port ?? names.port}`)
 
 /**
- * Waits until no alert is pending or firing. With the user's rules, a timeout is no error: the
+ * Waits until no alert is pending or firing. With the user's rules, a timeout is ignored: the
  * names of the remaining alerts are returned.
  */
 async function waitForNoAlerts(
