@@ -14,7 +14,12 @@ import { type Image, restrictPrivileges } from '../sandbox/images/images.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram } from '../sandbox/images/programs.ts'
 import { NOBODY, startRelay } from './seal/relay.ts'
 import type { SealConnection } from './seal/stanza.ts'
-import { parseAuditCollectors, parseSetupFailures } from './server-log.ts'
+import {
+  type Loading,
+  parseAuditCollectors,
+  parseSetupFailures,
+  trackLoading,
+} from './server-log.ts'
 import {
   type Limits,
   readListenerLimits,
@@ -31,6 +36,9 @@ export const OWN_PORTS: readonly number[] = [...PORTS, 8201]
 
 /** The configuration file that registers OpenBao's KMS plugin. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
+
+/** The flags override the variables of a user's image, because the test reads the log. */
+const COMMAND = ['server', '-config=/memory/server.json', '-log-level=info', '-log-format=standard']
 
 /** The user's auto-unseal settings and files for the isolated server. They stay on tmpfs. */
 export type SealAccess = Required<SealConnection> & {
@@ -49,8 +57,10 @@ export type IsolatedServer = {
   readonly version: string
   /** Unset for a Shamir seal. */
   readonly autoUnseal: SealAccess | undefined
-  /** Aborted when the test is stopped, or the server exits. The reason has the end of its log. */
+  /** Aborted when the test is stopped, or the server fails. The reason quotes its error. */
   readonly signal: AbortSignal
+  /** Returns whether the server has loaded all of its data, including the leases. */
+  readonly isLoaded: () => boolean
   /** Tests the firewall with an outbound connection. Returns the result: `Connection refused`. */
   readonly callOutside: () => Promise<string>
   /** Returns the setup errors in the server's log: `auth method ldap/: plugin not found`. */
@@ -87,7 +97,7 @@ export async function startIsolatedServer(
       name: `drill-${run}-server`,
       image: { ...image, reference: image.id }, // its tag may have moved since the user saw the ID
       ...restrictPrivileges(image),
-      command: ['server', '-config=/memory/server.json', ...(plugin ? [`-config=${PLUGIN}`] : [])],
+      command: [...COMMAND, ...(plugin ? [`-config=${PLUGIN}`] : [])],
       env: { ...autoUnseal?.env, TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
       labels: buildRunLabels(run),
       network: { of: netns.name },
@@ -99,7 +109,8 @@ export async function startIsolatedServer(
     })
     await server.start()
     const ended = new AbortController()
-    watch(server, autoUnseal, ended).catch(() => {}) // it was removed
+    const seen: Seen = { loading: { phase: 'idle' } }
+    watch(server, autoUnseal, ended, seen).catch(() => {}) // it was removed
     const signal = AbortSignal.any([stopped, ended.signal])
     const probe = () => api.call<{ version: string }>('GET', 'sys/seal-status')
     const wait = { withinMs: 60_000, signal }
@@ -110,6 +121,7 @@ export async function startIsolatedServer(
       version,
       autoUnseal,
       signal,
+      isLoaded: () => seen.loading.phase === 'loaded',
       callOutside: () => callOutside(netns),
       failures: async () => parseSetupFailures(await server.logs()),
       receiveAudit: async () => {
@@ -166,7 +178,7 @@ async function writeToTmpfs(netns: Container, { path, content }: File): Promise<
   if (exitCode !== 0) throw new Error(`${path} cannot be written: ${output.trim()}`)
 }
 
-/** The server has exited, or cannot become leader with its data. */
+/** The server has exited, has sealed itself, or cannot become leader with its data. */
 export class ServerFailed extends Error {
   override readonly name = 'ServerFailed'
 }
@@ -174,11 +186,14 @@ export class ServerFailed extends Error {
 /** A server that has logged this error stays sealed. */
 const SEAL_REFUSES = /(?:failed to get stored keys|fetching stored unseal keys failed): (.+)/
 
-/** Aborts `ended` when the server exits, or logs an error from which it cannot recover. */
+type Seen = { loading: Loading }
+
+/** Keeps `seen` up to date, and aborts `ended` when the server exits or cannot recover. */
 async function watch(
   server: Container,
   autoUnseal: SealAccess | undefined,
   ended: AbortController,
+  seen: Seen,
 ): Promise<void> {
   // If the seal is unavailable, report that instead of blaming the data or the release.
   const fail = async (message: string) =>
@@ -188,13 +203,17 @@ async function watch(
     if (StatusCode === 137) {
       return ended.abort(new Error('the server was killed, probably for lack of memory'))
     }
-    const [, why] = /shutting down core: error="(.+)"$/m.exec(await server.logs()) ?? []
-    const says = why?.replaceAll('\\"', '"') ?? (await server.logs(3)).trim()
+    const says = seen.loading.error ?? (await server.logs(3)).trim()
     await fail(`the server has exited: ${markForeign(says)}`)
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
-  for await (const line of server.followLog()) {
+  for await (const line of server.followLog(10_000)) {
+    seen.loading = trackLoading(seen.loading, line)
+    const { phase, error = '' } = seen.loading
+    if (phase === 'sealed') {
+      return fail(`the server has sealed itself: ${markForeign(error) || 'it has logged no error'}`)
+    }
     if (line.includes('no space left on device')) {
       return ended.abort(new Error("the server's tmpfs is full: give Docker more memory"))
     }

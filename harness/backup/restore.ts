@@ -17,7 +17,7 @@ export class RestoreFailed extends Error {
 }
 
 /**
- * Restores a snapshot into a new server, which is the leader afterwards.
+ * Restores a snapshot into a new server, which is then the leader and has loaded everything.
  * @param path the local snapshot file
  * @param shares the snapshot's unseal keys; ignored with auto-unseal
  * @throws {RestoreFailed} after the right keys were tried; {CutOff} when a limit ends the upload
@@ -88,13 +88,21 @@ export async function resumeAfterRestart(
   await waitUntil('leader', server)
 }
 
+/** Checks that the server is still the leader. @throws {RestoreFailed} with the server's error */
+export const checkHealth = (server: IsolatedServer): Promise<void> =>
+  waitUntil('leader', server).catch((cause) => {
+    throw cause instanceof ServerFailed ? new RestoreFailed(cause.message, { cause }) : cause
+  })
+
 async function waitUntil(
   wanted: 'leader' | 'sealed',
-  { api, signal }: IsolatedServer,
+  { api, isLoaded, signal }: IsolatedServer,
 ): Promise<void> {
   const probe = async () => {
     const seen = await health(api)
     if (seen !== wanted) throw new NotYet(`it is ${seen}`)
+    // One damaged lease makes a leader seal itself (hashicorp/vault #29908).
+    if (seen === 'leader' && !isLoaded()) throw new NotYet('it is still loading its leases')
   }
   await until(`the server is ${wanted}`, probe, { withinMs: RESTORE_MS, signal })
 }

@@ -1,6 +1,35 @@
 import { expect, test } from 'vitest'
 import { removeMarks } from '../lib/foreign-text.ts'
-import { parseAuditCollectors, parseSetupFailures } from './server-log.ts'
+import { parseAuditCollectors, parseSetupFailures, trackLoading } from './server-log.ts'
+
+const START = '[INFO]  core: post-unseal setup starting'
+const SERVES = '[INFO]  core: post-unseal setup complete'
+const LOADED = '[INFO]  expiration: lease restore complete'
+const RESTORE = '[INFO]  core: shutting down prior to restoring snapshot'
+const SEALED = '[INFO]  core: marked as sealed'
+const LEASE = 'expiration: error restoring leases: error="failed to decode lease entry a/h1"'
+const SETUP = 'core: raft snapshot restore failed postUnseal: error="failed to setup mount table"'
+const REVOKE = '[ERROR] expiration: failed to revoke lease: lease_id=a error="connection refused"'
+
+test.each([
+  ['serves while it loads its leases', [START, SERVES], 'loading'],
+  ['has loaded them before it serves', [START, LOADED, SERVES], 'loaded'],
+  ['has loaded only its initial data', [START, LOADED, RESTORE, START, SERVES], 'loading'],
+  ['needs the keys of the snapshot', [START, LOADED, RESTORE, SEALED], 'idle'],
+  ['has a mount with a misleading name', [START, `[INFO]  core: path=${LOADED}`], 'loading'],
+  ['cannot revoke an expired lease', [START, REVOKE, LOADED], 'loaded'],
+  [
+    'has a damaged lease',
+    [START, `[ERROR] ${LEASE}`, REVOKE, '[ERROR] core: shutting down', SEALED, LOADED],
+    'sealed',
+    LEASE,
+  ],
+  ['has a damaged mount table', [RESTORE, START, `[ERROR] ${SETUP}`, SEALED], 'sealed', SETUP],
+  ['seals itself later', [START, LOADED, SEALED], 'sealed'],
+])('the log shows a server that %s', (_, lines, phase, error?: string) => {
+  const log = lines.map((line) => `2026-12-28T04:59:04.744Z ${line}`)
+  expect(log.reduce(trackLoading, { phase: 'idle' })).toEqual({ phase, error })
+})
 
 test('what a server could not set up is named once', () => {
   const log = `2026-12-24T03:13:01.868Z [ERROR] core: failed to create mount entry: path=ldap/ error="plugin not found in the catalog: ldap"

@@ -1,5 +1,30 @@
 import { markForeign } from '../lib/foreign-text.ts'
 
+/** How far a server has loaded its data, according to its log. */
+export type Loading = {
+  /** A server is `idle` while it replaces its data, and `sealed` after it has given up on them. */
+  readonly phase: 'idle' | 'loading' | 'loaded' | 'sealed'
+  /** The last error since the server began to load that can make it seal itself. */
+  readonly error?: string
+}
+
+/**
+ * Applies one line of the log. A new leader loads mounts, policies and identities before it serves,
+ * but its leases in the background, and only the log shows when that has ended. Vault and OpenBao
+ * write the same lines (`Restore` in vault/expiration.go).
+ */
+export function trackLoading(state: Loading, line: string): Loading {
+  const [, level, message = ''] = /^\S+ \[(\w+)\] +(.*)/.exec(line) ?? []
+  if (message === 'core: post-unseal setup starting') return { phase: 'loading' }
+  if (message === 'core: shutting down prior to restoring snapshot') return { phase: 'idle' }
+  // An idle server seals itself if the snapshot has other unseal keys, which is expected.
+  if (state.phase === 'idle' || state.phase === 'sealed') return state
+  if (message === 'expiration: lease restore complete') return { ...state, phase: 'loaded' }
+  if (message === 'core: marked as sealed') return { ...state, phase: 'sealed' }
+  const isCause = level === 'ERROR' && /^(core:|expiration: error restoring) .*error=/.test(message)
+  return isCause ? { ...state, error: message.replaceAll('\\"', '"') } : state
+}
+
 const PARTS: Readonly<Record<string, string>> = {
   audit: 'audit device',
   credential: 'auth method',

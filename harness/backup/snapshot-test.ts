@@ -36,7 +36,7 @@ import { SNAPSHOT_TEST } from './kinds.ts'
 import { checkMemory } from './memory.ts'
 import { type Excuse, readContents } from './read-contents.ts'
 import type { SnapshotPlan } from './record/plan.ts'
-import { acceptsToken, RestoreFailed, restore } from './restore.ts'
+import { acceptsToken, checkHealth, RestoreFailed, restore } from './restore.ts'
 import { resolveSealAccess, withoutSealSecrets } from './seal/seal.ts'
 import { checkConfig, checkNeeds, tryUpgrade } from './upgrade.ts'
 import { CutOff, describeLimits, type Limits } from './upload.ts'
@@ -174,8 +174,9 @@ async function checkData(context: Context): Promise<void> {
   const read = () => recordContents(context, token, listExcuses(context))
   const { clusterId } = await step('Read its data', read)
   events.add({ type: 'note', text: `cluster ID: ${clusterId}` })
-  const isRunning = await checkUpgrade(context, token)
-  if (isRunning && token) await runChecks(context, token)
+  if (!(await checkUpgrade(context, token))) return
+  const checkLast = () => step('Check its health', () => checkHealth(context.server))
+  await runChecks(context, token).finally(checkLast)
 }
 
 /** Runs one step. `from` is its start on the run's clock, if the step began earlier. */
@@ -270,7 +271,9 @@ async function recordContents(
   upgrade?: string,
 ) {
   const options = { hasToken: token !== undefined, excuses, signal }
-  const contents = await readContents(server.api.withToken(token), backup.snapshot, options)
+  const reading = readContents(server.api.withToken(token), backup.snapshot, options)
+  // If the server has failed meanwhile, its error is the finding, and not each refused request.
+  const contents = await reading.finally(() => checkHealth(server))
   events.add({ type: 'contents', ...contents, upgrade })
   return contents
 }
@@ -302,19 +305,21 @@ async function checkUpgrade(context: Context, token: Secret | undefined): Promis
     }
     return true
   }
-  const isLeader = await step(`Start ${title} on the same data`, () => tryUpgrade(upgrade, server))
+  const upgraded = await step(`Start ${title} on the same data`, () => tryUpgrade(upgrade, server))
+  if (upgraded === undefined) return false
+  context.server = upgraded
   // `tryUpgrade` has reported the plugins that are missing.
   const read = () => recordContents(context, token, ['missing-plugin'], title)
-  if (isLeader) await step(`Read its data with ${title}`, read)
-  return isLeader
+  await step(`Read its data with ${title}`, read)
+  return true
 }
 
 /** Runs the user's procedure, if there is one, against the server that runs now. */
 async function runChecks(
   { procedure, engine, run, images, secrets, events, signal }: Context,
-  token: Secret,
+  token: Secret | undefined,
 ): Promise<void> {
-  if (procedure === undefined) return
+  if (procedure === undefined || token === undefined) return
   const server = images.newer ?? images.server
   const shell = await startShell(engine, run, { ...images, server }, token)
   const host = createContainerHost(async () => shell, { secrets })

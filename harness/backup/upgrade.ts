@@ -80,9 +80,9 @@ export async function checkNeeds({ engine, old, newer, seal: { type }, events }:
 /**
  * Starts a newer release on the data that the original release has restored, as an upgrade does, and
  * records what would go wrong.
- * @returns whether it becomes leader
+ * @returns the new server, if it becomes leader
  */
-export async function tryUpgrade(upgrade: Upgrade, old: IsolatedServer): Promise<boolean> {
+export async function tryUpgrade(upgrade: Upgrade, old: IsolatedServer) {
   const { newer: image, seal, shares, events } = upgrade
   const title = formatImageRelease(image)
   if (image.name === 'vault' && NEEDS_IPC_LOCK.test(image.version)) {
@@ -102,7 +102,7 @@ export async function tryUpgrade(upgrade: Upgrade, old: IsolatedServer): Promise
   } catch (error) {
     if (!(error instanceof ServerFailed)) throw error
     events.check(becomesLeader, 'a leader', appendUpgradeHint(error.message))
-    return false
+    return undefined
   }
   events.check(becomesLeader, 'a leader')
   const { version } = server
@@ -114,5 +114,5 @@ export async function tryUpgrade(upgrade: Upgrade, old: IsolatedServer): Promise
   const lacks = missing.map(appendUpgradeHint).join('; ') || undefined
   const all = before.length > 0 ? 'all else' : 'all'
   events.check(`${title} has ${all} that the snapshot uses`, 'nothing is missing', lacks)
-  return true
+  return server
 }

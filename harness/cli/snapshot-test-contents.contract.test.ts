@@ -97,3 +97,33 @@ test('a backup with 200,000 secrets in one folder passes', async () => {
   expect(stdout).toMatch(/✓ its secrets can be read: [\d,]+ of 200,000 values returned/)
   expect(status).toBe(0)
 })
+
+/** With so many leases, the server is the leader for a while before it reaches the damaged one. */
+const BUSY = { secrets: 3, leases: 60_000 }
+const LEASE = 'auth/token/create-orphan/hffffffff'
+
+test.each(['vault', 'openbao'] as const)('one damaged lease fails on %s', async (product) => {
+  const path = newPath()
+  const plant = ({ api }: OneServer) => ask(api, `sys/raw/sys/expire/id/${LEASE}`, { value: '?' })
+  const { share } = await saveWithBallast(path, { ...BUSY, product, plant })
+  const { stdout, status } = await testSnapshot({ path, share })
+  expect(stdout).toMatch(new RegExp(`^FAILED .*\n.*has sealed itself: .*lease entry ${LEASE}`, 'm'))
+  expect(status).toBe(1)
+  const record = readFileSync(`${path}.out/latest/snapshot-test/events.jsonl`, 'utf8')
+  expect(record).toContain('sealed itself: error restoring leases, failed to decode lease entry')
+  expect(record).not.toContain('hffffffff')
+})
+
+test('the same leases pass without the damaged one', async () => {
+  const path = newPath()
+  const { share } = await saveWithBallast(path, BUSY)
+  expect(await testSnapshot({ path, share })).toMatchObject({ status: 0 })
+})
+
+test("a server that is sealed after the user's checks fails", async () => {
+  const backup = await save(async () => undefined)
+  writeFileSync(`${backup.path}.md`, '# Seal\n\n```sh\nvault operator seal\n```\n')
+  const { stdout, status } = await testSnapshot(backup, '--procedure', `${backup.path}.md`)
+  expect(stdout).toMatch(/^FAILED .*\n.*The server has sealed itself/m)
+  expect(status).toBe(1)
+})

@@ -4,17 +4,23 @@ import { pipeline } from 'node:stream/promises'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
 import type { Secret } from '../../harness/lib/secret.ts'
 import { extendSnapshot, openSnapshot } from '../../harness/sandbox/synthetic/barrier.ts'
-import { generateSecretEntries } from '../../harness/sandbox/synthetic/kinds.ts'
+import {
+  generateLeaseEntries,
+  generateSecretEntries,
+} from '../../harness/sandbox/synthetic/kinds.ts'
 import { withShares } from '../../harness/sandbox/synthetic/seals.ts'
 import type { Product } from '../../harness/verdict/record/plan.ts'
-import { startOneServer } from './one-server.ts'
+import { type OneServer, startOneServer } from './one-server.ts'
 
 export type Ballast = {
   /** How many secrets `secret/`, a KV version 2, has in one folder. */
   readonly secrets: number
   /** Length of each secret's `value`; 200 unless given. */
   readonly bytesEach?: number
+  readonly leases?: number
   readonly product?: Product
+  /** Changes the server before the snapshot is saved. */
+  readonly plant?: (server: OneServer) => Promise<unknown>
 }
 
 /**
@@ -23,7 +29,7 @@ export type Ballast = {
  */
 export async function saveWithBallast(
   path: string,
-  { product = 'vault', secrets, bytesEach = 200 }: Ballast,
+  { product = 'vault', secrets, bytesEach = 200, leases = 0, plant }: Ballast,
 ): Promise<{ readonly share: Secret; readonly rootToken: Secret }> {
   await using server = await startOneServer({ product, keyShares: { shares: 1, threshold: 1 } })
   await server.enableKv2('secret')
@@ -31,15 +37,19 @@ export async function saveWithBallast(
   await server.api.call('POST', 'secret/data/first', { body: { data: {} } })
   await server.api.call('DELETE', 'secret/metadata/first')
   const { data } = await server.api.call<{ data: { uuid: string } }>('GET', 'sys/mounts/secret')
+  type Created = { auth: { accessor: string } }
+  const body = { policies: ['default'], ttl: '700h' }
+  const { auth } = await server.api.call<Created>('POST', 'auth/token/create-orphan', { body })
+  await plant?.(server)
   await server.save(path)
   const opened = await openSnapshot(await readFile(path), withShares(server.shares))
   const wanted = { count: secrets, valueBytes: bytesEach, perFolder: secrets }
+  function* generateEntries() {
+    yield* generateSecretEntries(opened, data.uuid, wanted)
+    yield* generateLeaseEntries(opened, auth.accessor, leases)
+  }
   await inNewFolder(async (folder) => {
-    const { content } = await extendSnapshot(
-      opened,
-      generateSecretEntries(opened, data.uuid, wanted),
-      folder,
-    )
+    const { content } = await extendSnapshot(opened, generateEntries(), folder)
     await pipeline(content, createWriteStream(path))
   })
   return { share: server.shares[0] as Secret, rootToken: server.rootToken }

@@ -284,9 +284,9 @@ export class Container {
     return (await buffer(demultiplex([framed]))).toString('utf8')
   }
 
-  /** Yields each line that the container logs from now on. */
-  async *followLog(): AsyncGenerator<string> {
-    const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail: 0 })
+  /** Yields each line that the container logs from now on, after its last `tail` lines. */
+  async *followLog(tail = 0): AsyncGenerator<string> {
+    const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail })
     const decoder = new TextDecoder()
     let rest = ''
     for await (const piece of demultiplex(stream)) {
