@@ -1,6 +1,6 @@
 import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
 import { listNodeDisks } from '../harness/cluster/disks.ts'
-import { listSecretsBelow } from '../harness/drill/faults/data.ts'
+import { fingerprintSecrets } from '../harness/drill/stored-secrets.ts'
 import {
   COLLECT_LOGS,
   find,
@@ -28,7 +28,7 @@ export default scenario(
       await drill.inject(kill('leader'))
       await drill.runProcedure('start-nodes')
       await drill.served()
-      const written = await listSecretsBelow(cluster, 'journal')
+      const written = [...(await fingerprintSecrets(cluster, 'journal')).keys()]
       await run(drill, COLLECT_LOGS)
       await drill.wait('the nodes send what the log host has missed', seconds(15))
       // Clients also read these secrets. The entry of a read must not count.

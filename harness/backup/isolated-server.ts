@@ -203,8 +203,7 @@ async function watch(
     if (StatusCode === 137) {
       return ended.abort(new Error('the server was killed, probably for lack of memory'))
     }
-    const says = seen.loading.error ?? (await server.logs(3)).trim()
-    await fail(`the server has exited: ${markForeign(says)}`)
+    await fail(`the server has exited: ${markForeign((await server.logs(3)).trim())}`)
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0

@@ -1,55 +1,23 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
-import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { encodePath, type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import type { Collection, Mount } from '../cluster/vault/mounts.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { minutes } from '../lib/time.ts'
 import type { MountProbe } from './record/contents.ts'
 
-/** How to test a type of mount without any external system. */
-type Use = {
-  /** The API path below the mount that lists its keys, roles or users. */
-  readonly folder: string
-  readonly noun: string
-  /**
-   * Uses one key or role. If unset, the item is only read.
-   * @returns `undefined` if the item is unsuitable for the test
-   */
-  readonly use?: (
-    api: VaultApi,
-    url: string,
-    name: string,
-    item: never,
-  ) => Promise<MountProbe | undefined>
-}
+/** Uses one key or role without any external system. Returns `undefined` if it is unsuitable. */
+type Use = (
+  api: VaultApi,
+  url: string,
+  name: string,
+  item: never,
+) => Promise<MountProbe | undefined>
 
-const role = (folder: string): Use => ({ folder, noun: 'role' })
-
-/** Keyed by mount type. Auth methods have the prefix `auth/`, because `aws` is also an engine. */
+/** Keyed by mount type. The items of other types are only read. */
 const USES: Readonly<Record<string, Use>> = {
-  transit: { folder: 'keys', noun: 'key', use: encryptAndDecrypt },
-  pki: { folder: 'roles', noun: 'role', use: issueCertificate },
-  totp: { folder: 'keys', noun: 'key', use: generateCode },
-  aws: role('roles'),
-  azure: role('roles'),
-  consul: role('roles'),
-  database: role('roles'),
-  kubernetes: role('roles'),
-  ldap: role('static-role'),
-  nomad: role('role'),
-  openldap: role('static-role'),
-  rabbitmq: role('roles'),
-  ssh: role('roles'),
-  'auth/approle': role('role'),
-  'auth/aws': role('role'),
-  'auth/azure': role('role'),
-  'auth/cert': role('certs'),
-  'auth/gcp': role('role'),
-  'auth/jwt': role('role'),
-  'auth/kubernetes': role('role'),
-  'auth/ldap': { folder: 'groups', noun: 'group' },
-  'auth/oidc': role('role'),
-  'auth/okta': { folder: 'groups', noun: 'group' },
-  'auth/radius': { folder: 'users', noun: 'user' },
-  'auth/userpass': { folder: 'users', noun: 'user' },
+  transit: encryptAndDecrypt,
+  pki: issueCertificate,
+  totp: generateCode,
 }
 
 /** The maximum number of keys or roles to try for each mount. */
@@ -58,19 +26,13 @@ const CANDIDATES = 10
 /**
  * Uses a secrets engine or an auth method once. Only an error of the server (5xx) or a wrong result
  * is a failure. A refusal (4xx) follows from the token or the settings, and leaves it unchecked.
- * @param url the mount's path, including its namespace
- * @param type `transit`, `auth/approle`
  * @returns `missing` when the server has no plugin for it
  * @throws {RequestFailed} when the server does not respond
  */
-export async function probe(
-  api: VaultApi,
-  url: string,
-  type: string,
-): Promise<MountProbe | 'missing'> {
+export async function probe(api: VaultApi, mount: Mount): Promise<MountProbe | 'missing'> {
+  const { url, type, collection } = mount
   try {
-    const use = USES[type]
-    if (use !== undefined) return await useOne(api, url, use)
+    if (collection) return await useOne(api, url, collection, USES[type])
     await ask(api, `${url}?help=1`)
     return unchecked('there is no check for this type')
   } catch (error) {
@@ -80,7 +42,7 @@ export async function probe(
   }
 }
 
-async function useOne(api: VaultApi, url: string, { folder, noun, use }: Use): Promise<MountProbe> {
+async function useOne(api: VaultApi, url: string, { folder, noun }: Collection, use?: Use) {
   const names = (await list(api, `${url}${folder}`)).filter((name) => !name.endsWith('/'))
   let result = unchecked(`it has no ${names.length > 0 ? 'suitable ' : ''}${noun}`)
   for (const name of names.slice(0, CANDIDATES)) {
@@ -169,6 +131,3 @@ export async function list(api: VaultApi, path: string): Promise<readonly string
     throw error
   }
 }
-
-/** Encodes a path for a URL, and keeps its slashes. */
-export const encodePath = (path: string): string => encodeURIComponent(path).replaceAll('%2F', '/')

@@ -1,8 +1,14 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
-import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { encodePath, listNamespaces, type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import {
+  BUILT_IN_ENGINE,
+  type Mount,
+  type MountTable,
+  parseMounts,
+} from '../cluster/vault/mounts.ts'
 import { seconds } from '../lib/time.ts'
 import { appendUpgradeHint } from '../sandbox/images/check-upgrade.ts'
-import { ask, encodePath, formatVaultErrors, list, probe } from './probes.ts'
+import { ask, formatVaultErrors, list, probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, MountProbe, VaultMount } from './record/contents.ts'
 
@@ -18,14 +24,6 @@ type Options = {
   readonly signal?: AbortSignal
 }
 
-/** A mount as the server lists it. `url` is its encoded path, including the namespace. */
-type Listed = Readonly<Record<'id' | 'namespace' | 'path' | 'type' | 'url', string>> & {
-  readonly hasVersions: boolean
-}
-
-/** The mount types that every server or namespace has by default. */
-const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|token|agent.registry)$/
-
 /**
  * Reads a restored server in all namespaces: reads the secrets, uses each other mount once, and lets
  * it parse the policies. Mounts that the token cannot see get their counts from the snapshot file.
@@ -37,26 +35,26 @@ export async function readContents(
   { hasToken, excuses = [], budgetMs = seconds(60), signal }: Options,
 ): Promise<Contents> {
   const status = await api.call<{ cluster_id: string }>('GET', 'sys/seal-status')
-  const namespaces = hasToken ? await listNamespaces(api) : []
+  const namespaces = hasToken ? await listNamespaces(api, listPermitted) : []
   const tables = []
-  for (const namespace of namespaces) tables.push(await listMounts(api, namespace))
+  for (const namespace of namespaces) tables.push(await listVisibleMounts(api, namespace))
   const listed = tables.flatMap(({ mounts }) => mounts)
   const inFile = new Map(snapshot.mounts.map((mount) => [mount.id, mount]))
-  const describe = ({ id, namespace, path, type }: Listed) => {
+  const describe = ({ id, namespace, path, type }: Mount) => {
     return { id, namespace, path, type, entries: inFile.get(id)?.entries ?? 0 }
   }
 
-  const isKv = ({ type }: Listed) => type === 'kv' || type === 'generic'
-  const stores = listed.filter(isKv)
-  const toKvMount = ({ id, url, hasVersions }: Listed): Kv => {
+  const stores = listed.filter(({ isKv }) => isKv)
+  const toKvMount = ({ id, url, hasVersions }: Mount): Kv => {
     return { url, hasVersions, stored: inFile.get(id)?.[hasVersions ? 'secrets' : 'entries'] ?? 0 }
   }
   const { results, isSample } = await readSecrets(api, stores.map(toKvMount), budgetMs, signal)
   const mounts: VaultMount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
 
-  for (const mount of listed.filter((each) => !isKv(each) && !BUILT_IN.test(each.type))) {
-    const { url, path, type } = mount
-    const found = await probe(api, url, path.startsWith('auth/') ? `auth/${type}` : type)
+  for (const mount of listed) {
+    const { type, path, isKv } = mount
+    if (isKv || BUILT_IN_ENGINE.test(type) || path === 'auth/token/') continue
+    const found = await probe(api, mount)
     const isExcused = excuses.includes('missing-plugin') || snapshot.plugins.includes(type)
     const missing: MountProbe = {
       outcome: isExcused ? 'unchecked' : 'failed',
@@ -82,35 +80,18 @@ function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): V
   return { id, entries, ...(stored > 0 && { secrets }) }
 }
 
-/** Lists all namespaces: `''`, `team/`, `team/app/`. A server without the feature has only `''`. */
-async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
-  const namespaces = ['']
-  for (const parent of namespaces) {
-    const children = (await list(api, `${parent}sys/namespaces`).catch(ignoreRefusal)) ?? []
-    namespaces.push(...children.map((child) => `${parent}${child}`))
-  }
-  return namespaces
-}
+const listPermitted = async (api: VaultApi, path: string): Promise<readonly string[]> =>
+  (await list(api, path).catch(ignoreRefusal)) ?? []
 
-async function listMounts(api: VaultApi, namespace: string) {
-  type Table = Record<string, { uuid: string; type: string; options: { version?: string } | null }>
+async function listVisibleMounts(api: VaultApi, namespace: string) {
   const get = <T>(path: string) => ask<T>(api, `${namespace}sys/${path}`).catch(ignoreRefusal)
-  const [engines, methods] = [await get<Table>('mounts'), await get<Table>('auth')]
+  const [engines, methods] = [await get<MountTable>('mounts'), await get<MountTable>('auth')]
   const isComplete = engines !== undefined && methods !== undefined
   // Fall back to the UI's endpoint, which lists the mounts that this token has access to.
   const own = isComplete
     ? undefined
-    : await get<{ secret: Table; auth: Table }>('internal/ui/mounts')
-  const parseMountTable = (prefix: string, table: Table = {}) =>
-    Object.entries(table).map(([name, { uuid: id, type, options }]): Listed => {
-      const path = `${prefix}${name}`
-      const url = `${namespace}${encodePath(path)}`
-      return { id, namespace, path, type, url, hasVersions: options?.version === '2' }
-    })
-  const mounts = [
-    ...parseMountTable('', engines ?? own?.secret),
-    ...parseMountTable('auth/', methods ?? own?.auth),
-  ]
+    : await get<{ secret: MountTable; auth: MountTable }>('internal/ui/mounts')
+  const mounts = parseMounts(namespace, engines ?? own?.secret, methods ?? own?.auth)
   return { mounts, isComplete }
 }
 
@@ -128,8 +109,8 @@ async function parsePolicies(
   const policies = { stored: ofRoot.length, parsed: 0, refused }
   for (const namespace of namespaces) {
     const folder = `${namespace}sys/policies/acl`
-    const names = namespace ? await list(api, folder).catch(ignoreRefusal) : ofRoot.map(encodePath)
-    for (const name of names?.filter((each) => each !== 'root') ?? []) {
+    const names = namespace ? await listPermitted(api, folder) : ofRoot.map(encodePath)
+    for (const name of names.filter((each) => each !== 'root')) {
       if (namespace) policies.stored++
       try {
         await ask(api, `${folder}/${name}`)

@@ -121,11 +121,14 @@ export async function listKeys(api: VaultApi, path: string): Promise<readonly st
   }
 }
 
+/** Encodes a path for a URL, and keeps its slashes. */
+export const encodePath = (path: string): string => encodeURIComponent(path).replaceAll('%2F', '/')
+
 /** Lists all namespaces recursively, such as `team/app/`. The root, `''`, is always included. */
-export async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
+export async function listNamespaces(api: VaultApi, list = listKeys): Promise<readonly string[]> {
   const namespaces = ['']
   for (const parent of namespaces) {
-    const children = await listKeys(api, `${parent}sys/namespaces`)
+    const children = await list(api, `${parent}sys/namespaces`)
     namespaces.push(...children.map((child) => `${parent}${child}`))
   }
   return namespaces

@@ -1,19 +1,12 @@
 import { stripVTControlCharacters } from 'node:util'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { ignoreStatus, listKeys, type VaultApi } from '../../cluster/vault/api.ts'
 import type { File } from '../../lib/files.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
-import { SYNTHETIC } from '../../sandbox/synthetic/kinds.ts'
-import { CLOCK_FOLDER } from './clock.ts'
+import { walkUserSecrets } from '../stored-secrets.ts'
 
 /** Shorter values are not masked, because they would match ordinary words and numbers. */
 const MIN_LENGTH = 6
-const MAX_SECRETS = 1000
-
-/** Folders that only the drill writes. They are skipped, as they would exhaust `MAX_SECRETS`. */
-const DRILL_FOLDERS = ['journal', 'register', 'deleted', CLOCK_FOLDER, SYNTHETIC].map(
-  (name) => `secret/${name}/`,
-)
+const MAX_SECRETS = 5000
 
 /** Any UUID in an application's output is masked, because it could be an AppRole secret ID. */
 const SECRET_ID = /\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/gi
@@ -48,24 +41,12 @@ export class Redactor {
     }
   }
 
-  /** Collects the KV values of the root namespace, because an application may log what it reads. */
+  /** Collects the KV values, because an application may log what it reads. */
   async addStoredValues(cluster: Cluster): Promise<void> {
-    type Mount = { readonly type: string; readonly options: { readonly version?: string } | null }
-    const api = cluster.vault('balancer')
-    const { data } = await api.call<{ data: Record<string, Mount> }>('GET', 'sys/mounts')
-    for (const [mount, { type, options }] of Object.entries(data)) {
-      if (type !== 'kv') continue
-      const [lists, reads] = options?.version === '2' ? ['metadata/', 'data/'] : ['', '']
-      const paths = ['']
-      for (const path of paths) {
-        const url = (kind: string) => encodeURI(`${mount}${kind}${path}`)
-        if (DRILL_FOLDERS.includes(`${mount}${path}`)) continue
-        if (path !== '' && !path.endsWith('/'))
-          this.#addValues(await read(api, url(reads), !!reads))
-        else if (paths.length < MAX_SECRETS) {
-          paths.push(...(await listKeys(api, url(lists))).map((key) => `${path}${key}`))
-        }
-      }
+    let count = 0
+    for await (const [, data] of walkUserSecrets(cluster.vault('balancer'))) {
+      this.#addValues(data)
+      if (++count === MAX_SECRETS) return
     }
   }
 
@@ -77,11 +58,4 @@ export class Redactor {
   #add(value: string): void {
     if (value.length >= MIN_LENGTH) this.#values.add(value)
   }
-}
-
-/** Reads the data of a secret. Returns `null` if the secret is deleted. */
-async function read(api: VaultApi, path: string, isVersioned: boolean): Promise<unknown> {
-  const secret = await api.call<{ data: { data?: unknown } }>('GET', path).catch(ignoreStatus(404))
-  if (secret === undefined) return null
-  return isVersioned ? secret.data.data : secret.data
 }

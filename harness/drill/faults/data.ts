@@ -1,14 +1,14 @@
-import { hash } from 'node:crypto'
 import { createS3Client } from '../../cluster/aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { getAuditDisk, getDataDisk } from '../../cluster/disks.ts'
 import { type Damage, damageObject } from '../../cluster/snapshot/damage.ts'
-import { health, ignoreStatus, listKeys, VaultApi } from '../../cluster/vault/api.ts'
+import { encodePath, health, VaultApi } from '../../cluster/vault/api.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { getErrorMessage, NotYet, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SitePaths } from '../../verdict/record/plan.ts'
+import { fingerprintSecrets } from '../stored-secrets.ts'
 import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
 import { each, runAsRoot } from './processes.ts'
 
@@ -165,6 +165,8 @@ const SECRETS_DELETED: FaultKind = {
   selectors: ['leader'],
   settings: { path: { default: 'tenants', description: 'path in the mount secret/' } },
   isRepairable: true,
+  changes: (_, { found }) =>
+    Object.keys(found).map((path) => `removes secrets secret/${path}` as const),
   async prepare(cluster, { settings: { path } }) {
     const secrets = await fingerprintSecrets(cluster, String(path))
     if (secrets.size === 0) throw new WrongInput(`there is no secret below secret/${path}`)
@@ -188,43 +190,6 @@ const SECRETS_DELETED: FaultKind = {
     },
   ],
 }
-
-/**
- * Lists the paths of all secrets below `secret/PATH`, recursively.
- * @param path a folder, with or without a trailing slash, or '' for the whole mount
- * @param skipped folders to omit
- */
-export async function listSecretsBelow(
-  cluster: Cluster,
-  path: string,
-  skipped: readonly string[] = [],
-): Promise<readonly string[]> {
-  const folder = path.replace(/(?<=[^/])$/, '/')
-  if (skipped.includes(folder.slice(0, -1))) return []
-  const keys = await listKeys(cluster.vault('balancer'), `secret/metadata/${encodePath(folder)}`)
-  const below = keys.map((key) =>
-    key.endsWith('/') ? listSecretsBelow(cluster, folder + key, skipped) : [folder + key],
-  )
-  return (await Promise.all(below)).flat()
-}
-
-/** Maps each path from {@link listSecretsBelow} to a hash of its data. Omits deleted secrets. */
-export async function fingerprintSecrets(
-  ...[cluster, ...where]: Parameters<typeof listSecretsBelow>
-): Promise<ReadonlyMap<string, string>> {
-  type Response = { readonly data: { readonly data: object } }
-  const vault = cluster.vault('balancer')
-  const found = new Map<string, string>()
-  for (const secret of await listSecretsBelow(cluster, ...where)) {
-    const read = vault.call<Response>('GET', `secret/data/${encodePath(secret)}`)
-    const response = await read.catch(ignoreStatus(404))
-    // The server sorts the keys, so equal data has equal JSON.
-    if (response) found.set(secret, hash('sha256', JSON.stringify(response.data.data)))
-  }
-  return found
-}
-
-const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
 
 const DAMAGES: Readonly<Record<string, Damage>> = {
   cut: (file, bytes) => file.truncate(Math.floor(bytes * 0.9)),

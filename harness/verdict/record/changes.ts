@@ -6,6 +6,8 @@ export const PARTS = {
   policies: 'policy',
   'secrets-engines': 'secrets engine',
   'auth-methods': 'auth method',
+  secrets: 'secret',
+  entries: 'entry',
   'raft-peers': 'Raft peer',
   autopilot: 'autopilot setting',
   backups: 'backup',

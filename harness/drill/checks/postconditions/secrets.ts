@@ -2,16 +2,11 @@ import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { ignoreStatus, listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
-import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
-import { CLOCK_FOLDER } from '../../applications/clock.ts'
-import { fingerprintSecrets } from '../../faults/data.ts'
+import { DRILL_FOLDERS, fingerprintSecrets } from '../../stored-secrets.ts'
 import { Unchecked } from '../check.ts'
 import { type Condition, prepareCondition, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
-import { eventually, observe, PROBES } from './service.ts'
-
-/** Folders of `secret/` that are not compared, because they change constantly or are too large. */
-const BUSY = ['journal', 'register', 'deleted', PROBES, CLOCK_FOLDER, SYNTHETIC]
+import { eventually, observe } from './service.ts'
 
 /** The recovered values themselves are compared by the witness of the fault `secrets-deleted`. */
 export const SECRETS_RECOVERED: Condition = {
@@ -20,7 +15,7 @@ export const SECRETS_RECOVERED: Condition = {
   async prepare(context) {
     const { cluster, values } = context
     const path = values.under ?? ''
-    const read = () => fingerprintSecrets(cluster, path, BUSY)
+    const read = () => fingerprintSecrets(cluster, path, DRILL_FOLDERS)
     const sample = await takeSample(context, read)
     return async (signal) =>
       decide.secretsRecovered(path, await sample(), await eventually(cluster, signal, read))

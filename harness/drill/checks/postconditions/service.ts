@@ -7,12 +7,10 @@ import { VaultApi } from '../../../cluster/vault/api.ts'
 import { HttpClient } from '../../../lib/http.ts'
 import { seconds } from '../../../lib/time.ts'
 import { until } from '../../../lib/until.ts'
+import { PROBES } from '../../stored-secrets.ts'
 import { Unchecked } from '../check.ts'
 import { type Condition, takeSample } from './condition.ts'
 import * as decide from './service.decide.ts'
-
-/** The folder of `secret/` to which checks write. No client uses it. */
-export const PROBES = 'postconditions'
 
 /**
  * Retries a probe, because a procedure may end while its last command still takes effect. The timeout

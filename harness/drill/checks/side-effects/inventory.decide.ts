@@ -1,8 +1,9 @@
-import { hash } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import type { AliasListEntry, KeyMetadata } from '@aws-sdk/client-kms'
 import type { SecretListEntry } from '@aws-sdk/client-secrets-manager'
 import { KEY_SHARES_SECRET } from '../../../cluster/aws/aws.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
+import { BUILT_IN_ENGINE, type MountTable } from '../../../cluster/vault/mounts.ts'
 import { NotYet } from '../../../lib/until.ts'
 
 /** The compared settings of each item, by the item's name. */
@@ -18,19 +19,9 @@ export function onlyLeader(healths: ReadonlyMap<string, Health | undefined>): st
 const mapValues = <From, To>(record: Readonly<Record<string, From>>, map: (value: From) => To) =>
   Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value)]))
 
-type Mount = {
-  readonly type: string
-  readonly accessor?: string
-  readonly options?: object | null
-  readonly config?: object
-}
-
-/** Nobody can disable these engines, and a new release may add or tune them. */
-const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|agent[_-]registry)$/
-
 /** Includes each mount's accessor, which alone reveals that the mount was recreated empty. */
-export function mounts(listed: Record<string, Mount> | null): Items {
-  const ofUsers = Object.entries(listed ?? {}).filter(([, { type }]) => !BUILT_IN.test(type))
+export function mounts(listed: MountTable | null): Items {
+  const ofUsers = Object.entries(listed ?? {}).filter(([, { type }]) => !BUILT_IN_ENGINE.test(type))
   return mapValues(Object.fromEntries(ofUsers), ({ type, accessor, options, config }) => {
     return { type, accessor, ...options, ...config }
   })
@@ -39,6 +30,13 @@ export function mounts(listed: Record<string, Mount> | null): Items {
 /** A policy is compared by its hash, so that its text never reaches a record. */
 export const policy = (text: string) => ({
   'hash of text': hash('sha256', text.trim()).slice(0, 12),
+})
+
+const SALT = randomUUID()
+
+/** A secret is compared by a salted hash, because a record must not help to guess its value. */
+export const secret = (data: unknown) => ({
+  'hash of value': hash('sha256', `${SALT}${JSON.stringify(data)}`).slice(0, 12),
 })
 
 /** Converts the autopilot configuration to one inventory item per setting. */

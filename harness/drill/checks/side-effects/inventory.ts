@@ -6,9 +6,11 @@ import {
   REPLICA_REGION,
 } from '../../../cluster/aws/aws.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
-import { listNamespaces, type VaultApi } from '../../../cluster/vault/api.ts'
+import { listKeys, listNamespaces, type VaultApi } from '../../../cluster/vault/api.ts'
+import { listMounts } from '../../../cluster/vault/mounts.ts'
 import { getErrorMessage, isBug } from '../../../lib/until.ts'
 import type { Part } from '../../../verdict/record/changes.ts'
+import { walkUserSecrets } from '../../stored-secrets.ts'
 import type { Items } from './inventory.decide.ts'
 import * as decide from './inventory.decide.ts'
 
@@ -18,7 +20,7 @@ export type Reading = {
   readonly unread: Readonly<Partial<Record<Part, string>>>
 }
 
-type Reader<Source> = (source: Source) => Promise<Items>
+type Reader<Source> = (source: Source, cluster: Cluster) => Promise<Items>
 
 /** The parts of the inventory that a restore rolls back. */
 export const IN_SNAPSHOT = {
@@ -26,6 +28,8 @@ export const IN_SNAPSHOT = {
   policies: inEachNamespace(readPolicies),
   'secrets-engines': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/mounts`)),
   'auth-methods': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/auth`)),
+  secrets: readSecrets,
+  entries: readEntries,
   autopilot: async (api) =>
     decide.autopilot(await get(api, 'sys/storage/raft/autopilot/configuration')),
 } satisfies Partial<Record<Part, Reader<VaultApi>>>
@@ -51,7 +55,7 @@ export async function readInventory(cluster: Cluster): Promise<Reading> {
   const readAll = <Source>(readers: Record<string, Reader<Source>>, source: Promise<Source>) =>
     Object.entries(readers).map(async ([part, read]) => {
       try {
-        items[part as Part] = await read(await source)
+        items[part as Part] = await read(await source, cluster)
       } catch (error) {
         if (isBug(error)) throw error
         unread[part as Part] = getErrorMessage(error)
@@ -104,6 +108,27 @@ async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
   return policies
 }
 
+/** Only the values of `server.secrets` are compared, because applications may write the others. */
+async function readSecrets(api: VaultApi, { data }: Cluster): Promise<Items> {
+  // The built-in procedures test the cluster by writing secret/canary.
+  const seeded = data.options.secrets?.paths.filter((path) => path !== 'secret/canary')
+  const secrets = await Array.fromAsync(walkUserSecrets(api))
+  return Object.fromEntries(
+    secrets.map(([path, value]) => [path, seeded?.includes(path) ? decide.secret(value) : {}]),
+  )
+}
+
+/** Lists the keys, roles, users and groups of all mounts, such as `transit/keys/orders`. */
+async function readEntries(api: VaultApi): Promise<Items> {
+  const entries: Record<string, Items[string]> = {}
+  for (const { url, collection } of await listMounts(api)) {
+    if (collection === undefined) continue
+    const folder = `${url}${collection.folder}`
+    for (const name of await listKeys(api, folder)) entries[`${folder}/${name}`] = {}
+  }
+  return entries
+}
+
 /** Lists all objects as `BUCKET/KEY`. An object whose current version is deleted is absent. */
 async function readBackups({ data }: Cluster): Promise<Items> {
   const { ListBucketsCommand, paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
@@ -133,7 +158,7 @@ async function readBuckets({ data }: Cluster): Promise<Items> {
 type Kms = Awaited<ReturnType<typeof createKmsClient>>
 
 /** Reads each region. The second region's items get a suffix: `alias/vault-unseal (us-west-2)`. */
-async function inEachRegion({ data }: Cluster, read: Reader<Kms>): Promise<Items> {
+async function inEachRegion({ data }: Cluster, read: (kms: Kms) => Promise<Items>): Promise<Items> {
   const regions = data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
   const all = regions.map(async (region) => {
     using kms = await createKmsClient(data.awsUrl, region)

@@ -128,6 +128,18 @@ test.each([
   expect(recorded()).toEqual([found([procedure], adds('backups', meant))])
 })
 
+test.each(['secrets', 'entries'] as const)(
+  'new %s do not count, but lost ones do',
+  async (part) => {
+    const { run, recorded } = start([
+      inventoryOf({ [part]: { a: {} } }),
+      inventoryOf({ [part]: { b: {} } }),
+    ])
+    await run('own')
+    expect(recorded()).toEqual([found(['own'], { ...adds(part), verb: 'removes' })])
+  },
+)
+
 test('a change between two procedures is not a side effect', async () => {
   const { run, recorded } = start([empty, empty, withBackup, withBackup])
   await run('one')

@@ -22,6 +22,9 @@ type Parts = {
 /** How long to retry reading the inventory, because a procedure may end during an election. */
 export const READABLE_WITHIN_MS = seconds(20)
 
+/** Smoke tests, deployments and applications add data to the mounts, and nothing is lost by that. */
+const NEW_DATA: readonly ChangeRule[] = ['adds secrets', 'adds entries']
+
 /**
  * Compares inventories to find what procedures change besides their job. The baseline of a repair is
  * from before its fault, so that nothing is read during the recovery. Changes by faults are ignored.
@@ -33,7 +36,7 @@ export class SideEffects {
   readonly #readings: (Reading & { readonly at: number })[] = []
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
-  readonly #faultChanges: ChangeRule[] = []
+  readonly #excluded = [...NEW_DATA]
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -50,7 +53,7 @@ export class SideEffects {
 
   /** Leaves out what a fault or its healing changes, for the rest of the run. */
   exclude(changes: readonly ChangeRule[] = []): void {
-    this.#faultChanges.push(...changes)
+    this.#excluded.push(...changes)
   }
 
   /** Attributes all changes from now until the next comparison to this procedure. */
@@ -132,7 +135,7 @@ export class SideEffects {
     const [before, after] = [this.#baseline[part], items[part]]
     if (before === undefined || after === undefined) return []
     const isScheduled = ofType(this.#events.all, 'cron-jobs').length > 0
-    const ofOthers = isScheduled ? [...this.#faultChanges, 'adds backups'] : this.#faultChanges
+    const ofOthers = isScheduled ? [...this.#excluded, 'adds backups'] : this.#excluded
     return findChanges(part, [before, ...this.#findSnapshotStates(part)], after)
       .filter((change) => !ofOthers.some((rule) => covers(rule, change)))
       .map((change) => (part === 'kms-keys' ? this.#withAlias(change) : change))

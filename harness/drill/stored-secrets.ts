@@ -1,0 +1,32 @@
+import { hash } from 'node:crypto'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { VaultApi } from '../cluster/vault/api.ts'
+import { listMounts, walkSecrets } from '../cluster/vault/mounts.ts'
+import { SYNTHETIC } from '../sandbox/synthetic/kinds.ts'
+import { CLOCK_FOLDER } from './applications/clock.ts'
+
+/** The folder of `secret/` to which checks write. No client uses it. */
+export const PROBES = 'postconditions'
+
+/** The folders that only the drill writes. They change constantly, or are too large to read. */
+export const DRILL_FOLDERS = new RegExp(
+  `^secret/(journal|register|deleted|${PROBES}|tenants/load-\\d+|${CLOCK_FOLDER}|${SYNTHETIC})/$`,
+)
+
+/** Yields the full path and the data of the KV secrets of all mounts, without the drill's own. */
+export async function* walkUserSecrets(api: VaultApi) {
+  for (const mount of (await listMounts(api)).filter(({ isKv }) => isKv)) {
+    for await (const [path, data] of walkSecrets(api, mount, '', DRILL_FOLDERS)) {
+      yield [`${mount.namespace}${mount.path}${path}`, data] as const
+    }
+  }
+}
+
+/** Maps each secret below `secret/FOLDER` to a hash of its data. Omits deleted secrets. */
+export async function fingerprintSecrets(cluster: Cluster, folder: string, skipped?: RegExp) {
+  const mount = { url: 'secret/', hasVersions: true }
+  const below = folder.replace(/(?<=[^/])$/, '/')
+  const all = await Array.fromAsync(walkSecrets(cluster.vault('balancer'), mount, below, skipped))
+  // The server sorts the keys, so equal data has equal JSON.
+  return new Map(all.map(([path, data]) => [path, hash('sha256', JSON.stringify(data))]))
+}

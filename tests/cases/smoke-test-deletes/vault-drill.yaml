@@ -1,0 +1,8 @@
+server:
+  secrets:
+    secret/payments/db: { user: payments }
+    legacy/billing: { user: billing }
+objectives: { rto: 30min, rpo: 1h }
+runbook:
+  folder: .
+  logged-in: true
