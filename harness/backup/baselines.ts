@@ -1,5 +1,7 @@
 import { existsSync, globSync, realpathSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { isSameCluster } from '../cluster/snapshot/inventory.ts'
+import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { maskCredentials } from '../lib/secret.ts'
 import { hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -7,16 +9,21 @@ import { readJson } from '../verdict/record/files.ts'
 import { AnyPlan } from '../verdict/record/plan.ts'
 import { readEventFile } from '../verdict/record/read-record.ts'
 import { StoredVerdict } from '../verdict/record/verdict.ts'
-import { buildSnapshotInventory, countSecrets } from './judge/expected-data.ts'
+import { buildSnapshotInventory } from './judge/expected-data.ts'
+import { countTotals } from './judge/losses.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
 
-/** How far back to look for the test with the most secrets, which reveals a gradual loss. */
+/** How far back to look for the tests with the most data, which reveal a gradual loss. */
 const DECLINE_MS = hours(30 * 24)
+
+/** The location in the plan if the snapshot came through a pipe. */
+export const PIPE = '-'
 
 /** A test that restored the newest snapshot of a location, or a named file. */
 type EarlierTest = {
   readonly baseline: Baseline
+  readonly isOfLocation: boolean
   /** Milliseconds since 1970. */
   readonly started: number
   readonly savedAt: number
@@ -35,17 +42,19 @@ type Search = {
   readonly accept?: string | undefined
   /** The value of `backups.expect.cluster-id`. If set, tests of other clusters are ignored. */
   readonly clusterId?: string | undefined
-  /** When the snapshot that `--random` chose was saved. Its baselines should not be newer. */
-  readonly olderSavedAt?: string | undefined
+  readonly snapshot?: Pick<Snapshot, 'inventory' | 'savedAt'>
+  /** `--random` chose the snapshot, so the tests of its location may be of newer ones. */
+  readonly isRandom?: boolean
 }
 
 /**
- * Chooses the earlier tests that a snapshot is compared with. A test whose data was not as expected
- * counts only when the user accepts it, and then all tests before it no longer count.
- * @throws {WrongInput} when `accept` is not a test of this location
+ * Chooses the earlier tests that a snapshot is compared with: those of its location, or else those
+ * of its cluster. A test whose data was not as expected counts only when the user accepts it, and
+ * then all tests before it no longer count.
+ * @throws {WrongInput} when `accept` is not a test of this location or cluster
  */
 export async function findBaselines(search: Search): Promise<Expectations> {
-  const { out, location, clusterId, olderSavedAt } = search
+  const { out, location, clusterId, snapshot, isRandom } = search
   const { tests: all, unreadable } = await readTests(search)
   const accepted = search.accept && resolveRunName(search.accept)
   if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
@@ -53,17 +62,22 @@ export async function findBaselines(search: Search): Promise<Expectations> {
       `--accept ${accepted}: expected the name of a snapshot test in ${out} that restored ${location}. Tests run with --random cannot be accepted`,
     )
   }
-  const about = { accepted, ...(unreadable.length > 0 && { unreadable }) }
   const acceptances = new Set([accepted, ...all.map((test) => test.accepted)])
   const isAccepted = (test?: EarlierTest) =>
     test !== undefined && acceptances.has(test.baseline.run)
-  const good = all
+  const acceptedAt = all.findLast(isAccepted)?.savedAt
+  const about = { accepted, acceptedAt, ...(unreadable.length > 0 && { unreadable }) }
+  const usable = all
     .filter((test) => test.wasExpected || isAccepted(test))
     .filter(({ baseline }) => baseline.clusterId === (clusterId ?? baseline.clusterId))
+  // The location comes first, because a clone of a cluster has the same ID, and may have less data.
+  const own = usable.filter(({ isOfLocation }) => isOfLocation)
+  const good = own.length > 0 ? own : usable.sort((a, b) => a.savedAt - b.savedAt)
 
-  const next = good.find(({ savedAt }) => savedAt > Date.parse(olderSavedAt ?? ''))
+  const savedAt = Date.parse(snapshot?.savedAt ?? '')
+  const next = good.find((test) => (isRandom || !test.isOfLocation) && test.savedAt > savedAt)
   const earlier = next === undefined ? good : good.slice(0, good.indexOf(next))
-  const isTestedBefore = earlier.at(-1)?.savedAt === Date.parse(olderSavedAt ?? '')
+  const isTestedBefore = earlier.at(-1)?.savedAt === savedAt
   if (isAccepted(next) && !isTestedBefore) return { baselines: [], exception: 'changed', ...about }
   if (earlier.length === 0) {
     return { baselines: next ? [next.baseline] : [], exception: next && 'older', ...about }
@@ -71,32 +85,33 @@ export async function findBaselines(search: Search): Promise<Expectations> {
   const current = earlier.slice(Math.max(0, earlier.findLastIndex(isAccepted)))
   // A test without a token sees fewer mounts, so also keep baselines that listed all mounts.
   const complete = current.filter(({ baseline }) => baseline.hasAllMounts)
-  return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeak))], ...about }
+  return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeaks))], ...about }
 }
 
-function pickLastAndPeak(tests: readonly EarlierTest[]): readonly Baseline[] {
+function pickLastAndPeaks(tests: readonly EarlierTest[]): readonly Baseline[] {
   const last = tests.at(-1)
   if (last === undefined) return []
-  const peak = tests
+  const recent = tests
     .filter(({ started }) => last.started - started <= DECLINE_MS)
-    .reduceRight((most, test) =>
-      countSecrets(test.baseline) > countSecrets(most.baseline) ? test : most,
-    )
-  return [last.baseline, peak.baseline]
+    .map(({ baseline }) => ({ baseline, totals: countTotals(baseline) }))
+  const findPeak = (kind: string) =>
+    recent.reduceRight((a, b) => ((b.totals[kind] ?? 0) > (a.totals[kind] ?? 0) ? b : a)).baseline
+  return [last.baseline, ...Object.keys(countTotals(last.baseline)).map(findPeak)]
 }
 
 /** Returns a run's name, after resolving a link such as `reports/latest`. */
 const resolveRunName = (run: string): string => basename(existsSync(run) ? realpathSync(run) : run)
 
-/** Returns the location's tests, oldest first, and the names of all runs with an invalid record. */
-async function readTests({ out, location }: Search) {
+/** Returns the tests of the location or cluster, oldest first, and the runs with invalid records. */
+async function readTests({ out, location, snapshot }: Search) {
   const tests: EarlierTest[] = []
   const unreadable: string[] = []
   for (const file of globSync('*-snapshot-test*/*/verdict.json', { cwd: out })) {
     const folder = join(out, dirname(file))
     try {
       const test = await readTest(folder, location)
-      if (test !== undefined) tests.push(test)
+      const isOfCluster = test && snapshot && isSameCluster(snapshot.inventory, test.baseline)
+      if (isOfCluster || test?.isOfLocation) tests.push(test)
     } catch (error) {
       if (!(error instanceof WrongInput)) throw error
       unreadable.push(dirname(dirname(file)))
@@ -111,15 +126,15 @@ async function readTest(folder: string, location: string): Promise<EarlierTest |
   if (readJson(path, AnyPlan.loose()).kind !== SNAPSHOT_TEST.name) return undefined
   const plan = readJson(path, SNAPSHOT_TEST.schema)
   const { backup, run } = plan
-  // Plans mask anything that resembles a credential, so compare with the masked location.
-  if (backup.location !== maskCredentials(location) || backup.choice?.kind === 'random')
-    return undefined
+  if (backup.choice?.kind === 'random') return undefined
   const events = await readEventFile(folder, SNAPSHOT_TEST)
   const inventory = buildSnapshotInventory({ plan, events })
   if (inventory === undefined || run === undefined) return undefined
   const { started, objectives } = readJson(join(folder, 'verdict.json'), StoredVerdict)
   return {
     baseline: { run: run.id, ...inventory },
+    // Plans mask anything that resembles a credential, so compare with the masked location.
+    isOfLocation: location !== PIPE && backup.location === maskCredentials(location),
     started: Date.parse(started),
     savedAt: Date.parse(backup.savedAt ?? ''),
     wasExpected: objectives.some(

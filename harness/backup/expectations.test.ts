@@ -125,6 +125,10 @@ describe('without keys, a snapshot', () => {
 /** A test on this day that restored so many secrets by mount. */
 type Night = {
   readonly secrets: Readonly<Record<string, number>>
+  readonly keys?: number
+  readonly location?: string
+  /** The day of the snapshot, if it is not that of the test. */
+  readonly saved?: number
   readonly deleted?: number
   readonly cluster?: string
   readonly hasToken?: false
@@ -139,7 +143,7 @@ type Night = {
 /** Judges one test a day, and leaves the records that the next one reads. */
 async function judgeNights(
   nights: readonly Night[],
-  location = '/backups',
+  usualLocation = '/backups',
 ): Promise<readonly Verdict[]> {
   const out = newFolder()
   const kept = readKeptRun<SnapshotPlan>('made-snapshot-test')
@@ -147,13 +151,17 @@ async function judgeNights(
   for (const [day, night] of nights.entries()) {
     const { secrets, deleted = 0, cluster = 'A', hasToken = true, random, stated } = night
     const dateOf = (days: number) => new Date(days * DAY).toISOString()
-    const savedAt = dateOf(random ?? day)
+    const savedAt = dateOf(random ?? night.saved ?? day)
+    const { location = usualLocation, keys = 0 } = night
+    const stored = Object.entries(secrets).map(([id, secrets]) => ({ id, items: { secrets } }))
+    const inventory = { mounts: [...stored, { id: cluster, items: { keys } }], policies: 0 }
     const earlier = await findBaselines({
       out,
       location,
       accept: night.accept === undefined ? undefined : `${night.accept}-snapshot-test`,
       clusterId: stated?.clusterId,
-      olderSavedAt: random === undefined ? undefined : savedAt,
+      snapshot: { savedAt, inventory },
+      isRandom: random !== undefined,
     })
     const id = `${day}-snapshot-test`
     const plan = {
@@ -165,7 +173,7 @@ async function judgeNights(
         savedAt,
         location,
         choice: random === undefined ? { kind: 'newest' } : { kind: 'random', of: 1 },
-        mountsWithData: Object.keys(secrets),
+        inventory,
         expected: { ...stated, ...earlier },
       },
     } as SnapshotPlan
@@ -220,6 +228,7 @@ const kv = (count: number, more: Partial<Night> = {}): Night => ({
   secrets: { kv: count },
   ...more,
 })
+const PIPED = { location: '-' }
 const both: Night = { secrets: { kv: 40, team: 2 } }
 const [OK, MISSING, OTHER] = ['passed', 'missing-data', 'other-cluster']
 
@@ -238,6 +247,36 @@ test.each<[string, readonly Night[], readonly string[]]>([
     'which does not replace one with a token',
     [kv(100), kv(100, { hasToken: false }), kv(100, { deleted: 90 })],
     [OK, OK, MISSING],
+  ],
+  [
+    'a slow loss of keys fails',
+    [100, 88, 77].map((keys) => kv(200 - keys, { keys })),
+    [OK, OK, MISSING],
+  ],
+  [
+    'a file with a new name has the baseline of its cluster',
+    [kv(9), kv(1, { location: '/b.snap' })],
+    [OK, MISSING],
+  ],
+  [
+    'a pipe has it too',
+    [kv(9, PIPED), kv(1, PIPED), kv(1, { ...PIPED, accept: 1 })],
+    [OK, MISSING, OK],
+  ],
+  [
+    'a pipe may bring another cluster',
+    [kv(9, PIPED), { ...PIPED, secrets: { b: 1 }, cluster: 'B' }],
+    [OK, OK],
+  ],
+  [
+    'an older file neither fails nor lowers the baseline',
+    [kv(9), kv(1, { ...PIPED, saved: -5 }), kv(1, PIPED)],
+    [OK, OK, MISSING],
+  ],
+  [
+    'a smaller clone does not lower it',
+    [kv(9), kv(1, { location: '/clone' }), kv(1, { location: '/clone', accept: 1 }), kv(1)],
+    [OK, MISSING, OK, MISSING],
   ],
   ['a slow decline fails', [kv(100), kv(88), kv(77)], [OK, OK, MISSING]],
   [
@@ -286,9 +325,9 @@ test.each<[string, readonly Night[], readonly string[]]>([
 
 test('the verdict names the baseline or its absence, the loss, and the way to accept it', async () => {
   const [first, second] = await judgeNights([both, kv(20)])
-  expect(first?.because).toContain('no earlier test of this location to compare with')
+  expect(first?.because).toContain('no earlier test to compare with')
   expect(second?.because).toBe(
-    'Since the test 0-snapshot-test, secrets fell from 42 to 20, the mount kv/ fell from 40 to 20 secrets, the mount team/ is gone. If this is intended, test again with --accept 1-snapshot-test.',
+    'Since the test 0-snapshot-test, secrets fell from 42 to 20, secrets in the mount kv/ fell from 40 to 20, the mount team/ is gone. If this is intended, test again with --accept 1-snapshot-test.',
   )
 })
 

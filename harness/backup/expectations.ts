@@ -2,7 +2,7 @@ import { hours } from '../lib/time.ts'
 import { detectStore, normalizeLocation } from '../project/location.ts'
 import { isExample, type Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import { findBaselines } from './baselines.ts'
+import { findBaselines, PIPE } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { Choice, Expectations } from './record/expectations.ts'
 
@@ -23,6 +23,7 @@ export const resolveBackupRpo = (
 
 /** The expectations for a backup, which a snapshot test records in its plan. */
 export type Expected = {
+  readonly backupKeys?: readonly string[]
   readonly objectives: readonly Objective[]
   readonly facts: { readonly location?: string; readonly expected?: Expectations }
 }
@@ -49,21 +50,36 @@ export async function resolveExpectations(
   const { snapshot, choice, source } = backup
   if (snapshot.problem !== undefined) return { objectives: [], facts: {} }
   const { project, maxAgeMs } = options
-  const stated = isUserProject(project) ? project.backups.expect : undefined
-  const { 'cluster-id': clusterId, mounts, secrets } = stated ?? {}
-  const isPipe = source.bytes === undefined
-  const location = isPipe ? '-' : identifyLocation(options)
-  const olderSavedAt = choice.kind === 'random' ? snapshot.savedAt : undefined
-  const earlier = isPipe
-    ? ({ baselines: [], exception: 'pipe' } as const)
-    : await findBaselines({ ...options, location, clusterId, olderSavedAt })
+  const location = source.bytes === undefined ? PIPE : identifyLocation(options)
+  const { backupKeys, stated } = readBackupKeys(project)
+  const isRandom = choice.kind === 'random'
+  const earlier = await findBaselines({ ...options, ...stated, location, snapshot, isRandom })
   return {
     objectives: [
       { id: 'snapshot-age', kind: 'snapshot-age', ...resolveAgeLimit(choice, project, maxAgeMs) },
       { id: 'expected-data', kind: 'expected-data', source: 'snapshot test' },
     ],
-    facts: { location, expected: { clusterId, mounts, secrets, ...earlier } },
+    backupKeys,
+    facts: { location, expected: { ...stated, ...earlier } },
   }
+}
+
+/** Resolves what is expected of the newest snapshot of a location, as far as its file can show it. */
+export async function resolveLocationExpectations(options: Options) {
+  const { backupKeys, stated } = readBackupKeys(options.project)
+  const earlier = await findBaselines({
+    ...options,
+    ...stated,
+    location: identifyLocation(options),
+  })
+  return { backupKeys, expected: { secrets: stated.secrets, ...earlier } }
+}
+
+function readBackupKeys(project: Project) {
+  const { expect = {}, ...others } = isUserProject(project) ? project.backups : {}
+  const { 'cluster-id': clusterId, mounts, secrets } = expect
+  const backupKeys = [...Object.keys(others), ...Object.keys(expect).map((key) => `expect.${key}`)]
+  return { backupKeys, stated: { clusterId, mounts, secrets } }
 }
 
 /** Returns a location's ID. It includes the endpoint, as two stores may share a bucket name. */

@@ -9,7 +9,7 @@ import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
-import { resolveBackupRpo } from './expectations.ts'
+import { resolveBackupRpo, resolveLocationExpectations } from './expectations.ts'
 import { SNAPSHOT_RPO } from './kinds.ts'
 import { type LocationOptions, listLocation } from './locations/locations.ts'
 import type { Listing } from './record/listing.ts'
@@ -86,6 +86,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     version: '',
     objectives: buildLocationObjectives(measurement, backups, periodMs),
     location,
+    ...(await resolveLocationExpectations({ ...access, place: location, project, out })),
   }
   const run = { kind: SNAPSHOT_RPO, plan, header, servers: [], secrets: [], out, signal }
   return (await recordRun(tasks, run)).folder
@@ -132,5 +133,5 @@ function buildLocationObjectives(
   if (retention !== undefined) {
     objectives.push({ ...about, id: 'retention', measure: 'retention', limitMs: retention, rpoMs })
   }
-  return objectives
+  return [...objectives, { id: 'expected-data', kind: 'expected-data', source: 'snapshot rpo' }]
 }

@@ -350,6 +350,7 @@ function buildSnapshotPlan({
       { id: 'recovery', kind: 'restore', source: 'snapshot test' },
       ...expected.objectives,
     ],
+    backupKeys: expected.backupKeys,
     backup: {
       name,
       bytes: file?.bytes,
@@ -363,7 +364,7 @@ function buildSnapshotPlan({
       skipped: skipped.map((other) => ({ name: other.name, is: other.is })),
       damaged,
       choice,
-      mountsWithData: snapshot.mounts.filter(({ hasData }) => hasData).map(({ id }) => id),
+      inventory: snapshot.inventory,
       ...expected.facts,
       by: `${GITHUB_ACTOR ?? GITLAB_USER_LOGIN ?? userInfo().username}@${hostname()}`,
     },

@@ -45,7 +45,7 @@ type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & {
   /** Set if the file is compressed, encrypted or an archive. */
   packing?: Packing
 }
-type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'mounts' | 'packing'>
+type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'inventory' | 'packing'>
 
 /**
  * Finds out what the files of a backup location are, with few downloads. It only collects facts;
@@ -305,13 +305,13 @@ async function classifyContent(source: BackupSource, folder: string): Promise<Fo
 }
 
 function classifySnapshot(snapshot: Snapshot): Found {
-  const { problem, isOfConsul, isTruncated, mounts } = snapshot
+  const { problem, isOfConsul, isTruncated, inventory } = snapshot
   if (isOfConsul) return { content: 'other', is: problem }
   const time = snapshot.savedAt !== undefined && { savedAt: Date.parse(snapshot.savedAt) }
   if (problem !== undefined) {
     return { content: isTruncated ? 'truncated' : 'corrupt', is: problem, ...time }
   }
-  return { content: 'valid', mounts: mounts.map(({ id }) => id), ...time }
+  return { content: 'valid', inventory, ...time }
 }
 
 /** Marks a file that cannot be downloaded (cold storage, network) as `locked`, not as damaged. */

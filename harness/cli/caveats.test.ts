@@ -38,6 +38,7 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'outage-shortened': [{ assumedMs: 240_000 }, 'did not wait for the 4 min'],
   'old-credentials': [{ names: ['shop'] }, 'credentials of shop were older'],
   'deployment-stub': [{}, 'your deployment tool'],
+  'keys-not-checked': [{ keys: ['backups.copy'], why: 'no listing' }, 'not checked backups.copy'],
   'secrets-not-read': [{ unread: 40, stored: 42 }, '40 of 42 secrets not read'],
   'no-token': [{ unread: 0, stored: 0 }, 'nothing else checked (no token)'],
   'mounts-not-checked': [{ mounts: 2, upgrade: '2.1' }, '2.1, 2 mounts not checked'],

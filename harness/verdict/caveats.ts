@@ -114,6 +114,9 @@ const CAVEATS = {
   ),
 
   // Caveats about backups
+  'keys-not-checked': important<{ keys: readonly string[]; why: string }>(
+    ({ keys, why }) => `this run has not checked ${keys.join(', ')}: ${why}`,
+  ),
   'secrets-not-read': gap<Unread>((data) => `${nameServer(data)}${describeUnread(data)}`),
   'no-token': gap<Unread>(
     (data) => `${nameServer(data)}${describeUnread(data)}, and nothing else checked (no token)`,

@@ -32,8 +32,11 @@ function restore(
   expected?: Partial<Expectations>,
   access: Contents['access'] = 'mounts',
 ) {
-  const mountsWithData = mounts.filter(({ entries }) => entries > 0).map(({ id }) => id)
-  const backup = { ...BACKUP, mountsWithData, expected: { baselines: [], ...expected } }
+  const stored = mounts.map(({ id, entries, secrets }) => {
+    return { id, items: secrets ? { secrets: secrets.stored } : { entries } }
+  })
+  const inventory = { mounts: stored, policies: 0 }
+  const backup = { ...BACKUP, inventory, expected: { baselines: [], ...expected } }
   const policies = { stored: 0, parsed: 0, refused: [] }
   const contents = { clusterId: 'A', access, mounts, isSample: false, policies }
   return {
@@ -56,7 +59,7 @@ test.each<[string, Mounts, Mounts, Outcome, Contents['access']?]>([
   ['the last secret is gone', [kv(1), pki(1)], [kv(0), pki(1)], 'missing-data'],
   ['a mount has moved', [kv(9)], [{ ...kv(9), path: 'new/' }], 'met'],
   ['a mount was created again', [kv(9)], [{ ...kv(9), id: 'new' }], 'met'],
-  ['an engine has fewer entries', [pki(90)], [pki(1)], 'met'],
+  ['an engine has fewer entries', [pki(90)], [pki(1)], 'missing-data'],
   ['an engine has lost all entries', [kv(9), pki(1)], [kv(9), pki(0)], 'missing-data'],
   ['an engine has stayed empty', [kv(9), pki(0)], [kv(9), pki(0)], 'met'],
   ['an empty engine is gone', [kv(9), pki(0)], [kv(9)], 'missing-data'],
@@ -115,7 +118,6 @@ test.each<[string, Mounts, Partial<Expectations>, Outcome]>([
     'met',
   ],
   ['is older than all tests', [kv(1)], { baselines: [SAME], exception: 'older' }, 'met'],
-  ['comes from a pipe', [kv(1)], { exception: 'pipe', secrets: undefined }, 'met'],
   ['is from the time of a change', [kv(1)], { exception: 'changed' }, 'met'],
   ['follows unreadable records', [kv(1)], { unreadable: ['sunday', 'monday'] }, 'met'],
 ])('a snapshot that %s', (_, mounts, expected, outcome) => {

@@ -15,8 +15,9 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import type { LocationPlan, SnapshotPlan } from '../record/plan.ts'
+import { listUncheckedKeys } from './backup-keys.ts'
 import { judgeContents, listContentCaveats } from './contents.ts'
-import { judgeExpectedData } from './expected-data.ts'
+import { judgeExpectedData, judgeNewestData, leavesSecretsOpen } from './expected-data.ts'
 import { judgeLocation, listLocationCaveats } from './location.ts'
 import { judgeSnapshotAge } from './snapshot-age.ts'
 
@@ -34,7 +35,10 @@ export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
     ...assessSteps(record),
     objectives,
     summary: [summarizeResults(objectives, 3)],
-    caveats: listContentCaveats(ofType(events, 'contents')),
+    caveats: [
+      ...listContentCaveats(ofType(events, 'contents')),
+      ...listUncheckedKeys(plan.backupKeys ?? [], objectives),
+    ],
     details: { data },
   })
 }
@@ -42,13 +46,17 @@ export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
 /** Judges `snapshot rpo` from the recorded listings. */
 export function judgeSnapshotRpo(record: RunRecord<LocationPlan>): Verdict {
   const objectives = record.plan.objectives.map((each) =>
-    judgeObjective(each, { location: judgeLocation }, record),
+    judgeObjective(each, { location: judgeLocation, 'expected-data': judgeNewestData }, record),
   )
+  const judged = objectives.filter(({ id }) => id !== 'expected-data' || !leavesSecretsOpen(record))
   return buildVerdict(record, {
     ...assessSteps(record),
     objectives,
     summary: [summarizeResults(objectives.filter(({ target }) => target !== undefined))],
-    caveats: listLocationCaveats(record),
+    caveats: [
+      ...listLocationCaveats(record),
+      ...listUncheckedKeys(record.plan.backupKeys ?? [], judged),
+    ],
   })
 }
 

@@ -19,13 +19,14 @@ const listed = (age: number, rest?: Partial<ListedFile>): ListedFile => ({
   listedAt: ago(age),
   ...rest,
 })
+const ofCluster = (id: string) => ({ inventory: { mounts: [{ id, items: {} }], policies: 0 } })
 const valid = (age: number, rest?: Partial<ListedFile>) =>
-  listed(age, { savedAt: ago(age), content: 'valid', mounts: ['ours'], ...rest })
+  listed(age, { savedAt: ago(age), content: 'valid', ...ofCluster('ours'), ...rest })
 const locked = (age: number) => listed(age, { content: 'locked', is: 'encrypted' })
 const empty = (age: number) => listed(age, { content: 'empty', is: 'empty' })
 const suspect = (age: number) => listed(age, { isSuspect: true })
 const series = (...ages: readonly number[]) => ages.map((age) => valid(age))
-const THEIRS = { mounts: ['theirs'] }
+const THEIRS = ofCluster('theirs')
 
 type Files = readonly ListedFile[]
 
@@ -91,7 +92,7 @@ test.each<[string, Files, string]>([
     'counted future-file',
   ],
   ['another cluster', [valid(60, THEIRS), valid(30)], 'mixed-clusters counted'],
-  ['unknown mounts', [valid(60), valid(30, { mounts: undefined })], 'counted counted'],
+  ['unknown mounts', [valid(60), valid(30, { inventory: undefined })], 'counted counted'],
 ])('the recovery points of %s', (_, files, expected) => {
   const all = findRecoveryPoints(list(files), 'primary')?.all ?? []
   expect(all.map(({ status, defect }) => defect?.reason ?? status).join(' ')).toBe(expected)

@@ -1,3 +1,4 @@
+import { isSameCluster } from '../../cluster/snapshot/inventory.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
@@ -102,10 +103,8 @@ function findFileDefect(
 }
 
 /** Whether both snapshots were read in full, and have no mount in common. */
-export const isFromOtherCluster = ({ mounts = [] }: ListedFile, other: ListedFile): boolean =>
-  mounts.length > 0 &&
-  other.mounts !== undefined &&
-  new Set(mounts).isDisjointFrom(new Set(other.mounts))
+export const isFromOtherCluster = ({ inventory }: ListedFile, other: ListedFile): boolean =>
+  !!inventory && !!other.inventory && !isSameCluster(inventory, other.inventory)
 
 /** Maps each duplicate to its original, which has the same digest or snapshot timestamp. */
 function mapDuplicates(files: readonly ListedFile[]): ReadonlyMap<ListedFile, ListedFile> {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { Inventory } from '../../cluster/snapshot/inventory.ts'
 import { list } from '../../verdict/record/files.ts'
 
 /** Milliseconds since 1970. */
@@ -26,8 +27,8 @@ const ListedFile = z.strictObject({
   is: z.string().optional(),
   /** The file's size or header is unusual, but the download limit prevented a full check. */
   isSuspect: z.literal(true).optional(),
-  /** The mount UUIDs of a valid snapshot. They identify the cluster, even after a restore. */
-  mounts: list(z.string()).optional(),
+  /** Set for a valid snapshot. */
+  inventory: Inventory.optional(),
 })
 export type ListedFile = z.infer<typeof ListedFile>
 

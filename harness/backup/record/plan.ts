@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { Inventory } from '../../cluster/snapshot/inventory.ts'
 import { names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
 import { list } from '../../verdict/record/files.ts'
 import { AnyPlan, Texts } from '../../verdict/record/plan.ts'
@@ -23,8 +24,7 @@ const BackupFacts = z.strictObject({
   /** Newer backups that are damaged. `is` describes the damage. */
   damaged: list(z.strictObject({ name: z.string(), is: z.string() })).optional(),
   choice: Choice.optional(),
-  /** The UUIDs of the mounts that have more entries than an empty mount. */
-  mountsWithData: Texts.optional(),
+  inventory: Inventory.optional(),
   /** Identifies the backup location, so that later tests can find their baseline. */
   location: z.string().optional(),
   expected: Expectations.optional(),
@@ -32,36 +32,53 @@ const BackupFacts = z.strictObject({
   by: z.string(),
 })
 
+/** `backupKeys` are the keys below `backups` that the project sets, such as `expect.secrets`. */
+const BackupPlan = AnyPlan.extend({ backupKeys: Texts.optional() })
+
 /** The plan of `snapshot test`. */
-export const SnapshotPlan = AnyPlan.extend({
+export const SnapshotPlan = BackupPlan.extend({
   kind: z.literal('snapshot-test'),
   backup: BackupFacts,
 })
 export type SnapshotPlan = z.infer<typeof SnapshotPlan>
 
 /** The plan of `snapshot rpo`. */
-export const LocationPlan = AnyPlan.extend({
+export const LocationPlan = BackupPlan.extend({
   kind: z.literal('snapshot-rpo'),
   /** The backup location whose RPO is measured. */
   location: z.string(),
+  expected: Expectations.optional(),
 })
 export type LocationPlan = z.infer<typeof LocationPlan>
 
+export const INVENTORY_RULES: Rules<Inventory> = {
+  clusterId: 'name',
+  mounts: { ...names('id', 'path'), items: {} },
+}
+
+const expected: Rules<Expectations> = {
+  ...names('clusterId', 'mounts', 'exception', 'accepted', 'unreadable'),
+  baselines: { ...INVENTORY_RULES, run: 'name' },
+}
+
 export const SNAPSHOT_TEST_RULES: Rules<SnapshotPlan> = {
   ...PLAN_RULES,
+  backupKeys: 'name',
   backup: {
-    ...names('name', 'sha256', 'savedAt', 'peers', 'policies', 'mountsWithData', 'location', 'by'),
+    ...names('name', 'sha256', 'savedAt', 'peers', 'policies', 'location', 'by'),
     problem: 'sentence',
     warning: 'sentence',
     opensWith: 'sentence',
     skipped: { name: 'name', is: 'sentence' },
     damaged: { name: 'name', is: 'sentence' },
     choice: names('kind'),
-    expected: {
-      ...names('clusterId', 'mounts', 'exception', 'accepted', 'unreadable'),
-      baselines: { ...names('clusterId', 'run'), mounts: names('id', 'path') },
-    },
+    inventory: INVENTORY_RULES,
+    expected,
   },
 }
 
-export const SNAPSHOT_RPO_RULES: Rules<LocationPlan> = { ...PLAN_RULES, location: 'name' }
+export const SNAPSHOT_RPO_RULES: Rules<LocationPlan> = {
+  ...PLAN_RULES,
+  ...names('location', 'backupKeys'),
+  expected,
+}

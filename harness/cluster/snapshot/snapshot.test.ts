@@ -51,7 +51,11 @@ const changed = async (change: (files: Files) => Files) => pack(change(await fil
 
 describe('a valid snapshot tells', () => {
   test('what OpenBao under Shamir keeps, and when it was saved', async () => {
-    const { mounts, ...facts } = await readSnapshot(createReadStream(fixture('openbao-shamir')))
+    const {
+      mounts,
+      inventory: _,
+      ...facts
+    } = await readSnapshot(createReadStream(fixture('openbao-shamir')))
     expect(facts).toEqual({
       savedAt: expect.stringMatching(/^2026-12-18T/),
       index: 60,

@@ -7,6 +7,13 @@ import type { Product } from '../../verdict/record/plan.ts'
 import { compareVersions } from '../vault/products.ts'
 import { Budget } from './budget.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
+import {
+  classifyKey,
+  type Inventory,
+  type InventoryMount,
+  type ItemKind,
+  isWrittenByServer,
+} from './inventory.ts'
 import { type Content, isIoError, peek, pipeThroughProgram, readTar } from './unpack.ts'
 
 /**
@@ -31,7 +38,9 @@ export type Snapshot = {
   readonly index?: number | undefined
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
   readonly mounts: readonly StoredMount[]
+  /** The ACL policies of the root namespace. */
   readonly policies: readonly string[]
+  readonly inventory: Inventory
   /** The external plugins in the plugin catalog. A snapshot does not include their binaries. */
   readonly plugins: readonly string[]
   readonly size: StateSize
@@ -61,8 +70,6 @@ type StoredMount = {
   readonly entries: number
   /** The number of KV version 2 secrets, including soft-deleted ones. */
   readonly secrets: number
-  /** Whether the mount has entries other than those that the server creates by itself. */
-  readonly hasData: boolean
 }
 
 /** Returns the result for a file that is not a snapshot. `problem` says what the file is. */
@@ -71,6 +78,7 @@ export const describeNonSnapshot = (problem: string): Snapshot => ({
   peers: [],
   mounts: [],
   policies: [],
+  inventory: { mounts: [], policies: 0 },
   plugins: [],
   size: { bytes: 0, entries: 0 },
   amounts: { bytes: 0, secrets: 0, leases: 0, entities: 0 },
@@ -216,15 +224,8 @@ const describeForeignFile = (path: string, isInSnapshot: boolean): string =>
     ? `a snapshot that was packed with ${path}, which servers refuse: save it again`
     : `an unpacked snapshot that was packed with its folder: ${PACK_AGAIN}`
 
-/** Keys within a mount that the server creates by itself. They do not count as user data. */
-const SERVER_ENTRIES = [
-  /^[0-9a-f-]{36}\/(archive\/metadata|policy\/metadata|config|salt|upgrading)$/, // a new KV version 2
-  /^(oidc_provider|oidc_tokens|packer\/(buckets|group|local-aliases))\/|^casesensitivity$/, // identity
-  /^[A-Za-z0-9]{24}\/(response|wrapinfo)$/, // a wrapped response in a cubbyhole
-  /^config\/legacyMigrationBundleLog$/, // a new PKI
-]
-
-const isWrittenByServer = (key: string): boolean => SERVER_ENTRIES.some((entry) => entry.test(key))
+const USER_POLICY =
+  /^(namespaces\/[^/]+\/)?sys\/policy\/(?!(default(-ceiling)?|response-wrapping|control-group)$)/
 
 /** The compressed size of an entity with one alias. fill.contract.test.ts checks this value. */
 const ENTITY_BYTES = 185
@@ -256,10 +257,10 @@ class StateParser {
   #namesBytes = 0
   /** The first parse error. It is reported late, so that a checksum error takes precedence. */
   #defect: string | undefined
-  readonly #mounts = new Map<string, { entries: number; secrets: number; hasData: boolean }>()
+  readonly #mounts = new Map<string, { entries: number; items: InventoryMount['items'] }>()
   readonly #system = new Map<string, Buffer | undefined>()
   readonly #size = { bytes: 0, entries: 0 }
-  readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0 }
+  readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0, policies: 0 }
 
   push(chunk: Buffer): void {
     this.#size.bytes += chunk.length
@@ -302,6 +303,7 @@ class StateParser {
     const key = buffer.toString('utf8', name.start, name.end)
     const valueStart = Math.min(decodeSpan(buffer, name.end + 1)?.start ?? entry.end, entry.end)
     const [prefix, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)\/?/.exec(key) ?? []
+    if (USER_POLICY.test(key)) this.#counted.policies++
     if (prefix !== undefined && id !== undefined) {
       if (!this.#mounts.has(id)) this.#countName(key)
       this.#addToMount(id, key.slice(prefix.length), entry.end - valueStart)
@@ -320,12 +322,18 @@ class StateParser {
   }
 
   #addToMount(id: string, key: string, valueBytes: number): void {
-    const mount = this.#mounts.get(id) ?? { entries: 0, secrets: 0, hasData: false }
+    const mount = this.#mounts.get(id) ?? { entries: 0, items: {} }
     if (mount.entries++ === 0) this.#mounts.set(id, mount)
-    if (/^[0-9a-f-]{36}\/metadata\//.test(key)) mount.secrets++
+    const add = (kind: ItemKind | undefined, amount = 1) => {
+      if (kind) mount.items[kind] = (mount.items[kind] ?? 0) + amount
+    }
+    if (/^packer\/(group\/)?buckets\//.test(key)) {
+      // Round down, because an emptied bucket stays in the storage.
+      add('identities (estimated)', Math.floor(valueBytes / ENTITY_BYTES))
+    }
     if (key.startsWith('packer/buckets/')) this.#counted.entityBytes += valueBytes
     if (isWrittenByServer(key)) return
-    mount.hasData = true
+    add(classifyKey(key))
     this.#counted.userEntries++
   }
 
@@ -345,6 +353,7 @@ class StateParser {
     if (versions.length > 1000 || !versions.every((version) => VERSION.test(version))) {
       throw new Malformed('its version is not a release number')
     }
+    const mounts = [...this.#mounts]
     return {
       // The storage path of the root key tells the products apart.
       product: system.has('core/root-key')
@@ -361,7 +370,15 @@ class StateParser {
             threshold: keys?.secret_threshold ?? 0,
             keyIds,
           },
-      mounts: [...this.#mounts].map(([id, counts]) => ({ id, ...counts })),
+      mounts: mounts.map(([id, { entries, items }]) => ({
+        id,
+        entries,
+        secrets: items.secrets ?? 0,
+      })),
+      inventory: {
+        mounts: mounts.map(([id, { items }]) => ({ id, items })),
+        policies: this.#counted.policies,
+      },
       policies: below('sys/policy/'),
       plugins: below('core/plugin-catalog/').map((key) => key.split('/')[1] ?? key),
       size: this.#size,

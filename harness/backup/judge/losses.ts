@@ -1,0 +1,72 @@
+import { type Inventory, type InventoryMount, ItemKind } from '../../cluster/snapshot/inventory.ts'
+
+/** The tolerated decrease in the number of items of one kind, overall and in one mount. */
+const DROP = { ofAll: 0.2, ofMount: 0.4 }
+
+type Change = { readonly kind: string; readonly was: number; readonly is: number }
+
+/** Describes the mounts that are gone, and large decreases in the number of items and policies. */
+export function findLosses(before: Inventory, after: Inventory): readonly string[] {
+  const mounts = before.mounts.map((old) => {
+    // Match by UUID or by path: a moved mount keeps its UUID, and a recreated one its path.
+    const now =
+      after.mounts.find(({ id }) => id === old.id) ??
+      after.mounts.find(({ path }) => path !== undefined && path === old.path)
+    const name = `the mount ${now?.path ?? old.path ?? `with the UUID ${old.id}`}`
+    const isGone = !now && (countItems([old]) > 0 || (old.path !== undefined && after.hasAllMounts))
+    return { name, isGone, changes: compareCounts(old, now ?? { id: old.id, items: {} }) }
+  })
+  const totals = ItemKind.options.flatMap((kind) => {
+    const parts = mounts.flatMap(({ changes }) => changes).filter((each) => each.kind === kind)
+    const [was, is] = [sum(parts.map(({ was }) => was)), sum(parts.map(({ is }) => is))]
+    const isNamedBelow = parts.some((part) => part.was === was && hasDropped(part, DROP.ofMount))
+    return isNamedBelow ? [] : { kind, was, is }
+  })
+  const policies = { kind: 'policies', was: before.policies, is: after.policies }
+  return [
+    ...describeDrops([...totals, policies], DROP.ofAll, ''),
+    ...mounts.flatMap(({ name, isGone, changes }) =>
+      isGone ? `${name} is gone` : describeDrops(changes, DROP.ofMount, ` in ${name}`),
+    ),
+  ]
+}
+
+/** Counts a mount's items twice by the same method, even if only one test had a token. */
+function compareCounts(old: InventoryMount, now: InventoryMount): readonly Change[] {
+  if (old.secrets === undefined && now.secrets === undefined) {
+    return ItemKind.options.map((kind) => ({
+      kind,
+      was: old.items[kind] ?? 0,
+      is: now.items[kind] ?? 0,
+    }))
+  }
+  const best = (['values', 'secrets'] as const).find(
+    (key) => old[key] !== undefined && now[key] !== undefined,
+  )
+  const countBest = (mount: InventoryMount) => (best && mount[best]) ?? countItems([mount])
+  return [{ kind: 'secrets', was: countBest(old), is: countBest(now) }]
+}
+
+const describeDrops = (changes: readonly Change[], share: number, place: string) =>
+  changes
+    .filter((change) => hasDropped(change, share))
+    .map(({ kind, was, is }) => `${kind}${place} fell from ${was} to ${is}`)
+
+/** Whether a count fell by more than `share`. A drop of one is ignored unless none is left. */
+const hasDropped = ({ was, is }: Change, share: number): boolean =>
+  was - is > share * was && (was - is > 1 || is === 0)
+
+/** Counts the policies, and the items of all mounts by kind. Secrets known to be deleted are omitted. */
+export function countTotals({ mounts, policies }: Inventory): Readonly<Record<string, number>> {
+  const totals: Record<string, number> = { policies }
+  for (const { kind, is } of mounts.flatMap((mount) => compareCounts(mount, mount))) {
+    totals[kind] = (totals[kind] ?? 0) + is
+  }
+  return totals
+}
+
+/** Counts the items of the given mounts. Identities are omitted, because any login creates one. */
+export const countItems = (mounts: readonly InventoryMount[]): number =>
+  sum(mounts.flatMap(({ items }) => Object.values({ ...items, 'identities (estimated)': 0 })))
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)

@@ -1,0 +1,79 @@
+import { z } from 'zod'
+import { list } from '../../verdict/record/files.ts'
+
+/** Keys within a mount that the server creates by itself. */
+const SERVER_ENTRIES = [
+  /^[0-9a-f-]{36}\/(archive\/metadata|policy\/metadata|config|salt|upgrading)$/, // a new KV version 2
+  /^(oidc_provider|oidc_tokens|packer\/(buckets|group|local-aliases))\/|^casesensitivity$/, // identity
+  /^((?=[a-z\d]*[A-Z])[A-Za-z\d]{24}|[0-9a-f]{40})\//, // the cubbyhole of a token
+  /^(salt|config\/(legacyMigrationBundleLog|migrationLog|auto-tidy-last-run))$/, // a new PKI or SSH
+]
+
+/** Returns whether a key within a mount does not count as user data. */
+export const isWrittenByServer = (key: string): boolean =>
+  SERVER_ENTRIES.some((entry) => entry.test(key))
+
+/** Keys that expire, that the server tidies, or that only accompany a counted key. */
+const UNCOUNTED = [
+  /^[0-9a-f-]{36}\/versions\//, // KV version 2
+  /^archive\/[^/]+$/, // transit
+  /\/([0-9a-f]{2}[-:]){7,}[0-9a-f]{2}$|^(unified-)?(crls|delta-wal)\//, // certificates and CRLs
+  /^acme\/(accounts|account-thumbprints|validations|eab)\//,
+  /^(secret_id|accessor|role_id|otp)(_local)?\/[0-9a-f]{40}/, // AppRole, and SSH passwords
+  /^(wal|checkout|whitelist\/identity|blacklist\/roletag)\//, // rotations, LDAP and AWS logins
+]
+
+/**
+ * What is counted in each mount, by storage key. The first match wins. The list is fixed, because
+ * the keys of KV version 1 are the names of secrets, which a record must not hold.
+ */
+const KINDS = [
+  ['secrets', /^[0-9a-f-]{36}\/metadata\//],
+  ['keys', /^(policy|key|config\/key)\//],
+  ['issuers', /^config\/issuer\//],
+  ['roles', /^((static-)?roles?|roleset|cert)\//],
+  ['users', /^user\//],
+  ['groups', /^group\//],
+  ['entries', /^/],
+] as const
+
+/** The number of entities and their groups is estimated from the size of their storage buckets. */
+export const ItemKind = z.enum([...KINDS.map(([kind]) => kind), 'identities (estimated)'])
+export type ItemKind = z.infer<typeof ItemKind>
+
+/** Returns what a key of user data counts as, unless it can disappear without a loss. */
+export function classifyKey(key: string): ItemKind | undefined {
+  if (UNCOUNTED.some((pattern) => pattern.test(key))) return undefined
+  return KINDS.find(([, pattern]) => pattern.test(key))?.[0]
+}
+
+const InventoryMount = z.strictObject({
+  /** The mount's UUID. */
+  id: z.string(),
+  items: z.partialRecord(ItemKind, z.int()),
+  /** The path, including the namespace. */
+  path: z.string().optional(),
+  /** The number of KV secrets of either version. */
+  secrets: z.int().optional(),
+  /** The secrets that are neither deleted nor destroyed. Unset if too few were read. */
+  values: z.int().optional(),
+})
+export type InventoryMount = z.infer<typeof InventoryMount>
+
+/** What a cluster stores. The file alone gives the counts; the optional fields need a restore. */
+export const Inventory = z.strictObject({
+  mounts: list(InventoryMount),
+  /** The ACL policies of all namespaces, without the built-in ones. */
+  policies: z.int(),
+  clusterId: z.string().optional(),
+  /** Whether a token could list the mounts. If not, `mounts` lacks the empty ones. */
+  hasAllMounts: z.boolean().optional(),
+})
+export type Inventory = z.infer<typeof Inventory>
+
+/** Compares the cluster IDs. They are encrypted, so without a restore a common mount decides. */
+export function isSameCluster(one: Inventory, other: Inventory): boolean {
+  if (one.clusterId && other.clusterId) return one.clusterId === other.clusterId
+  const ids = new Set(one.mounts.map(({ id }) => id))
+  return ids.size === 0 || other.mounts.some(({ id }) => ids.has(id))
+}
