@@ -37,7 +37,8 @@ export function listDrillSections(scenario: ScenarioRun, events: readonly Event[
     const { procedure, number, title, asked = '', by, manualMs } = step
     const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
     const status = by === undefined ? `skipped${assumed}` : `done by ${describePerson(by)}`
-    return [`${procedure}, step ${number}: ${title}`, asked, status]
+    const when = step.isAfterRecovery ? ' (after the recovery)' : ''
+    return [`${procedure}, step ${number}: ${title}${when}`, asked, status]
   })
   const effects = findChecks(events, 'after-restore')
     .toSorted((a, b) => Number(a.outcome === 'met') - Number(b.outcome === 'met'))

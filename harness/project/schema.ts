@@ -299,12 +299,19 @@ const StepEntry = z
       .union([matching(DURATION, A_DURATION), z.literal(0)], A_DURATION)
       .meta({ title: 'duration' })
       .optional()
-      .describe('How long a manual step takes. It is added to the RTO. 0 is allowed.'),
+      .describe(
+        'How long a manual step takes. It is added to the RTO, and must not be below the time in the text.',
+      ),
+    'after-recovery': z
+      .boolean()
+      .optional()
+      .describe('Clients do not wait for this manual step, so it is not added to the RTO.'),
   })
-  .transform(({ takes, ...entry }) => {
-    if (takes === undefined) return entry
-    return { ...entry, takesMs: parseDuration(String(takes)) ?? 0 }
-  })
+  .transform(({ takes, 'after-recovery': isAfterRecovery, ...entry }) => ({
+    ...entry,
+    ...(isAfterRecovery && { isAfterRecovery }),
+    ...(takes !== undefined && { takesMs: parseDuration(String(takes)) ?? 0 }),
+  }))
 
 const Procedure = z.union([
   Path.transform((file) => ({ file })),
@@ -316,10 +323,10 @@ const Procedure = z.union([
       .optional()
       .describe('Settings of single steps, by the title that `runbook import` prints.'),
     lines: z
-      .record(Text, z.enum(['run', 'output', 'prose', 'skip']))
+      .record(Text, z.enum(['run', 'output', 'prose', 'manual', 'skip']))
       .optional()
       .describe(
-        'How to treat each line that `runbook import` does not understand, keyed by its text: `run`, `output`, `prose` or `skip`. A skipped command counts as a substitution.',
+        'How to treat each line that `runbook import` does not understand, keyed by its text: `run`, `output`, `prose`, `manual` or `skip`. A skipped command counts as a substitution. A time in a declared line is not counted.',
       ),
   }),
 ])

@@ -28,7 +28,7 @@ export const ADVICE: readonly Advice[] = [
     reasons: ['no-duration'],
     cause: 'A manual step has no duration, so the time that includes it is unknown.',
     action:
-      'State the duration in the procedure, or in the project file below runbook.procedures.NAME: steps: { TITLE: { takes: 10min } }. 0 is allowed.',
+      'State the duration in the procedure, or in the project file below runbook.procedures.NAME: steps: { TITLE: { takes: 10min } }. 0 is allowed. If clients do not wait for the step, write after-recovery: true instead.',
   },
   {
     reasons: ['check-proves-nothing'],

@@ -18,9 +18,16 @@ export function describeStep(step: Step, { secrets }: Procedure): readonly strin
 }
 
 /** Returns the suffix of a step's title: ` (manual step, 2 min)`, ` (on vault-1, as root)`. */
-export function formatStepNote({ blocks, host, user, minutes: count }: Step): string {
+export function formatStepNote({
+  blocks,
+  host,
+  user,
+  minutes: count,
+  isAfterRecovery,
+}: Step): string {
   const duration = count === undefined ? 'no duration' : formatMs(minutes(count))
-  if (blocks.length === 0) return ` (manual step, ${duration})`
+  if (blocks.length === 0)
+    return ` (manual step, ${duration}${isAfterRecovery ? ', after the recovery' : ''})`
   const nodes = host === 'down' ? 'each node that is down' : host
   const notes = [nodes && `on ${nodes}`, user && `as ${user}`].filter(Boolean)
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`

@@ -145,8 +145,8 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
     return substituteProcedure(procedure, context.runbook)
   }
   const procedure = readProcedure(path, markdown)
-  checkBuiltInFormat(procedure, context)
-  const user = { ...procedure, name: shortenPath(path), origin: 'user' } as const
+  const steps = checkBuiltInFormat(procedure, context)
+  const user = { ...procedure, steps, name: shortenPath(path), origin: 'user' } as const
   return setValues(requireLintFree(substituteProcedure(user, runbook), operator), values)
 }
 

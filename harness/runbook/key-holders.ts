@@ -24,8 +24,11 @@ export function ensureKeyHolderStep(
   const { steps, path, isFreeForm } = procedure
   const use = findFirstUse(procedure, platform)
   const timed = steps.slice(0, use && steps.indexOf(use)).filter((step) => step.minutes)
-  const isCovered =
-    use === undefined || timed.some(({ title }) => isFreeForm || /key holders/i.test(title))
+  const assembles = ({ title, text }: Step) =>
+    isFreeForm
+      ? /holder|custodian/i.test(title + text) || source?.steps?.[title]?.takesMs
+      : /key holders/i.test(title)
+  const isCovered = use === undefined || timed.some(assembles)
   const takesMs = source?.steps?.[KEY_HOLDERS]?.takesMs
   const isStated = takesMs !== undefined && !timed.some(({ title }) => title === KEY_HOLDERS)
   if (isCovered && !isStated) return procedure

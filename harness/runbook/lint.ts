@@ -51,7 +51,7 @@ function lintStep({ blocks, expected, minutes }: Step): readonly string[] {
   if (blocks.length > 1)
     problems.push(`the step has ${blocks.length} blocks; put each block in its own step`)
   if (blocks.length === 0 && minutes === undefined) {
-    problems.push('a manual step needs a duration, such as "2 min"')
+    problems.push('a manual step needs a duration, such as "2 min", and no ambiguous time')
   }
   if (expected !== undefined && !isCheckable(expected)) {
     problems.push(`"Expected: ${expected}" cannot be checked; write ${FORMS}`)

@@ -3,6 +3,7 @@ import { basename, extname, relative } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { readDuration } from './durations.ts'
 import type { MayFail } from './failures.ts'
 import type { Substitution, Values } from './substitutions.ts'
 
@@ -59,6 +60,10 @@ export type Step = {
   readonly goOn?: Jump | undefined
   /** The assumed duration of a manual step. */
   readonly minutes?: number | undefined
+  /** The lines that state `minutes`, in a free-form procedure. */
+  readonly timeLines?: readonly number[] | undefined
+  /** True for a manual step for which clients do not wait. */
+  readonly isAfterRecovery?: boolean | undefined
   /** The user who runs the step, after a line such as `sudo -i`. Defaults to the login user. */
   readonly user?: string | undefined
   /** The line that opened the login shell of `user`, such as `su - vault`. */
@@ -129,30 +134,38 @@ function readStep(item: Tokens.ListItem, number: number, line: number): Step {
   const title = item.tokens[0]?.raw.trim() ?? ''
   const text = extractProse(item.tokens)
   const blocks = listShellBlocks(item.tokens)
-  const minutes = /\b(\d+) min\b/.exec(text)?.[1]
+  const body = extractProse(item.tokens.slice(1))
   return {
     number,
     title,
     line,
-    text: extractProse(item.tokens.slice(1)),
+    text: body,
     blocks,
     expected: extractFirstSentence(/\bExpected: (.*)/.exec(text)?.[1]),
     goOn: findJump(text),
-    minutes: blocks.length > 0 || minutes === undefined ? undefined : Number(minutes),
+    minutes: blocks.length > 0 ? undefined : readDuration(`${title}. ${body}`).minutes,
+    ...(blocks.length === 0 &&
+      /\bManual step after the recovery\b/.test(text) && { isAfterRecovery: true }),
   }
 }
 
-const PREPARATION = /^(With a Shamir seal: )?([^.]+)\. (Manual step, about (\d+) min\b.*)/
+const PREPARATION = /^(With a Shamir seal: )?([^.]+)\. (Manual step, about .*)/
 
 function findPreparation(before: readonly Token[], markdown: string): Preparation | undefined {
   const paragraph = before.find((token) => PREPARATION.test(extractProse([token])))
   if (paragraph === undefined) return undefined
-  const [, condition, words = '', text = '', minutes] =
-    PREPARATION.exec(extractProse([paragraph])) ?? []
+  const [, condition, words = '', text = ''] = PREPARATION.exec(extractProse([paragraph])) ?? []
   const title = words.replace(/^./, (letter) => letter.toUpperCase())
   const line = markdown.slice(0, markdown.indexOf(paragraph.raw)).split('\n').length
   return {
-    step: { number: 0, title, line, text, blocks: [], minutes: Number(minutes) },
+    step: {
+      number: 0,
+      title,
+      line,
+      text,
+      blocks: [],
+      minutes: readDuration(`${title}. ${text}`).minutes,
+    },
     isOnlyForShamir: condition !== undefined,
   }
 }

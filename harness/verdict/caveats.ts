@@ -212,6 +212,8 @@ export function describeSubstitution({ kind, written, executed }: Substitution):
       return `${before} may exit with status ${after}`
     case 'unchecked':
       return `not checked: a failure inside ${before}`
+    case 'time':
+      return `not taken as manual work before the recovery: ${before}`
     default:
       return `${before || '(nothing)'} → ${after || '(nothing)'}`
   }
@@ -219,7 +221,8 @@ export function describeSubstitution({ kind, written, executed }: Substitution):
 
 /** Returns a phrase such as `3 substitutions and 1 unchecked script`, or an empty string. */
 export function countSubstitutions(all: readonly Substitution[]): string {
-  const nouns = all.map(({ kind }) => (kind === 'unchecked' ? 'unchecked script' : 'substitution'))
+  const special: Record<string, string> = { unchecked: 'unchecked script', time: 'excluded time' }
+  const nouns = all.map(({ kind = '' }) => special[kind] ?? 'substitution')
   return [...Map.groupBy(nouns.sort(), String)]
     .map(([noun, { length }]) => count(length, noun))
     .join(' and ')

@@ -17,10 +17,10 @@ import type {
   ObjectiveResult,
   Outage,
 } from '../../verdict/record/verdict.ts'
+import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
-import { describeSum, listAssumedTimes, requireStepDurations, sumAssumedTimes } from './recovery.ts'
 
 /** Even a correct health check may miss an outage that is shorter than this. */
 const LONG_OUTAGE_MS = 20_000
@@ -191,9 +191,9 @@ function judgeDowntime(
     (each) => each.from >= from && each.from < to && ['done', 'failed'].includes(each.outcome),
   )
   const since = Math.max(vaultBack, Math.min(step?.to ?? 0, to))
-  const counted = { from, to: Math.max(vaultBack, step?.from ?? 0) }
-  const stated = listAssumedTimes(facts, counted)
-  const total = to - from + sumAssumedTimes(stated)
+  const added = findAddedTime(facts, { from, to: Math.max(vaultBack, step?.from ?? 0) })
+  const measuredMs = Math.max(to, added.end > vaultBack ? added.end : 0) - from
+  const total = measuredMs + added.assumedMs
   const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : 'the fault'}`
   const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
   const limit =
@@ -207,11 +207,11 @@ function judgeDowntime(
       ? { result: 'missed', reason: 'no-recovery', ...about, because }
       : { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }
-  const detail = stated.length > 0 ? `${lag}; ${describeSum(to - from, stated)}` : lag
+  const detail = added.assumedMs > 0 ? `${lag}; ${describeSum(measuredMs, added)}` : lag
   const about = { ...duration(total), detail }
   if (overMs <= 0) {
     const met: Judgement = { result: 'met', ...about }
-    return rto === undefined ? met : requireStepDurations(met, facts, counted)
+    return rto === undefined ? met : requireStepDurations(met, added)
   }
   const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(instance, facts)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
@@ -290,9 +290,7 @@ export function listApplicationCaveats(
   }
   for (const each of applicationsLeftOut) caveats.push({ code: 'application-not-run', ...each })
   if (applications.length === 0) return caveats
-  const assumedMs = findMax(
-    recoveries.map((each) => sumAssumedTimes(listAssumedTimes(facts, each))),
-  )
+  const assumedMs = findMax(recoveries.map((each) => findAddedTime(facts, each).assumedMs))
   if (assumedMs > 0) caveats.push({ code: 'outage-shortened', assumedMs })
   const names = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
   if (hasRestore && names.length > 0) caveats.push({ code: 'old-credentials', names })

@@ -393,7 +393,7 @@ describe('a limit of 5 s is', () => {
       'slow-recovery',
     ],
     [
-      'met when a step without a duration came after the recovery',
+      'met when a procedure with an untimed step began after the recovery',
       { bad: [[10, 12]], manualMinutes: 'unknown', manualAt: 13 },
       'met',
     ],
@@ -403,7 +403,7 @@ describe('a limit of 5 s is', () => {
       'met',
     ],
     [
-      'met when manual steps came only after the recovery',
+      'met when the procedure began only after the recovery',
       { bad: [[10, 12]], manualMinutes: 10, manualAt: 13 },
       'met',
     ],
@@ -518,7 +518,7 @@ test.each<[string, number, Parts, Outcome]>([
   [
     'manual steps around it',
     4009,
-    { events: EDGES.map((at) => step(at, at, { manualMs: 1000 })) },
+    { events: EDGES.map((at) => step(at, at, { manualMs: 1000, procedure: `at ${at}` })) },
     'limit-inside',
   ],
   ['untimed steps around it', 5000, { events: EDGES.map(untimed) }, 'no-duration'],
@@ -560,3 +560,54 @@ test.each<[string, number, Parts, Outcome]>([
     expectJudgement(judgeRecovery(objective, facts), outcome)
   },
 )
+
+describe('after an outage from 10 s to 12 s, with an RTO of 15 s,', () => {
+  const command = step(10_500, 11_000)
+  const manual = (at: number, rest: Parameters<typeof step>[2] = {}) =>
+    step(at, at, { number: 2, outcome: 'manual', manualMs: 60_000, ...rest })
+  const declared = { isAfterRecovery: true } as const
+
+  test.each<[string, Outcome, Event[]]>([
+    ['a closing step', 'slow-recovery', [manual(13_000)]],
+    [
+      'a closing step after a new shell',
+      'slow-recovery',
+      [step(12_500, 12_600, { number: 0 }), manual(13_000)],
+    ],
+    [
+      'a closing step without a time',
+      'no-duration',
+      [manual(13_000, { manualMs: 0, lacksDuration: true })],
+    ],
+    [
+      'a closing step that a person did',
+      'slow-recovery',
+      [manual(13_000, { manualMs: 0, by: 'Ada', to: 30_000 })],
+    ],
+    ['a declared step', 'met', [manual(13_000, declared)]],
+    ['a declared step just before the recovery', 'met', [manual(11_100, declared)]],
+    [
+      'a declared step on which the recovery depends',
+      'slow-recovery',
+      [manual(11_100, declared), step(11_200, 11_900, { number: 3 })],
+    ],
+    ['a step of the next procedure', 'met', [manual(13_000, { procedure: 'backup' })]],
+    [
+      'a step of the next run of the procedure',
+      'met',
+      [step(13_000, 13_100, { number: 3 }), manual(14_000)],
+    ],
+  ])('%s gives %s', (_, outcome, steps) => {
+    const facts = smallFacts({
+      ...traffic([10_000, 12_000]),
+      events: [fault(10_000), command, ...steps],
+    })
+    const objective = {
+      id: 'rto',
+      kind: 'recovery',
+      withinMs: 15_000,
+      includesManualSteps: true,
+    } as const
+    expectJudgement(judgeRecovery(objective, facts), outcome)
+  })
+})

@@ -10,8 +10,8 @@ import {
 } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
+import { type AddedTime, describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
@@ -25,17 +25,17 @@ export function judgeRecovery(
   const { timeline, recoveries } = facts
   if (timeline.faults.length === 0) return NO_FAULT
   const judged = recoveries.map((recovery) => {
-    const statedUntil = (to: number) =>
-      includesManualSteps ? listAssumedTimes(facts, { from: recovery.from, to }) : []
-    const stated = { certain: statedUntil(recovery.certainTo), all: statedUntil(recovery.to) }
+    const addUntil = (to: number): AddedTime =>
+      includesManualSteps
+        ? findAddedTime(facts, { from: recovery.from, to })
+        : { steps: [], end: to, manualMs: 0, assumedMs: 0 }
+    const added = { certain: addUntil(recovery.certainTo), all: addUntil(recovery.to) }
     const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
-    const judgement = judgeOne(withinMs, counted, stated, estimateHostDelay(facts, counted))
-    if (judgement.result === 'met' && includesManualSteps) {
-      return requireStepDurations(judgement, facts, recovery)
-    }
+    const judgement = judgeOne(withinMs, counted, added, estimateHostDelay(facts, counted))
+    if (judgement.result === 'met') return requireStepDurations(judgement, added.all)
     if (judgement.because === undefined) return judgement
     const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
-    return { ...judgement, because: judgement.because + hints }
+    return { ...judgement, because: judgement.because + hints + nameLateSteps(recovery, added.all) }
   })
   return pickWorstOutage(judged, withinMs, facts, findFirstChange(timeline))
 }
@@ -51,6 +51,13 @@ function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): str
   const atOneMs = (leader.from - from) / raftMultiplier + to - leader.from
   const setting = `your performance_multiplier is ${raftMultiplier}${raftMultiplier === 5 ? ', the default' : ''}`
   return `; ${setting}, and with 1 it takes about ${Math.max(1, Math.round(atOneMs / 1000))} s`
+}
+
+/** Names the manual steps that count although the drill's clients were already served. */
+function nameLateSteps({ to }: Recovery, { steps }: AddedTime): string {
+  const late = steps.filter((step) => step.from > to && (step.manualMs > 0 || step.by))
+  const titles = late.map(({ title }) => `"${title}"`).join(', ')
+  return titles && `; this includes ${titles}, which is not declared as "after-recovery"`
 }
 
 /** Returns the target's last diagnosis of the outage, if there is one. */
@@ -120,55 +127,15 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
   }
 }
 
-type AssumedTimes = readonly (readonly [what: string, ms: number])[]
-
-/** Lists the assumed times that a real disaster would add: manual steps and provisioning. */
-export function listAssumedTimes(
-  { plan, events, timeline }: Facts,
-  { from, to }: Span,
-): AssumedTimes {
-  const steps = timeline.steps.filter((step) => step.from >= from && step.from <= to)
-  const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= to)
-  const times = [
-    ['manual steps', steps.reduce((sum, { manualMs }) => sum + manualMs, 0)],
-    ['provisioning', made.length * (plan.site?.provisioningMs ?? 0)],
-  ] as const
-  return times.filter(([, ms]) => ms > 0)
-}
-
-/** Turns a met time limit into inconclusive if a manual step has no stated duration. */
-export function requireStepDurations(
-  met: Judgement,
-  { timeline }: Facts,
-  { from, to }: Span,
-): Judgement {
-  const entries = timeline.steps
-    .filter((step) => step.lacksDuration && step.from >= from && step.from <= to)
-    .map(({ title }) => `${JSON.stringify(title)}: { takes: DURATION }`)
-  if (entries.length === 0) return met
-  const because = `a manual step has no duration; add this to the procedure's entry in the project file: steps: { ${entries.join(', ')} }`
-  const measured = `at least ${met.measured}`
-  return { ...met, result: 'inconclusive', reason: 'no-duration', measured, because }
-}
-
-export const sumAssumedTimes = (stated: AssumedTimes): number =>
-  stated.reduce((sum, [, ms]) => sum + ms, 0)
-
-/** Returns a text such as `39 s measured + 1 min assumed for manual steps`. */
-export const describeSum = (measuredMs: number, stated: AssumedTimes): string =>
-  [
-    `${formatMs(measuredMs)} measured`,
-    ...stated.map(([what, ms]) => `${formatMs(ms)} assumed for ${what}`),
-  ].join(' + ')
-
 function judgeOne(
   withinMs: number,
   { cause, isOver, ...recovery }: Recovery,
-  { certain, all: stated }: { readonly certain: AssumedTimes; readonly all: AssumedTimes },
+  { certain, all }: { readonly certain: AddedTime; readonly all: AddedTime },
   delayMs: number,
 ): Judgement {
-  const low = recovery.low + sumAssumedTimes(certain)
-  const high = recovery.high + sumAssumedTimes(stated)
+  const measuredMs = recovery.high + (all.end - recovery.to)
+  const low = recovery.low + (certain.end - recovery.certainTo) + certain.assumedMs
+  const high = measuredMs + all.assumedMs
   const after = cause === undefined ? 'after a new outage began' : `after ${cause}`
   const limit = `the target is ${formatMs(withinMs)}`
   if (!isOver) {
@@ -177,8 +144,8 @@ function judgeOne(
     const miss = { reason: 'no-recovery', because } as const
     return { ...unended(low), ...compareWithLimit([low, undefined], withinMs, miss, unclear) }
   }
-  const sum = { measured: formatMs(high), detail: describeSum(recovery.high, stated) }
-  const about = { ...duration(high, low), ...(stated.length > 0 && sum) }
+  const sum = { measured: formatMs(high), detail: describeSum(measuredMs, all) }
+  const about = { ...duration(high, low), ...(all.assumedMs > 0 && sum) }
   const because = `the service was back only ${formatMs(high)} ${after}; ${limit}`
   const unclear = `clients were served again between ${formatMs(low)} and ${formatMs(high)} ${after}; ${limit}`
   const miss = { reason: 'slow-recovery', because } as const

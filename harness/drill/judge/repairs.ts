@@ -9,9 +9,9 @@ import { findChecks, findPhaseStart, ofType } from '../../verdict/judge/timeline
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { BY_HAND, type EventOf, type Operation } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
+import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
-import { describeSum, listAssumedTimes, requireStepDurations, sumAssumedTimes } from './recovery.ts'
 
 /** Healing may break a request that was sent up to this long before it. */
 const ON_ITS_WAY_MS = 1000
@@ -125,9 +125,9 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   const from = timeline.faults[0]?.issued
   const last = timeline.steps.findLast((step) => from !== undefined && step.from >= from)
   if (from === undefined || last === undefined) return NO_FAULT
-  const stated = listAssumedTimes(facts, { from, to: last.to })
-  const value = last.to - from + sumAssumedTimes(stated)
-  const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
+  const added = findAddedTime(facts, { from, to: last.to })
+  const value = last.to - from + added.assumedMs
+  const about = { ...duration(value), detail: describeSum(last.to - from, added) }
   if (value <= withinMs && findChecks(events, 'repair').length === 0) {
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
@@ -135,9 +135,7 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   if (value <= withinMs && needsNoProcedure({ procedure: last.procedure, at: last.from }, facts)) {
     return { result: 'met', measured: 'by the platform', isInformational: true }
   }
-  if (value <= withinMs) {
-    return requireStepDurations({ result: 'met', ...about }, facts, { from, to: last.to })
-  }
+  if (value <= withinMs) return requireStepDurations({ result: 'met', ...about }, added)
   const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return applyBestCase(missed, value - withinMs, estimateHostDelay(facts, { from, to: last.to }))

@@ -3,7 +3,7 @@ import { formatMs, minutes, parseMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasAlertLimit, type ScenarioObjective, TIMED } from '../../project/objectives.ts'
 import { type Project, whyRpoIsImpossible, whyRtoIsImpossible } from '../../project/project.ts'
-import type { Procedure } from '../../runbook/procedure.ts'
+import { type Procedure, shortenPath } from '../../runbook/procedure.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
@@ -133,11 +133,16 @@ export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
  */
 export function checkObjectives(plan: Plan, scenario: Scenario, repair?: Procedure): void {
   const enforced = plan.objectives.filter(({ isInformational }) => !isInformational)
-  const assumedMs = sumAssumedTime(plan, scenario, repair)
+  const assumed = listAssumedTimes(plan, scenario, repair)
+  const assumedMs = assumed.reduce((sum, { ms }) => sum + ms, 0)
   for (const objective of enforced) {
     const why = whyImpossible(objective, assumedMs)
     const source = objective.source === undefined ? '' : ` (limit from: ${objective.source})`
-    if (why !== undefined) throw new WrongInput(`${plan.name}: ${why}${source}`)
+    if (why === undefined) continue
+    const lines = assumed.map(({ ms, place }) => `  ${formatMs(ms)}: ${place}`)
+    const hint = repair?.isFreeForm ? FREE_FORM_HINT : BUILT_IN_HINT
+    const details = objective.kind === 'rpo' ? [] : [...lines, hint]
+    throw new WrongInput([`${plan.name}: ${why}${source}`, ...details].join('\n'))
   }
   const judgesOutage = enforced.some(({ kind }) => kind === 'recovery' || kind === 'no-outage')
   if (scenario.load && (scenario.fault ?? scenario.body) && !judgesOutage) {
@@ -146,6 +151,10 @@ export function checkObjectives(plan: Plan, scenario: Scenario, repair?: Procedu
     )
   }
 }
+
+const FREE_FORM_HINT =
+  'If clients do not wait for a step, add steps: { TITLE: { after-recovery: true } } to the procedure in the project file. If a time is not manual work, add lines: { TEXT: prose }.'
+const BUILT_IN_HINT = 'If clients do not wait for a step, write "Manual step after the recovery".'
 
 function whyImpossible(objective: Objective, assumedMs: number): string | undefined {
   if (objective.kind === 'rpo') {
@@ -156,19 +165,23 @@ function whyImpossible(objective: Objective, assumedMs: number): string | undefi
 }
 
 /**
- * Returns a lower bound for the assumed time that is added to the measured RTO. Only faults that
+ * Lists the assumed times that are certain to be added to the measured RTO. Only faults that
  * take down all nodes count, because after other faults service may return before the repair.
  */
-function sumAssumedTime({ site }: Plan, { fault = [] }: Scenario, repair?: Procedure): number {
+function listAssumedTimes({ site }: Plan, { fault = [] }: Scenario, repair?: Procedure) {
   const kinds = [fault]
     .flat()
     .filter(({ kind, selector }) => selector === 'all' || kind.name === 'region-lost')
     .map(({ kind }) => kind.name)
   const needsHosts = kinds.includes('host-destroyed') || kinds.includes('region-lost')
-  if (!needsHosts && !kinds.includes('kill')) return 0
-  // Service may return with any command, so only the manual steps before the first one are certain.
-  const steps = repair?.steps ?? []
-  const first = steps.findIndex(({ blocks }) => blocks.length > 0)
-  const manual = steps.slice(0, Math.max(0, first)).map((step) => minutes(step.minutes ?? 0))
-  return manual.reduce((sum, ms) => sum + ms, needsHosts ? (site?.provisioningMs ?? 0) : 0)
+  if (!needsHosts && !kinds.includes('kill')) return []
+  const { steps = [], path = '' } = repair ?? {}
+  const firstCommand = steps.findIndex(({ blocks }) => blocks.length > 0)
+  const manual = steps
+    .filter(({ isAfterRecovery }, i) => !isAfterRecovery || i < firstCommand)
+    .map(({ title, line, timeLines = [line], minutes: count = 0 }) => {
+      return { ms: minutes(count), place: `${shortenPath(path)}:${timeLines.join()} "${title}"` }
+    })
+  const provisioningMs = needsHosts ? (site?.provisioningMs ?? 0) : 0
+  return [...manual, { ms: provisioningMs, place: 'site.provisioning-time' }].filter(({ ms }) => ms)
 }

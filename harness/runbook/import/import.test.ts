@@ -5,13 +5,16 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { loadProject } from '../../project/project.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
-import { findBuiltInPath, listProcedureNames } from '../built-in.ts'
+import { findBuiltInPath, listBuiltInPaths, listProcedureNames } from '../built-in.ts'
+import { mentionsTime } from '../durations.ts'
 import { findMissingPrerequisite, findProcedure } from '../find-procedure.ts'
+import { readProcedure } from '../procedure.ts'
 import { resolveRunbook } from '../user-runbook.ts'
 import { formatProposedEntries, mergeProposedEntries } from './findings.ts'
+import { listTimesOutsideSteps } from './import.ts'
 import { importFile } from './import-file.ts'
 import { PROPOSALS } from './propose.ts'
-import { findNamedHosts, findStepDuration, LINE_RULES } from './rules.ts'
+import { findNamedHosts, LINE_RULES } from './rules.ts'
 
 const sh = (text: string, language = 'sh') => `\`\`\`${language}\n${text}\n\`\`\`\n`
 
@@ -252,22 +255,72 @@ test('a paragraph that the project calls prose is no step', () => {
   expect(steps()).toHaveLength(1)
 })
 
-test.each([
-  ['That takes 2 hours.', 120],
-  ['Drive there, 45 min.', 45],
-  ['10-15 minutes', 15],
-  ['Call, 3 min. Wait 30 seconds.', 3.5],
-  ['about 1h30m', undefined],
-  ['Wait half an hour, then 30 seconds.', undefined],
-  ['Call, 3 min. Allow 2 business days.', undefined],
-  ['If it takes 9 min, call, 3 min.', undefined],
-  ['The job runs every 30 min.', undefined],
-  ['Limit the URL to 10 min.', undefined],
-  ['A node has been sealed for more than 5 minutes.', undefined],
-  ['Wait for 5 minutes.', 5],
-  ['Ask a second person about `ttl=1h` and k8s.', undefined],
-])('"%s" states %s minutes', (text, count) => {
-  expect(findStepDuration(text)).toBe(count && count * 60_000)
+describe('a time', () => {
+  const ID = sh('id')
+  const timesOf = (markdown: string, entry: object = {}) =>
+    projectWith(markdown, entry)
+      .steps()
+      .flatMap(({ blocks, minutes = 'unclear' }) => (blocks.length > 0 ? [] : minutes))
+
+  test.each([
+    [`## Approval (45 min)\n${ID}`, [45]],
+    [`## Approval (45 min)\n### Start\n${ID}`, [45]],
+    [`**Approval, two hours**\n${ID}`, [120]],
+    [`## Approval (some hours)\n${ID}`, ['unclear']],
+    [`1. Get approval, 1h30m\n${ID}`, [90]],
+    [`Get approval, 45\nmin:\n${ID}`, [45]],
+    [`## Overview\nThe approval takes half a day.\n## Start\n${ID}`, [720]],
+    [`| Step | Time |\n|-|-|\n| Call | 5 min |\n| Drive | 1-2 h |\n${ID}`, [125]],
+    [`| Step | Minutes |\n|-|-|\n| Call | 5 |\n${ID}`, ['unclear']],
+    [`<!-- The approval takes 45 min -->\n${ID}`, [45]],
+    [sh('# Call Ada, 45 min\nid'), [45]],
+    [sh('id # then wait 45 min'), [45]],
+    [sh('if true; then\n  # wait 45 min\n  id\nfi'), [45]],
+    [sh('# STEP 1: Call Ada, 45 min\n# STEP 2\nid'), [45]],
+    [sh('echo "Call Ada now, 45 min"'), [45]],
+    [ID + sh('Wait 45 min', 'text'), [45]],
+    [`## Approval\nEstimated time: 45 min\n${ID}`, [45]],
+    [`${ID}Total: 45 min`, ['unclear']],
+    [`Estimated time: 45 min, for the approval\n${ID}`, [45]],
+    [`**Estimated time**: 20-30 minutes\n${ID}`, []],
+    [`**Duration: two hours**\n${ID}`, []],
+    [`## Time required\nAbout an hour.\n## Start\n${ID}`, []],
+    [`${ID}The whole procedure takes 1 h.`, []],
+    [sh('# Files older than 7 days\nsleep 5s'), []],
+  ])('in %j gives manual steps of %j minutes', (markdown, expected) => {
+    expect(timesOf(`# Restart (2 h)\n\n${markdown}`)).toEqual(expected)
+  })
+
+  const ORDER = `# A\n## Order\nIt takes 2 h.\n## Start\n${ID}`
+
+  test('stays when commands replace its step', () => {
+    expect(timesOf(ORDER, { steps: { Order: { commands: 'date' } } })).toEqual([120])
+  })
+
+  test('is lowered only if its line is declared, and is then listed', () => {
+    const steps = { Order: { takes: '5min' } }
+    expect(() => timesOf(ORDER, { steps })).toThrow('md:3: "Order" states 2 h')
+    expect(
+      projectWith(ORDER, { steps, lines: { 'It takes 2 h.': 'manual' } }).steps(),
+    ).toMatchObject([
+      { minutes: 5 },
+      { substitutions: [{ kind: 'time', written: 'It takes 2 h.' }] },
+    ])
+  })
+
+  test('outside the manual steps of the built-in format must be declared', () => {
+    const markdown = `# A\n## Before you start\n## Procedure\n1. Call, 1 h and 5 min\n2. Ask (45 min)\n\n${ID.replaceAll(/^/gm, '   ')}`
+    expect(() => timesOf(markdown)).toThrow('md:5: this time is not counted')
+    expect(timesOf(markdown, { lines: { 'Ask (45 min)': 'prose' } })).toEqual([65])
+  })
+
+  test('outside the manual steps of a built-in procedure is one of these, none of which is work', () => {
+    const times = listProcedureNames()
+      .flatMap(listBuiltInPaths)
+      .flatMap((path) => listTimesOutsideSteps(readProcedure(path)))
+    const sentences = times.flatMap(({ key }) => key.split('. ').filter(mentionsTime))
+    expect([...new Set(sentences)].sort().join('\n')).toMatchSnapshot()
+  })
 })
 
 test.each([

@@ -1,8 +1,10 @@
 import { basename, dirname, relative } from 'node:path'
 import { findSimilarNames } from '../../lib/nearest.ts'
-import { minutes } from '../../lib/time.ts'
+import { formatMs, minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { listBuiltInPaths } from '../built-in.ts'
+import { formatStepNote } from '../describe-procedure.ts'
+import { readDuration } from '../durations.ts'
 import { KEY_HOLDERS } from '../key-holders.ts'
 import { type Procedure, readMarkdown, type Step, shortenPath } from '../procedure.ts'
 import { hasLogins } from '../programs.ts'
@@ -43,11 +45,14 @@ export function importProcedure(context: ImportContext): Imported {
   const { title, parts } = findSection(path, readParts(readMarkdown(path)), heading)
   const pieces = readPieces(parts, lines)
   const drafts = readSteps(pieces, context.runbook)
-  const steps = drafts.map((draft, i) => applyStepEntries(draft, i + 1, context))
+  const applied = drafts.flatMap((draft) => applyStepEntries(draft, context))
+  const numbered = applied.map((step, i) => ({ ...step, number: i + 1 }))
+  const steps = noteExcludedTimes(numbered, pieces)
   const titles = steps.map((step) => step.title)
   const findings = [
     ...findUnaccounted(pieces, context),
     ...findUnused('steps', entries, [...titles, KEY_HOLDERS], context),
+    ...drafts.flatMap((draft) => checkEntry(draft, context)),
     ...steps.flatMap((step) => checkStep(step, context)),
     ...findNeeds(steps, context),
   ]
@@ -130,18 +135,17 @@ export function requireSection({ source: { path, heading }, name }: ImportContex
 }
 
 /**
- * Checks that a file in the built-in format has no command outside the shell blocks that will run.
- * Text that the built-in procedure of the same name also has is exempt.
- * @throws {WrongInput} for such a command in "Before you start" or "Procedure"
+ * Checks that a file in the built-in format has no command outside the shell blocks that will run,
+ * and no time outside its manual steps. Text that the built-in procedure of the same name also has
+ * is exempt. Returns the steps, with the times that are excluded.
+ * @throws {WrongInput} for such a time, or such a command in "Before you start" or "Procedure"
  */
-export function checkBuiltInFormat(
-  { path, before, steps }: Procedure,
-  context: ImportContext,
-): void {
+export function checkBuiltInFormat(procedure: Procedure, context: ImportContext): readonly Step[] {
+  const { path, before, steps } = procedure
+  const isOurs = ({ part, line }: Piece) => ours.includes(`${part.lines[line - part.line]}\n`)
   const ours = listBuiltInPaths(basename(path, '.md'))
     .map((own) => readMarkdown(own))
     .join('\n')
-  const squeeze = (text: string) => text.replaceAll(/\s/g, '')
   const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map(squeeze)
   const parts = splitSections(readParts(readMarkdown(path)))
     .filter(({ title }) => title === 'Before you start' || title === 'Procedure')
@@ -150,16 +154,60 @@ export function checkBuiltInFormat(
   const reason =
     'in this format, only the sh blocks of "Before you start" and of numbered steps run; move the command there, or declare it as output or prose'
   const pieces = readPieces(parts, context.source.lines)
-    .filter(
-      ({ part, line }) =>
-        part.type === 'code' || !ours.includes(part.lines[line - part.line] ?? ''),
-    )
+    .filter((each) => each.part.type === 'code' || !isOurs(each))
     .map((piece): Piece => {
       const isRead =
         piece.rule === 'project' ? !isCommand(piece) : /output|prose|manual/.test(piece.kind)
       return isRead ? piece : { ...piece, kind: 'not understood', reason }
     })
-  refuseToRun(findUnaccounted(pieces, context), context)
+  const times = listTimesOutsideSteps(procedure, context.source.lines).filter(
+    (each) => !isOurs(each),
+  )
+  const uncounted = times.filter(isCounted).flatMap(({ line, key }) => {
+    const says = `this time is not counted: ${key} (move it to a manual step, or declare it as prose)`
+    return requireEntry(line, says, buildProcedureKeys(context, 'lines', key), 'prose')
+  })
+  const unused = findUnused('steps', context.source.steps, [], context)
+  refuseToRun(
+    [...findUnaccounted([...pieces, ...times], context), ...uncounted, ...unused],
+    context,
+  )
+  return noteExcludedTimes(steps, times)
+}
+
+const squeeze = (text: string) => text.replaceAll(/\s/g, '').toLowerCase()
+
+/** Lists the times in a file of the built-in format that belong to no manual step. */
+export function listTimesOutsideSteps(
+  { path, steps, preparation }: Procedure,
+  lines?: ImportContext['source']['lines'],
+): readonly Piece[] {
+  return readPieces(readParts(readMarkdown(path)), lines).filter(({ hasTime, line, text }) => {
+    const step = steps.findLast((each) => each.line <= line) ?? preparation?.step
+    const counted =
+      step?.blocks.length === 0
+        ? `With a Shamir seal: ${step.title}${step.number === 0 ? '.' : ''}${step.text}`
+        : ''
+    return hasTime && !squeeze(counted).includes(squeeze(text))
+  })
+}
+
+const isCounted = ({ kind, rule }: Piece): boolean => kind === 'manual' && rule !== 'project'
+
+/** Attaches the times that do not count to the first commands, so that the verdict lists them. */
+function noteExcludedTimes(steps: readonly Step[], pieces: readonly Piece[]): readonly Step[] {
+  const excluded = [
+    ...pieces.filter((piece) => piece.hasTime && !isCounted(piece)).map(({ key }) => key),
+    ...steps
+      .filter((step) => step.isAfterRecovery)
+      .map((step) => step.title + formatStepNote(step)),
+  ].map((written) => ({ kind: 'time' as const, written, executed: '' }))
+  const first = excluded.length > 0 && steps.find(({ blocks }) => blocks.length > 0)
+  return steps.map((step) =>
+    step === first
+      ? { ...step, substitutions: [...(step.substitutions ?? []), ...excluded] }
+      : step,
+  )
 }
 
 /** Reports lines that are not understood, and `lines` entries that match no line. */
@@ -192,47 +240,84 @@ function findUnused(
   })
 }
 
-/** Applies the project's `hosts`, `commands` and `takes` entries to a step. */
-function applyStepEntries(draft: Draft, number: number, { source, operator }: ImportContext): Step {
+/** Applies the project's entry to a step. A manual step with `commands` keeps its time, if any. */
+function applyStepEntries(
+  draft: Draft,
+  { source, operator }: ImportContext,
+): readonly Omit<Step, 'number'>[] {
   const { pieces, host: named, ...step } = draft
-  const isManual = step.blocks.length === 0
   const usual = named === 'unclear' ? (source.hosts ?? named) : (named ?? source.hosts)
-  const { hosts = usual, commands, takesMs } = source.steps?.[draft.title] ?? {}
-  const hasHost =
-    hasLogins(operator) && hosts !== 'operator' && (!isManual || commands !== undefined)
-  const written = isManual
-    ? `manual step: ${step.title}`
-    : pieces.map(({ text }) => text).join('\n')
-  return {
+  const { hosts = usual, commands, takesMs, isAfterRecovery } = source.steps?.[draft.title] ?? {}
+  const onHost = {
     ...step,
-    number,
-    ...(hasHost && hosts !== undefined && { host: hosts }),
-    ...(takesMs !== undefined && { minutes: takesMs / minutes(1) }),
-    ...(commands !== undefined && {
-      blocks: [commands],
-      substitutions: [{ written, executed: commands }],
-      minutes: undefined,
-    }),
+    ...(hasLogins(operator) && hosts && hosts !== 'operator' && { host: hosts }),
   }
+  const replace = (written: string, executed: string) => {
+    return { ...onHost, blocks: [executed], substitutions: [{ written, executed }] }
+  }
+  if (step.blocks.length > 0) {
+    return [
+      commands === undefined
+        ? onHost
+        : replace(pieces.map(({ text }) => text).join('\n'), commands),
+    ]
+  }
+  const timeLines = listTimedPieces(draft).map(({ line }) => line)
+  const manual = {
+    ...step,
+    minutes: takesMs === undefined ? readStepDuration(draft).minutes : takesMs / minutes(1),
+    ...(timeLines.length > 0 && { timeLines }),
+    ...(isAfterRecovery && { isAfterRecovery }),
+  }
+  if (commands === undefined) return [manual]
+  const isTimed = timeLines.length > 0 || manual.minutes
+  return [...(isTimed ? [manual] : []), replace(`manual step: ${step.title}`, commands)]
 }
 
-/** Reports an entry that does not fit the step, a missing duration, or unclear hosts. */
+const listTimedPieces = ({ pieces }: Draft) =>
+  pieces.filter((each) => each.hasTime && isCounted(each))
+
+/** Reads a manual step's duration. A time in a configuration file that it shows is a setting. */
+function readStepDuration({ pieces }: Draft) {
+  const own = pieces.filter(
+    (each) => isCounted(each) && (each.hasTime || each.part.type !== 'code'),
+  )
+  const paragraphs = [...Map.groupBy(own, ({ part }) => part).values()]
+  return readDuration(paragraphs.map((lines) => lines.map(({ text }) => text).join(' ')).join('. '))
+}
+
+/** Reports an entry of the project file that does not fit its step. */
+function checkEntry(draft: Draft, context: ImportContext): readonly ImportFinding[] {
+  const { title, line, blocks } = draft
+  const { hosts, commands, takesMs, isAfterRecovery } = context.source.steps?.[title] ?? {}
+  const refuse = (why: string) => [{ line, says: `"${title}" ${why}`, stops: true }]
+  if (blocks.length > 0) {
+    const isTimed = takesMs !== undefined || isAfterRecovery
+    return isTimed ? refuse('has commands, so it cannot have "takes" or "after-recovery"') : []
+  }
+  if (hosts !== undefined && commands === undefined)
+    return refuse('is a manual step, so "hosts" needs "commands"')
+  const statedMs = Math.round(minutes(readStepDuration(draft).atLeast))
+  if (takesMs === undefined || takesMs >= statedMs) return []
+  const says = `"${title}" states ${formatMs(statedMs)}, which is more than its "takes"; raise that, or declare each line whose time is not work`
+  const [timed] = listTimedPieces(draft)
+  return requireEntry(
+    timed?.line ?? line,
+    says,
+    buildProcedureKeys(context, 'lines', timed?.key ?? 'TEXT'),
+    'manual',
+  )
+}
+
+/** Reports unclear hosts, or a missing duration. */
 function checkStep(step: Step, context: ImportContext): readonly ImportFinding[] {
   const { title, line } = step
-  const { hosts, takesMs } = context.source.steps?.[title] ?? {}
   const keys = buildProcedureKeys(context, 'steps', title)
-  const isManual = step.blocks.length === 0
-  if ((isManual ? hosts : takesMs) !== undefined) {
-    const why = isManual
-      ? 'is a manual step, so "hosts" needs "commands"'
-      : 'has commands, so it cannot have "takes"'
-    return [{ line, says: `"${title}" ${why}`, stops: true }]
-  }
   if (step.host === 'unclear') {
     const says = `it is unclear on which nodes "${title}" runs; name them, or "down", "survivor" or "operator"`
     return requireEntry(line, says, keys, { hosts: 'NODES' })
   }
-  if (!isManual || step.minutes !== undefined) return []
-  const says = `the manual step "${title}" has no duration. If the step precedes the recovery, the RTO is inconclusive. Write 0 if the step needs no action`
+  if (step.blocks.length > 0 || step.minutes !== undefined || step.isAfterRecovery) return []
+  const says = `the manual step "${title}" has no clear duration, so the RTO is inconclusive. Write 0 if it needs no action, or "after-recovery: true" if clients do not wait for it`
   return [{ line, says, entry: { keys, value: { takes: 'DURATION' }, isOpen: true } }]
 }

@@ -1,5 +1,6 @@
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { mentionsTime } from '../durations.ts'
 
 /**
  * A heading, a code block, a paragraph or a list item. A Markdown library would not do: it loses line
@@ -23,13 +24,15 @@ export type MarkdownSection = { readonly title: string; readonly parts: readonly
 const FENCE = /^([>\s]*(?:(?:[-*+]|\d+[.)]) +)?)(`{3,}|~{3,})[\s{.]*([\w-]*)[^`]*$/
 const MARKER = /^\s*(?:(?<bullet>[-*+])|(?<number>\d+[.)])|!!!|\?\?\?\+?|===) +/
 const BOLD_TITLE = /^(\*\*|__)(?!(?:note|warning|important|example|expected|output)\b)([^*]+)\1:?$/i
-/** Front matter and comments, which a reader does not see. */
+/** Front matter and comments, which a reader does not see. A one-line comment with a time stays. */
 const HIDDEN = /^---\n(?:(?:[\w-]+:|[ -]) ?[^`\n]*\n)+?---(?=\n)|(?<=^|\n)<!--[\s\S]*?-->/g
 
 /** Splits Markdown into parts, dropping empty lines and pure markup. */
 export function readParts(markdown: string): readonly MarkdownPart[] {
   const lines = markdown.split('\n')
-  const visible = markdown.replaceAll(HIDDEN, (text) => text.replaceAll(/.+/g, '')).split('\n')
+  const hide = (text: string) =>
+    /^.*$/.test(text) && mentionsTime(text) ? text : text.replaceAll(/.+/g, '')
+  const visible = markdown.replaceAll(HIDDEN, hide).split('\n')
   const parts: MarkdownPart[] = []
   let margin = 0 // where the text of the current list item begins
   for (let i = 0; i < lines.length; i++) {

@@ -1,6 +1,7 @@
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash } from '../bash.ts'
-import { type MarkdownPart, toPlainText } from './markdown.ts'
+import { isEstimate, mentionsTime } from '../durations.ts'
+import { type MarkdownPart, splitSections, toPlainText } from './markdown.ts'
 import * as rules from './rules.ts'
 
 /** The unit that the importer classifies: a shell statement, any other line, or inline code. */
@@ -16,13 +17,21 @@ export type Piece = {
   /** The name of the rule that classified the piece, or `project` for an entry in `lines`. */
   readonly rule: string
   readonly reason: string
+  /** True for text that mentions a time. The time counts if a rule has made the piece manual. */
+  readonly hasTime?: boolean
   /** The host name in the shell prompt, if any. */
   readonly promptHost?: string | undefined
 }
 
 type Entries = NonNullable<UserProcedure['lines']>
 
-const DECLARED = { run: 'command', output: 'output', prose: 'prose', skip: 'skipped' } as const
+const DECLARED = {
+  run: 'command',
+  output: 'output',
+  prose: 'prose',
+  manual: 'manual',
+  skip: 'skipped',
+} as const
 
 /** Classifies each line of these parts. The project's entries override the rules. */
 export function readPieces(
@@ -30,8 +39,10 @@ export function readPieces(
   entries: Entries = {},
 ): readonly Piece[] {
   const found = parts.flatMap((part, i) => {
-    if (part.type === 'code') return readCode(part)
-    return readText(part, isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text')
+    if (part.type === 'code')
+      return readCode(part).flatMap((piece) => [piece, ...readRemarks(piece)])
+    const place = isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text'
+    return readText(part, place).map((piece) => classifyTime(piece, parts))
   })
   // Repeated inline code may be a command in only one place, so add its sentence to the key.
   const pieces = found.map((piece) => {
@@ -55,6 +66,49 @@ export function readPieces(
 
 export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
 
+const TIMED = { kind: 'manual', rule: 'time', reason: 'it states a time', hasTime: true } as const
+
+/** Makes any text with a time manual, unless the time is an estimate of the whole procedure. */
+function classifyTime(piece: Piece, parts: readonly MarkdownPart[]): Piece {
+  const { part, key, kind } = piece
+  if (!mentionsTime(key)) return piece
+  if (kind === 'not understood') return { ...piece, hasTime: true }
+  const hasTitle = splitSections(parts)[0]?.parts.at(-1) === parts.at(-1)
+  const title = hasTitle && parts[0]?.type === 'heading' ? parts[0] : undefined
+  const above = parts.slice(title ? 1 : 0, parts.indexOf(part) + 1)
+  const headings = above.filter(({ type }) => type === 'heading').map(toPlainText)
+  const isIntroduction =
+    !above.some(({ type }) => type === 'code' || type === 'numbered') &&
+    headings.every((each) => rules.REFERENCE.test(each) || isEstimate(each, true))
+  // "20 min" alone is an estimate below the heading "Duration".
+  const texts = [key, `${headings.at(-1) ?? ''}: ${key}`]
+  const isOfAll = part === title || texts.some((text) => isEstimate(text, isIntroduction))
+  return { ...piece, ...TIMED, ...(isOfAll && { kind: 'prose', rule: 'estimate' }) }
+}
+
+/** A comment, or a message to the operator. */
+const REMARK =
+  /(?<=(?:^|\s)#+ *)[^#!\s].*|(?<=^(?:echo|printf|read) [^"'\n]*["'])[^"'$\n]+ [^"'$\n]+/
+
+/** Returns a manual piece for each comment, message or sentence with a time in a code block. */
+function readRemarks({ part, line, text, kind, rule }: Piece): readonly Piece[] {
+  if (kind === 'manual' || rule === 'output-block') return []
+  return text.split('\n').flatMap((each, i) => {
+    // Programs print `768h`, and people write `2 hours`.
+    const isSentence = kind === 'output' && /\s(min|h\b|hour|day|week)/i.test(each)
+    const key = (REMARK.exec(each)?.[0] ?? (isSentence ? each : '')).trim()
+    if (!mentionsTime(key)) return []
+    return {
+      part,
+      line: line + i,
+      text: key,
+      key,
+      ...TIMED,
+      ...(isEstimate(key, false) && { kind: 'prose' as const }),
+    }
+  })
+}
+
 /** Whether text only introduces or explains something. All other text becomes a manual step. */
 function isCaption(
   part: MarkdownPart,
@@ -63,7 +117,8 @@ function isCaption(
 ): boolean {
   const text = toPlainText(part)
   if (part.type === 'heading') return true
-  if (rules.TIME.test(text)) return false
+  // A time that is wrapped over two lines is seen only in the whole text.
+  if (mentionsTime(text) && !part.lines.some(mentionsTime)) return false
   const heading = before.findLast(({ type }) => type === 'heading')
   if (heading && rules.REFERENCE.test(toPlainText(heading))) return true
   const leads = part.type === 'numbered' || /:\W*$/.test(part.lines.join(' '))

@@ -1,11 +1,10 @@
-import { minutes } from '../../lib/time.ts'
 import { findOpenedShell, readBash, unwrapCommand } from '../bash.ts'
 import type { Step } from '../procedure.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 import { toPlainText } from './markdown.ts'
 import { isCommand, type Piece, replacePlaceholders } from './read-lines.ts'
-import { findNamedHosts, findStepDuration, matchesHostName } from './rules.ts'
+import { findNamedHosts, matchesHostName } from './rules.ts'
 
 /** A step before the project's entries apply. Its `host` may be `unclear`: see `findNamedHosts`. */
 export type Draft = Omit<Step, 'number'> & { readonly pieces: readonly Piece[] }
@@ -59,7 +58,7 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
         findNamedHosts(each, nodes),
       )
       const title = STEP_COMMENT.test(text) ? toPlainText({ lines: [text] }) : item || heading
-      if (group.every(isComment)) return buildManualStep(group, title)
+      if (isComment(group[0]) && !group.some(isCommand)) return buildManualStep(group, title)
       const lines = group.filter((each) => isCommand(each) || isComment(each))
       return [
         ...buildManualStep(group.filter(isManual)),
@@ -92,18 +91,13 @@ const splitBefore = <Item>(items: readonly Item[], begins: (item: Item, first: I
     return groups
   }, [])
 
-/**
- * Builds one manual step from the pieces, if any. If the step shows a configuration file, no
- * duration is inferred, because a time in that file is a setting.
- */
+/** Builds one manual step from the pieces, if any. */
 function buildManualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
   const [first] = pieces
   if (first === undefined) return []
   const title = heading || shorten(toPlainText({ lines: [first.text] }))
   const text = pieces.map((piece) => piece.text).join('\n')
-  const hasFile = pieces.some((piece) => piece.part.type === 'code' && isManual(piece))
-  const ms = hasFile ? undefined : findStepDuration(`${heading}. ${text.replaceAll('\n', ' ')}`)
-  return [{ title, line: first.line, text, blocks: [], pieces, minutes: ms && ms / minutes(1) }]
+  return [{ title, line: first.line, text, blocks: [], pieces }]
 }
 
 /** Turns commands into steps. `shells` is the stack of open shells: logins push, `exit` pops. */

@@ -1,4 +1,3 @@
-import { hours, minutes, seconds } from '../../lib/time.ts'
 import { PROGRAMS } from '../programs.ts'
 
 // The heuristics that classify lines of Markdown. If no rule is certain, a line is "not understood".
@@ -184,30 +183,6 @@ function looksLikeCommand(text: string): boolean {
   const hasSyntax = [second, ...rest].some((word) => /^(--?\w|[/~$|>]|&&|\.\/)/.test(word))
   const isShort = /^(sleep \d+\w?|service \S+ \w+)$/.test(text.trim())
   return PROGRAMS.has(first) && (hasSyntax || isShort)
-}
-
-const DURATION = /(?<![\w.=])(\d+(?:\.\d+)?)[ -]?(s|secs?|seconds?|m|mins?|minutes?|h|hours?)\b/gi
-const UNITS_MS = { s: seconds(1), m: minutes(1), h: hours(1) }
-/** A time in any form: "2 min", "1h30m", "half an hour". */
-export const TIME =
-  /\b(seconds|mins?|minutes?|hrs?|hours?|days?|weeks?|overnight)\b|\d ?(s|secs?|m|min|h|hrs?)(?![a-z])/i
-/** Words that mark a time as a limit, schedule or age, not a step's duration: "every 2 h". */
-const NO_EFFORT =
-  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention|ago|since)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d/i
-
-/**
- * Adds up the durations in a manual step's text, in milliseconds. A range counts as its maximum.
- * @returns `undefined` if the text has no duration, or any time that is ambiguous or not in digits
- */
-export function findStepDuration(markdown: string): number | undefined {
-  const text = markdown.replaceAll(/`[^`]*`/g, '')
-  const isUnclear =
-    TIME.test(text.replaceAll(DURATION, '')) ||
-    text.split(/[.;] /).some((sentence) => TIME.test(sentence) && NO_EFFORT.test(sentence))
-  const found = [...text.matchAll(DURATION)].map(([, count, unit = '']) => {
-    return Number(count) * UNITS_MS[unit.charAt(0).toLowerCase() as keyof typeof UNITS_MS]
-  })
-  return isUnclear || found.length === 0 ? undefined : found.reduce((sum, ms) => sum + ms)
 }
 
 const NODE = /\b(node|server|instance|host|machine|VM|leader|standby|follower)s?\b/i

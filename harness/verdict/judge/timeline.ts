@@ -23,11 +23,9 @@ export function buildTimeline(
     faults: listInjectedFaults(events),
     leaders: listLeaderTerms(history),
     outages: [],
-    steps: ofType(events, 'step').map(({ manualMs = 0, ...step }) => {
-      const { procedure, origin, number, title, from, to, outcome, asked, by, lacksDuration } = step
-      const operators = { ...(asked && { asked }), ...(by && { by }) }
-      const duration = { manualMs, ...(lacksDuration && { lacksDuration }) }
-      return { procedure, origin, number, title, from, to, outcome, ...duration, ...operators }
+    steps: ofType(events, 'step').map((event) => {
+      const { type, at, line, why, output, written, executed, substitutions, ...step } = event
+      return { ...step, manualMs: step.manualMs ?? 0 }
     }),
     restarts: ofType(events, 'restart').map(({ node, from, to }) => ({ node, from, to })),
     alerts: ofType(events, 'alert').map(({ name, status, receiver, at }) => {

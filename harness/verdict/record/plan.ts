@@ -329,11 +329,12 @@ const UserProcedure = z.strictObject({
         hosts: z.string().optional(),
         commands: z.string().optional(),
         takesMs: z.number().optional(),
+        isAfterRecovery: z.boolean().optional(),
       }),
     )
     .optional(),
   /** Overrides how the importer classifies a line. The key is the line's text. */
-  lines: z.record(z.string(), z.enum(['run', 'output', 'prose', 'skip'])).optional(),
+  lines: z.record(z.string(), z.enum(['run', 'output', 'prose', 'manual', 'skip'])).optional(),
 })
 export type UserProcedure = z.infer<typeof UserProcedure>
 

@@ -84,6 +84,8 @@ export const PerformedStep = z.strictObject({
   manualMs: Ms.optional(),
   /** A skipped manual step whose duration neither the procedure nor the project states. */
   lacksDuration: z.literal(true).optional(),
+  /** A manual step that is declared to follow the recovery. */
+  isAfterRecovery: z.literal(true).optional(),
   /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
   /** Who performed the manual step. Unset if it was skipped. */
@@ -98,8 +100,9 @@ export const Substitution = z.strictObject({
    * - `login`: the shell started with a token
    * - `failure`: the command `written` failed with the exit status `executed`
    * - `unchecked`: the command `written` runs a script whose failures cannot be detected
+   * - `time`: the text `written` states a time that is not taken as work before the recovery
    */
-  kind: z.enum(['variable', 'login', 'failure', 'unchecked']).optional(),
+  kind: z.enum(['variable', 'login', 'failure', 'unchecked', 'time']).optional(),
   written: z.string(),
   /** Empty if the text was removed. */
   executed: z.string(),

@@ -7,7 +7,7 @@ runs:
     edits:
       - [runbook/unseal-nodes.md, about 20 min, about 45 min]
       # A run refuses an objective that arithmetic rules out, but this control tests the judge.
-      - &no-arithmetic [harness/drill/plan/plan-objectives.ts, if (why !== undefined), if (false)]
+      - &no-arithmetic [harness/drill/plan/plan-objectives.ts, if (why === undefined), if (true)]
     command: run manual-unseal --product vault
     result: failed
     fails-with:

@@ -1,0 +1,69 @@
+import { formatMs } from '../../lib/time.ts'
+import type { Judgement } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { Span } from '../../verdict/record/record.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
+import type { Facts } from './facts.ts'
+
+type Steps = Timeline['steps']
+
+/** The time that a real disaster adds to an outage of the drill. */
+export type AddedTime = {
+  /** The steps that count. */
+  readonly steps: Steps
+  /** The end of the outage, or of the last manual work that counts if that is later. */
+  readonly end: number
+  readonly manualMs: number
+  /** `manualMs`, and the provisioning of hosts. */
+  readonly assumedMs: number
+}
+
+/** Adds up the manual steps and the provisioning that belong to an outage. */
+export function findAddedTime({ plan, events, timeline }: Facts, { from, to }: Span): AddedTime {
+  const steps = listCountedSteps(timeline.steps, { from, to })
+  const end = Math.max(to, steps.findLast(({ manualMs, by }) => manualMs > 0 || by)?.to ?? to)
+  const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= end)
+  const manualMs = steps.reduce((sum, step) => sum + step.manualMs, 0)
+  const assumedMs = manualMs + made.length * (plan.site?.provisioningMs ?? 0)
+  return { steps, end, manualMs, assumedMs }
+}
+
+/**
+ * Lists the steps during an outage, and the rest of the procedure that was running. The drill's
+ * clients do not wait for a closing step such as a DNS change, but real clients do. A step that is
+ * declared to follow the recovery counts only if a later command began during the outage.
+ */
+function listCountedSteps(steps: Steps, { from, to }: Span): Steps {
+  const during = steps.filter((step) => step.to >= from && step.from <= to)
+  const { procedure } = during.at(-1) ?? {}
+  const counted = during.filter((step) => step.from >= from)
+  const later = steps.filter((step) => step.from > to)
+  // The numbers start again when the procedure runs again. Each new shell repeats step 0.
+  let reached = during.at(-1)?.number ?? 0
+  for (const step of later) {
+    if (step.procedure !== procedure || (step.number > 0 && step.number < reached)) break
+    if (step.number > 0 || reached === 0) counted.push(step)
+    reached = Math.max(reached, step.number)
+  }
+  const command = during.findLast(({ outcome }) => outcome !== 'manual' && outcome !== 'skipped')
+  return counted.filter((step) => !step.isAfterRecovery || step.from < (command?.from ?? 0))
+}
+
+/** Turns a met time limit into inconclusive if a manual step has no stated duration. */
+export function requireStepDurations(met: Judgement, { steps }: AddedTime): Judgement {
+  const entries = steps
+    .filter((step) => step.lacksDuration)
+    .map(({ title }) => `${JSON.stringify(title)}: { takes: DURATION }`)
+  if (entries.length === 0) return met
+  const because = `a manual step has no duration; add this to the procedure's entry in the project file: steps: { ${entries.join(', ')} }`
+  const measured = `at least ${met.measured}`
+  return { ...met, result: 'inconclusive', reason: 'no-duration', measured, because }
+}
+
+/** Returns a text such as `39 s measured + 1 min assumed for manual steps`. */
+export const describeSum = (measuredMs: number, { manualMs, assumedMs }: AddedTime): string =>
+  [
+    `${formatMs(measuredMs)} measured`,
+    ...(manualMs > 0 ? [`${formatMs(manualMs)} assumed for manual steps`] : []),
+    ...(assumedMs > manualMs ? [`${formatMs(assumedMs - manualMs)} assumed for provisioning`] : []),
+  ].join(' + ')
