@@ -4,7 +4,7 @@ import { isExample, type Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { findBaselines, PIPE } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import type { Choice, Expectations } from './record/expectations.ts'
+import type { Choice } from './record/expectations.ts'
 
 /** Allows for a daily backup whose job takes up to an hour. */
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
@@ -22,11 +22,7 @@ export const resolveBackupRpo = (
     : DEFAULT_RPO
 
 /** The expectations for a backup, which a snapshot test records in its plan. */
-export type Expected = {
-  readonly backupKeys?: readonly string[]
-  readonly objectives: readonly Objective[]
-  readonly facts: { readonly location?: string; readonly expected?: Expectations }
-}
+export type Expected = Awaited<ReturnType<typeof resolveExpectations>>
 
 type Options = {
   readonly place: string
@@ -34,7 +30,8 @@ type Options = {
   readonly project: Project
   /** The folder with the records of earlier tests. */
   readonly out: string
-  readonly maxAgeMs?: number | undefined
+  /** `--max-age`, in milliseconds. */
+  readonly maxAge?: number | undefined
   /** The earlier run whose data the user confirms. */
   readonly accept?: string | undefined
 }
@@ -43,13 +40,10 @@ type Options = {
  * Resolves what is expected of a backup: its maximum age, and its data.
  * @throws {WrongInput} when `accept` is not a test of this location
  */
-export async function resolveExpectations(
-  backup: ChosenBackup,
-  options: Options,
-): Promise<Expected> {
+export async function resolveExpectations(backup: ChosenBackup, options: Options) {
   const { snapshot, choice, source } = backup
   if (snapshot.problem !== undefined) return { objectives: [], facts: {} }
-  const { project, maxAgeMs } = options
+  const { project, maxAge: maxAgeMs } = options
   const location = source.bytes === undefined ? PIPE : identifyLocation(options)
   const { backupKeys, stated } = readBackupKeys(project)
   const isRandom = choice.kind === 'random'
@@ -58,7 +52,7 @@ export async function resolveExpectations(
     objectives: [
       { id: 'snapshot-age', kind: 'snapshot-age', ...resolveAgeLimit(choice, project, maxAgeMs) },
       { id: 'expected-data', kind: 'expected-data', source: 'snapshot test' },
-    ],
+    ] satisfies Objective[],
     backupKeys,
     facts: { location, expected: { ...stated, ...earlier } },
   }
@@ -67,11 +61,8 @@ export async function resolveExpectations(
 /** Resolves what is expected of the newest snapshot of a location, as far as its file can show it. */
 export async function resolveLocationExpectations(options: Options) {
   const { backupKeys, stated } = readBackupKeys(options.project)
-  const earlier = await findBaselines({
-    ...options,
-    ...stated,
-    location: identifyLocation(options),
-  })
+  const location = identifyLocation(options)
+  const earlier = await findBaselines({ ...options, ...stated, location })
   return { backupKeys, expected: { secrets: stated.secrets, ...earlier } }
 }
 

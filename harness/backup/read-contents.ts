@@ -46,7 +46,8 @@ export async function readContents(
 
   const stores = listed.filter(({ isKv }) => isKv)
   const toKvMount = ({ id, url, hasVersions }: Mount): Kv => {
-    return { url, hasVersions, stored: inFile.get(id)?.[hasVersions ? 'secrets' : 'entries'] ?? 0 }
+    const { entries = 0, items } = inFile.get(id) ?? {}
+    return { url, hasVersions, stored: hasVersions ? (items?.secrets ?? 0) : entries }
   }
   const { results, isSample } = await readSecrets(api, stores.map(toKvMount), budgetMs, signal)
   const mounts: VaultMount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
@@ -75,7 +76,8 @@ export async function readContents(
 }
 
 /** Describes a mount from the snapshot file alone, which reveals secret counts only for KV v2. */
-function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): VaultMount {
+function unseen({ id, entries, items }: Snapshot['mounts'][number]): VaultMount {
+  const { secrets: stored = 0 } = items
   const secrets = { stored, returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
   return { id, entries, ...(stored > 0 && { secrets }) }
 }

@@ -48,25 +48,25 @@ export type CheckProcedure = {
   readonly runbook: UserRunbook
 }
 
-type SnapshotTest = ImageChoice & {
-  readonly backup: ChosenBackup
-  readonly expected: Expected
-  /** The file, folder or bucket that the user named. */
-  readonly location: string
-  /** Started before the search for the backup. */
-  readonly clock: Clock
-  /** Path of the servers' configuration, for the seal and the newer release. */
-  readonly config?: string | undefined
-  /** The limits of the listener in that configuration. */
-  readonly limits: Limits
-  readonly keys: KeySource
-  readonly procedure?: CheckProcedure | undefined
-  /** Where the folder of the run is created. */
-  readonly out: string
-  /** The command line. */
-  readonly options: readonly string[]
-  readonly onEvent: (event: Event) => void
-}
+type SnapshotTest = ImageChoice &
+  KeySource & {
+    readonly backup: ChosenBackup
+    readonly expected: Expected
+    /** The file, folder or bucket that the user named. */
+    readonly location: string
+    /** Started before the search for the backup. */
+    readonly clock: Clock
+    /** Path of the servers' configuration, for the seal and the newer release. */
+    readonly config?: string | undefined
+    /** The limits of the listener in that configuration. */
+    readonly limits: Limits
+    readonly procedure?: CheckProcedure | undefined
+    /** Where the folder of the run is created. */
+    readonly out: string
+    /** The command line. */
+    readonly options: readonly string[]
+    readonly onEvent: (event: Event) => void
+  }
 
 const NAME = 'snapshot-test'
 
@@ -154,7 +154,7 @@ async function checkFile(context: Context): Promise<void> {
   if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
   context.seal = seal
   if (seal.type !== 'shamir') context.autoUnseal = await checkSeal(context)
-  checkKeySource(seal, context.keys)
+  checkKeySource(seal, context)
 }
 
 async function getImagesAndKeys(context: Context): Promise<void> {
@@ -163,7 +163,7 @@ async function getImagesAndKeys(context: Context): Promise<void> {
   const note = (text: string) => events.add({ type: 'note', text })
   const images = await chooseImages(engine, backup.snapshot, context, note)
   for (const line of await describeImages(engine, images)) say(line)
-  const keys = await askForKeys(seal, context.keys, procedure !== undefined, signal)
+  const keys = await askForKeys(seal, context, procedure !== undefined, signal)
   secrets.push(...keys.shares, ...(keys.token ? [keys.token] : []))
   Object.assign(context, { engine, images, ...keys })
 }

@@ -81,8 +81,7 @@ export const snapshotTestCommand = (): Command =>
     .action(run)
 
 async function run(named: string | undefined, options: Options): Promise<void> {
-  const { product, image, upgradeTo, sharesFd, tokenFd, offline = false, out } = options
-  const { vaultConfig, json } = options
+  const { offline = false, vaultConfig, json } = options
   const project = loadProject(options.project)
   const place = named ?? getLocation(project)
   const config = vaultConfig ?? project.server.config
@@ -95,29 +94,18 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   await inNewFolder(async (temporary) => {
     const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
     const backup = await findBackup(place, temporary, how)
-    const expected = await resolveExpectations(backup, {
-      place,
-      endpoint: access.endpoint,
-      project,
-      out,
-      maxAgeMs: options.maxAge,
-      accept: options.accept,
-    })
+    const expected = await resolveExpectations(backup, { ...options, ...access, place, project })
     const { folder, verdict, explain } = await testSnapshot({
+      ...options,
       backup,
       expected,
       location: place,
       clock,
-      product,
       declared: project.server,
-      image,
-      upgradeTo,
       config,
       limits,
-      keys: { sharesFd, tokenFd },
       procedure,
       offline,
-      out,
       options: process.argv.slice(2),
       signal,
       onEvent: json ? () => {} : printEvent,

@@ -95,7 +95,7 @@ function describeInFull(snapshot: Snapshot): string {
   const { bytes, secrets, leases, entities } = amounts
   if (product === undefined) return summarize(snapshot)
   const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
-  const contents = mounts.map(({ id, entries, secrets }) => {
+  const contents = mounts.map(({ id, entries, items: { secrets } }) => {
     const kv = secrets ? `, ${count(secrets, 'KV v2 secret')}` : ''
     return `\n            ${id}: ${count(entries, 'entry', 'entries')}${kv}`
   })

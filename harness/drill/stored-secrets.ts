@@ -17,7 +17,7 @@ export const DRILL_FOLDERS = new RegExp(
 export async function* walkUserSecrets(api: VaultApi) {
   for (const mount of (await listMounts(api)).filter(({ isKv }) => isKv)) {
     for await (const [path, data] of walkSecrets(api, mount, '', DRILL_FOLDERS)) {
-      yield [`${mount.namespace}${mount.path}${path}`, data] as const
+      yield [`${mount.name}${path}`, data] as const
     }
   }
 }

@@ -69,7 +69,7 @@ describe('a valid snapshot tells', () => {
       plugins: [],
     })
     // secret/ with 8 secrets, a KV version 1 with 2, identity and pki
-    expect(mounts.map(({ entries, secrets }) => [entries, secrets]).sort()).toEqual([
+    expect(mounts.map(({ entries, items }) => [entries, items.secrets ?? 0]).sort()).toEqual([
       [1, 0],
       [2, 0],
       [21, 8],

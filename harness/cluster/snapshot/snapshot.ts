@@ -64,13 +64,8 @@ export type StoredSeal = {
   readonly keyIds: readonly string[]
 }
 
-type StoredMount = {
-  /** The `uuid` in the server's list of mounts. The mount path is encrypted. */
-  readonly id: string
-  readonly entries: number
-  /** The number of KV version 2 secrets, including soft-deleted ones. */
-  readonly secrets: number
-}
+/** `entries` counts all of the mount's storage entries. The mount's path is encrypted. */
+type StoredMount = Pick<InventoryMount, 'id' | 'items'> & { entries: number }
 
 /** Returns the result for a file that is not a snapshot. `problem` says what the file is. */
 export const describeNonSnapshot = (problem: string): Snapshot => ({
@@ -257,7 +252,7 @@ class StateParser {
   #namesBytes = 0
   /** The first parse error. It is reported late, so that a checksum error takes precedence. */
   #defect: string | undefined
-  readonly #mounts = new Map<string, { entries: number; items: InventoryMount['items'] }>()
+  readonly #mounts = new Map<string, StoredMount>()
   readonly #system = new Map<string, Buffer | undefined>()
   readonly #size = { bytes: 0, entries: 0 }
   readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0, policies: 0 }
@@ -322,7 +317,7 @@ class StateParser {
   }
 
   #addToMount(id: string, key: string, valueBytes: number): void {
-    const mount = this.#mounts.get(id) ?? { entries: 0, items: {} }
+    const mount = this.#mounts.get(id) ?? { id, entries: 0, items: {} }
     if (mount.entries++ === 0) this.#mounts.set(id, mount)
     const add = (kind: ItemKind | undefined, amount = 1) => {
       if (kind) mount.items[kind] = (mount.items[kind] ?? 0) + amount
@@ -353,7 +348,7 @@ class StateParser {
     if (versions.length > 1000 || !versions.every((version) => VERSION.test(version))) {
       throw new Malformed('its version is not a release number')
     }
-    const mounts = [...this.#mounts]
+    const mounts = [...this.#mounts.values()]
     return {
       // The storage path of the root key tells the products apart.
       product: system.has('core/root-key')
@@ -370,13 +365,9 @@ class StateParser {
             threshold: keys?.secret_threshold ?? 0,
             keyIds,
           },
-      mounts: mounts.map(([id, { entries, items }]) => ({
-        id,
-        entries,
-        secrets: items.secrets ?? 0,
-      })),
+      mounts,
       inventory: {
-        mounts: mounts.map(([id, { items }]) => ({ id, items })),
+        mounts: mounts.map(({ id, items }) => ({ id, items })),
         policies: this.#counted.policies,
       },
       policies: below('sys/policy/'),

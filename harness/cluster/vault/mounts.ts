@@ -28,16 +28,18 @@ export async function listMounts(api: VaultApi): Promise<readonly Mount[]> {
 /** Joins the two mount tables of a namespace. The path of an auth method starts with `auth/`. */
 export function parseMounts(namespace: string, engines: MountTable = {}, methods: MountTable = {}) {
   const parse = (prefix: string, table: MountTable) =>
-    Object.entries(table).map(([name, { uuid: id = '', type, options }]) => ({
-      id,
+    Object.entries(table).map(([name, settings]) => ({
+      id: settings.uuid ?? '',
+      name: `${namespace}${name}`,
       namespace,
       path: `${prefix}${name}`,
-      type,
+      type: settings.type,
+      settings,
       /** The encoded path, including the namespace. */
       url: `${namespace}${prefix}${encodePath(name)}`,
-      isKv: type === 'kv' || type === 'generic',
-      hasVersions: options?.version === '2',
-      collection: COLLECTIONS[`${prefix}${type}`],
+      isKv: ['kv', 'generic'].includes(settings.type),
+      hasVersions: settings.options?.version === '2',
+      collection: COLLECTIONS[`${prefix}${settings.type}`],
     }))
   return [...parse('', engines), ...parse('auth/', methods)]
 }

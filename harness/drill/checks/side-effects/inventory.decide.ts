@@ -7,7 +7,7 @@ import { BUILT_IN_ENGINE, type MountTable } from '../../../cluster/vault/mounts.
 import { NotYet } from '../../../lib/until.ts'
 
 /** The compared settings of each item, by the item's name. */
-export type Items = Readonly<Record<string, Readonly<Record<string, unknown>>>>
+export type Items = Record<string, Readonly<Record<string, unknown>>>
 
 /** Returns the node that leads. @throws {NotYet} unless there is exactly one */
 export function onlyLeader(healths: ReadonlyMap<string, Health | undefined>): string {

@@ -24,10 +24,10 @@ type Reader<Source> = (source: Source, cluster: Cluster) => Promise<Items>
 
 /** The parts of the inventory that a restore rolls back. */
 export const IN_SNAPSHOT = {
-  'audit-devices': (api) => readMounts(api, 'sys/audit'),
-  policies: inEachNamespace(readPolicies),
-  'secrets-engines': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/mounts`)),
-  'auth-methods': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/auth`)),
+  'audit-devices': async (api) => decide.mounts(await get(api, 'sys/audit')),
+  policies: readPolicies,
+  'secrets-engines': (api) => readMounts(api, false),
+  'auth-methods': (api) => readMounts(api, true),
   secrets: readSecrets,
   entries: readEntries,
   autopilot: async (api) =>
@@ -75,35 +75,23 @@ export async function readInventory(cluster: Cluster): Promise<Reading> {
 const connectToLeader = async (cluster: Cluster): Promise<VaultApi> =>
   cluster.vault(decide.onlyLeader(await cluster.healths()))
 
-/** Reads each namespace, and prefixes its items' names with it: `team/secret/`. */
-function inEachNamespace(
-  read: (api: VaultApi, namespace: string) => Promise<Items>,
-): Reader<VaultApi> {
-  return async (api) => {
-    const items: Record<string, Items[string]> = {}
-    for (const namespace of await listNamespaces(api)) {
-      const own = await read(api, namespace)
-      for (const [name, item] of Object.entries(own)) items[`${namespace}${name}`] = item
-    }
-    return items
-  }
-}
-
 const get = async <Data>(api: VaultApi, path: string): Promise<Data> =>
   (await api.call<{ data: Data }>('GET', path)).data
 
-async function readMounts(api: VaultApi, path: string): Promise<Items> {
-  return decide.mounts(await get(api, path))
+async function readMounts(api: VaultApi, isAuth: boolean): Promise<Items> {
+  const mounts = (await listMounts(api)).filter(({ path }) => path.startsWith('auth/') === isAuth)
+  return decide.mounts(Object.fromEntries(mounts.map(({ name, settings }) => [name, settings])))
 }
 
-async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
-  const { keys } = await get<{ keys: string[] }>(api, `${namespace}sys/policies/acl?list=true`)
-  const policies: Record<string, Items[string]> = {}
+async function readPolicies(api: VaultApi): Promise<Items> {
+  const policies: Items = {}
   // Reads sequentially, because hundreds of parallel requests would slow the measured clients.
-  for (const name of keys.filter((each) => each !== 'root')) {
-    const path = `${namespace}sys/policies/acl/${encodeURIComponent(name)}`
-    const { policy } = await get<{ policy: string }>(api, path)
-    policies[name] = decide.policy(policy)
+  for (const namespace of await listNamespaces(api)) {
+    const folder = `${namespace}sys/policies/acl`
+    for (const name of (await listKeys(api, folder)).filter((each) => each !== 'root')) {
+      const { policy } = await get<{ policy: string }>(api, `${folder}/${encodeURIComponent(name)}`)
+      policies[`${namespace}${name}`] = decide.policy(policy)
+    }
   }
   return policies
 }
@@ -120,7 +108,7 @@ async function readSecrets(api: VaultApi, { data }: Cluster): Promise<Items> {
 
 /** Lists the keys, roles, users and groups of all mounts, such as `transit/keys/orders`. */
 async function readEntries(api: VaultApi): Promise<Items> {
-  const entries: Record<string, Items[string]> = {}
+  const entries: Items = {}
   for (const { url, collection } of await listMounts(api)) {
     if (collection === undefined) continue
     const folder = `${url}${collection.folder}`
@@ -134,7 +122,7 @@ async function readBackups({ data }: Cluster): Promise<Items> {
   const { ListBucketsCommand, paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
   using client = await createS3Client(data.awsUrl)
   const { Buckets = [] } = await client.send(new ListBucketsCommand({}))
-  const objects: Record<string, Items[string]> = {}
+  const objects: Items = {}
   for (const { Name: Bucket } of Buckets) {
     for await (const { Contents = [] } of paginateListObjectsV2({ client }, { Bucket })) {
       for (const { Key, ETag, Size } of Contents)
