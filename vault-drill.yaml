@@ -3,6 +3,13 @@
 # The project of this checkout: a trading platform. Its numbers come from a disaster-recovery
 # runbook (RB) and a high-availability design (HLD). For your own system: ./drill init
 
+# HLD leaves Raft at its defaults, where a failover takes about 10 s and misses HLD's own 5 s. This
+# is our correction (HLD-08); "./drill run documents:raft-timing" shows the design without it.
+server:
+  raft:
+    performance-multiplier: 1 # default: 5
+    autopilot-interval: 500ms # a new node votes sooner than with the defaults of 10 s and 2 s
+
 site:
   address: https://vault.alphapulse.io:8200
   kms-alias: alias/alphapulse-vault-unseal

@@ -49,7 +49,10 @@ const machinesReturn = scenario(
       await Promise.race([served, recovery.then(() => served)])
       await drill.heal()
       await recovery
-      await drill.wait('time for old nodes to take the lead', seconds(15))
+      await drill.wait(
+        'time for old nodes to take the lead',
+        seconds(15) + drill.cluster.electionSlackMs,
+      )
     },
   },
 )

@@ -1,5 +1,5 @@
 import { VaultApi } from '../cluster/vault/api.ts'
-import { formatPluginStanza } from '../cluster/vault/config.ts'
+import { describeKmsPlugin, formatPluginStanza } from '../cluster/vault/config.ts'
 import { type File, HOME } from '../lib/files.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { HttpClient } from '../lib/http.ts'
@@ -104,7 +104,10 @@ export async function startIsolatedServer(
       endsWith: netns.name,
       volumes: { [memory]: '/memory', [sockets]: '/var/run' },
       ...(plugin && {
-        files: [plugin, { path: PLUGIN, content: formatPluginStanza(plugin.content) }],
+        files: [
+          plugin,
+          { path: PLUGIN, content: formatPluginStanza(describeKmsPlugin(plugin.content)) },
+        ],
       }),
     })
     await server.start()

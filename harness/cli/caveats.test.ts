@@ -25,7 +25,8 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'built-in-procedure': [{ name: 'backup', project: 'a.yaml' }, 'no procedure for backup'],
   'ssh-not-throttled': [{}, 'not to ssh or scp'],
   'policies-unused': [{ names: ['app'] }, 'the servers accept app'],
-  'built-in-telemetry': [{}, 'telemetry settings'],
+  'built-in-config': [{ multiplier: 1, autopilotMs: 500 }, '= 1 (the default is 5)'],
+  'setting-assumed': [{ setting: 'telemetry' }, 'which your servers may lack'],
   chart: [{ chart: 'vault-0.31.0' }, 'installed vault-0.31.0'],
   'postcondition-not-checked': [{ procedure: 'a', title: 'b', why: 'c' }, 'checked that b: c'],
   'stop-condition': [{ why: 'an alert' }, 'during the repair: an alert'],
@@ -69,12 +70,17 @@ all.push({
 })
 
 // These replacements remove behaviour on which a recovery may depend.
-for (const [reason, setting, written] of [
-  ['certificate', 'listener.tls_require_and_verify_client_cert', 'verify_client_cert = true'],
-  ['address', 'storage.retry_join', 'retry_join { auto_join = "provider=aws" }'],
+for (const [reason, setting, written, untested] of [
+  [
+    'certificate',
+    'listener.tls_require_and_verify_client_cert',
+    'verify_client_cert = true',
+    'mutual TLS',
+  ],
+  ['address', 'storage.retry_join', 'retry_join { auto_join = "provider=aws" }', 'discovery'],
   ['compose', 'services.shop.depends_on.database', 'depends_on.database'],
 ] as const) {
-  const caveat = { code: 'replacement', file: 'a', setting, written, reason } as const
+  const caveat = { code: 'replacement', file: 'a', setting, written, reason, untested } as const
   all.push({ code: `replacement of ${setting}`, caveat, shows: written, isRoutine: false })
 }
 

@@ -5,7 +5,10 @@ import chalk from 'chalk'
 import { NO_MLOCK } from '../cluster/vault/adapt-config.ts'
 import { products } from '../cluster/vault/products.ts'
 import { findMentionedSetting, findSettings } from '../cluster/vault/user-config.ts'
+import { listWeaknesses } from '../cluster/vault/weaknesses.ts'
 import { pickImages, type RunImages } from '../drill/clusters.ts'
+import { readCatalogue } from '../drill/plan/catalogue.ts'
+import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import {
   type Overrides,
   resolveSystem,
@@ -41,6 +44,22 @@ export async function readSystem(written: Project, overrides: Overrides): Promis
   }
   for (const line of warnings) say(`${chalk.yellow('warning')} ${line}`)
   return system
+}
+
+/** Warns of the known weaknesses of the servers' settings, if their scenario applies. */
+export async function printWeaknesses(system: SandboxSystem): Promise<void> {
+  const { cluster, product, version, target } = system
+  const servers = { ...cluster, product, version, values: target.getValues?.(cluster) }
+  const { scenarios } = await readCatalogue([])
+  // Missing telemetry or alert entries make a scenario wait for a correction, and hide no warning.
+  const lenient = { ...system, cluster: { ...cluster, config: undefined, alerts: undefined } }
+  const on = cluster.target ? ` --on ${cluster.target}` : ''
+  for (const { scenario: command, text } of listWeaknesses(servers)) {
+    const [name = ''] = command.split(' ')
+    const scenario = scenarios.get(name)
+    if (scenario === undefined || findSkipReason(name, scenario, lenient)) continue
+    print(`${chalk.yellow('warning')} ${text}. Test it with: ./drill run ${command}${on}`)
+  }
 }
 
 /** @throws {WrongInput} if `alerts.scenarios` names an unknown scenario or alert */

@@ -4,6 +4,7 @@ import { Command } from 'commander'
 import { parse, parseDocument } from 'yaml'
 import { detectConfigSettings } from '../cluster/vault/config-findings.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
+import { resolveSystem } from '../drill/plan/system.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -17,6 +18,7 @@ import { ProjectFile } from '../project/schema.ts'
 import { readText, readYamlFile } from '../project/yaml-file.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { adaptValues, inferSettingsFromValues } from '../sandbox/targets.ts'
+import { printWeaknesses } from './check-system.ts'
 import { print } from './print.ts'
 
 type Options = {
@@ -52,7 +54,7 @@ const duration = (option: string) => (text: string) => {
   return text
 }
 
-function init({ runbook, ...options }: Options): void {
+async function init({ runbook, ...options }: Options): Promise<void> {
   if (runbook && existsSync(COPY)) {
     throw new WrongInput(
       `${COPY} exists already. To use it, set runbook.folder in ${PROJECT_FILE}; for a new copy, move it away`,
@@ -62,7 +64,10 @@ function init({ runbook, ...options }: Options): void {
   else if (runbook && Object.keys(options).length === 0) addRunbook()
   else
     throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
-  const contradictions = findContradictions(loadProject(PROJECT_FILE))
+  const project = loadProject(PROJECT_FILE)
+  if (options.vaultConfig) await printWeaknesses(resolveSystem(project))
+  if (options.helmValues) await printWeaknesses(resolveSystem(project, { on: 'kubernetes' }))
+  const contradictions = findContradictions(project)
   for (const each of contradictions) print(`warning: ${each}`)
   print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
   ./drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO

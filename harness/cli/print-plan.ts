@@ -1,4 +1,5 @@
 import chalk from 'chalk'
+import { computeElectionSlackMs } from '../cluster/cluster.ts'
 import type { Target } from '../cluster/target.ts'
 import { products } from '../cluster/vault/products.ts'
 import { describeFault } from '../drill/faults/fault.ts'
@@ -23,7 +24,7 @@ export function describePlans({ project, target }: System, jobs: readonly Job[])
   const times = jobs.flatMap(({ scenario: { takesMs, load }, plan }) => {
     // The project's request rate and latency limits can extend the load test.
     const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
-    return takesMs === undefined ? [] : takesMs + addedMs
+    return takesMs === undefined ? [] : takesMs + addedMs + computeElectionSlackMs(plan.cluster)
   })
   const sumMs = times.reduce((sum, ms) => sum + ms, 0)
   const bound = times.length < jobs.length ? 'more than' : 'about'

@@ -17,7 +17,7 @@ import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { requireEmail } from '../verdict/record/signature.ts'
 import { askWho } from './attend.ts'
-import { readSystem } from './check-system.ts'
+import { printWeaknesses, readSystem } from './check-system.ts'
 import { KINDS } from './kinds.ts'
 import { planDry, prepareRun, reopenRun } from './prepare-run.ts'
 import { print, printResultAsJson } from './print.ts'
@@ -70,6 +70,7 @@ export function findLiveCluster({ on }: Options, { clusters }: Project): string 
 async function showPlans(project: Project, names: readonly string[], options: Options) {
   const system = await readSystem(project, options)
   const jobs = await planDry(system, names, options)
+  await printWeaknesses(system)
   printUserInputs(jobs)
   print(...describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
   print(...describePlans(system, jobs))

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { TUNED_CLUSTER } from '../../tests/support/tuned-raft.ts'
 import { CREDENTIALS, createS3Client, REGION } from '../cluster/aws/aws.ts'
 import { pickImages, resolveClusterImages } from '../drill/clusters.ts'
 import { Secret } from '../lib/secret.ts'
@@ -135,7 +136,12 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       const plans = [{ ...release, cluster: {} }]
       const all = await resolveClusterImages(engine, plans, { offline: true })
       const images = pickImages(release, all)
-      cluster = await startCluster(engine, { ...release, run, cluster: { seal }, images })
+      cluster = await startCluster(engine, {
+        ...release,
+        run,
+        cluster: { ...TUNED_CLUSTER, seal },
+        images,
+      })
       const api = cluster.vault(await cluster.waitForLeader())
       for (const name of ['a', 'b', 'c']) {
         await api.call('POST', `secret/data/${name}`, { body: { data: { name } } })

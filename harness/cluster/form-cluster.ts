@@ -103,7 +103,8 @@ export async function waitUntilNodeServes(
     }
     throw new NotYet(`${node} is ${state}`)
   }
-  await until(`${node} serves again`, serves, { ...wait, withinMs: wait.withinMs + cluster.loadMs })
+  const withinMs = wait.withinMs + cluster.loadMs + cluster.electionSlackMs
+  await until(`${node} serves again`, serves, { ...wait, withinMs })
 }
 
 /** Completes the join of a Shamir node by unsealing it. Retries, as early shares are ignored. */

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { TUNED_CLUSTER } from '../../tests/support/tuned-raft.ts'
 import type { DockerCluster } from '../sandbox/docker/docker-cluster.ts'
 import { startCluster } from '../sandbox/docker/start.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
@@ -21,7 +22,7 @@ beforeAll(async () => {
     run,
     product: 'openbao',
     version: images.openbao.version,
-    cluster: {},
+    cluster: TUNED_CLUSTER,
     images: { ...images, server: images.openbao },
   })
   standby = (await cluster.standbys())[0] as string

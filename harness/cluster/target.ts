@@ -83,16 +83,14 @@ export type SandboxTarget = Target & {
   listServerFiles(project: Project): ServerFiles
   /** @throws {WrongInput} that names a file that the drill cannot use */
   read(files: ServerFiles, product: string | undefined): Servers
+  /** Returns the Helm values that a cluster is installed with, as YAML. */
+  getValues?(options: ClusterOptions): string | undefined
   /** Runs the checks that need network access. @throws {WrongInput} */
   checkOnline?(files: ServerFiles, releases: readonly Release[]): Promise<void>
   /** Whether the platform adds `disable_mlock` and a node's addresses to the configuration. */
   readonly completesConfig: boolean
   /** Returns the values that replace the user's on a node, with placeholders for per-node values. */
-  buildOverrides(
-    release: Release,
-    options: ClusterOptions,
-    plugin: string | undefined,
-  ): NodeOverrides
+  buildOverrides(release: Release, options: ClusterOptions): NodeOverrides
   /** Returns why this engine cannot run such a cluster, with a hint, or `undefined` if it can. */
   obstacle(engine: Engine, options: ClusterOptions): string | undefined
   /** The images that this target needs, in addition to the images that all targets need. */

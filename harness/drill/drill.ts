@@ -177,7 +177,7 @@ export class Drill {
       return since === 'a procedure ran' && kind.isRepairable
     })
     const checks = attempted.map(async ([fault]) => {
-      const wait = { withinMs: AFTER_PROCEDURE_MS, signal }
+      const wait = { withinMs: AFTER_PROCEDURE_MS + this.cluster.electionSlackMs, signal }
       const observe = () => waitUntilFaultGone(this.cluster, fault, wait).then(() => 'yes')
       const check: Check = { kind: 'repair', title: 'the fault is gone', fault: fault.id, observe }
       await runCheck(check, { ...this.#parts, signal })
@@ -215,8 +215,9 @@ export class Drill {
     // A missed postcondition aborts the drill's `signal`, but the faults must still be healed.
     await this.checkPostconditions().catch(() => {})
     if (entries.some(([, since]) => since === 'a procedure ran')) {
+      const withinMs = AFTER_PROCEDURE_MS + this.cluster.electionSlackMs
       // If clients are not served, the judge sees that in the record.
-      await clients?.waitUntilServed(events.clock.now(), 500, AFTER_PROCEDURE_MS).catch(() => {})
+      await clients?.waitUntilServed(events.clock.now(), 500, withinMs).catch(() => {})
     }
     // Verify that untreated faults are still active. Sequences are exempt, because one of their
     // faults may end another: killing a frozen server ends the freeze.

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { TUNED_CLUSTER } from '../../tests/support/tuned-raft.ts'
 import { createS3Client } from '../cluster/aws/aws.ts'
 import type { Capability } from '../cluster/capabilities.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -187,7 +188,10 @@ describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
 })
 
 async function start({ name, offers }: Target, product: Product, run: string): Promise<void> {
-  const options = Object.assign({}, ...offers.map((capability) => OPTIONS[capability]))
+  const options = Object.assign(
+    { ...TUNED_CLUSTER },
+    ...offers.map((capability) => OPTIONS[capability]),
+  )
   const plan = resolvePlan(
     scenario('', { source: '', cluster: options, objectives: [] }),
     { name: '', product, version: resolveRelease(product), seed: '' },

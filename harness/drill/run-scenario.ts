@@ -335,8 +335,11 @@ async function waitUntilSteady(run: DrillRun): Promise<void> {
 }
 
 /** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
-async function waitUntilMeasurable({ plan, cluster, clients, stops }: DrillRun): Promise<void> {
-  if (plan.objectives.some(({ kind }) => kind === 'recovery')) await cluster.settled(stops)
+async function waitUntilMeasurable({ plan, scenario, cluster, clients, stops }: DrillRun) {
+  // Untuned servers that have just started would not notice a short fault.
+  const isShort = scenario.lastsMs !== undefined && cluster.electionSlackMs > 0
+  if (isShort || plan.objectives.some(({ kind }) => kind === 'recovery'))
+    await cluster.settled(stops)
   await clients.waitUntilSteady()
 }
 
@@ -411,7 +414,8 @@ function waitUntilServed({ plan, drill, clients, isBodyDone }: DrillRun, sinceMs
   const isRepaired = isBodyDone && !drill.hasMissedPostcondition
   // If the repair has failed, wait only long enough for an election.
   const waitMs = isRepaired ? Math.max(minutes(1), getRecoveryWaitMs(plan)) : seconds(10)
-  return clients.waitUntilServed(sinceMs, plan.holdMs, plan.holdMs + waitMs)
+  const withinMs = plan.holdMs + waitMs + drill.cluster.electionSlackMs
+  return clients.waitUntilServed(sinceMs, plan.holdMs, withinMs)
 }
 
 const findServingRegion = async ({ cluster }: DrillRun): Promise<Cluster> =>

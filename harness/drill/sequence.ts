@@ -108,13 +108,14 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
   }
 }
 
-/** Parses the faults of a step. If they target a role, it first waits up to 5 s for a leader. */
+/** Parses the faults of a step. If they target a role, it first waits for an election. */
 async function readFaults(drill: Drill, step: string): Promise<readonly Fault[]> {
   const leads = async () => {
     const states = [...(await drill.cluster.healths()).values()]
     if (!states.includes('leader')) throw new NotYet('there is no leader')
   }
-  if (/leader|standby/.test(step)) await drill.until('a node leads', leads, seconds(5))
+  const withinMs = seconds(5) + drill.cluster.electionSlackMs
+  if (/leader|standby/.test(step)) await drill.until('a node leads', leads, withinMs)
   return parseFaults(step)
 }
 

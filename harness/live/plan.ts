@@ -1,7 +1,7 @@
-import { readRaftMultiplier, readUserConfig } from '../cluster/vault/user-config.ts'
+import { readUserConfig } from '../cluster/vault/user-config.ts'
 import type { Fault } from '../drill/faults/fault.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
-import { buildSystem, type Overrides, type System } from '../drill/plan/system.ts'
+import { buildSystem, type Overrides, readRaftTiming, type System } from '../drill/plan/system.ts'
 import type { Job } from '../drill/run.ts'
 import { readFile } from '../lib/read-file.ts'
 import { applyClusterEntry } from '../project/clusters.ts'
@@ -18,9 +18,6 @@ import { spawnShell } from './ssh/ssh.ts'
 import { SSH } from './ssh/target.ts'
 import { listShells, tryShell } from './try-shells.ts'
 
-/** Vault's default for `performance_multiplier`. */
-const RAFT_MULTIPLIER = 5
-
 /** Builds the system from the live cluster as it is. The project's sandbox settings do not apply. */
 export function buildLiveSystem(cleared: PreflightResult, overrides: Overrides): System {
   const { name, address, clusterId, consent } = cleared
@@ -32,7 +29,7 @@ export function buildLiveSystem(cleared: PreflightResult, overrides: Overrides):
   const server = { ...project.server, seal, product: cleared.product }
   const system = buildSystem({ ...project, server }, SSH, {
     live: { cluster: name, address, clusterId, consent: consent.written },
-    raftMultiplier: config ? readRaftMultiplier(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
+    ...readRaftTiming(cleared.project, config ? readFile(config, readUserConfig) : undefined),
     caveats: [
       `this is not a sandbox: it is ${name} at ${address}, with the cluster ID ${clusterId}`,
       `the drill ran with ${describeConsent(consent, cleared.entry.consent ?? '')}`,

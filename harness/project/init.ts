@@ -28,6 +28,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['server.version', '2.0.1', ''],
   ['server.nodes', '3', 'or 1, or 5'],
   ['server.config', 'vault.hcl', ''],
+  ['server.raft', '{ performance-multiplier: 1 }', 'without a config; default: 5'],
   ['site.hosts', '[vault-1, vault-2, vault-3]', 'the nodes, as your procedures name them'],
   ['site.address', 'https://vault.example.com:8200', 'URL of the load balancer'],
   ['site.kms-alias', 'alias/vault-unseal', 'key for auto-unseal'],

@@ -451,6 +451,15 @@ export const ProjectFile = z.strictObject({
           'KV version 2 secrets that your procedures read: `secret/heartbeat: { at: today }`. They are written before any procedure runs. Use test values.',
         ),
       config: Path.optional().describe('Your server configuration, HCL or JSON.'),
+      raft: z
+        .strictObject({
+          'performance-multiplier': z.int().min(1).max(10).optional().describe('Default: 5.'),
+          'autopilot-interval': Duration.optional().describe(
+            '`autopilot_reconcile_interval` and `autopilot_update_interval`. Default: 10 s and 2 s.',
+          ),
+        })
+        .optional()
+        .describe("Your servers' Raft timing, for a target without `config` or Helm values."),
       policies: Path.optional().describe('A folder with one `NAME.hcl` for each ACL policy.'),
     })
     .prefault({})

@@ -50,7 +50,7 @@ const CAVEATS = {
   substitution: important(describeSubstitution),
   replacement: routine<Replacement>(
     (each) => tabulateReplacement(each).join('  '),
-    ({ reason, setting }) => ROUTINE_REPLACEMENTS.includes(reason) && !NEVER_ROUTINE.test(setting),
+    ({ reason, untested }) => !untested && !NOTABLE_REPLACEMENTS.includes(reason),
   ),
 
   // Caveats of drills
@@ -66,9 +66,13 @@ const CAVEATS = {
     ({ names }) =>
       `your policies: the servers accept ${names.join(', ')}, but no client of the drill uses them`,
   ),
-  'built-in-telemetry': important(
-    () =>
-      "your alerts: the servers use the drill's telemetry settings; for yours, set server.config",
+  'built-in-config': important<{ multiplier: number; autopilotMs: number | undefined }>(
+    ({ multiplier, autopilotMs }) =>
+      `the servers have the built-in configuration, with performance_multiplier = ${multiplier} (the default${multiplier === 5 ? '' : ' is 5'})${autopilotMs ? ` and autopilot intervals of ${formatMs(autopilotMs)}` : ''}. To test yours, set server.config or targets.kubernetes.values`,
+  ),
+  'setting-assumed': gap<{ setting: string }>(
+    ({ setting }) => `${setting} assumed`,
+    ({ setting }) => `the built-in configuration has ${setting}, which your servers may lack`,
   ),
   chart: routine<{ chart: string }>(({ chart }) => `your chart: the drill installed ${chart}`),
   'postcondition-not-checked': important<{ procedure: string; title: string; why: string }>(
@@ -179,8 +183,11 @@ export const describeCaveat = (caveat: Caveat): string => getRule(caveat).descri
 export const isRoutine = (caveat: Caveat): boolean => getRule(caveat).isRoutine?.(caveat) ?? false
 
 /** Returns the phrases that are shown next to the result: `40 of 42 secrets not read`. */
-export const listHeadlinePhrases = (caveats: readonly Caveat[]): readonly string[] =>
-  caveats.flatMap((caveat) => getRule(caveat).headline?.(caveat) ?? [])
+export function listHeadlinePhrases(caveats: readonly Caveat[]): readonly string[] {
+  const phrases = caveats.flatMap((caveat) => getRule(caveat).headline?.(caveat) ?? [])
+  const names = new Set(findCaveats(caveats, 'replacement').flatMap((each) => each.untested ?? []))
+  return names.size === 0 ? phrases : [...phrases, `not tested: ${[...names].join(', ')}`]
+}
 
 export const findCaveats = <Code extends CaveatCode>(caveats: readonly Caveat[], code: Code) =>
   caveats.filter((caveat): caveat is Extract<Caveat, { code: Code }> => caveat.code === code)
@@ -228,11 +235,8 @@ export function countSubstitutions(all: readonly Substitution[]): string {
     .join(' and ')
 }
 
-/** Every sandbox needs these replacements, and they do not affect how a cluster recovers. */
-const ROUTINE_REPLACEMENTS = ['address', 'certificate', 'logs', 'mlock', 'path']
-
-/** Peer discovery, mutual TLS and ACME can each block a recovery, so their removal matters. */
-const NEVER_ROUTINE = /\.(retry_join|tls_require_and_verify_client_cert|tls_acme_\w+)$/
+/** These replacements are more than a renaming, so they are shown even without `untested`. */
+const NOTABLE_REPLACEMENTS = ['compose', 'outside-service', 'seal', 'secret', 'unread']
 
 /** Returns the table cells for a replaced setting: its location, the change and the reason. */
 export function tabulateReplacement(replacement: Replacement): readonly string[] {
@@ -241,8 +245,11 @@ export function tabulateReplacement(replacement: Replacement): readonly string[]
   return [place, `${written} → ${used}`, `(${REPLACEMENT_REASONS[reason]})`]
 }
 
-/** Returns a heading and an indented line for each distinct replacement, before a cluster starts. */
-export function describeReplacements(all: readonly Replacement[] = []): readonly string[] {
-  const lines = [...new Set(all.map((each) => `  ${tabulateReplacement(each).join('  ')}`))]
-  return lines.length === 0 ? [] : [`Replacements in your files: ${lines.length}`, ...lines]
+/** Returns a heading that counts the routine replacements, and a line for each other one. */
+export function describeReplacements(all: readonly Replacement[]): readonly string[] {
+  const caveats = dedupeCaveats(all).map((each): Caveat => ({ code: 'replacement', ...each }))
+  const shown = caveats.filter((each) => !isRoutine(each)).map(describeCaveat)
+  const counted = `Replacements in your files: ${caveats.length}, of which ${caveats.length - shown.length} routine`
+  const heading = [counted, ...listHeadlinePhrases(caveats)].join('; ')
+  return all.length === 0 ? [] : [heading, ...shown.map((line) => `  ${line}`)]
 }

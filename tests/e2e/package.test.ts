@@ -18,6 +18,8 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
   await installPackage(home)
 
   await shell(`${DRILL} init --rto 10min --rpo 15min`, home)
+  const raft = 'raft: { performance-multiplier: 1, autopilot-interval: 500ms }'
+  await shell(`sed -i.bak 's/# raft: .*/${raft}/' vault-drill.yaml`, home)
   await shell(`${DRILL} run leader-crash --product vault --limit failover=30s`, home)
   const { verdict, folder } = (await readRun(join(home, 'reports/latest'), KINDS))
     .scenarios[0] as ScenarioRun

@@ -14,6 +14,7 @@ import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveRelease } from '../../harness/sandbox/images/images.ts'
 import { EventLog } from '../../harness/verdict/record/event-log.ts'
 import { callDrill } from '../support/call-drill.ts'
+import { TUNED_CLUSTER } from '../support/tuned-raft.ts'
 
 /** The one snapshot test of CI. `snapshot-test.contract.test.ts` has each product, seal and option. */
 
@@ -26,7 +27,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
     rmSync(folder, { recursive: true })
   })
   const about = { name: '', product: 'vault', version: resolveRelease('vault'), seed: '' } as const
-  const plan = resolvePlan(scenario('', { source: '', objectives: [] }), about)
+  const plan = resolvePlan(scenario('', { cluster: TUNED_CLUSTER, objectives: [] }), about)
   const images = pickImages(plan, await resolveClusterImages(engine, [plan], {}))
   const cluster = await startCluster(engine, { ...plan, run, images })
   onTestFinished(() => cluster.close())

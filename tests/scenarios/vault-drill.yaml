@@ -87,3 +87,6 @@ targets:
     # After the election, the new leader labels its pod, and kube-proxy follows the Service.
     objectives:
       failover: { limit: 10s, source: *guard }
+
+server:
+  raft: { performance-multiplier: 1, autopilot-interval: 500ms }

@@ -17,6 +17,8 @@ const SANDBOX: NodeOverrides = {
   hasTls: true,
   files: { data: '/data', cert: '/cert.pem', key: '/key.pem', ca: '/ca.pem' },
   peers: ['a', 'b', 'c'],
+  peerIps: ['10.1.1.1', '10.1.1.2', '10.1.1.3'],
+  caPem: '-----BEGIN CERTIFICATE-----\nours',
   publicHost: 'secrets.example.com',
   seal: { keyId: 'alias/unseal', region: 'us-east-1' },
   audit: { file: '/audit.log' },
@@ -90,8 +92,7 @@ const flatten = (
 test.each(CONFIGS)('a server gets exactly %s, except for the listed replacements', (_, text) => {
   for (const sandbox of [SANDBOX, OPENBAO, { ...SANDBOX, version: '1.19.0', seal: undefined }]) {
     const { text: generated, replacements } = adapt(text, sandbox)
-    // An inline certificate becomes a file.
-    const listed = replacements.flatMap(({ setting }) => [`${setting}.`, `${setting}_file.`])
+    const listed = replacements.map(({ setting }) => `${setting}.`)
     const unlisted = (config: string) =>
       flatten(readUserConfig(config, '').settings).filter(
         ({ path }) => !listed.some((each) => path.startsWith(each)),
@@ -108,10 +109,10 @@ test('a configuration that lacks everything gets nothing', () => {
 })
 
 test.each([
-  ['the built-in chart is listed', true, ['disable_mlock = true']],
-  ["the user's chart is left to it", false, []],
-])('disable_mlock for %s', (_, addsMlock, added) => {
-  const sandbox = { ...SANDBOX, addsMlock }
+  ['a host with Vault 1.19 is added', false, ['disable_mlock = true']],
+  ['a pod is left to the chart', true, []],
+])('disable_mlock for %s', (_, isPod, added) => {
+  const sandbox = { ...SANDBOX, version: '1.19.0', isPod }
   expect(adapt(withStorage(''), sandbox).replacements.map(({ used }) => used)).toEqual(added)
 })
 
@@ -127,8 +128,8 @@ test('each replacement has its line, both values and a reason', () => {
     '6 mlock: disable_mlock = false → disable_mlock = true',
     '10 path: path = "/opt/vault/data" → path = "/data"',
     '11 node-id: node_id = "node-1" → node_id = "b"',
-    '13 address: leader_api_addr = "https://10.0.0.2:8200" → leader_api_addr = "https://a:8200"',
-    '14 certificate: leader_client_key = … → leader_client_key_file = "/key.pem"',
+    '13 address: leader_api_addr = "https://10.0.0.2:8200" → leader_api_addr = "https://10.1.1.1:8200"',
+    '14 certificate: leader_client_key = … → undefined',
     '18 address: address = "0.0.0.0:8200" → address = "10.1.1.2:8200"',
     '19 certificate: tls_cert_file = "/etc/cert.pem" → tls_cert_file = "/cert.pem"',
     '21 outside-service: x_forwarded_for_authorized_addrs = ["10.0.0.0/8"] → undefined',
@@ -140,6 +141,7 @@ test('each replacement has its line, both values and a reason', () => {
     '28 outside-service: service_registration "consul" { … } → undefined',
     '29 path: file_path = "/logs/audit.log" → file_path = "/audit.log"',
     '31 secret: something_new = … → undefined',
+    "undefined certificate: undefined → the host's trust store has the CA",
   ])
 })
 
@@ -182,7 +184,7 @@ test.each([
   [
     'are all nodes for auto_join',
     'retry_join { auto_join = "provider=aws tag_key=a" auto_join_scheme = "http" }',
-    'http://a:8200 http://b:8200 http://c:8200',
+    'http://10.1.1.1:8200 http://10.1.1.2:8200 http://10.1.1.3:8200',
   ],
 ])('the addresses of retry_join %s', (_, inside, expected) => {
   const { text } = adapt(withStorage(inside))
@@ -200,4 +202,39 @@ test('a template is refused in a setting that stays', () => {
   expect(() => adapt(withStorage('', 'max_lease_ttl = "{{ ttl }}"'))).toThrow(
     /^vault.hcl: line 5: this is a template/,
   )
+})
+
+test.each([
+  'leader_ca_cert = "/tls/ca.crt"',
+  'leader_client_cert = "/tls/node.crt"',
+  'leader_client_key = "/tls/node.key"',
+  'leader_ca_cert_file = "-----BEGIN CERTIFICATE-----"',
+  'leader_tls_servername = ""',
+  'leader_tls_servername = "vault:8200"',
+])('the mistake %s is kept in retry_join', (setting) => {
+  expect(adapt(withStorage(`retry_join { auto_join = "a" ${setting} }`)).text).toContain(setting)
+})
+
+test.each([
+  ['api_addr = "http://x:8200"', 'api_addr = "http://b:8200"'],
+  ['api_addr = "https://127.0.0.1:8200"', 'api_addr = "https://127.0.0.1:8200"'],
+  ['retry_join { leader_ca_cert = "-----BEGIN CERTIFICATE-----\\ntheirs" }', '-----\\nours"'],
+])('%s keeps its kind', (written, used) => {
+  expect(adapt(withStorage('', written)).text).toContain(used)
+})
+
+test('auto_join without a server name also fails TLS in a pod', () => {
+  const { peerIps: _, ...pod } = SANDBOX
+  expect(adapt(withStorage('retry_join { auto_join = "a" }'), pod).text).toContain('192.0.2.1')
+})
+
+test.each([
+  ['api_addr = "https://x:8200" seal "awskms" { kms_key_id = "a" } pid_file = "a"', []],
+  ['api_addr = "https://secrets.example.com:8200"', ['api_addr']],
+  ['cluster_addr = "https://x:8200"', ['cluster_addr']],
+  ['seal "gcpckms" {} disable_mlock = false', ['seal gcpckms', 'mlock']],
+  ['audit "socket" "siem" {}', ['audit socket siem']],
+])('with %s, the headline names %j as not tested', (written, names) => {
+  const { replacements } = adapt(withStorage('', written))
+  expect(replacements.flatMap(({ untested }) => untested ?? [])).toEqual(names)
 })

@@ -8,20 +8,25 @@ import { buildTransitSettings, type TransitSeal } from './transit.ts'
 import {
   findAutoUnseal,
   findSettings,
-  findSettingValue,
   findStorageBlock,
   flattenSettings,
   formatSettingTitle,
+  hasIpSans,
+  hasWrongKind,
   IS_TEMPLATE,
   isOpaque,
   type Listener,
   listListeners,
+  needsIpSans,
+  parseJoinAddress,
+  splitAddress,
   TEMPLATE,
 } from './user-config.ts'
 
 /**
  * Adapts the user's server configuration to the sandbox. Only `RULES` and `listAdditions` change
  * settings, and each change is reported as a replacement. Everything else is kept, even mistakes.
+ * A replacement keeps the kind of its value, or else names what is not tested.
  */
 
 export type KmsSeal = { readonly keyId: string; readonly region: string }
@@ -32,13 +37,13 @@ export type AutoUnseal = KmsSeal | TransitSeal
 const asKmsSeal = (seal: AutoUnseal | undefined): KmsSeal | undefined =>
   seal && 'keyId' in seal ? seal : undefined
 
-type KmsPlugin = Readonly<Record<'folder' | 'command' | 'sha256', string>>
+export type KmsPlugin = Readonly<Record<'folder' | 'command' | 'sha256', string>>
 
 /** The values that the sandbox imposes on the configuration of one node. */
 export type NodeOverrides = Release & {
   /** The node's name in `api_addr` and `cluster_addr`. */
   readonly host: string
-  /** The address to listen on. */
+  /** The address to listen on. In Docker, `0.0.0.0` would collide with Toxiproxy. */
   readonly ip: string
   /** If unset, `node_id` is kept, because all nodes share one configuration file. */
   readonly nodeId?: string | undefined
@@ -48,6 +53,10 @@ export type NodeOverrides = Release & {
   readonly files: Readonly<Record<'data' | 'cert' | 'key' | 'ca', string>>
   /** Host names of all nodes. */
   readonly peers: readonly string[]
+  /** The IP addresses of `peers`. Pods have no fixed ones. */
+  readonly peerIps?: readonly string[]
+  /** The CA certificate, as PEM text. */
+  readonly caPem?: string | undefined
   /** The load balancer's name. */
   readonly publicHost?: string
   /** Maps a `retry_join` host to a node. If it returns `undefined`, the next free node is used. */
@@ -58,10 +67,8 @@ export type NodeOverrides = Release & {
   readonly plugin?: KmsPlugin | undefined
   /** Audit devices: name → file. The first is the default device; scenarios may add others. */
   readonly audit: Readonly<Record<string, string>>
-  /** Whether the servers can reach the service of their `service_registration` block. */
-  readonly hasRegistry?: boolean
-  /** Whether to add `disable_mlock`. By default, it is added if the release would lock memory. */
-  readonly addsMlock?: boolean
+  /** Whether the node is a pod, whose chart sets its addresses and `disable_mlock`. */
+  readonly isPod?: boolean
 }
 
 /**
@@ -79,13 +86,15 @@ export function adaptConfig(
     const path = `${above}${setting.name === 'backend' ? 'storage' : setting.name}`
     const inside = (block: ConfigSetting) =>
       block.settings && { settings: block.settings.flatMap((it) => adapt(it, `${path}.`, block)) }
-    for (const [pattern, reason, replace] of RULES) {
+    for (const [pattern, reason, replace, nameUntested] of RULES) {
       const used = pattern.test(path) ? replace(setting, { ...context, parent }) : undefined
       if (used === undefined) continue
-      if (show(used) === show([setting])) break
+      if (formatHcl(used) === formatHcl([setting])) break
       const { line } = setting
-      const values = { written: show([setting]), ...(used.length > 0 && { used: show(used) }) }
-      replacements.push({ file, ...(line > 0 && { line }), setting: path, ...values, reason })
+      const values = { written: show([setting]), ...(used.length > 0 && { used: showFirst(used) }) }
+      const untested = nameUntested?.(setting, { ...context, parent })
+      const place = { file, ...(line > 0 && { line }), setting: path }
+      replacements.push({ ...place, ...values, reason, ...(untested && { untested }) })
       // Expanded `retry_join` blocks still name the user's certificates, so adapt their content.
       return used.map((each) =>
         setting.name === 'retry_join' ? { ...each, ...inside(each) } : each,
@@ -96,12 +105,14 @@ export function adaptConfig(
   const settings = config.settings.flatMap((each) => adapt(each))
   for (const [reason, added] of listAdditions(context)) {
     settings.push(added)
-    replacements.push({ file, setting: added.name, used: show([added]), reason })
+    const untested = reason === 'mlock' && { untested: 'mlock' }
+    replacements.push({ file, setting: added.name, used: show([added]), reason, ...untested })
   }
+  if (listJoins(config).some(needsSystemCa)) replacements.push({ file, ...TRUSTED_CA })
   const template = flattenSettings({ settings }).find(({ value = '' }) => TEMPLATE.test(value))
   if (template) throw new WrongInput(`${file}: line ${template.line}: ${IS_TEMPLATE}`)
   const distinct = new Map(replacements.map((each) => [JSON.stringify(each), each]))
-  return { text: write(settings), replacements: [...distinct.values()] }
+  return { text: formatHcl(settings), replacements: [...distinct.values()] }
 }
 
 type Context = {
@@ -123,80 +134,144 @@ const leaveOutIf =
   (...args) =>
     applies(...args) ? [] : undefined
 
-/** Creates a rule that replaces the value of a setting. */
+/** Creates a rule that replaces a value, unless the value is empty or of the wrong kind. */
 const to =
   (getText: (sandbox: NodeOverrides) => string | undefined): Replace =>
   (setting, { sandbox }) => {
     const text = getText(sandbox)
-    return text === undefined ? undefined : [scalar(setting.name, text)]
+    const isMistake = setting.value === '""' || hasWrongKind(setting)
+    return text === undefined || isMistake ? undefined : [scalar(setting.name, text)]
   }
 
+/** Returns the behaviour that a replacement removes, if any. */
+type NameUntested = (...args: Parameters<Replace>) => string | false
+
+const byTitle: NameUntested = ({ name, labels }) => [name, ...labels].join(' ')
+
 /** Each row has a pattern for the path of a setting. The first row that applies wins. */
-const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
-  [/^api_addr$/, 'address', to((it) => `${chooseScheme(it.hasTls)}://${it.host}:${it.port}`)],
-  [/^cluster_addr$/, 'address', to((it) => `https://${it.host}:${it.clusterPort}`)],
-  [/^listener$/, 'address', leaveOutIf(isUnusable)],
+const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, NameUntested?])[] = [
+  [/^(api|cluster)_addr$/, 'address', adaptOwnAddress, nameIndirectAddress],
+  [/^listener$/, 'address', leaveOutIf(isUnusable), byTitle],
   [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
-  [/^storage\.retry_join$/, 'address', expandRetryJoin],
+  [/^storage\.retry_join$/, 'address', expandRetryJoin, nameDiscovery],
   [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress],
   [/^storage\.node_id$/, 'node-id', to((it) => it.nodeId)],
   [/^storage\.path$/, 'path', to((it) => it.files.data)],
   [/^(log_file|log_rotate_\w+|pid_file)$/, 'path', leaveOut],
-  [/^audit\.options\.file_path$/, 'path', adaptAuditFile],
-
   [
-    /^listener\.tls_cert_file$|\.leader_client_cert_file$/,
-    'certificate',
-    to((it) => it.files.cert),
+    /^audit\.options\.file_path$/,
+    'path',
+    adaptAuditFile,
+    (_, it) => !!it.sandbox.isPod && 'audit file',
   ],
-  [/^listener\.tls_key_file$|\.leader_client_key_file$/, 'certificate', to((it) => it.files.key)],
-  [/^listener\.tls_client_ca_file$|\.leader_ca_cert_file$/, 'certificate', to((it) => it.files.ca)],
-  [/\.leader_(ca_cert|client_cert|client_key)$/, 'certificate', adaptInlineCertificate],
-  // Use `localhost` as the TLS server name: every sandbox certificate is valid for it.
-  [/\.leader_tls_servername$/, 'certificate', to(() => 'localhost')],
-  [/^listener\.tls_(require_and_verify_client_cert|acme_\w+)$/, 'certificate', leaveOutIf(isOn)],
 
-  [/^seal$/, 'seal', seal],
-  [/^seal\.region$/, 'seal', to((it) => asKmsSeal(it.seal)?.region)],
-  [/^seal\.kms_key_id$/, 'seal', to((it) => asKmsSeal(it.seal)?.keyId)],
-  [/^seal\.(endpoint|role_\w+|shared_creds_\w+|web_identity_\w+)$/, 'seal', leaveOut],
-  [/^plugin_directory$/, 'seal', to((it) => it.plugin?.folder)],
-  [/^plugin$/, 'seal', adaptKmsPlugin],
+  [/\.(tls|leader_client)_cert_file$/, 'certificate', to((it) => it.files.cert)],
+  [/\.(tls|leader_client)_key_file$/, 'certificate', to((it) => it.files.key)],
+  [/\.(tls_client_ca|leader_ca_cert)_file$/, 'certificate', to((it) => it.files.ca)],
+  [/\.leader_ca_cert$/, 'certificate', to((it) => it.caPem ?? '<PEM text>')],
+  [/\.leader_tls_servername$/, 'certificate', adaptServerName],
+  [
+    /\.leader_client_(cert|key)$/,
+    'certificate',
+    leaveOutIf((it) => !hasWrongKind(it)),
+    () => 'mutual TLS',
+  ],
+  [/\.tls_require_and_verify_client_cert$/, 'certificate', leaveOutIf(isOn), () => 'mutual TLS'],
+  [/^listener\.tls_acme_/, 'certificate', leaveOutIf(isOn), () => 'ACME'],
 
-  [/^(plugin\w*|license_\w+|reporting|sentinel)$/, 'outside-service', leaveOut],
-  [/^telemetry\.(circonus|dogstatsd|stackdriver|statsd|statsite)_/, 'outside-service', leaveOut],
-  [/^listener\.(proxy_protocol|x_forwarded_for)_/, 'outside-service', leaveOut],
-  [/^service_registration$/, 'outside-service', leaveOutIf((_, it) => !it.sandbox.hasRegistry)],
-  [/^service_registration\.(namespace|pod_name)$/, 'outside-service', leaveOut],
-  [/^\w+$/, 'outside-service', leaveOutIf(isOpaque)],
+  [/^seal$/, 'seal', seal, ({ labels: [type] }) => type !== 'transit' && `seal ${type}`],
+  [/^seal\.region$/, 'address', to((it) => asKmsSeal(it.seal)?.region)],
+  [/^seal\.kms_key_id$/, 'address', to((it) => asKmsSeal(it.seal)?.keyId)],
+  [
+    /^seal\.(endpoint|role_\w+|shared_creds_\w+|web_identity_\w+)$/,
+    'seal',
+    leaveOut,
+    () => 'KMS access',
+  ],
+  [/^plugin_directory$/, 'path', to((it) => it.plugin?.folder)],
+  [/^plugin$/, 'path', adaptKmsPlugin],
 
-  [/^listener\.(chroot_namespace|redact_\w+|require_request_header)$/, 'clients', leaveOutIf(isOn)],
+  [/^plugin\w*$/, 'outside-service', leaveOut, () => 'plugins'],
+  [/^(license_\w+|reporting|sentinel)$/, 'outside-service', leaveOut, () => 'Vault Enterprise'],
+  // A server does not start if it cannot resolve the name of a sink.
+  [
+    /^telemetry\.(circonus|dogstatsd|stackdriver|statsd|statsite)_/,
+    'outside-service',
+    leaveOut,
+    () => 'metric sinks',
+  ],
+  [
+    /^listener\.(proxy_protocol|x_forwarded_for)_/,
+    'outside-service',
+    leaveOut,
+    () => 'proxy headers',
+  ],
+  [/^service_registration$/, 'outside-service', leaveOutIf((_, it) => !it.sandbox.isPod), byTitle],
+  [/^service_registration\.(namespace|pod_name)$/, 'outside-service', leaveOut, byTitle],
+  [/^\w+$/, 'outside-service', leaveOutIf(isOpaque), byTitle],
+
+  [/\.(chroot_namespace|redact_\w+|require_request_header)$/, 'clients', leaveOutIf(isOn), byTitle],
   [/^log_level$/, 'logs', adaptLogLevel],
-  [/^disable_mlock$/, 'mlock', mlock],
-  [/./, 'secret', leaveOutIf(({ value, settings }) => (value ?? settings) === undefined)],
+  [/^disable_mlock$/, 'mlock', mlock, () => 'mlock'],
+  [/./, 'secret', leaveOutIf(({ value, settings }) => (value ?? settings) === undefined), byTitle],
 ]
+
+const listJoins = (config: UserConfig) => findSettings(findStorageBlock(config), 'retry_join')
+
+const needsSystemCa = (join: ConfigSetting): boolean =>
+  parseJoinAddress(join).scheme === 'https://' &&
+  !join.settings?.some(({ name }) => name.startsWith('leader_ca_cert'))
+
+const TRUSTED_CA = {
+  setting: 'storage.retry_join.leader_ca_cert_file',
+  used: "the host's trust store has the CA",
+  reason: 'certificate',
+  untested: "the hosts' trust in your CA",
+} as const
 
 /** Lists the settings that the sandbox adds to the user's file, each with its reason. */
 function listAdditions({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
-  const { product, version, plugin, audit } = sandbox
+  const { product, version, plugin } = sandbox
   const lacks = (name: string) => findSettings(config, name).length === 0
   const additions: [Replacement['reason'], ConfigSetting][] = []
   // Before 1.20, Vault locks memory by default. Later releases require an explicit setting.
   const locksByDefault = product === 'vault' && compareVersions(version, '1.20') < 0
-  const { addsMlock = locksByDefault } = sandbox
-  if (addsMlock && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
+  if (locksByDefault && !sandbox.isPod && lacks('disable_mlock'))
+    additions.push(['mlock', NO_MLOCK])
   const type = findAutoUnseal(config)?.labels[0] ?? 'awskms'
   if (plugin !== undefined && asKmsSeal(sandbox.seal) !== undefined && type !== 'awskms') {
     const folder = scalar('plugin_directory', plugin.folder)
-    if (lacks(folder.name)) additions.push(['seal', folder])
-    additions.push(['seal', buildPluginBlock(plugin)])
+    if (lacks(folder.name)) additions.push(['sandbox', folder])
+    additions.push(['sandbox', buildPluginBlock(plugin)])
   }
-  const devices = products[product].auditBy === 'config' ? Object.entries(audit).slice(1) : []
-  for (const [name, path] of devices) {
-    const options = block('options', [], [scalar('file_path', path)])
-    additions.push(['scenario', block('audit', ['file', name], [options])])
-  }
+  for (const device of buildAuditBlocks(sandbox).slice(1)) additions.push(['scenario', device])
   return additions
+}
+
+/** Returns the `audit` blocks, unless the product creates audit devices through its API. */
+export const buildAuditBlocks = ({ product, audit }: NodeOverrides): ConfigSetting[] =>
+  Object.entries(products[product].auditBy === 'config' ? audit : {}).map(([name, path]) =>
+    block('audit', ['file', name], [block('options', [], [scalar('file_path', path)])]),
+  )
+
+/** Points an advertised address to the node. A wrong scheme and a loopback host are kept. */
+function adaptOwnAddress(...[setting, context]: Parameters<Replace>) {
+  const { host, port, clusterPort, hasTls } = context.sandbox
+  if (setting.name === 'cluster_addr')
+    return [scalar(setting.name, `https://${host}:${clusterPort}`)]
+  const written = splitAddress(unquoteHcl(setting.value ?? ''))
+  const isDirect = written.scheme !== '' && !nameIndirectAddress(setting, context)
+  const scheme = isDirect ? written.scheme : `${chooseScheme(hasTls)}://`
+  return [
+    scalar('api_addr', `${scheme}${LOOPBACK.test(written.host) ? written.host : host}:${port}`),
+  ]
+}
+
+/** Names an advertised address that leads to a load balancer, or to another port than the node's. */
+function nameIndirectAddress(...[{ name, value = '' }, { sandbox, client }]: Parameters<Replace>) {
+  const { host, port } = splitAddress(unquoteHcl(value))
+  const ownPort = name === 'api_addr' ? client.port : client.clusterPort
+  return (host === sandbox.publicHost || port !== `:${ownPort}`) && name
 }
 
 /** Whether a listener is a Unix socket, or an additional listener on a port of the sandbox. */
@@ -216,40 +291,35 @@ function adaptListenerAddress(
   return [scalar(name, `${sandbox.ip}:${name === 'address' ? port : clusterPort}`)]
 }
 
-const LEADER = /^(?<scheme>\w+:\/\/)?(?<host>.*?)(?<port>:\d+)?\/?$/
-
-const parseLeaderAddress = (join: ConfigSetting) => {
-  const groups = LEADER.exec(findSettingValue(join, 'leader_api_addr') ?? '')?.groups
-  const { scheme = '', host = '', port = '' } = groups ?? {}
-  return { scheme, host, port }
-}
-
 /** Expands `auto_join` or a template loop to one block for each node. Drops surplus peers. */
 function expandRetryJoin(...[join, context]: Parameters<Replace>) {
-  const { sandbox } = context
-  const isAuto = findSettings(join, 'auto_join').length > 0
-  const { scheme, host, port } = isAuto
-    ? {
-        scheme: `${findSettingValue(join, 'auto_join_scheme') ?? 'https'}://`,
-        host: '',
-        port: `:${findSettingValue(join, 'auto_join_port') ?? 8200}`,
-      }
-    : parseLeaderAddress(join)
+  const { config, sandbox } = context
+  const { scheme, host, port, isAuto } = parseJoinAddress(join)
   const isLoop = TEMPLATE.test(host) && sandbox.findPeer?.(host) === undefined
   if (!isAuto && !isLoop) return host && mapHostToPeer(host, context) === undefined ? [] : undefined
   const others = (join.settings ?? []).filter(({ name }) => !/^(auto_join|leader_api)/.test(name))
-  return sandbox.peers.map((peer) =>
+  const ips = isAuto ? sandbox.peerIps : undefined
+  // Pods are contacted by name. An IP address as the server name fails as the real join would.
+  if (!ips && needsIpSans(join) && !hasIpSans(config))
+    others.push(scalar('leader_tls_servername', '192.0.2.1'))
+  return (ips ?? sandbox.peers).map((peer) =>
     block('retry_join', [], [scalar('leader_api_addr', `${scheme}${peer}${port}`), ...others]),
   )
+}
+
+function nameDiscovery(join: ConfigSetting) {
+  return parseJoinAddress(join).isAuto && 'discovery by auto_join'
 }
 
 /** Points `leader_api_addr` to a sandbox node. A wrong scheme or port is deliberately kept. */
 function adaptLeaderAddress(...[{ name }, context]: Parameters<Replace>) {
   const { sandbox, client, parent } = context
-  const { scheme, host, port } = parseLeaderAddress(parent)
+  const { scheme, host, port, isIp } = parseJoinAddress(parent)
   if (host === sandbox.publicHost) return undefined
   const ownPort = port === `:${client.port}` ? `:${sandbox.port}` : port
-  return [scalar(name, `${scheme}${mapHostToPeer(host, context)}${ownPort}`)]
+  const peer = mapHostToPeer(host, context) ?? host
+  const ip = isIp ? sandbox.peerIps?.[sandbox.peers.indexOf(peer)] : undefined
+  return [scalar(name, `${scheme}${ip ?? peer}${ownPort}`)]
 }
 
 /** Maps the user's hosts to nodes, one to one. A name that exists in the sandbox is kept. */
@@ -257,9 +327,7 @@ function mapHostToPeer(host: string, { config, sandbox }: Context): string | und
   const { peers, publicHost, findPeer } = sandbox
   const known = (each: string) =>
     [...peers, publicHost].includes(each) || LOOPBACK.test(each) ? each : findPeer?.(each)
-  const hosts = findSettings(findStorageBlock(config), 'retry_join').map(
-    (join) => parseLeaderAddress(join).host,
-  )
+  const hosts = listJoins(config).map((join) => parseJoinAddress(join).host)
   const free = peers.filter((peer) => !hosts.map(known).includes(peer))
   const unknown = [...new Set(hosts)].filter((each) => each && known(each) === undefined)
   return known(host) ?? free[unknown.indexOf(host)]
@@ -275,9 +343,9 @@ function adaptAuditFile(...[setting, { config, sandbox }]: Parameters<Replace>) 
   return [scalar(setting.name, i === 0 || usual === 'stdout' ? usual : `${usual}.${i + 1}`)]
 }
 
-function adaptInlineCertificate(...[{ name }, { sandbox }]: Parameters<Replace>) {
-  const kind = name === 'leader_ca_cert' ? 'ca' : name === 'leader_client_key' ? 'key' : 'cert'
-  return [scalar(`${name}_file`, sandbox.files[kind])]
+/** Replaces a DNS name with one that every sandbox certificate has. Other values are kept. */
+function adaptServerName({ name, value = '' }: ConfigSetting) {
+  return /^"[\d.]*"$|:[/\d]/.test(value) ? undefined : [scalar(name, 'localhost')]
 }
 
 /** Replaces the user's auto-unseal with the sandbox's. A Shamir seal is kept. */
@@ -285,27 +353,25 @@ function seal(...[setting, { config, sandbox }]: Parameters<Replace>) {
   const [type] = setting.labels
   if (type === 'shamir') return undefined
   if (sandbox.seal === undefined || setting !== findAutoUnseal(config)) return []
-  return type === 'awskms' && asKmsSeal(sandbox.seal) ? undefined : [buildSealBlock(sandbox.seal)]
+  if (type === 'awskms' && asKmsSeal(sandbox.seal)) return undefined
+  return [buildSealBlock(sandbox.seal, findSettings(setting, 'disable_renewal'))]
 }
 
-function buildSealBlock(seal: AutoUnseal): ConfigSetting {
+/** Returns the block of the sandbox's seal. @param kept settings from the user's block */
+export function buildSealBlock(seal: AutoUnseal, kept: ConfigSetting[] = []): ConfigSetting {
   const [type, settings] =
     'keyId' in seal
       ? ['awskms', { region: seal.region, kms_key_id: seal.keyId }]
       : ['transit', buildTransitSettings(seal)]
   const scalars = Object.entries(settings).map(([name, value]) => scalar(name, value))
-  return block('seal', [type], scalars)
+  return block('seal', [type], [...scalars, ...kept])
 }
-
-/** Returns the `seal` stanza of a built-in configuration, which is empty for a Shamir seal. */
-export const formatSealStanza = (seal: AutoUnseal | undefined): string =>
-  seal === undefined ? '' : `\n${write([buildSealBlock(seal)])}`
 
 function adaptKmsPlugin(...[setting, { sandbox }]: Parameters<Replace>) {
   return sandbox.plugin && !isOpaque(setting) ? [buildPluginBlock(sandbox.plugin)] : undefined
 }
 
-const buildPluginBlock = ({ command, sha256 }: KmsPlugin): ConfigSetting =>
+export const buildPluginBlock = ({ command, sha256 }: KmsPlugin): ConfigSetting =>
   block('plugin', ['kms', 'awskms'], [scalar('command', command), scalar('sha256sum', sha256)])
 
 /** Sets a quieter log level to `info`, because the drill detects restores in the log. */
@@ -334,14 +400,17 @@ export const block = (name: string, labels: string[], settings: ConfigSetting[])
 }
 
 /** Formats settings as HCL in the conventional layout, which the `sed` calls of procedures expect. */
-const write = (settings: readonly ConfigSetting[], indent = ''): string =>
+export const formatHcl = (settings: readonly ConfigSetting[], indent = ''): string =>
   settings
     .map((each) =>
       each.settings === undefined
         ? `${indent}${formatSettingTitle(each)} = ${each.value}\n`
-        : `${indent}${formatSettingTitle(each)} {\n${write(each.settings, `${indent}  `)}${indent}}\n`,
+        : `${indent}${formatSettingTitle(each)} {\n${formatHcl(each.settings, `${indent}  `)}${indent}}\n`,
     )
     .join('')
+
+const showFirst = (all: readonly ConfigSetting[]): string =>
+  `${show(all.slice(0, 1))}${all.length > 1 ? `, and ${all.length - 1} more` : ''}`
 
 /** Formats settings on one line. Secrets and multi-line values are shown as `…`. */
 const show = (settings: readonly ConfigSetting[]): string =>
@@ -351,7 +420,7 @@ const show = (settings: readonly ConfigSetting[]): string =>
       const isHidden = each.name === 'token' || /\n|\\n/.test(value)
       if (inner === undefined) return `${formatSettingTitle(each)} = ${isHidden ? '…' : value}`
       // Show `…` for a block whose content was dropped during parsing, as it may hold secrets.
-      const isUnread = isOpaque(each) && inner.every(({ name }) => name === 'disabled')
+      const isUnread = isOpaque(each) && inner.every(({ name }) => name.startsWith('disable'))
       return `${formatSettingTitle(each)} { ${isUnread ? '…' : show(inner)} }`
     })
     .join(', ')

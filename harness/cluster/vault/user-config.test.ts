@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import {
-  explainNoJoin,
   findMentionedSetting,
   hasMetrics,
   hidesMetrics,
@@ -70,17 +69,6 @@ test.each([
   ],
 ])('the listener of the clients %s', (_, text) => {
   expect(listListeners(read(RAFT + text))[0]).toMatchObject({ port: 8300, clusterPort: 8301 })
-})
-
-test.each([
-  [RAFT, 'vault.hcl has no retry_join, so no node joins by itself: add one for each node'],
-  [
-    `${RAFT}retry_join {}`,
-    'ignores retry_join in line 2 of vault.hcl, so no node joins by itself: move it into the block storage "raft" in line 1',
-  ],
-  ['storage "raft" {\nretry_join {}\n}', 'check the scheme, host, port and CA from line 2'],
-])('a node with %j that does not join is explained', (text, says) => {
-  expect(explainNoJoin(read(text + LISTENER))).toContain(says)
 })
 
 test.each([

@@ -56,9 +56,12 @@ function convertSetting(
 ): readonly ConfigSetting[] {
   if (!isBlock(value)) {
     const text = writeValue(value)
+    const isKeyPath = name === 'leader_client_key' && /^"[\w./-]*\/[\w-]+\.\w+"$/.test(text)
     // In `auto_join`, `tag_key=` is the name of a tag, not a secret.
     const isSecret =
-      isSecretName(name) || hasCredential(text) || HAS_SECRET.test(text.replaceAll('tag_key=', ''))
+      (isSecretName(name) && !isKeyPath) ||
+      hasCredential(text) ||
+      HAS_SECRET.test(text.replaceAll('tag_key=', ''))
     return [{ name, labels, line, ...(!isSecret && { value: text }) }]
   }
   const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []
@@ -69,7 +72,7 @@ function convertSetting(
     )
   }
   const block = { name, labels, line }
-  const isRead = (each: Setting) => !isOpaque(block) || each.name === 'disabled'
+  const isRead = (each: Setting) => !isOpaque(block) || /^disable(d|_renewal)$/.test(each.name)
   return [
     { ...block, settings: value.settings.filter(isRead).flatMap((each) => convertSetting(each)) },
   ]
@@ -104,11 +107,11 @@ export const isTrue = (value = ''): boolean => /^(1|t|true)$/i.test(value)
 export const flattenSettings = (parent: Parent): readonly ConfigSetting[] =>
   (parent?.settings ?? []).flatMap((each) => [each, ...flattenSettings(each)])
 
-const listStorageBlocks = (config: UserConfig) =>
+const listStorageBlocks = (config: Parent) =>
   ['storage', 'backend'].flatMap((name) => findSettings(config, name))
 
 /** Returns the block `storage "raft"`. */
-export const findStorageBlock = (config: UserConfig): ConfigSetting | undefined =>
+export const findStorageBlock = (config: Parent): ConfigSetting | undefined =>
   listStorageBlocks(config)[0]
 
 const JOIN = 'if yours is split into several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
@@ -126,7 +129,7 @@ function checkStorage(config: UserConfig): void {
 }
 
 /** Returns `performance_multiplier`, or the servers' default of 5. */
-export function readRaftMultiplier(config: UserConfig): number {
+export function readRaftMultiplier(config: UserConfig | undefined): number {
   const [setting] = findSettings(findStorageBlock(config), 'performance_multiplier')
   if (setting === undefined) return 5
   if (TEMPLATE.test(setting.value ?? '')) throw new BadConfig(setting.line, IS_TEMPLATE)
@@ -137,9 +140,7 @@ export function readRaftMultiplier(config: UserConfig): number {
 
 /** Whether `disable_standby_reads` is set. Only OpenBao has this setting. */
 export const disablesStandbyReads = (config: UserConfig): boolean =>
-  findSettings(config, 'disable_standby_reads').some(
-    ({ value = '' }) => unquoteHcl(value) === 'true',
-  )
+  isTrue(findSettingValue(config, 'disable_standby_reads'))
 
 export type Listener = {
   readonly block: ConfigSetting
@@ -192,20 +193,41 @@ export const findAutoUnseal = (config: UserConfig): ConfigSetting | undefined =>
     (seal) => seal.labels[0] !== 'shamir' && !isTrue(findSettingValue(seal, 'disabled')),
   )
 
-/** Explains why a node with an empty disk did not join, and which line to fix. */
-export function explainNoJoin(config: UserConfig): string {
-  const { file } = config
-  const storage = findStorageBlock(config)
-  const [join] = findSettings(storage, 'retry_join')
-  if (join !== undefined) {
-    return `no retry_join has reached the leader: check the scheme, host, port and CA from line ${join.line} of ${file}`
-  }
-  const where = `the block storage "raft" in line ${storage?.line}`
-  const misplaced = flattenSettings(config).find(({ name }) => name === 'retry_join')
-  return misplaced === undefined
-    ? `${file} has no retry_join, so no node joins by itself: add one for each node to ${where}`
-    : `the server ignores retry_join in line ${misplaced.line} of ${file}, so no node joins by itself: move it into ${where}`
+const ADDRESS = /^(?<scheme>\w+:\/\/)?(?<host>.*?)(?<port>:\d+)?\/?$/
+
+/** Splits a URL, which may be a template. The parts keep their separators: `https://`, `:8200`. */
+export function splitAddress(url = '') {
+  const { scheme = '', host = '', port = '' } = ADDRESS.exec(url)?.groups ?? {}
+  return { scheme, host, port, isIp: /^([\d.]+|\[.*\])$/.test(host) }
 }
+
+/** Returns the address that a `retry_join` block contacts. `auto_join` finds IP addresses. */
+export function parseJoinAddress(join: ConfigSetting) {
+  const isAuto = findSettings(join, 'auto_join').length > 0
+  if (!isAuto) return { ...splitAddress(findSettingValue(join, 'leader_api_addr')), isAuto }
+  const scheme = `${findSettingValue(join, 'auto_join_scheme') ?? 'https'}://`
+  const port = `:${findSettingValue(join, 'auto_join_port') ?? 8200}`
+  return { scheme, host: '', port, isIp: true, isAuto }
+}
+
+/** Whether a `retry_join` block can work only if the leader's certificate has its IP address. */
+export function needsIpSans(join: ConfigSetting): boolean {
+  const { scheme, isIp } = parseJoinAddress(join)
+  return isIp && scheme === 'https://' && !findSettingValue(join, 'leader_tls_servername')
+}
+
+/** Whether `api_addr` shows that the certificates have IP addresses. Otherwise they lack them. */
+export function hasIpSans(config: UserConfig | undefined): boolean {
+  const { host, isIp } = splitAddress(findSettingValue(config, 'api_addr'))
+  return (isIp && !LOOPBACK.test(host)) || /Get\w+IP|POD_IP/.test(host)
+}
+
+/** Whether a certificate setting has a path instead of PEM text, or PEM text instead of a path. */
+export const hasWrongKind = ({ name, value = '-----BEGIN' }: ConfigSetting): boolean =>
+  /^(tls|leader)_(\w+_file|ca_cert|client_cert|client_key)$/.test(name) &&
+  !TEMPLATE.test(value) &&
+  value !== '""' &&
+  value.includes('-----BEGIN') === name.endsWith('_file')
 
 /** Finds the setting whose name or value appears in a server's error message. */
 export const findMentionedSetting = (

@@ -56,7 +56,8 @@ async function findLongestRunningStandby(cluster: Cluster): Promise<string | und
 
 /** Waits until a node has applied a new write. Times out only when the node makes no progress. */
 async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
-  const wait = { withinMs: PROGRESS_WITHIN_MS + cluster.loadMs, everyMs: 100, signal }
+  const withinMs = PROGRESS_WITHIN_MS + cluster.loadMs + cluster.electionSlackMs
+  const wait = { withinMs, everyMs: 100, signal }
   const appliedBy = (name: string) => readAppliedIndex(cluster, name)
   /** Writes a secret, and returns the leader's applied index. */
   const write = async () => {

@@ -1,4 +1,4 @@
-import { findSettingValue, hidesMetrics, isTrue } from '../../cluster/vault/user-config.ts'
+import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, NO_FAULT, unended } from '../../verdict/judge/judgement.ts'
@@ -34,21 +34,13 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
 }
 
 /** Names the user's settings that can keep an alert from firing. */
-function explainSilence({ cluster: { config, alerts } }: Facts['plan']): string {
-  const retention = findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? ''
+function explainSilence({ cluster }: Facts['plan']): string {
+  const { alerts } = cluster
   const labels = Object.entries({ job: 'vault', ...alerts?.labels }).map((each) => each.join('='))
-  return [
-    hidesMetrics(config) &&
-      'your servers show no metrics while they are sealed: write telemetry { unauthenticated_metrics_access = true } into the listener',
-    /^\d+s$/.test(retention) &&
-      `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
-    config !== undefined &&
-      !isTrue(findSettingValue(config, 'telemetry', 'disable_hostname')) &&
-      'without disable_hostname = true in telemetry, the names of gauges contain the host name',
-    alerts !== undefined && `the servers have the labels ${labels.join(', ')} (alerts.labels)`,
-  ]
-    .flatMap((hint) => (hint ? `; ${hint}` : []))
-    .join('')
+  const ofLabels = alerts
+    ? `; the servers have the labels ${labels.join(', ')} (alerts.labels)`
+    : ''
+  return quoteWeaknesses('monitoring:sealed', cluster) + ofLabels
 }
 
 export function judgeNoAlert(_: ObjectiveOf<'no-alert'>, { plan, timeline }: Facts): Judgement {

@@ -101,7 +101,8 @@ test.each<[string, Parts, string]>([
     { plan: { cluster: { policies: { app: '', ops: '' } } } },
     'accept app, ops',
   ],
-  ["the user's alerts", { plan: { cluster: { alerts } } }, 'set server.config'],
+  ['tuned Raft', { plan: { cluster: { raftMultiplier: 1 } } }, '= 1 (the default is 5)'],
+  ['built-in telemetry', { plan: { cluster: { alerts, monitoring: 'quick' } } }, 'may lack'],
   [
     'a replaced setting',
     {

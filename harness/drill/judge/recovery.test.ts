@@ -456,9 +456,7 @@ test("a missed limit names the user's own setting that explains it", () => {
       plan: { ...record.plan, cluster: { config, raftMultiplier: 5 } },
     }),
   )
-  expect(because).toMatch(
-    /your performance_multiplier is 5, the default, and with 1 it takes about 2 s/,
-  )
+  expect(because).toMatch(/performance_multiplier is 5, the default, and with 1 it takes about 2 s/)
 })
 
 test.each([

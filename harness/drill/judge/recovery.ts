@@ -41,15 +41,15 @@ export function judgeRecovery(
 }
 
 /**
- * Returns a hint if the user's `performance_multiplier` delayed the election, with an estimate of
+ * Returns a hint if `performance_multiplier` delayed the election, with an estimate of
  * the recovery time at a multiplier of 1.
  */
 function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): string {
-  const { config, raftMultiplier = 1 } = plan.cluster
+  const { raftMultiplier = 1 } = plan.cluster
   const leader = timeline.leaders.find((each) => each.from > from && each.from <= to)
-  if (config === undefined || raftMultiplier === 1 || leader === undefined) return ''
+  if (raftMultiplier === 1 || leader === undefined) return ''
   const atOneMs = (leader.from - from) / raftMultiplier + to - leader.from
-  const setting = `your performance_multiplier is ${raftMultiplier}${raftMultiplier === 5 ? ', the default' : ''}`
+  const setting = `performance_multiplier is ${raftMultiplier}${raftMultiplier === 5 ? ', the default' : ''}`
   return `; ${setting}, and with 1 it takes about ${Math.max(1, Math.round(atOneMs / 1000))} s`
 }
 

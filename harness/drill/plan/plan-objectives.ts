@@ -25,11 +25,12 @@ export function planObjectives(name: string, scenario: Scenario, system: System)
 /**
  * Whether a scenario with `quick` monitoring must run in real time instead. `quick` speeds up only
  * the built-in rules, so it would distort the user's rules, telemetry settings and alert limits.
+ * An election with untuned Raft also outlasts the shortened rules, and would fire their alerts.
  */
 export function needsRealTime(name: string, scenario: Scenario, system: System): boolean {
   const { project, overrides, cluster } = system
   if (scenario.cluster?.monitoring !== 'quick') return false
-  if (cluster.alerts || cluster.config) return true
+  if (cluster.alerts || cluster.config || cluster.raftMultiplier !== 1) return true
   const hasLimit = overrides.limit?.alert !== undefined || hasAlertLimit(name, project)
   return hasLimit && scenario.objectives.some(({ kind }) => kind === 'alert')
 }

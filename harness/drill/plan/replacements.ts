@@ -1,5 +1,6 @@
 import type { SandboxTarget } from '../../cluster/target.ts'
 import { adaptConfig, type NodeOverrides } from '../../cluster/vault/adapt-config.ts'
+import { describeKmsPlugin } from '../../cluster/vault/config.ts'
 import type { Release } from '../../cluster/vault/products.ts'
 import { findSettings, findSettingValue, listListeners } from '../../cluster/vault/user-config.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -29,9 +30,9 @@ export function planReplacements(
 
 /** Describes a sandbox node before it exists, with placeholders for its name and address. */
 function buildPlaceholderNode(cluster: ClusterOptions, release: Release): NodeOverrides {
-  const plugin = needsKmsPlugin(release.product, release.version) ? '' : undefined
-  const sandbox = getTarget(cluster.target).buildOverrides(release, cluster, plugin)
-  return { ...sandbox, plugin: sandbox.plugin && { ...sandbox.plugin, sha256: '<checksum>' } }
+  const node = getTarget(cluster.target).buildOverrides(release, cluster)
+  const plugin = { ...describeKmsPlugin(''), sha256: '<checksum>' }
+  return needsKmsPlugin(release.product, release.version) ? { ...node, plugin } : node
 }
 
 /** Refuses a configuration whose nodes could not reach each other. */

@@ -1,4 +1,4 @@
-import { resolveSiteNames } from '../../cluster/cluster.ts'
+import { computeElectionSlackMs, resolveSiteNames } from '../../cluster/cluster.ts'
 import { compareVersions, hasFeature, type Release } from '../../cluster/vault/products.ts'
 import { disablesStandbyReads } from '../../cluster/vault/user-config.ts'
 import { resolveImageVersion } from '../../lib/packages/recipe.ts'
@@ -163,15 +163,17 @@ function planStandbyReads(
   return { standbyReads: reachableMs === undefined ? {} : { reachableMs } }
 }
 
-/** Returns the scenario's timeout, extended by its longest time limit and by snapshot transfers. */
+/** Returns the scenario's timeout, extended by its longest time limit, transfers and elections. */
 function computeDeadline(scenario: Scenario, objectives: Objective[], cluster: ClusterOptions) {
   const { synthetic, bandwidth = Number.POSITIVE_INFINITY } = cluster
   const waits = objectives.map((each) =>
     'withinMs' in each && each.kind !== 'rpo' ? each.withinMs : 0,
   )
   const transferMs = (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth
-  const dataMs = Math.round(8 * (estimateLoadMs(synthetic) + transferMs))
-  return (scenario.deadlineMs ?? minutes(5)) + Math.max(0, ...waits) + dataMs
+  const extraMs = Math.round(
+    8 * (estimateLoadMs(synthetic) + transferMs + computeElectionSlackMs(cluster)),
+  )
+  return (scenario.deadlineMs ?? minutes(5)) + Math.max(0, ...waits) + extraMs
 }
 
 const planSite = ({ site }: Project): Plan['site'] => ({
@@ -197,7 +199,7 @@ function checkPhases(name: string, scenario: Scenario): void {
 /** Merges the cluster options of a scenario into those of the system. */
 export function planCluster(name: string, scenario: Scenario, system: System): ClusterOptions {
   const wanted = scenario.cluster ?? {}
-  const { alerts, config, policies, raftMultiplier, ...base } = system.cluster
+  const { alerts, config, policies, ...base } = system.cluster
   const { nodes: _, seal = base.seal, synthetic = base.synthetic, ...rest } = { ...base, ...wanted }
   const nodes = wanted.nodes ?? (wanted.secondRegion ? 3 : base.nodes)
   return {
@@ -210,7 +212,6 @@ export function planCluster(name: string, scenario: Scenario, system: System): C
     ...(alerts && wanted.monitoring && { alerts }),
     ...(config && { config }),
     ...(policies && { policies }),
-    raftMultiplier: raftMultiplier ?? wanted.raftMultiplier ?? 1,
   }
 }
 

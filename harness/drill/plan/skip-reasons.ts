@@ -1,10 +1,6 @@
 /** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
 
-import {
-  disablesStandbyReads,
-  hasMetrics,
-  readRaftMultiplier,
-} from '../../cluster/vault/user-config.ts'
+import { disablesStandbyReads, hasMetrics } from '../../cluster/vault/user-config.ts'
 import { whyNoTls } from '../../project/network.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import type { Product, Seal } from '../../verdict/record/plan.ts'
@@ -106,7 +102,8 @@ function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: 
   return `runs the built-in procedure ${unfit}, which needs ${fitting}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
 }
 
-function checkConfig({ cluster = {}, requires }: Scenario, { cluster: { config } }: System) {
+function checkConfig({ cluster = {}, requires }: Scenario, system: System) {
+  const { config, raftMultiplier: configured } = system.cluster
   if (config === undefined) return undefined
   const { settings, raftMultiplier, monitoring } = cluster
   if (settings !== undefined) {
@@ -115,8 +112,8 @@ function checkConfig({ cluster = {}, requires }: Scenario, { cluster: { config }
   if (requires?.includes('standbyReads') && disablesStandbyReads(config)) {
     return `needs standbys that serve reads, and ${config.file} has disable_standby_reads = true`
   }
-  if (raftMultiplier !== undefined && raftMultiplier !== readRaftMultiplier(config)) {
-    return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${readRaftMultiplier(config)}`
+  if (raftMultiplier !== undefined && raftMultiplier !== configured) {
+    return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${configured}`
   }
   if (monitoring !== undefined && !hasMetrics(config)) {
     return `needs metrics for Prometheus, and ${config.file} has none. Add to it: telemetry { prometheus_retention_time = "24h" }`

@@ -90,7 +90,8 @@ export function resolveSystem(
   const paths = Object.keys(server.secrets ?? {})
   const system = buildSystem(project, target, {
     ...options,
-    ...(config && { config, raftMultiplier: readRaftMultiplier(config) }),
+    ...(config && { config }),
+    ...readRaftTiming(project, config),
     ...(server.policies && { policies: readPolicies(server.policies) }),
     ...(rules && { alerts: rules.alerts }),
     ...(file && paths.length > 0 && { secrets: { project: file, paths } }),
@@ -119,6 +120,13 @@ export function buildSystem<T extends Target>(
   }
   const runbook = resolveRunbook(project)
   return { project, overrides: {}, target, runbook, cluster, product, files: {} }
+}
+
+/** Returns the Raft timing of the configuration, else of `server.raft`, else the default. */
+export function readRaftTiming({ server }: Project, config?: UserConfig): ClusterOptions {
+  const raft = config ? undefined : server.raft
+  const raftMultiplier = raft?.['performance-multiplier'] ?? readRaftMultiplier(config)
+  return { raftMultiplier, autopilotMs: raft?.['autopilot-interval'] }
 }
 
 /** Rejects files that mention OpenBao if no product is chosen, as they would be tested on Vault. */

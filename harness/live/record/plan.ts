@@ -58,7 +58,11 @@ export const LIVE_DRILL_RULES: Rules<Plan> = {
   },
   sideEffects: 'omit',
   site: names('commander', 'operator'),
-  replacements: { ...names('file', 'setting', 'reason'), written: 'omit', used: 'omit' },
+  replacements: {
+    ...names('file', 'setting', 'reason', 'untested'),
+    written: 'omit',
+    used: 'omit',
+  },
 }
 
 export const WATCH_RULES: Rules<WatchPlan> = {

@@ -54,7 +54,7 @@ export class DockerCluster extends DockerStack {
       await Promise.all(this.nodes.map((node) => this.server(node).resetFailed()))
       await this.container('operator').remove()
       await emptyBucket(this.data.awsUrl, this.names.bucket)
-      await this.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })
+      await this.waitUntilHealthy({ withinMs: seconds(restart ? 20 : 5) + this.electionSlackMs })
       return (await this.findLeftovers()).length === 0
     } catch {
       return false // the caller starts a new cluster

@@ -34,6 +34,9 @@ const BALANCER_LINK = '127.0.1.100'
 /** Returns the loopback address of the link to a node. `index` counts from 0. */
 export const getLinkIp = (index: number): string => `127.0.1.${index + 1}`
 
+/** Lists the addresses at which the nodes of a region reach each other. */
+export const listLinkIps = (nodes: readonly string[]) => nodes.map((_, i) => getLinkIp(i))
+
 type LayoutOptions = {
   /** The n-th address of the stack's network. */
   readonly address: (n: number) => string

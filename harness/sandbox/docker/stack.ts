@@ -14,8 +14,14 @@ import {
   type Region,
 } from '../../cluster/regions.ts'
 import { chooseAutoUnseal, listTransitFiles } from '../../cluster/transit.ts'
-import { buildServerConfig, listAuditFiles } from '../../cluster/vault/config.ts'
+import {
+  buildServerConfig,
+  buildSiteOverrides,
+  describeKmsPlugin,
+  listAuditFiles,
+} from '../../cluster/vault/config.ts'
 import { products } from '../../cluster/vault/products.ts'
+import { hasIpSans } from '../../cluster/vault/user-config.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
@@ -32,7 +38,7 @@ import { loadKmsPlugin, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../image
 import { SandboxStack, type StackData, type StackSpec, toInterference } from '../stack.ts'
 import { estimateNodeDiskBytes } from '../synthetic/capacity.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
-import type { NetnsLayout } from './layout.ts'
+import { listLinkIps, type NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
 import { Service } from './service.ts'
 import { readStoredToken } from './transit.ts'
@@ -314,6 +320,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
 
   /** Issues `cert.pem` and `key.pem` in `folder` for a node, valid for 30 days by default. */
   async issueCertificateFiles(node: string, folder: string, lifetimeMs?: number) {
+    const forPeers = hasIpSans(this.data.options.config) ? listLinkIps(this.nodes) : []
     const { cert, key } = await issueCertificate(this.data.authority, {
       names: [
         ...listHostAliases(node, this.names),
@@ -322,7 +329,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
         this.names.hostname,
         'localhost',
       ],
-      ips: [this.ip(node), this.ip(getHostRegion(node).balancer), '127.0.0.1'],
+      ips: [this.ip(node), this.ip(getHostRegion(node).balancer), '127.0.0.1', ...forPeers],
       ...(lifetimeMs && { lifetimeMs }),
     })
     return [
@@ -363,19 +370,19 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     const region = getHostRegion(node).name
     // The first region uses the key's alias, so that the key can be replaced.
     const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
-    return buildServerConfig({
+    const peers = listRegionNodes(getHostRegion(node), this.names)
+    const overrides = {
       product,
-      clusterName: `drill-${run}`,
-      node,
-      ip: this.ip(node),
       version,
-      site: this.names,
-      peers: this.allNodes.filter((each) => getHostRegion(each).name === region),
+      ...buildSiteOverrides(node, this.names, peers),
+      ip: this.ip(node),
+      peerIps: listLinkIps(peers),
+      caPem: this.data.authority.ca,
       audit: this.auditFiles,
-      options,
       seal: chooseAutoUnseal(options, kms, transit && { address: transit.address, token }),
-      plugin: plugin?.content,
-    })
+      plugin: plugin && describeKmsPlugin(plugin.content),
+    }
+    return buildServerConfig(overrides, options, `drill-${run}`)
   }
 
   /** Audit devices: name → file on each node. */

@@ -2,10 +2,11 @@ import { REGION } from '../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../cluster/cluster.ts'
 import { SANDBOX_OFFERS, type SandboxTarget } from '../../cluster/target.ts'
 import { ANY_TRANSIT_ADDRESS, chooseAutoUnseal } from '../../cluster/transit.ts'
-import { buildNodeOverrides, listAuditFiles } from '../../cluster/vault/config.ts'
+import { buildSiteOverrides, listAuditFiles } from '../../cluster/vault/config.ts'
 import { readUserConfig } from '../../cluster/vault/user-config.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { Secret } from '../../lib/secret.ts'
+import { listLinkIps } from './layout.ts'
 import { STUBS } from './stubs/table.ts'
 
 /** The Docker target: containers that imitate systemd hosts, behind HAProxy. */
@@ -33,21 +34,17 @@ export const DOCKER: SandboxTarget = {
   }),
   read: ({ config }) => ({ config: config ? readFile(config, readUserConfig) : undefined }),
   completesConfig: false,
-  buildOverrides(release, options, plugin) {
+  buildOverrides(release, options) {
     const names = resolveSiteNames(options)
     const transit = { address: ANY_TRANSIT_ADDRESS, token: new Secret('') }
-    return buildNodeOverrides({
+    return {
       ...release,
-      clusterName: '',
-      site: names,
-      peers: names.hosts,
-      node: '<host>',
+      ...buildSiteOverrides('<host>', names),
+      peerIps: listLinkIps(names.hosts),
       ip: '<ip>',
       seal: chooseAutoUnseal(options, { keyId: names.kmsAlias, region: REGION }, transit),
-      plugin,
       audit: listAuditFiles(names.paths, options),
-      options,
-    })
+    }
   },
   adaptNames: (site) => site,
   listNodeNames: (_, options) => resolveSiteNames(options).hosts,

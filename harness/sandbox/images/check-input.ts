@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { buildServerConfig } from '../../cluster/vault/config.ts'
+import { buildServerConfig, buildSiteOverrides } from '../../cluster/vault/config.ts'
 import { listListeners } from '../../cluster/vault/user-config.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
@@ -40,17 +40,9 @@ export async function checkServerInput(
   signal?: AbortSignal,
 ): Promise<Refusal | undefined> {
   const { port, clusterPort, hasTls: tls } = (config && listListeners(config)[0]) ?? USUAL_LISTENER
-  const content = buildServerConfig({
-    product,
-    version: image.version,
-    clusterName: 'check',
-    site: { ...DEFAULT_NAMES, port, clusterPort, tls },
-    peers: DEFAULT_NAMES.hosts,
-    node: 'localhost',
-    ip: '127.0.0.1',
-    audit: {},
-    options: { config },
-  })
+  const site = buildSiteOverrides('localhost', { ...DEFAULT_NAMES, port, clusterPort, tls })
+  const node = { ...site, product, version: image.version, ip: '127.0.0.1', audit: {} }
+  const content = buildServerConfig({ ...node, caPem: (await createAuthority()).ca }, { config })
   const files = Object.entries(policies).map(([name, policy]) => {
     return { path: `/policies/${name}.hcl`, content: policy }
   })

@@ -24,25 +24,20 @@ export function readHelmFiles(
   }
   if (chart !== undefined && !isRepositoryUrl(chart)) checkChart(chart, product)
   const adapted = values ? readFile(values, adaptValues) : undefined
-  const caveats = [
-    ...(chart === undefined ? [BUILT_IN_CHART] : []),
-    ...(adapted?.config === undefined ? [BUILT_IN_TIMING] : []),
-  ]
   return {
     options: {
       kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
       ...(adapted && { nodes: adapted.nodes }),
-      caveats,
+      caveats: [...(chart ? [] : [BUILT_IN_CHART]), ...(adapted ? [] : [BUILT_IN_JOIN])],
     },
     config: adapted?.config,
     replacements: adapted?.replacements,
   }
 }
 
+const BUILT_IN_JOIN = 'the pods have retry_join, which the default values of the charts lack'
 const BUILT_IN_CHART =
   'Vault was installed with the minimal Helm chart of vault-drill. To test the official chart, set targets.kubernetes.chart'
-const BUILT_IN_TIMING =
-  'the sandbox uses tuned Raft timing, so a leader election takes about 3 s, compared with 13 s at the default performance_multiplier of 5. To test your own timing, set targets.kubernetes.values'
 
 /**
  * Checks the chart's name, from which the names of pods and Services are derived.

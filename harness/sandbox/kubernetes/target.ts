@@ -16,6 +16,7 @@ export const KUBERNETES: SandboxTarget = {
     chart: kubernetes.chart,
   }),
   read: readHelmFiles,
+  getValues: ({ kubernetes }) => kubernetes?.values,
   checkOnline: checkRepository,
   completesConfig: true,
   buildOverrides: buildPodSandbox,

@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse, parseDocument, stringify } from 'yaml'
-import { explainNoJoin } from '../../cluster/vault/user-config.ts'
-import { buildPodConfig } from './local/install-vault.ts'
+import { buildServerConfig } from '../../cluster/vault/config.ts'
+import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
+import { buildPodSandbox } from './local/install-vault.ts'
 import { adaptValues, builtInValues, KEPT } from './values.ts'
 
 const PRODUCTION = `
@@ -47,7 +48,10 @@ const withConfig = (config: unknown, server = {}, raft = {}) =>
     server: { ...server, ha: { enabled: true, raft: { enabled: true, config, ...raft } } },
   })
 const configFor = (text: string) =>
-  buildPodConfig({ product: 'vault', version: '2.0.1' }, { config: adapt(text).config }, {})
+  buildServerConfig(
+    buildPodSandbox({ product: 'vault', version: '2.0.1' }, adapt(text)),
+    adapt(text),
+  )
 const SMALLEST = 'ha: { enabled: true, raft: { enabled: true } }'
 
 describe('the values of a chart', () => {
@@ -68,6 +72,7 @@ describe('the values of a chart', () => {
       setting: 'server.ha.replicas',
       written: 'replicas: 5',
       used: 'replicas: 3',
+      untested: 'server.ha.replicas',
       reason: 'sandbox',
     })
   })
@@ -100,7 +105,9 @@ describe('the values of a chart', () => {
 
   test('are all known to the built-in chart', () => {
     const ours = parseDocument(readFileSync(join(import.meta.dirname, 'chart/values.yaml'), 'utf8'))
-    expect(KEPT.filter((path) => !ours.hasIn(path.split('.')))).toEqual([])
+    expect(KEPT.filter((path) => !ours.hasIn(path.replace(/\.limits.*/, '').split('.')))).toEqual(
+      [],
+    )
   })
 
   test('keep the update strategy and the repository', () => {
@@ -287,7 +294,9 @@ describe('the values of a chart', () => {
     const file = join(import.meta.dirname, '../../../tests/cases/retry-join-misplaced/values.yaml')
     const text = readFileSync(file, 'utf8')
     expect(configFor(text).match(/^ *retry_join/gm)).toEqual(['retry_join'])
-    expect(explainNoJoin(adapt(text).config)).toContain('line 17 of values.yaml')
+    expect(quoteWeaknesses('node-replacement:standby', adapt(text))).toContain(
+      'line 17 of values.yaml',
+    )
   })
 
   test('are refused when the listener and global.tlsDisable disagree', () => {
@@ -372,4 +381,33 @@ test.each([
   const adapted = adaptValues(text, 'values.yaml')
   const changed = adapted.replacements.filter(({ setting }) => setting === 'server.ha.replicas')
   expect([adapted.nodes, changed.map((each) => each.used)]).toEqual([nodes, used])
+})
+
+test('limits and the settings of the Go runtime are kept, and requests are not', () => {
+  const resources = 'resources: { limits: { memory: 256Mi }, requests: { cpu: 16 } }'
+  const variables = 'extraEnvironmentVars: { GOMEMLIMIT: 200MiB }'
+  const { server } = parse(
+    adapt(`server: { ${SMALLEST}, ${resources}, ${variables} }`).kubernetes.values,
+  )
+  expect(server.resources).toEqual({
+    limits: { memory: '256Mi' },
+    requests: { cpu: '0', memory: '0' },
+  })
+  expect(server.extraEnvironmentVars).toEqual({ GOMEMLIMIT: '200MiB' })
+})
+
+test.each([
+  ['annotations: { a: b }, image: { tag: 1.21.4 }, resources: { limits: { cpu: 1 } }', []],
+  ['extraEnvironmentVars: { VAULT_CACERT: /ca, HTTPS_PROXY: a }', ['HTTPS_PROXY']],
+  ['authDelegator: { enabled: false }', ['server.authDelegator.enabled']],
+  ['networkPolicy: { enabled: true }', ['server.networkPolicy']],
+  ['somethingNew: 1', ['server.somethingNew']],
+])('with %s, the headline names %j as not tested', (own, names) => {
+  const { replacements } = adapt(`server: { ${SMALLEST}, ${own} }`)
+  expect(replacements.flatMap(({ untested }) => untested ?? [])).toEqual(names)
+})
+
+test('a data path outside the volume is refused', () => {
+  const text = PRODUCTION.replace(/path += "[^"]*"/, 'path = "/tmp/raft"')
+  expect(() => adapt(text)).toThrow(/line \d+: this path is on no volume/)
 })

@@ -34,6 +34,8 @@ export const KEPT = [
   'server.preStop',
   'server.preStopSleepSeconds',
   'server.readinessProbe',
+  'server.resources.limits.cpu',
+  'server.resources.limits.memory',
   'server.service.publishNotReadyAddresses',
   'server.terminationGracePeriodSeconds',
   'server.tolerations',
@@ -52,6 +54,8 @@ const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   'server.ha.enabled': true,
   'server.ha.raft.enabled': true,
   'server.ha.replicas': 3,
+  // Requests default to the limits, for which a small host has no room.
+  'server.resources.requests': { cpu: '0', memory: '0' },
   'server.service.active.enabled': true,
   'server.service.enabled': true,
   'server.service.externalTrafficPolicy': 'Cluster',
@@ -64,7 +68,15 @@ const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   'server.serviceAccount.serviceDiscovery.enabled': true,
 }
 
-const ADDED = ['injector', 'server.dataStorage', 'server.service.type']
+const ADDED = ['injector', 'server.dataStorage', 'server.resources.requests', 'server.service.type']
+
+/** Helm values whose replacement cannot change how the servers recover. All others can. */
+const HARMLESS =
+  /^(csi|injector|ui|serverTelemetry|global\.(namespace|serverTelemetry)|(fulln|n)ameOverride)$|^server\.(image|log|volume|extraVolumes|extraPorts|dataStorage|resources\.requests|serviceAccount\.name|service\.(type|\w*[nN]odePort))|^server(\.statefulSet)?\.annotations|Labels$/
+
+/** The pods' variables for which the sandbox has its own values. */
+const OWN_VARIABLES = /^(AWS_|(VAULT|BAO)_(ADDR|CACERT|TLS|TOKEN|LOG|SEAL_TYPE|AWSKMS))/
+const VARIABLES = 'server.extraEnvironmentVars'
 
 export const CONFIG = 'server.ha.raft.config'
 const STANDALONE_CONFIG = 'server.standalone.config'
@@ -220,6 +232,7 @@ export function adaptValues(
   const differences = [
     ...listReplacedSettings(get, nodes, isAlone),
     ...listDroppedSettings(user, get),
+    ...copyVariables(get, values),
     ...copyKept(get, values),
     ...removeUnsuitable(get, values, config, nodes),
     ...adaptScheduling(get, values),
@@ -233,7 +246,12 @@ export function adaptValues(
   // Add service registration if it is missing, which is allowed only for a standalone server.
   const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
   const additions = added.map(
-    ({ name }): Difference => ({ setting: name, used: `${REGISTRATION} {}`, reason: 'sandbox' }),
+    ({ name }): Difference => ({
+      setting: name,
+      used: `${REGISTRATION} {}`,
+      reason: 'sandbox',
+      untested: 'standalone mode',
+    }),
   )
   return {
     kubernetes: { values: String(values), replaced, written: Object.fromEntries(written) },
@@ -270,11 +288,13 @@ function difference(
   used?: string,
 ): Difference {
   const name = setting.split('.').at(-1)
+  const isHarmless = written === undefined || HARMLESS.test(setting) || setting === VARIABLES
   return {
     setting,
     ...(written !== undefined && { written: `${name}: ${written}` }),
     ...(used !== undefined && { used: `${name}: ${used}` }),
-    reason,
+    reason: isHarmless && reason === 'outside-service' ? 'harmless' : reason,
+    ...(!isHarmless && reason !== 'unread' && { untested: setting }),
   }
 }
 
@@ -324,6 +344,18 @@ function listDroppedSettings(user: Yaml, get: Get): readonly Difference[] {
   return isMisplaced ? [...foreign, difference('server.ha.config', 'unread', HIDDEN)] : foreign
 }
 
+/** Copies the variables that fit the Go runtime to the limits, and lists those that are dropped. */
+function copyVariables(get: Get, values: Document): readonly Difference[] {
+  const names = Object.keys(get(VARIABLES) || {}).filter((name) => !OWN_VARIABLES.test(name))
+  return names.flatMap((name) => {
+    const path = `${VARIABLES}.${name}`
+    if (!/^GO(MEMLIMIT|GC|MAXPROCS)$/.test(name))
+      return { ...difference(path, 'secret', HIDDEN), untested: name }
+    setValue(values, path, String(get(path)))
+    return []
+  })
+}
+
 /** Copies `KEPT` into `values`, except settings that need a user's volume, such as a probe script. */
 function copyKept(get: Get, values: Document): readonly Difference[] {
   const folders = listMountPoints(get('server'))
@@ -371,7 +403,8 @@ function adaptScheduling(get: Get, values: Document): readonly Difference[] {
     )
     setValue(values, path, used)
     if (used === written) continue
-    changed.push(difference(path, 'sandbox', oneLine(written), oneLine(used) || '""'))
+    const change = difference(path, 'sandbox', oneLine(written), oneLine(used) || '""')
+    changed.push(used === withReleaseName(written) ? { ...change, untested: undefined } : change)
   }
   return changed
 }
@@ -466,6 +499,19 @@ function parseServerConfig(user: Yaml, text: string, file: string): UserConfig {
     refuse(
       listener.block.line,
       `the listener has ${listener.hasTls ? '' : 'no '}TLS, but global.tlsDisable is ${tlsDisable}; correct one of them`,
+    )
+  }
+  const [path] = findSettings(findStorageBlock(config), 'path')
+  const claim = server.dataStorage?.mountPath ?? ['/vault/data', '/openbao/data']
+  const disks = listMountPoints(server).concat(claim)
+  if (
+    path &&
+    raft !== DEFAULT_CONFIG &&
+    !disks.some((disk) => path.value?.includes(disk.replace(/\/$/, '')))
+  ) {
+    refuse(
+      path.line,
+      'this path is on no volume, so a restarted pod loses its data; write the path of server.dataStorage.mountPath',
     )
   }
   const [nodeId] = findSettings(findStorageBlock(config), 'node_id')

@@ -65,6 +65,7 @@ export const REPLACEMENT_REASONS = {
   certificate: 'certificate',
   clients: "it would reject the drill's clients",
   compose: 'the drill does not use this key',
+  harmless: 'it does not affect a recovery',
   logs: 'the drill reads the log',
   mlock: 'a container cannot lock memory',
   'node-id': 'each host has its own',
@@ -88,6 +89,8 @@ export const Replacement = z.strictObject({
   /** The sandbox's text, with `<host>` and `<ip>` as placeholders. Unset if it is omitted. */
   used: z.string().optional(),
   reason: z.enum(Object.keys(REPLACEMENT_REASONS) as (keyof typeof REPLACEMENT_REASONS)[]),
+  /** The name that the headline shows, if the replacement can change the result. */
+  untested: z.string().optional(),
 })
 export type Replacement = z.infer<typeof Replacement>
 
@@ -274,8 +277,10 @@ export const ClusterOptions = z.strictObject({
   synthetic: Amounts.optional(),
   /** The bandwidth of the operator's host, which transfers backups, in bits per second. */
   bandwidth: z.int().positive().optional(),
-  /** `performance_multiplier` of Raft, 1 unless given. */
+  /** `performance_multiplier` of Raft. A scenario's value overrides `server.raft`. */
   raftMultiplier: z.number().optional(),
+  /** Both intervals of autopilot in the built-in configuration. If unset, the defaults apply. */
+  autopilotMs: z.number().optional(),
   /** Size limits of a node's disks, which are then tmpfs. */
   dataMiB: z.number().optional(),
   auditMiB: z.number().optional(),

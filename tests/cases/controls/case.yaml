@@ -53,7 +53,7 @@ runs:
 
   - name: slow-election
     edits:
-      - [harness/drill/plan/resolve-plan.ts, wanted.raftMultiplier ?? 1, "10"]
+      - [vault-drill.yaml, "performance-multiplier: 1", "performance-multiplier: 10"]
     command: run leader-crash --product vault
     result: failed
     fails-with:

@@ -1,4 +1,5 @@
 server:
+  raft: { performance-multiplier: 1, autopilot-interval: 500ms }
   secrets:
     secret/payments/db: { user: payments }
     legacy/billing: { user: billing }

@@ -89,10 +89,10 @@ const lacksRights: Observe = () =>
  * @returns a getter for the sample, which throws {@link Unchecked} if the read failed
  */
 export async function takeSample<T>(
-  { isRepair }: ProcedureRun,
+  { isRepair, cluster }: ProcedureRun,
   read: () => Promise<T>,
 ): Promise<() => Promise<T>> {
-  const wait = { withinMs: isRepair ? 0 : seconds(20), everyMs: 250 }
+  const wait = { withinMs: isRepair ? 0 : seconds(20) + cluster.electionSlackMs, everyMs: 250 }
   const sample = until('there is a sample', read, wait).catch((cause) => {
     if (isBug(cause)) throw cause
     const why = describeLastSeen(cause)

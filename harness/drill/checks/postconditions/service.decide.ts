@@ -1,6 +1,8 @@
 import { ignoreStatus } from '../../../cluster/vault/api.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
+import { explainNoJoin } from '../../../cluster/vault/weaknesses.ts'
 import { describeLastSeen, NotYet, WaitTimeoutError } from '../../../lib/until.ts'
+import type { ClusterOptions } from '../../../verdict/record/plan.ts'
 import { Unchecked } from '../check.ts'
 
 type Nodes = readonly string[]
@@ -31,11 +33,11 @@ export async function listExpectedNodes(nodes: Nodes, hosts: Hosts): Promise<Nod
 }
 
 /** Each of these nodes must be the leader or a standby. */
-export function nodesUnsealed(nodes: Nodes, healths: Healths): void {
+export function nodesUnsealed(nodes: Nodes, healths: Healths, options: ClusterOptions = {}): void {
   const down = nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
   if (down.length === 0) return
   const states = down.map((node) => `${node} is ${healths.get(node) ?? 'unreachable'}`)
-  throw new NotYet(states.join(', '))
+  throw new NotYet(states.join(', ') + explainNoJoin(healths, options))
 }
 
 /** The cluster must become healthy, unless one of its nodes is not expected to serve. */

@@ -18,11 +18,11 @@ import * as decide from './service.decide.ts'
  * @throws {WaitTimeoutError} with what the probe last saw
  */
 export function eventually<T>(
-  { data, loadMs }: Cluster,
+  { electionSlackMs, loadMs }: Cluster,
   signal: AbortSignal,
   probe: () => Promise<T>,
 ): Promise<T> {
-  const withinMs = seconds(20 + 10 * (data.options.raftMultiplier ?? 1)) + loadMs
+  const withinMs = seconds(30) + electionSlackMs + loadMs
   return until('the postcondition holds', probe, { withinMs, everyMs: 250, signal })
 }
 
@@ -40,7 +40,7 @@ const nodesServe = (id: string, title: string, includesLostHosts: boolean): Cond
       const hosts = { includesLostHosts, mayBeUnreachable, exists }
       const expected = await decide.listExpectedNodes(serving.nodes, hosts)
       await eventually(serving, signal, async () =>
-        decide.nodesUnsealed(expected, await serving.healths()),
+        decide.nodesUnsealed(expected, await serving.healths(), serving.data.options),
       )
       return decide.nodesVote(serving.nodes, expected, async () => {
         await serving.waitUntilHealthy({ signal })

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { TUNED_CLUSTER } from '../../../../tests/support/tuned-raft.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
 import { Clock } from '../../../lib/time.ts'
 import { WrongInput } from '../../../lib/wrong-input.ts'
@@ -39,7 +40,7 @@ beforeAll(async () => {
     run,
     product: 'openbao',
     version: images.openbao.version,
-    cluster: { names },
+    cluster: { ...TUNED_CLUSTER, names },
     images: { ...images, server: images.openbao },
   })
   const log = new EventLog(folder, new Clock(), (event) => events.push(event))

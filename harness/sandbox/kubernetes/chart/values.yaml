@@ -31,6 +31,7 @@ server:
     enabled: false
     path: /v1/sys/health?standbyok=true
     initialDelaySeconds: 60
+  resources: {}
   service: { activeNodePort: null, publishNotReadyAddresses: true, targetPort: 8200 }
   terminationGracePeriodSeconds: 10
   tolerations: []

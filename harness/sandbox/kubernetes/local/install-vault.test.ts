@@ -1,9 +1,10 @@
 import { relative } from 'node:path'
 import { expect, test } from 'vitest'
+import { buildServerConfig } from '../../../cluster/vault/config.ts'
 import { resolveClusterImages } from '../../../drill/clusters.ts'
 import type { ClusterOptions } from '../../../verdict/record/plan.ts'
 import type { Engine } from '../../engine/engine.ts'
-import { buildPodConfig, readFolderFiles } from './install-vault.ts'
+import { buildPodSandbox, readFolderFiles } from './install-vault.ts'
 
 test.each(['', './', '/'])('a chart in a folder that is given with "%s" comes as it is', (more) => {
   const here = relative('.', import.meta.dirname)
@@ -18,16 +19,9 @@ test.each([
   ['vault', 'gets its audit log by the API', false],
 ] as const)('in Kubernetes, %s %s', (product, _, isThere) => {
   const stanza = /^audit "file" "file" {\n {2}options {\n {4}file_path = "stdout"\n/m
-  expect(stanza.test(buildPodConfig({ product, version: '2.0.1' }, {}, {}))).toBe(isThere)
-})
-
-test.each([
-  [true, 'https'],
-  [false, 'http'],
-])('with TLS %s, the nodes find each other by %s', (hasTls, scheme) => {
-  const config = buildPodConfig({ product: 'vault', version: '2.0.1' }, {}, { hasTls })
-  expect(config).toContain(`leader_api_addr = "${scheme}://vault-0.vault-internal:8200"`)
-  expect(config.includes('tls_disable')).toBe(!hasTls)
+  expect(
+    stanza.test(buildServerConfig(buildPodSandbox({ product, version: '2.0.1' }, {}), {})),
+  ).toBe(isThere)
 })
 
 const kubernetes: ClusterOptions = { target: 'kubernetes', kubernetes: { values: '' } }

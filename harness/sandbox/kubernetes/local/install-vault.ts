@@ -4,18 +4,8 @@ import { parseDocument } from 'yaml'
 import { buildInstanceRole, REGION } from '../../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../../cluster/cluster.ts'
 import { chooseAutoUnseal, listTransitFiles } from '../../../cluster/transit.ts'
-import {
-  adaptConfig,
-  formatSealStanza,
-  type NodeOverrides,
-} from '../../../cluster/vault/adapt-config.ts'
-import {
-  describeKmsPlugin,
-  formatAuditStanzas,
-  formatPluginStanza,
-  GENERATE_ROOT,
-  LISTENER_GENERATE_ROOT,
-} from '../../../cluster/vault/config.ts'
+import type { NodeOverrides } from '../../../cluster/vault/adapt-config.ts'
+import { buildServerConfig, describeKmsPlugin } from '../../../cluster/vault/config.ts'
 import type { Release } from '../../../cluster/vault/products.ts'
 import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { listListeners } from '../../../cluster/vault/user-config.ts'
@@ -60,10 +50,17 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   set('image.tag', version)
   set('ha.replicas', options.nodes ?? 3)
   // The seal token goes into the environment, because the configuration becomes a ConfigMap.
-  const parts = { hasTls, plugin, transit: transit && { address: transit.address } }
-  set('ha.raft.config', buildPodConfig({ product, version }, options, parts))
+  const pod = buildPodSandbox(
+    { product, version },
+    options,
+    transit && { address: transit.address },
+  )
+  const caPem = certificates.find(({ path }) => path === DEFAULT_PATHS.ca)?.content
+  const node = { ...pod, caPem, plugin: plugin && describeKmsPlugin(plugin.content) }
+  set('ha.raft.config', buildServerConfig(node, options))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
+    ...values.toJS().server.extraEnvironmentVars,
     ...buildInstanceRole(cluster.container('aws').name).server,
     ...(transit && { VAULT_TOKEN: transit.token.reveal() }),
     ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca, SSL_CERT_FILE: DEFAULT_PATHS.ca }),
@@ -97,7 +94,7 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   )
   return {
     chart: chart && packed.trim().replace('.tgz', ''),
-    ca: certificates.find(({ path }) => path === DEFAULT_PATHS.ca)?.content,
+    ca: caPem,
   }
 }
 
@@ -128,52 +125,10 @@ export const readFolderFiles = (folder: string, target: string): readonly File[]
       return { path: join(target, relative(folder, path)), content: readFileSync(path) }
     })
 
-type ConfigParts = {
-  readonly hasTls?: boolean
-  readonly plugin?: File | undefined
-  readonly transit?: TransitSeal | undefined
-}
-
-/** Builds the pods' server configuration, from the user's configuration if there is one. */
-export function buildPodConfig(
-  { product, version }: Release,
-  options: ClusterOptions,
-  { hasTls = false, plugin, transit }: ConfigParts,
-): string {
-  const { config, raftMultiplier = 1 } = options
-  const sandbox = buildPodSandbox({ product, version }, options, plugin?.content, transit)
-  if (config !== undefined) return adaptConfig(config, sandbox).text
-  const peers = listPodNames(product, options).map((node) => {
-    const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
-    const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
-    return `  retry_join {\n    leader_api_addr = "${url}"${trusts}\n  }\n`
-  })
-  const tls = hasTls
-    ? `tls_cert_file   = "${DEFAULT_PATHS.cert}"\n  tls_key_file    = "${DEFAULT_PATHS.key}"`
-    : 'tls_disable     = 1'
-  return `
-listener "tcp" {
-  ${tls}
-  address         = "[::]:8200"
-  cluster_address = "[::]:8201"
-${product === 'vault' ? '' : LISTENER_GENERATE_ROOT}}
-storage "raft" {
-  path                         = "/vault/data"
-  performance_multiplier       = ${raftMultiplier}
-  autopilot_reconcile_interval = "500ms"
-  autopilot_update_interval    = "500ms"
-${peers.join('')}}
-${formatSealStanza(sandbox.seal)}telemetry {}
-disable_mlock = true
-${product === 'vault' ? GENERATE_ROOT : ''}service_registration "kubernetes" {}
-${plugin === undefined ? '' : formatPluginStanza(plugin.content)}${formatAuditStanzas(product, AUDIT)}`
-}
-
 /** Builds the settings that adapt a user's configuration to a pod. The chart fills in `HOSTNAME`. */
 export function buildPodSandbox(
   { product, version }: Release,
   options: ClusterOptions,
-  plugin: string | Buffer | undefined,
   transit?: TransitSeal,
 ): NodeOverrides {
   const internal = `${product}-internal`
@@ -182,9 +137,7 @@ export function buildPodSandbox(
   return {
     product,
     version,
-    hasRegistry: true,
-    // Add disable_mlock only for the built-in chart. The official charts add it themselves.
-    addsMlock: options.kubernetes?.chart === undefined,
+    isPod: true,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
     port: 8200,
@@ -200,7 +153,6 @@ export function buildPodSandbox(
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
     seal: chooseAutoUnseal(options, kms, transit),
-    plugin: describeKmsPlugin(plugin),
     audit: AUDIT,
   }
 }

@@ -144,13 +144,11 @@ export class LocalCluster extends KubernetesStack {
 
   override async diagnoseOutage(): Promise<string | undefined> {
     type Backend = { conditions: { ready: boolean }; targetRef: { name: string } }
-    type Service = { readonly spec: { readonly publishNotReadyAddresses?: boolean } }
     const service = `${this.product}-active`
     const selector = `labelSelector=kubernetes.io/service-name=${service}`
-    const [healths, pods, settings, slices] = await Promise.all([
+    const [healths, pods, slices] = await Promise.all([
       this.healths(),
       this.#pods(),
-      this.get<Service>(`services/${service}`),
       this.kubernetes.list<{ endpoints: readonly Backend[] | null }>(
         `/apis/discovery.k8s.io/v1/namespaces/${this.namespace}/endpointslices?${selector}`,
       ),
@@ -163,8 +161,7 @@ export class LocalCluster extends KubernetesStack {
         .flatMap(({ endpoints }) => endpoints ?? [])
         .filter(({ conditions }) => conditions.ready)
         .map(({ targetRef }) => targetRef.name),
-      publishesNotReady: settings?.spec.publishNotReadyAddresses === true,
-      hasHttpProbe: pods.some((pod) => pod?.spec.containers?.[0]?.readinessProbe?.httpGet),
+      values: this.data.options.kubernetes?.values,
     })
   }
 

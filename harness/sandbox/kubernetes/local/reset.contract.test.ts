@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { TUNED_CLUSTER } from '../../../../tests/support/tuned-raft.ts'
 import { createS3Client } from '../../../cluster/aws/aws.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { connectEngine } from '../../engine/engine.ts'
@@ -27,7 +28,7 @@ beforeAll(async () => {
     run,
     product: 'vault',
     version: images.vault.version,
-    cluster: { target: 'kubernetes', kubernetes: { values: builtInValues() } },
+    cluster: { ...TUNED_CLUSTER, target: 'kubernetes', kubernetes: { values: builtInValues() } },
     images: { ...images, server: images.vault },
   }
   cluster = await startKubernetesCluster(engine, options)

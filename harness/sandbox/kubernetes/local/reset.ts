@@ -39,7 +39,7 @@ export async function resetVault(
     ...cluster.nodes.map((node) => renewPod(cluster, node, restart)),
   ])
   if (!isClean) return false
-  await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30)))
+  await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30) + cluster.electionSlackMs))
   await forgetHistory(cluster)
   cluster.touched.clear()
   return true

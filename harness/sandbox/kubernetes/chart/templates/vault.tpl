@@ -96,6 +96,7 @@ spec:
         - name: {{ $name }}
           image: {{ $image }}:{{ default "latest" $server.image.tag }}
           imagePullPolicy: {{ $server.image.pullPolicy }}
+          resources: {{ toJson $server.resources }}
           command: [/bin/sh, -ec]
           args:
             - >-

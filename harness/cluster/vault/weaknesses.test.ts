@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest'
+import { readUserConfig } from './user-config.ts'
+import { listWeaknesses } from './weaknesses.ts'
+
+const JOIN = 'retry_join { leader_api_addr = "https://b:8200" leader_ca_cert_file = "/ca" }'
+const CONFIG = `api_addr = "https://a:8200"
+storage "raft" { ${JOIN} }
+listener "tcp" {
+  address = "0.0.0.0:8200"
+  http_read_timeout = "1h"
+  telemetry { unauthenticated_metrics_access = true }
+}
+telemetry { disable_hostname = true prometheus_retention_time = "24h" }
+enable_unauthenticated_access = ["generate-root"]`
+const VALUES = `server:
+  ha: { replicas: 3, disruptionBudget: { maxUnavailable: 1 } }
+  service: { publishNotReadyAddresses: false }
+  readinessProbe: { path: "/v1/sys/health?standbyok=true" }`
+
+/** Lists the weaknesses after one edit of the sound files. */
+const list = (from: string | RegExp, to: string, more = {}) =>
+  listWeaknesses({
+    config: readUserConfig(CONFIG.replace(from, to), 'vault.hcl'),
+    values: VALUES.replace(from, to),
+    ...more,
+  }).map(({ scenario, text }) => `${scenario} ${text}`)
+
+test.each([
+  ['sound files', '', '', {}],
+  ['IP addresses that api_addr has too', /\/\/[ab]/g, '//10.0.0.1', {}],
+  ['auto_join with a server name', 'leader_api_addr', 'leader_tls_servername = "a" auto_join', {}],
+  ['generate-root in Vault 1', 'generate-root', '', { version: '1.21.4' }],
+  ['generate-root in OpenBao 2.4', '', '', { product: 'openbao', version: '2.4.4' }],
+])('there is no warning for %s', (_, from, to, more) => {
+  expect(list(from, to, more)).toEqual([])
+})
+
+test.each([
+  [/^leader-crash .* is 5/, '', '', { raftMultiplier: 5 }],
+  [/^node-replacement.* has no retry_join/, JOIN, ''],
+  [/^node-replacement.* ignores retry_join in line 2/, `${JOIN} }`, `} ${JOIN}`],
+  [/^node-replacement.* leader_ca_cert in line 2/, '_cert_file', '_cert'],
+  [/^node-replacement.* server name or IP SANs/, 'leader_api_addr', 'auto_join'],
+  [/^node-replacement.* reaches no other node/, 'b:8200', 'b:8201'],
+  [/^node-replacement.* listen at https/, 'https://b', 'http://b'],
+  [/^monitoring.* while they are sealed/, 'access = true', 'access = false'],
+  [/^monitoring.* only 30s/, '24h', '30s'],
+  [/^monitoring.* host name/, 'disable_hostname = true', ''],
+  [/^runbook.* enable_unauthenticated_access/, 'generate-root', ''],
+  [/^runbook.* disable_unauthed/, '', '', { product: 'openbao' }],
+  [/^full-restore .* after 30 s/, 'http_read_timeout = "1h"', ''],
+  [/^network.* keeps a leader/, 'Addresses: false', 'Addresses: true'],
+  [/^network.* HTTP probe/, 'path:', 'other:'],
+  [/^drain.* evict the quorum/, 'maxUnavailable: 1', 'maxUnavailable: 2'],
+  [/^drain.* never ready/, '?standbyok=true', ''],
+] as [RegExp, string, string, object?][])('one edit causes only %s', (says, from, to, more) => {
+  expect(list(from, to, more)).toEqual([expect.stringMatching(says)])
+})

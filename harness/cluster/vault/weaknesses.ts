@@ -1,0 +1,131 @@
+import { parse } from 'yaml'
+import { LOOPBACK } from '../../project/listeners.ts'
+import { chooseScheme } from '../../project/network.ts'
+import type { ClusterOptions, ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
+import { compareVersions, type Release } from './products.ts'
+import * as hcl from './user-config.ts'
+
+/** Without a product or a version, the newest Vault is assumed. `values` are Helm values. */
+type Servers = ClusterOptions & { readonly [Key in keyof Release | 'values']?: string | undefined }
+
+/** Returns a sentence for each weakness that is present, and a falsy value for each other one. */
+type Find = (servers: Servers) => readonly (string | false | undefined)[]
+
+/** Limits a rule to the user's own configuration. */
+const inConfig =
+  (find: (config: UserConfig, servers: Servers) => ReturnType<Find>): Find =>
+  (servers) =>
+    servers.config ? find(servers.config, servers) : []
+
+/** Limits a rule to Kubernetes, and passes it the Helm values below `server`. */
+const inValues =
+  (find: (server: ReturnType<typeof parse>) => ReturnType<Find>): Find =>
+  ({ values }) =>
+    values ? find(parse(values)?.server ?? {}) : []
+
+/** The known weaknesses of a configuration, by the scenario (and its options) that shows them. */
+const WEAKNESSES = {
+  'leader-crash': ({ raftMultiplier: multiplier = 1, config }) => [
+    multiplier > 1 &&
+      `performance_multiplier is ${multiplier}, so a failover takes about ${2 * multiplier} s: with 1, it takes about 2 s${config ? '' : '. If your servers have another value, set server.raft'}`,
+  ],
+  'node-replacement:standby': inConfig(findJoinMistakes),
+  'monitoring:sealed': inConfig((config) => {
+    const retention = hcl.findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? ''
+    return [
+      hcl.hidesMetrics(config) &&
+        'your servers show no metrics while they are sealed: write telemetry { unauthenticated_metrics_access = true } into the listener',
+      /^\d+s$/.test(retention) &&
+        `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
+      !hcl.isTrue(hcl.findSettingValue(config, 'telemetry', 'disable_hostname')) &&
+        'without disable_hostname = true in telemetry, the names of gauges contain the host name',
+    ]
+  }),
+  'runbook:generate-root-token': inConfig((config, { product, version }) => {
+    const isFrom = (first: string) => compareVersions(version ?? first, first) >= 0
+    const problem = 'if every token is lost, the key holders cannot generate a root token'
+    const isDisabled = hcl.findSettingValue(
+      config,
+      'listener',
+      'disable_unauthed_generate_root_endpoints',
+    )
+    const allowed = hcl.findSettingValue(config, 'enable_unauthenticated_access') ?? ''
+    return [
+      product === 'openbao'
+        ? hcl.isTrue(isDisabled ?? `${isFrom('2.5.3')}`) &&
+          `${problem}: write disable_unauthed_generate_root_endpoints = false into the listener`
+        : isFrom('2') &&
+          !allowed.includes('generate-root') &&
+          `${problem}: write enable_unauthenticated_access = ["generate-root"]`,
+    ]
+  }),
+  'full-restore --data bytes=15MB --bandwidth 3Mbit/s': inConfig((config) => [
+    !hcl.findSettingValue(config, 'listener', 'http_read_timeout') &&
+      'a server ends the upload of a snapshot after 30 s: write http_read_timeout = "1h" into the listener',
+  ]),
+  'network:leader-isolated': inValues(({ service, readinessProbe: probe }) => [
+    String(service?.publishNotReadyAddresses) !== 'false' &&
+      'the Service keeps a leader that is not ready: set server.service.publishNotReadyAddresses=false',
+    (!probe?.path || probe.enabled === false) &&
+      'without an HTTP probe, a partitioned pod stays ready: set server.readinessProbe.path=/v1/sys/health?standbyok=true',
+  ]),
+  'drain:your-values': inValues(({ ha, readinessProbe: probe }) => [
+    (ha?.disruptionBudget?.enabled === false ||
+      2 * ha?.disruptionBudget?.maxUnavailable > ha?.replicas) &&
+      'a drain can evict the quorum: set server.ha.disruptionBudget.enabled=true and maxUnavailable=1',
+    probe?.enabled !== false &&
+      /sys\/health(?!.*[?&]standby(ok|code=2))/.test(probe?.path) &&
+      'standbys are never ready, so Kubernetes drains no host: add standbyok=true to server.readinessProbe.path',
+  ]),
+} satisfies Record<string, Find>
+
+/** Lists the weaknesses of the servers' settings, each with the scenario that shows it. */
+export const listWeaknesses = (servers: Servers) =>
+  Object.entries<Find>(WEAKNESSES).flatMap(([scenario, find]) =>
+    [...new Set(find(servers))].flatMap((text) => (text ? { scenario, text } : [])),
+  )
+
+/** Returns the weaknesses that a scenario shows, each after a semicolon, to explain a failure. */
+export const quoteWeaknesses = (scenario: keyof typeof WEAKNESSES, servers: Servers): string =>
+  listWeaknesses(servers)
+    .flatMap((each) => (each.scenario === scenario ? `; ${each.text}` : []))
+    .join('')
+
+/** Quotes the mistakes of `retry_join`, if a node stays empty although there is a leader. */
+export function explainNoJoin(healths: ReadonlyMap<string, unknown>, servers: Servers): string {
+  const isLeftOut = new Set(healths.values()).isSupersetOf(new Set(['leader', 'uninitialized']))
+  return isLeftOut ? quoteWeaknesses('node-replacement:standby', servers) : ''
+}
+
+/** Finds the reasons why a node with an empty disk does not join by itself. */
+function findJoinMistakes(config: UserConfig, { names }: Servers): ReturnType<Find> {
+  const cite = ({ name, line }: ConfigSetting) => `${name} in line ${line} of ${config.file}`
+  const storage = hcl.findStorageBlock(config)
+  const joins = hcl.findSettings(storage, 'retry_join')
+  if (joins.length === 0) {
+    const where = `the block storage "raft" in line ${storage?.line}`
+    const misplaced = hcl.flattenSettings(config).find(({ name }) => name === 'retry_join')
+    return [
+      misplaced === undefined
+        ? `${config.file} has no retry_join, so no node joins by itself: add one for each node to ${where}`
+        : `the server ignores ${cite(misplaced)}, so no node joins by itself: move it into ${where}`,
+    ]
+  }
+  const served = hcl
+    .listListeners(config)
+    .map((it) => `${chooseScheme(it.hasTls)}://HOST:${it.port}`)
+  const wrongKind = hcl.flattenSettings(storage).find(hcl.hasWrongKind)
+  const byIp = !hcl.hasIpSans(config) && joins.find(hcl.needsIpSans)
+  const astray = joins.find((join) => {
+    const { scheme, host, port } = hcl.parseJoinAddress(join)
+    if (host === names?.hostname || hcl.TEMPLATE.test(host)) return false
+    return LOOPBACK.test(host) || !served.includes(`${scheme}HOST${port || ':443'}`)
+  })
+  return [
+    wrongKind &&
+      `${cite(wrongKind)} cannot work: a setting that ends in _file takes a path, and the others take PEM text`,
+    byIp &&
+      `${cite(byIp)} contacts IP addresses with TLS, which needs a server name or IP SANs: add leader_tls_servername. The sandbox assumes IP SANs only if api_addr has an IP address`,
+    astray && `${cite(astray)} reaches no other node: they listen at ${served[0]}`,
+  ]
+}

@@ -1,0 +1,25 @@
+about: A project without a configuration gets the server's default Raft timing.
+runs:
+  - command: run leader-crash
+    result: failed
+    prints: ["performance_multiplier is 5, the default"]
+    fails-with: [{ objective: failover, reason: slow-recovery }]
+  - title: a configuration without the setting gets a warning
+    command: run leader-crash --project defaults.yaml --dry-run
+    result: passed
+    prints: [performance_multiplier is 5, "Test it with: ./drill run leader-crash"]
+  - name: corrected
+    edits:
+      - [
+          vault-drill.yaml,
+          "objectives:",
+          "server: { raft: { performance-multiplier: 1 } }\nobjectives:",
+        ]
+    command: run leader-crash
+    result: passed
+    prints: [performance_multiplier = 1 (the default is 5)]
+  - name: runbook
+    title: the built-in procedures and their checks allow for slow elections
+    edits: [[vault-drill.yaml, ", failover: 5s }", " }\nbackups: { every: 10min }"]]
+    command: run full-restore quorum-loss:disks-kept node-replacement:standby
+    result: passed

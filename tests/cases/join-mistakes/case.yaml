@@ -1,0 +1,28 @@
+about: A procedure relies on a retry_join that cannot work. The sandbox keeps both of its mistakes.
+runs:
+  - command: run node-replacement:standby --dry-run
+    result: passed
+    prints:
+      - &path leader_ca_cert in line 15 of vault.hcl cannot work
+      - &name needs a server name or IP SANs
+  - name: path-as-pem
+    edits:
+      - &add-name [
+          vault.hcl,
+          "retry_join {",
+          'retry_join { leader_tls_servername = "vault.internal"',
+        ]
+    command: run node-replacement:standby
+    result: failed
+    prints: [*path]
+  - name: no-server-name
+    edits:
+      - &use-pem [vault.hcl, /opt/vault/tls/ca.crt, '-----BEGIN CERTIFICATE-----\nMIIB']
+    command: run node-replacement:standby
+    result: failed
+    prints: [*name]
+  - name: corrected
+    edits: [*add-name, *use-pem]
+    command: run node-replacement:standby
+    result: passed
+    prints: ["not tested: discovery by auto_join, seal gcpckms"]
