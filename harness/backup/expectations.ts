@@ -1,7 +1,9 @@
+import { dirname, relative } from 'node:path'
 import { hours } from '../lib/time.ts'
 import { detectStore, normalizeLocation } from '../project/location.ts'
 import { isExample, type Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
+import type { Setup } from '../verdict/record/plan.ts'
 import { findBaselines, PIPE } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { Choice } from './record/expectations.ts'
@@ -20,6 +22,20 @@ export const resolveBackupRpo = (
   isUserProject(project)
     ? { limit: project.objectives.rpo.limit, source: `the RPO in ${project.file}` }
     : DEFAULT_RPO
+
+/** Describes which backups a run reads, for the audit report. A folder in the project moves with it. */
+export function describeBackups({ backups, file = '' }: Project, place = backups.location): Setup {
+  const { 'cluster-id': clusterId, mounts = [], secrets } = backups.expect ?? {}
+  // Encrypted backups arrive through a pipe. The expected cluster ID shows whose they are.
+  const location = normalizeLocation(place === '-' && clusterId ? backups.location : place)
+  const inside = relative(normalizeLocation(dirname(file)), location)
+  const isOutside = detectStore(location) !== 'folder' || inside.startsWith('..')
+  const expected = [clusterId, ...mounts.toSorted(), secrets && `${secrets} secrets`]
+  return [
+    { part: 'backup location', value: isOutside ? location : inside },
+    { part: 'expected data', value: expected.filter(Boolean).join(', ') || 'not set' },
+  ]
+}
 
 /** The expectations for a backup, which a snapshot test records in its plan. */
 export type Expected = Awaited<ReturnType<typeof resolveExpectations>>
@@ -42,7 +58,8 @@ type Options = {
  */
 export async function resolveExpectations(backup: ChosenBackup, options: Options) {
   const { snapshot, choice, source } = backup
-  if (snapshot.problem !== undefined) return { objectives: [], facts: {} }
+  const setup = describeBackups(options.project, options.place)
+  if (snapshot.problem !== undefined) return { objectives: [], setup, facts: {} }
   const { project, maxAge: maxAgeMs } = options
   const location = source.bytes === undefined ? PIPE : identifyLocation(options)
   const { backupKeys, stated } = readBackupKeys(project)
@@ -54,6 +71,7 @@ export async function resolveExpectations(backup: ChosenBackup, options: Options
       { id: 'expected-data', kind: 'expected-data', source: 'snapshot test' },
     ] satisfies Objective[],
     backupKeys,
+    setup,
     facts: { location, expected: { ...stated, ...earlier } },
   }
 }

@@ -7,7 +7,7 @@ import {
   SNAPSHOT_TEST_RULES,
   SnapshotPlan,
 } from './record/plan.ts'
-import { listPeriodSections, listRpoAnswers, RPO_METRICS } from './report/snapshot-rpo.ts'
+import { listPeriodSections, RPO_METRICS } from './report/snapshot-rpo.ts'
 import { isSameOrNewer, listSnapshotSections } from './report/snapshot-test.ts'
 
 /** `snapshot test`: restores one of the user's snapshots into an isolated server. */
@@ -18,7 +18,7 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
   events: BACKUP_EVENTS,
   judge: judgeSnapshotTest,
   resumeRefusal: 'has no scenario; repeat its command',
-  describeSubject: ({ backup: { name, sha256 } }) => ({ lead: 'Snapshots tested:', name, sha256 }),
+  describeSubject: ({ backup }) => `Real backup ${backup.name}`,
   listArguments: repeatCommand('snapshot', 'test'),
   listSections: listSnapshotSections,
   coversData: isSameOrNewer,
@@ -26,7 +26,7 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
     title: 'Snapshot tests',
     items: [
       'One server was started, not a cluster. It could reach the service of its seal, where there is one, and nothing else.',
-      'Only what the table of objectives shows as met was checked. The headline names what was not read or not checked. A test is evidence that secrets can be read only if it has read all of them, or a random sample of all.',
+      'Only what the page of a test shows as met was checked. Its result names what was not read or not checked. A test is evidence that secrets can be read only if it has read all of them, or a random sample of all.',
       'Values were not compared with production. No engine created credentials in another system, and nobody logged in.',
     ],
   },
@@ -41,10 +41,9 @@ export const SNAPSHOT_RPO: RunKind<LocationPlan> = {
   judge: judgeSnapshotRpo,
   resumeRefusal: 'has no scenario; repeat its command',
   hasNoServer: true,
-  describeSubject: ({ location }) => ({ lead: 'Backups were listed in', name: location }),
+  describeSubject: ({ location }) => `Real backups in ${location}`,
   listArguments: repeatCommand('snapshot', 'rpo'),
   listSections: listPeriodSections,
-  listAnswers: listRpoAnswers,
   metrics: RPO_METRICS,
   labelMetrics: ({ location }) => ({ location }),
   limitations: {

@@ -9,7 +9,7 @@ import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
-import { resolveBackupRpo, resolveLocationExpectations } from './expectations.ts'
+import { describeBackups, resolveBackupRpo, resolveLocationExpectations } from './expectations.ts'
 import { SNAPSHOT_RPO } from './kinds.ts'
 import { type LocationOptions, listLocation } from './locations/locations.ts'
 import type { Listing } from './record/listing.ts'
@@ -85,6 +85,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     product: 'vault',
     version: '',
     objectives: buildLocationObjectives(measurement, backups, periodMs),
+    setup: describeBackups(project, location),
     location,
     ...(await resolveLocationExpectations({ ...access, place: location, project, out })),
   }
@@ -112,8 +113,9 @@ function asValue(error: Error): Error {
   return error
 }
 
-function buildLocationObjectives(
-  { project, periodMs: namedPeriodMs }: Measurement,
+/** Returns the objectives of a backup location. */
+export function buildLocationObjectives(
+  { project, periodMs: namedPeriodMs }: Pick<Measurement, 'project' | 'periodMs'>,
   { copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
   periodMs: number,
 ): readonly Objective[] {

@@ -351,6 +351,7 @@ function buildSnapshotPlan({
       ...expected.objectives,
     ],
     backupKeys: expected.backupKeys,
+    setup: expected.setup,
     backup: {
       name,
       bytes: file?.bytes,

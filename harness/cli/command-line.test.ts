@@ -62,7 +62,7 @@ test.each([
   ['rnu', 'unknown command "rnu". Did you mean "./drill run"'],
   ['sign reports/latest', 'Did you mean "./drill evidence sign"?'],
   ['snapshot verify a.snap', 'Did you mean "./drill snapshot inspect"?'],
-  ['evidence covrage', 'Did you mean "./drill evidence coverage"?'],
+  ['evidence staus', 'Did you mean "./drill evidence status"?'],
   ['constructor', 'unknown command "constructor". See ./drill --help'],
   ['run --dry', 'unknown option --dry. Did you mean "--dry-run"?'],
   ['run --version 2.0.1', 'Did you mean "--vault-version"?'],

@@ -1,26 +1,32 @@
 import { writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
-import { readCoverage, wasLooser } from '../evidence/coverage.ts'
-import { assessStanding, readDrills } from '../evidence/drills.ts'
-import { type Period, renderPeriodPage } from '../evidence/period-page.ts'
+import {
+  type Audit,
+  buildAudit,
+  describeDuty,
+  getDay,
+  type Period,
+  summarizeAudit,
+} from '../evidence/audit.ts'
+import { renderAuditPage } from '../evidence/audit-page.ts'
+import { readDrills } from '../evidence/drills.ts'
+import { describeOrigin } from '../evidence/page.ts'
+import { readPolicy } from '../evidence/policy.ts'
 import { REVIEW } from '../evidence/review.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
-import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
-import type { ScenarioRun } from '../report/run-kind.ts'
 import { describePerson, hashChecksumFile, type Role } from '../verdict/record/signature.ts'
 import { buildSinceOption, buildUntilOption, checkPeriod, FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
-import { describeCoverage } from './print-coverage.ts'
-import { buildDurationOption, PROJECT } from './run-options.ts'
+import { PROJECT } from './run-options.ts'
 
 const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen')
@@ -47,33 +53,22 @@ export function evidenceCommand(): Command {
     .argument('<folder>', 'a signed run')
     .addOption(signers().makeOptionMandatory())
     .action(verify)
-  evidence
-    .command('report')
-    .description('write the audit report of a period; exit with 1 if it shows a gap')
-    .addOption(FROM)
-    .addOption(PROJECT)
-    .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
-    .addOption(buildUntilOption())
-    .addOption(signers())
+  const addAuditCommand = (name: string) =>
+    evidence
+      .command(name)
+      .addOption(FROM)
+      .addOption(PROJECT)
+      .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
+      .addOption(buildUntilOption())
+      .addOption(signers())
+  addAuditCommand('report')
+    .description('write the audit report of a period; exit with 1 unless each row is met')
     .option('--out <file>', 'where to write the report', 'audit-report.html')
     .action(report)
-  evidence
-    .command('status')
-    .description('exit with 1 if the last signed pass is too old, or a later drill did not pass')
-    .argument('[scenario]', 'only drills with this scenario')
-    .addOption(FROM)
-    .addOption(PROJECT)
-    .addOption(buildDurationOption('--max-age', 'maximum age of the last passed drill', '90d'))
-    .addOption(signers())
-    .action(status)
-  evidence
-    .command('coverage')
-    .description('list each objective with its scenarios and their last results')
-    .addOption(FROM)
-    .addOption(PROJECT)
-    .action(async ({ from, project }: Runs) =>
-      print(...(await describeCoverage(from, loadProject(project)))),
-    )
+  addAuditCommand('status')
+    .description('print the table of the audit report; exit with 1 unless each row is met')
+    .argument('[scenario]', 'demand only this scenario')
+    .action(async (scenario, options) => printAudit(await readAudit(options, scenario)))
   return evidence
 }
 
@@ -125,40 +120,42 @@ async function verify(folder: string, { signers }: { readonly signers: string })
   if (notCompared.length > 0) process.exitCode = 2
 }
 
-type Runs = { readonly project?: string; readonly from: string; readonly signers?: string }
+type Runs = Period & { readonly project?: string; readonly from: string; readonly signers?: string }
 
-async function report(options: Runs & Period & { readonly out: string }): Promise<void> {
-  const { from, signers, out, since, until } = options
-  checkPeriod(options)
-  const drills = await readDrills(from, KINDS, { signers })
-  const coverage = await readCoverage(loadProject(options.project))
-  const place = { coverage, folder: dirname(resolve(out)), signers }
-  const { html, isGood, summary } = renderPeriodPage(drills, { since, until }, place)
-  writeFileSync(out, html)
-  print(summary, `report ${out}`)
-  process.exitCode = isGood ? 0 : 1
+async function report(options: Runs & { readonly out: string }): Promise<void> {
+  const { signers, out } = options
+  const audit = await readAudit(options)
+  const locate = ({ folder }: Run) => relative(dirname(resolve(out)), folder)
+  writeFileSync(out, renderAuditPage(audit, { locate, signers }))
+  printAudit(audit)
+  print(`report ${out}`)
 }
 
-async function status(
-  scenario: string | undefined,
-  { from, project, signers, maxAge }: Runs & { readonly maxAge: number },
-): Promise<void> {
-  const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that met the project's objectives`
-  const coverage = await readCoverage(loadProject(project))
+async function readAudit({ from, project, signers, since, until }: Runs, scenario?: string) {
+  const today = new Date().toISOString().slice(0, 10)
+  if (since > today) throw new WrongInput(`--since ${since} is in the future`)
+  checkPeriod({ since, until })
   const drills = await readDrills(from, KINDS, { signers })
-  const isEvidence = (run: ScenarioRun) => !wasLooser(run, coverage)
-  const { lastGood, bad, open } = assessStanding(drills, scenario, isEvidence)
-  const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
-  print(
-    lastGood === undefined
-      ? `there is no ${what}`
-      : `the last ${what} is ${formatMs(ageMs)} old: ${lastGood.run.folder}`,
-    ...bad.map(({ run }) => `${chalk.red('✗')} ${run.folder}: ${summarizeRun(run)}`),
-    ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),
-  )
-  if (lastGood && signers === undefined)
-    say('The signers are not verified: any key counts without --signers.')
-  process.exitCode = ageMs <= maxAge && bad.length + open.length === 0 ? 0 : 1
+  const policy = await readPolicy(loadProject(project), scenario)
+  if (signers === undefined) say('The signers are not verified: any key counts without --signers.')
+  return buildAudit(drills, policy, { since, until: until < today ? until : today })
+}
+
+/** Prints the table, and sets the exit code. */
+function printAudit(audit: Audit): void {
+  for (const { title, demand, status, sentences, evidence } of audit.rows) {
+    const duty = demand && [demand.target, describeDuty(demand, evidence[0])].filter(Boolean)
+    const origins = evidence.map(({ drill, scenario }) =>
+      chalk.dim(`${getDay(drill)}  ${describeOrigin(scenario)}  ${drill.run.folder}`),
+    )
+    print(
+      `${status === 'met' ? chalk.green('✓') : chalk.red('✗')} ${title}: ${status}${duty ? `  (${duty.join('; ')})` : ''}`,
+      ...[...sentences, ...origins].map((line) => `    ${line}`),
+    )
+  }
+  const { title, sentence } = summarizeAudit(audit)
+  print('', `${title}. ${sentence}`.trimEnd())
+  process.exitCode = audit.isMet ? 0 : 1
 }
 
 function summarizeRun(run: Run): string {

@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { isWithinPeriod, type Period } from '../evidence/period-page.ts'
+import type { Period } from '../evidence/audit.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -52,8 +52,10 @@ type Options = Period & { readonly from: string; readonly json?: true }
 
 function history(scenario: string | undefined, { from, json, ...period }: Options): void {
   checkPeriod(period)
+  const isInPeriod = (day: string) => day >= period.since && day <= period.until
   const past = sortPastResults(listRunFolders(from).flatMap(readPastResults)).filter(
-    (each) => (scenario ?? each.scenario) === each.scenario && isWithinPeriod(period, each.started),
+    (each) =>
+      (scenario ?? each.scenario) === each.scenario && isInPeriod(each.started.slice(0, 10)),
   )
   const trends = buildTrends(past)
   if (trends.length === 0) {

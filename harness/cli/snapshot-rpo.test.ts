@@ -376,9 +376,7 @@ test('a signed record verifies, and is in the audit report, but is no drill', as
   const audit = join(root, 'audit.html')
   const runs = ['--from', out, '--project', project]
   const { stdout } = await evidence('report', ...runs, '--out', audit)
-  expect(stdout).toContain('0 of 0 drills passed')
-  expect(readFileSync(audit, 'utf8')).toContain(
-    '1 of 1 measurement passed. Longest gap: 30\u00a0min',
-  )
-  expect((await evidence('status', ...runs)).stdout).toContain('there is no signed drill')
+  expect(stdout).toContain('RPO: not measured')
+  expect(readFileSync(audit, 'utf8')).toContain('Real backups in')
+  expect(await evidence('status', 'snapshot-rpo', ...runs)).toMatchObject({ status: 0 })
 })

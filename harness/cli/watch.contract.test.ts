@@ -177,7 +177,7 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
     ]) {
       execFileSync(process.execPath, [CLI, 'evidence', ...args])
     }
-    // Its exit code depends on the other months of the quarter.
+    // It exits with 1, because other rows have no evidence.
     spawnSync(process.execPath, [
       CLI,
       'evidence',
@@ -187,7 +187,7 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
       '--out',
       audit,
     ])
-    expect(readFileSync(audit, 'utf8')).toContain('Watched on staging')
+    expect(readFileSync(audit, 'utf8')).toContain('Real cluster staging')
   })
 
   test('RTO and RPO of a restore from an older backup agree with another probe', async () => {

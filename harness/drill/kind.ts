@@ -22,9 +22,9 @@ export const DRILL: RunKind<Plan> = {
   listRunSections: listGrowthSections,
   coversData: (later, earlier) => coversSize(later.cluster, earlier.cluster),
   limitations: {
-    title: 'Drills',
+    title: 'Drills in a sandbox',
     items: [
-      'Each drill ran on one host. Vault, its load balancer and its snapshots were real. AWS was LocalStack, which checks no permissions and does not encrypt backups. Both regions ran on the same host, and vault-drill copied the backups between them.',
+      'Each drill ran on one host. Vault, its load balancer and its snapshots were real. AWS was LocalStack, which checks no permissions and does not encrypt backups. A second region, if a drill had one, ran on the same host, and vault-drill copied the backups to it.',
       'ssh, systemctl, Terraform and aws ec2 were stubs that take no time, and a new host took seconds. Measured times are shorter than in production, unless the project states its provisioning time.',
       'Production may have another configuration, slower networks, or no usable backup. Only a drill in production shows that.',
     ],

@@ -11,10 +11,10 @@ import { readRun } from '../report/read-run.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
-import { type CorrectiveAction, listOpenActions } from './corrective-actions.ts'
+import { type CorrectiveAction, listFindings } from './corrective-actions.ts'
 import type { Reviewed } from './review.ts'
 import { readReview } from './review.ts'
-import { STANDARDS, supportsStandard } from './standards.ts'
+import { CLAUSES, showsFacts } from './standards.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'corrections-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -23,6 +23,11 @@ async function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Prom
   const run = await readRun(writeRun(home, [record], header), KINDS)
   return { run, review: readReview(run) }
 }
+
+const listOpenActions = (drills: readonly Reviewed[]) =>
+  listFindings(
+    drills.map((each) => ({ ...each, isSigned: true, notCompared: [], contents: new Set() })),
+  ).filter(({ closedBy }) => closedBy === undefined)
 
 const withRows = (drill: Reviewed, actions: readonly CorrectiveAction[]): Reviewed => ({
   ...drill,
@@ -189,8 +194,9 @@ describe('a drill', () => {
   }
   const supportedBy = async (record: RunRecord, header?: Partial<RunHeader>) => {
     const { run, review } = await drillOf(record, header)
-    const drill = { run, review: { ...review, ...said } }
-    return STANDARDS.filter((each) => supportsStandard(each, drill)).map(({ name }) => name)
+    return CLAUSES.filter(({ needs }) =>
+      run.scenarios.some((each) => showsFacts(needs, each, { ...review, ...said })),
+    ).map(({ name }) => name)
   }
   const game = (change: object = {}, holds = true) =>
     checkRecord('gameday:level-1', {
@@ -258,7 +264,7 @@ describe('a drill', () => {
       checkRecord('one', { holds: false }),
     ],
   ])('%s is no evidence for %s', async (_, requirement, record, header) => {
-    expect(STANDARDS.map(({ name }) => name)).toContain(requirement)
+    expect(CLAUSES.map(({ name }) => name)).toContain(requirement)
     expect(await supportedBy(record, header)).not.toContain(requirement)
   })
 
@@ -271,7 +277,7 @@ describe('a drill', () => {
       readKeptRun('made-leader-crash-passed'),
     ].map((record) => supportedBy(record))
     expect(new Set((await Promise.all(supported)).flat())).toEqual(
-      new Set(STANDARDS.map(({ name }) => name)),
+      new Set(CLAUSES.map(({ name }) => name)),
     )
   })
 })

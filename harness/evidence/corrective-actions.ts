@@ -4,6 +4,7 @@ import { compareVersions } from '../cluster/vault/products.ts'
 import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatObjectiveName } from '../verdict/judge/describe-objective.ts'
+import type { VerifiedRun } from './verify.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -16,8 +17,16 @@ export type CorrectiveAction = {
   readonly id: string
 }
 
-/** An open corrective action, with the failures that no later drill has corrected. */
-export type OpenAction = CorrectiveAction & { readonly failed: readonly ScenarioRun[] }
+/** A corrective action, and what became of it. */
+export type Finding = CorrectiveAction & {
+  /** The run that found it first. */
+  readonly drill: VerifiedRun
+  /** The failures that no later run has corrected. */
+  failed: readonly ScenarioRun[]
+  closedBy?: VerifiedRun
+  /** A pass closed the finding, not a statement in a review. */
+  wasRepeated?: boolean
+}
 
 /** Drafts a corrective action for each scenario that did not pass, or has no result. */
 export function draftActions(run: Run): readonly CorrectiveAction[] {
@@ -59,7 +68,10 @@ const getFailureId = (scenario: ScenarioRun): string =>
 const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
 
 /** Settings that need not be equal in a failed drill and the later drill that corrects it. */
-const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth']
+const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth', 'project']
+
+/** Settings that name a file. Its path changes when the project moves. */
+const PATHS = ['config', 'policies', 'runbook', 'alerts', 'values', 'chart']
 
 /**
  * Returns the setup that a later drill must share with a failed one to correct it. The contents of
@@ -68,9 +80,16 @@ const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth
 function getRequiredSetup(scenario: ScenarioRun) {
   const { name, product, run } = scenario.plan
   const settings = Object.fromEntries(
-    Object.entries(run?.settings ?? {}).filter(([setting]) => !MAY_DIFFER.includes(setting)),
+    Object.entries(run?.settings ?? {})
+      .filter(([setting]) => !MAY_DIFFER.includes(setting))
+      .map(([setting, value]) => [setting, PATHS.includes(setting) || value]),
   )
-  return { name, product, isBuiltIn: isBuiltIn(scenario), settings }
+  // The built-in procedure does not correct the user's, and neither does a cluster with another seal.
+  const setup = scenario.plan.setup?.filter(
+    ({ part, value }) => part === 'seal' || value === 'built-in',
+  )
+  const { cluster } = scenario.verdict
+  return { name, product, cluster, isBuiltIn: isBuiltIn(scenario), settings, setup }
 }
 
 /**
@@ -97,32 +116,57 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
 const getDelayLimit = ({ plan }: ScenarioRun): number =>
   plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
 
+/** Whether two drills did the same in the same place, perhaps with different systems. */
+function isSameTest(a: ScenarioRun, b: ScenarioRun): boolean {
+  const identify = ({ plan: { name, run }, verdict }: ScenarioRun) => {
+    const { on, expects, upgradeTo } = run?.settings ?? {}
+    return [name, verdict.cluster, on, expects, upgradeTo]
+  }
+  return b.verdict.numbers.requests > 0 && isDeepStrictEqual(identify(a), identify(b))
+}
+
 /**
- * Lists the open corrective actions. An action closes only when a later drill corrects its failure,
- * or a later review marks it as `done`.
- * @param drills the drills that count, from oldest to newest
+ * Lists all findings. A finding closes when a later run corrects its failure, or a later review marks
+ * it as `done`. An unsigned run adds only its failures, and closes only those of unsigned runs.
+ * @param drills the valid runs, from oldest to newest
+ * @param isCurrent whether a run tested today's system. Its pass closes the failure of an earlier
+ *   system, because changing the system may be the correction.
  */
-export function listOpenActions(
-  drills: readonly {
-    readonly run: Run
-    readonly review: { readonly actions: readonly CorrectiveAction[] }
-  }[],
-): readonly OpenAction[] {
-  const open = new Map<string, OpenAction>()
-  for (const { run, review } of drills) {
+export function listFindings(
+  drills: readonly VerifiedRun[],
+  isCurrent: (run: ScenarioRun) => boolean = () => false,
+): readonly Finding[] {
+  const findings: Finding[] = []
+  const signed = new Set<ScenarioRun>()
+  for (const drill of drills) {
+    const { run, review } = drill
+    const counts = drill.isSigned && run.problems.length === 0
     const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
-    for (const [key, action] of open) {
-      const failed = action.failed.filter((old) => !passed.some((each) => corrects(each, old)))
-      if (failed.length === 0 && action.failed.length > 0) open.delete(key)
-      else open.set(key, { ...action, failed })
+    const isCorrected = (old: ScenarioRun) =>
+      (counts || !signed.has(old)) &&
+      passed.some((each) => corrects(each, old) || (isSameTest(each, old) && isCurrent(each)))
+    for (const finding of findings.filter(({ closedBy, failed }) => !closedBy && failed[0])) {
+      finding.failed = finding.failed.filter((old) => !isCorrected(old))
+      if (finding.failed.length === 0)
+        Object.assign(finding, { closedBy: drill, wasRepeated: true })
     }
-    const idsOfRun = draftActions(run).map(({ id }) => id)
-    for (const action of review.actions) {
+    const drafts = draftActions(run)
+    for (const action of counts ? review.actions : drafts) {
       const key = action.id || action.failure
       const now = listNotPassed(run).filter((scenario) => getFailureId(scenario) === key)
-      if (/^done\.?$/i.test(action.due) && !idsOfRun.includes(key)) open.delete(key)
-      else open.set(key, { ...action, failed: [...(open.get(key)?.failed ?? []), ...now] })
+      if (!counts && !now.some(({ entry }) => entry.result === 'failed')) continue
+      const isOfRun = drafts.some(({ id }) => id === key)
+      let finding = findings.findLast(({ id, failure }) => (id || failure) === key)
+      if (finding === undefined || (finding.closedBy && (isOfRun || !finding.wasRepeated))) {
+        finding = { ...action, drill, failed: [] }
+        findings.push(finding)
+      }
+      finding.failed = [...finding.failed, ...now]
+      if (!counts) continue
+      for (const each of now) signed.add(each)
+      Object.assign(finding, action)
+      if (/^done\.?$/i.test(action.due) && !isOfRun) finding.closedBy ??= drill
     }
   }
-  return [...open.values()]
+  return findings
 }

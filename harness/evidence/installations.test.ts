@@ -11,11 +11,8 @@ import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { readCodeVersion } from '../lib/code-version.ts'
-import { loadProject } from '../project/project.ts'
 import { listRegularFiles, signList } from '../verdict/record/signature.ts'
 import { toStoredVerdict } from '../verdict/record/verdict.ts'
-import { readCoverage } from './coverage.ts'
-import { renderPeriodPage } from './period-page.ts'
 import { signRun } from './sign.ts'
 import { verifyRun } from './verify.ts'
 
@@ -116,10 +113,3 @@ test.each(keptRuns())('the stored verdict of %s has no wording of a judge', (nam
   const texts = JSON.stringify(toStoredVerdict(judgeRun(record))).match(/"([^"\\]|\\.)*"/g) ?? []
   expect(texts.filter((text) => text.includes(' ') && !recorded.includes(text))).toEqual([])
 })
-
-test('the audit report of a period shows the caveats of the drills that it quotes', async () => {
-  const drills = [await verifyRun(signed, [DRILL])]
-  const options = { coverage: await readCoverage(loadProject()), folder: home }
-  const { html } = renderPeriodPage(drills, { since: '2026-01-01', until: '2026-01-31' }, options)
-  expect(/The RPO assumes the backup schedule.*1 of 1.*evidence\.html/.test(html)).toBe(true)
-}, 60_000)

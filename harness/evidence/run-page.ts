@@ -3,18 +3,18 @@ import { renderResult } from '../report/html.ts'
 import { buildOverview } from '../report/overview.ts'
 import { renderHtml } from '../report/section.ts'
 import { type Html, html, renderPage, renderTable } from '../report/template.ts'
+import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
-import { listOpenActions } from './corrective-actions.ts'
+import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import {
+  ACTION_COLUMNS,
   AUDIT_HEAD,
   describeCode,
-  listAuditAnswers,
-  renderActions,
-  renderAnswers,
+  describeOrigin,
   renderLimitations,
+  tabulateAction,
 } from './page.ts'
 import type { Reviewed } from './review.ts'
-import { ABOUT_STANDARDS, STANDARDS, supportsStandard } from './standards.ts'
 
 /**
  * Renders `evidence.html`, the page about one run that an auditor reads first.
@@ -31,28 +31,43 @@ export async function renderRunPage(drill: Reviewed, writer: RunFile['code']): P
 ${result !== 'passed' && html`<p>${because}</p>`}
 ${renderHtml(await readSections(scenario))}`)
   }
-  const supported = STANDARDS.filter((standard) => supportsStandard(standard, drill))
-  const others = STANDARDS.filter((standard) => !supported.includes(standard))
-  const standards = supported.map(({ name, requires, shown, needs }) => {
-    return [name, requires, shown, needs.map(({ where }) => html`<code>${where}</code> `)]
-  })
+  const answers = [
+    [
+      'How long did the restore of the cluster take (RTO)?',
+      describeRestores(drill, 'recovery', 'application'),
+    ],
+    ['How much data does a restore lose (RPO)?', describeRestores(drill, 'rpo')],
+    ['What was tested?', [...new Set(run.scenarios.map(describeOrigin))].join('; ')],
+    ['Which system is in scope?', review.system || 'The review does not say.'],
+  ]
   const body = html`<p class="about">${about}</p>
 <h1><span class="result ${!isPartial && result}">${title}</span> <span>${sentence} ${counts}</span></h1>
 <p>Operator: <b>${review.operator || 'none'}</b> · Approver: <b>${review.approver || 'none'}</b></p>
 <p>These names are not verified here, because this page is written before anyone signs it.
 <code>./drill evidence verify</code> shows whose keys have signed.
 <a href="report.html">Report of the run</a> · <a href="review.md">Review</a></p>
-${renderAnswers(listAuditAnswers([drill], listOpenActions([drill]).length))}
+${renderTable(['Question', 'Answer'], answers)}
 ${renderHtml(listRunSections(run))}
 ${scenarios}
 <h2>Corrective actions</h2>
-${renderActions(review.actions)}
+${renderTable(ACTION_COLUMNS, review.actions.map(tabulateAction)) || 'None.'}
 ${renderLimitations([run])}
-<h2>Evidence for standards and regulations</h2>
-<p>${ABOUT_STANDARDS}</p>
-${renderTable(['Standard', 'Requirement', 'This record shows', 'Fields'], standards)}
-<p>This record is not evidence for ${others.map(({ name }) => name).join('; ')}.</p>
 <footer>The run: ${host.os}, ${host.engine}, ${host.cores} cores, ${describeCode(code)}.
 This page: ${describeCode(writer)}.</footer>`
   return renderPage(`${title}: ${id}`, AUDIT_HEAD, body)
+}
+
+/** Quotes the results of the scenarios that restore a cluster. Those have an RTO and an RPO. */
+function describeRestores({ run }: Reviewed, ...kinds: readonly ObjectiveResult['kind'][]) {
+  const lines = run.scenarios.flatMap(({ plan, verdict: { name, result, objectives } }) => {
+    const planned = plan.objectives.map(({ kind }) => kind)
+    if (!planned.includes('recovery') || !planned.includes('rpo') || result === 'error') return []
+    return objectives
+      .filter(({ kind, isInformational }) => kinds.includes(kind) && !isInformational)
+      .map(
+        (each) =>
+          html`<div>${each.label}: ${describeMeasurement(each)}, ${each.result}<small>${name}: ${result}</small></div>`,
+      )
+  })
+  return lines.length > 0 ? lines : 'Not measured: no scenario of this run has judged it.'
 }

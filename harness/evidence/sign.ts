@@ -6,7 +6,7 @@ import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
 import { isSigned, type Role, requireEmail, signList } from '../verdict/record/signature.ts'
-import { listOpenActions } from './corrective-actions.ts'
+import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
 import { findWrongSigners, renderPages, type VerifiedRun, verifyRun } from './verify.ts'
@@ -25,7 +25,10 @@ export async function prepareReview(run: Run, kinds: readonly RunKind[], operato
   const earlier = signed.filter(
     (each) => countsAsEvidence(each) && each.run.file.started < run.file.started,
   )
-  writeReview(run, listOpenActions([...earlier, { run, review: { actions: [] } }]), operator)
+  const review = { ...readReview(run), actions: [] }
+  const own = { run, review, isSigned: true, notCompared: [], contents: new Set<string>() }
+  const open = listFindings([...earlier, own]).filter(({ closedBy }) => !closedBy)
+  writeReview(run, open, operator)
 }
 
 /**

@@ -13,6 +13,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
+import { replay, writeProject } from '../../tests/support/write-quarter.ts'
 import { HEADER, writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { hours } from '../lib/time.ts'
@@ -20,6 +21,7 @@ import { mergeRuns } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { signList } from '../verdict/record/signature.ts'
 import { signRun } from './sign.ts'
+import { verifyRun } from './verify.ts'
 
 // Attacks on all that sums up runs. Each table has a control: without the attack it is green.
 
@@ -319,7 +321,7 @@ test('shards that do not fit are not signed, and not verified when they are sign
   expect((await callDrill(['report', all, '--out', newFolder()])).status).toBe(2)
 })
 
-test('the signed page shows no fact that was added to the verdict of another version', async () => {
+test('a signed run has no fact that was added to the verdict of another version', async () => {
   const gameDay = '"gameDay": { "isTerminal": true, "commands": 1, "hints": 0, "performed": 0 },'
   const folder = edit(
     write(newFolder(), 'one'),
@@ -327,38 +329,30 @@ test('the signed page shows no fact that was added to the verdict of another ver
     '"numbers"',
     `${gameDay} "numbers"`,
   )
-  const page = readFileSync(join(await sign(folder), 'evidence.html'), 'utf8')
-  expect(page).toMatch(/This record is not evidence for .*CP-3\(1\)/)
+  const { run } = await verifyRun(await sign(folder), KINDS)
+  expect(run.scenarios.map(({ verdict }) => verdict.gameDay)).toEqual([undefined])
 })
 
-describe('beside a good drill, the page of a period and --max-age', () => {
+describe('beside a good drill, the audit report and the status', () => {
   const good = join(home, 'good')
+  const project = writeProject(home)
   beforeAll(async () => {
-    await sign(write(good, 'one', { daysAgo: 2 }))
+    await sign(writeRun(good, [await replay('restore', ago(2), project)]))
   })
 
-  /** The period is one day, so no month can be missing. Other runs are a moment later. */
+  /** Other runs are a moment later. */
   const later = { daysAgo: 2 - 0.1 / 86_400 }
-  async function summarize(add: (reports: string) => unknown, scenario: readonly string[] = []) {
+  async function summarize(add: (reports: string) => unknown) {
     const reports = newFolder()
     cpSync(good, reports, { recursive: true, verbatimSymlinks: true })
     await add(reports)
     const [file, day] = [join(reports, 'page.html'), ago(2).slice(0, 10)]
-    const runs = ['--from', reports, '--signers', signers]
-    const page = await callDrill([
-      'evidence',
-      'report',
-      ...runs,
-      '--since',
-      day,
-      '--until',
-      day,
-      '--out',
-      file,
-    ])
-    const age = await callDrill(['evidence', 'status', ...runs, ...scenario, '--max-age', '90d'])
+    const runs = ['--from', reports, '--signers', signers, '--project', project, '--since', day]
+    const page = await callDrill(['evidence', 'report', ...runs, '--out', file])
+    const age = await callDrill(['evidence', 'status', ...runs])
+    const drills = readFileSync(file, 'utf8').match(/SHA-256 /g)?.length
     const isGreen = readFileSync(file, 'utf8').includes('class="result passed"')
-    return { page, age, isGreen }
+    return { page, age, isGreen, drills }
   }
   const other = (reports: string, made: Made = {}) =>
     write(reports, 'two', { ...later, seed: 'b', ...made })
@@ -386,7 +380,8 @@ describe('beside a good drill, the page of a period and --max-age', () => {
   ])('are green with %s', async (_, add, drills) => {
     expect(await summarize(add)).toMatchObject({
       isGreen: true,
-      page: { status: 0, stdout: expect.stringContaining(`${drills} of ${drills} drill`) },
+      drills,
+      page: { status: 0 },
       age: { status: 0 },
     })
   })
@@ -456,17 +451,17 @@ describe('beside a good drill, the page of a period and --max-age', () => {
       (reports) => other(reports, { leftOut: ['three'] }),
       'no runner could run three',
     ],
-    ['a failed drill', (reports) => sign(other(reports, { holds: false })), 'Failed'],
-    ['an unsigned failed run', (reports) => other(reports, { holds: false }), 'Failed'],
+    ['a failed drill', (reports) => sign(other(reports, { holds: false })), 'Not corrected: two'],
+    ['an unsigned failed run', (reports) => other(reports, { holds: false }), 'Not corrected: two'],
     [
       'a link to a failed run',
       (reports) => symlinkSync(other(newFolder(), { holds: false }), join(reports, 'link')),
-      'Failed',
+      'Not corrected: two',
     ],
     [
       'an earlier failure of another scenario',
       (reports) => sign(other(reports, { holds: false, daysAgo: 40 })),
-      'not corrected: two',
+      'Not corrected: two',
     ],
   ])('are not green with %s', async (_, add, why) => {
     expect(await summarize(add)).toMatchObject({
@@ -476,29 +471,9 @@ describe('beside a good drill, the page of a period and --max-age', () => {
     })
   })
 
-  test('--max-age ends with 1 when the drill is too old, or has another scenario', async () => {
-    const history = (...args: readonly string[]) =>
-      callDrill(['evidence', 'status', '--from', good, ...args])
-    expect(await history('--max-age', '1d')).toMatchObject({
-      status: 1,
-      stdout: expect.stringContaining('2 days old'),
-    })
-    expect((await history('one', '--max-age', '3d')).status).toBe(0)
-    expect((await history('two', '--max-age', '3d')).status).toBe(1)
-  })
-
-  test('name each failed drill after the last good one', async () => {
-    const failed: string[] = []
-    const { age } = await summarize(async (reports) => {
-      for (const daysAgo of [1, 0.5])
-        failed.push(await sign(other(reports, { daysAgo, holds: false })))
-    })
-    expect(age.stdout.match(/✗ \S+/g)).toEqual(failed.map((folder) => `✗ ${folder}:`))
-  })
-
   test('do not take one pass of a repeated scenario for a good drill', async () => {
     const records = [false, true].map((holds) => checkRecord('one', { holds, started: ago(1) }))
-    const { age } = await summarize((reports) => writeRun(reports, records), ['one'])
+    const { age } = await summarize((reports) => writeRun(reports, records))
     expect(age.status).toBe(1)
   })
 
@@ -512,8 +487,8 @@ describe('beside a good drill, the page of a period and --max-age', () => {
     [
       'a period in the future',
       ['--since', '2999-01-01', '--until', '2999-03-31'],
-      1,
-      '0 of 0 drills',
+      64,
+      'is in the future',
     ],
   ])('are not green for %s', async (_, options, status, says) => {
     const called = await callDrill([
@@ -565,8 +540,7 @@ describe.each<[string, (reports: string) => void, RegExp]>([
   test('gets an error with file and field from each command', async () => {
     for (const command of [
       ['history', '--from', reports],
-      ['evidence', 'status', '--from', reports, '--max-age', '1d'],
-      ['evidence', 'coverage', '--from', reports],
+      ['evidence', 'status', '--from', reports],
       ['report', folder],
       ['evidence', 'sign', folder],
       ['evidence', 'verify', folder, '--signers', signers],
@@ -582,37 +556,4 @@ describe.each<[string, (reports: string) => void, RegExp]>([
       stderr: expect.stringMatching(error),
     })
   })
-})
-
-test.each<[what: string, make: (reports: string) => unknown, says: string]>([
-  ['a pass', (reports) => write(reports, 'balancer-lost'), 'openbao: 1 passed'],
-  [
-    'a forged pass',
-    (reports) => forgePass(write(reports, 'balancer-lost', { holds: false }), 'balancer-lost'),
-    'openbao: balancer-lost invalid',
-  ],
-  [
-    'a pass of next year',
-    (reports) => write(reports, 'balancer-lost', { daysAgo: -365 }),
-    'openbao: balancer-lost invalid',
-  ],
-  [
-    "a user's scenario of the same name",
-    (reports) => write(reports, 'balancer-lost', { userScenarios: ['balancer-lost'] }),
-    'never',
-  ],
-  [
-    'a scenario that failed once in two times',
-    (reports) =>
-      writeRun(
-        reports,
-        [false, true].map((holds) => checkRecord('balancer-lost', { holds })),
-      ),
-    'openbao: balancer-lost failed',
-  ],
-])('evidence coverage shows %s as what it is', async (_, make, says) => {
-  const reports = newFolder()
-  make(reports)
-  const { stdout } = await callDrill(['evidence', 'coverage', '--from', reports])
-  expect(stdout).toMatch(new RegExp(`^The load balancer sends clients.*\\n  ${says}`, 'm'))
 })

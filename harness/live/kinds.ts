@@ -15,10 +15,7 @@ export const LIVE_DRILL: RunKind<Plan> = {
   describeEvent: describeLiveEvent,
   judge: judgeLiveDrill,
   resumeRefusal: 'ran on your own cluster; plan and confirm a new run',
-  describeSubject: ({ cluster: { live } }) => ({
-    lead: 'Faults were injected on',
-    name: `${live?.cluster} (${live?.address})`,
-  }),
+  describeSubject: ({ cluster: { live } }) => `Real cluster ${live?.cluster} (${live?.address})`,
   listArguments: listDrillArguments,
   listSections: listDrillSections,
   limitations: {
@@ -41,10 +38,7 @@ export const WATCH: RunKind<WatchPlan> = {
   judge: judgeWatch,
   resumeRefusal: 'has no scenario; repeat its command',
   isJudgedWhenKilled: true,
-  describeSubject: ({ watch }) => ({
-    lead: 'Watched on',
-    name: `${watch.cluster} (${watch.address})`,
-  }),
+  describeSubject: ({ watch }) => `Real cluster ${watch.cluster} (${watch.address})`,
   listArguments: repeatCommand('watch'),
   limitations: {
     title: 'Watched drills',

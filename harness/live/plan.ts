@@ -1,13 +1,15 @@
 import { readUserConfig } from '../cluster/vault/user-config.ts'
 import type { Fault } from '../drill/faults/fault.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
+import { describeRealCluster } from '../drill/plan/setup.ts'
 import { buildSystem, type Overrides, readRaftTiming, type System } from '../drill/plan/system.ts'
 import type { Job } from '../drill/run.ts'
 import { readFile } from '../lib/read-file.ts'
 import { applyClusterEntry } from '../project/clusters.ts'
+import type { Project } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
-import { Seal } from '../verdict/record/plan.ts'
+import { type ClusterOptions, Seal } from '../verdict/record/plan.ts'
 import { checkFaults, describeConsent } from './consent.ts'
 import type { PreflightResult } from './preflight.ts'
 import { planRehearsal, type Rehearsal } from './rehearsal.ts'
@@ -21,13 +23,12 @@ import { listShells, tryShell } from './try-shells.ts'
 /** Builds the system from the live cluster as it is. The project's sandbox settings do not apply. */
 export function buildLiveSystem(cleared: PreflightResult, overrides: Overrides): System {
   const { name, address, clusterId, consent } = cleared
-  const project = applyClusterEntry(name, cleared.project)
   // All other kinds of auto-unseal behave like awskms.
   const seal = Seal.catch('awskms').parse(cleared.seal)
   const { config } = cleared.project.server
   const applications = Object.keys(cleared.project.applications)
-  const server = { ...project.server, seal, product: cleared.product }
-  const system = buildSystem({ ...project, server }, SSH, {
+  const system = buildClusterSystem(name, cleared.project, {
+    seal,
     live: { cluster: name, address, clusterId, consent: consent.written },
     ...readRaftTiming(cleared.project, config ? readFile(config, readUserConfig) : undefined),
     caveats: [
@@ -39,7 +40,23 @@ export function buildLiveSystem(cleared: PreflightResult, overrides: Overrides):
         : []),
     ],
   })
-  return { ...system, overrides, skipRule: findLiveSkipReason }
+  return { ...system, overrides, product: cleared.product }
+}
+
+/** Builds the system of one of the project's clusters, without contacting it. */
+export function buildClusterSystem(
+  name: string,
+  written: Project,
+  options: ClusterOptions,
+): System {
+  const { seal } = options
+  const project = applyClusterEntry(name, written)
+  const system = buildSystem({ ...project, server: { ...project.server, seal } }, SSH, options)
+  return {
+    ...system,
+    setup: describeRealCluster(name, written, seal),
+    skipRule: findLiveSkipReason,
+  }
 }
 
 /** What a scenario does on a live cluster, beyond what its plan holds. It may contain secrets. */

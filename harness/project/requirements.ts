@@ -1,6 +1,7 @@
 import { z } from 'zod'
+import { formatMs } from '../lib/time.ts'
 import type { Project } from './project.ts'
-import { Duration, Percentage, Text } from './schema.ts'
+import { Duration, Interval, Percentage, Text } from './schema.ts'
 import { readYamlFile } from './yaml-file.ts'
 
 const A_LIMIT = 'expected a duration such as 15min, or an error rate such as 0.1%'
@@ -20,6 +21,8 @@ const Entry = z
     limit: Limit.optional().describe('A duration or an error rate. Each scenario must enforce it.'),
     'limit-source': Text.optional().describe('Where the limit comes from, if not from `source`.'),
     scenarios: z.array(Text).default([]).describe('The scenarios that test it.'),
+    on: Text.optional().describe('The cluster on which they run. Default: the sandbox.'),
+    every: Interval.optional().describe('How often it must be proved. Default: `evidence.every`.'),
     controls: z
       .array(Text)
       .default([])
@@ -45,4 +48,12 @@ export function readRequirements({ requirements: file }: Project): readonly Requ
   if (file === undefined) return []
   const { value, citeKey } = readYamlFile(file, RequirementsFile)
   return value.map((entry, i) => ({ ...entry, place: citeKey([i]) }))
+}
+
+/** Formats a limit: `15 min`, `0.1 %`, `30 s (regression guard)`. */
+export function describeLimit({ limit, 'limit-source': source }: Requirement): string | undefined {
+  if (limit === undefined) return undefined
+  const { unit, value } = limit
+  const text = unit === 'ms' ? formatMs(value) : `${Number((100 * value).toPrecision(6))} %`
+  return source === undefined ? text : `${text} (${source})`
 }

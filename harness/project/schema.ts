@@ -65,6 +65,8 @@ const Value = z
 const Path = Text.meta({ title: 'path' })
 const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
 
+export const Interval = z.enum(['day', 'week', 'month', 'quarter', 'half-year', 'year'])
+
 const ChangeRule = z
   .string()
   .regex(
@@ -700,8 +702,19 @@ export const ProjectFile = z.strictObject({
     .default({})
     .describe('Your own clusters, for `watch` and `run --on`.'),
   targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
+  evidence: z
+    .strictObject({
+      every: Interval.default('quarter').describe('How often each objective must be proved.'),
+      standards: z
+        .array(z.enum(['dora', 'soc2', 'iso27001', 'iso22301', 'pci-dss', 'nist', 'nis2']))
+        .default([])
+        .meta({ title: 'list of standards' })
+        .describe('Any of `dora`, `soc2`, `iso27001`, `iso22301`, `pci-dss`, `nist` and `nis2`.'),
+    })
+    .prefault({})
+    .describe('Your policy for the audit report.'),
   requirements: Path.optional().describe(
-    'A YAML file with further requirements of your DR plan, and the scenarios that test each. Coverage and the audit report list them.',
+    'A YAML file with further requirements of your DR plan, and the scenarios that test each. Each is a row of the audit report.',
   ),
   scenarios: z
     .array(Path)

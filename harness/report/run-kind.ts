@@ -14,7 +14,7 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   /** The limitations of this kind of run, for the audit report. */
   readonly limitations: Section
   /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
-  describeSubject?(plan: Planned): Subject
+  describeSubject?(plan: Planned): string
   /** Describes one of the kind's own events, for the terminal and the timeline. */
   describeEvent?(event: Event): Moment | undefined
   /** Lists the command-line arguments that repeat a scenario. */
@@ -23,8 +23,6 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   listSections?(scenario: ScenarioRun<Planned>, events: readonly Event[]): readonly Section[]
   /** Lists the sections that compare the scenarios of a run. */
   listRunSections?(scenarios: readonly ScenarioRun<Planned>[]): readonly Section[]
-  /** Lists further questions of an auditor, with their answers. */
-  listAnswers?(scenarios: readonly ScenarioRun<Planned>[]): readonly (readonly [string, string])[]
   /**
    * Whether `later` tested at least the same data as `earlier`. Only then can it clear a failure.
    */
@@ -33,14 +31,6 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   readonly metrics?: readonly Metric[]
   /** Returns labels for all Prometheus series of a run. They replace the label `product`. */
   labelMetrics?(plan: Planned): Readonly<Record<string, string>>
-}
-
-type Subject = {
-  readonly name: string
-  /** The phrase that introduces the subject's name in a report, such as `Watched on`. */
-  readonly lead: string
-  /** The checksum, if the subject is a file. */
-  readonly sha256?: string | undefined
 }
 
 export type Metric = {

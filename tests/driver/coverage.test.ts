@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
-import { describeLimit, readCoverage } from '../../harness/evidence/coverage.ts'
+import { readPolicy } from '../../harness/evidence/policy.ts'
 import { isNamed } from '../../harness/project/objectives.ts'
 import { loadProject } from '../../harness/project/project.ts'
-import { readRequirements } from '../../harness/project/requirements.ts'
+import { describeLimit, readRequirements } from '../../harness/project/requirements.ts'
 import { findProcedure } from '../../harness/runbook/find-procedure.ts'
 import { resolveRunbook } from '../../harness/runbook/user-runbook.ts'
 import { getTarget } from '../../harness/sandbox/targets.ts'
@@ -31,18 +31,17 @@ const CONTROLS = new Map(
 const GUARD = 'regression guard'
 
 test('each scenario of a requirement exists, and enforces its limit', async () => {
-  await expect(readCoverage(project)).resolves.toBeDefined()
+  await expect(readPolicy(project)).resolves.toBeDefined()
 })
 
 test('a limit is called a regression guard exactly where the project calls it so', async () => {
-  const rows = (await readCoverage(project)).requirements
-  const wrong = requirements.flatMap(({ title, limit, 'limit-source': source }, i) =>
-    (limit === undefined ? [] : (rows[i]?.tests ?? []))
-      .filter(({ objectives }) => {
-        return !objectives.some((each) => (each.source === GUARD) === (source === GUARD))
-      })
-      .map(({ scenario }) => `${title}: ${scenario}`),
-  )
+  const wrong = (await readPolicy(project)).demands
+    .filter(({ isRequirement, target }) => isRequirement && target !== undefined)
+    .filter(({ target, proofs, shown }) => {
+      const objectives = proofs[0]?.objectives.filter(({ id }) => shown.includes(id))
+      return !objectives?.some(({ source }) => (source === GUARD) === target?.includes(GUARD))
+    })
+    .map(({ title }) => title)
   expect(wrong).toEqual([])
 })
 
@@ -133,7 +132,7 @@ function coveragePage(): string {
   return `<!-- Generated from requirements.yaml by tests/driver/coverage.test.ts. -->
 # Coverage of the source documents
 
-The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence coverage\` adds the last result of each.
+The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence status\` adds the last result of each.
 
 A recovery time runs from the fault until clients are served again without interruption. An RTO includes manual steps and the provisioning of hosts. A *regression guard* is a limit that neither document has.
 

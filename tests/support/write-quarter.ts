@@ -1,54 +1,100 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { stringify } from 'yaml'
 import { KINDS } from '../../harness/cli/kinds.ts'
+import { listProofs, type Proof } from '../../harness/evidence/proofs.ts'
 import { prepareEvidence, signRun } from '../../harness/evidence/sign.ts'
+import { loadProject } from '../../harness/project/project.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { readKeptRun } from './kept-run.ts'
-import { startedAt, writeRun } from './write-run.ts'
+import { writeRun } from './write-run.ts'
 
-const ADA = 'Ada Lovelace <ada@example.com>'
-const GRACE = 'Grace Hopper <grace@example.com>'
+/** The keys of a project file, and the text of the `files` beside it. */
+export type Settings = { readonly files?: Record<string, string>; readonly [key: string]: unknown }
 
-/** A kept run as if it had been made on this day. */
-const kept = (name: string, day: string): RunRecord => startedAt(`${day}T02:00Z`, readKeptRun(name))
+export const OBJECTIVES = { rto: '30min', rpo: '2h' }
 
-/**
- * Eleven signed drills from October to December 2026. That of November ended in an error. One
- * failure came twice, and three corrective actions are open. Another run is not signed, and of one more
- * there is only a shard.
- * @param keys of the operator and of the approver
- */
-export async function writeQuarter(out: string, keys: readonly [string, string]): Promise<void> {
-  const slow = 'made-recovery-too-slow'
-  const tested = kept('made-snapshot-test', '2026-10-14')
-  const runs: readonly (readonly [RunRecord, string?])[] = [
-    [kept('full-restore', '2026-10-05')],
-    [kept('leader-crash', '2026-10-06')],
-    [{ ...tested, plan: { ...tested.plan, name: 'snapshot-test' } }],
-    [kept(slow, '2026-10-20')],
-    [kept('leader-crash-2', '2026-10-21'), 'the phone number of the bank was old'],
-    [kept('standby-loss', '2026-10-30')],
-    [kept('made-harness-died', '2026-11-15')],
-    [kept('quorum-loss-disks-kept', '2026-12-01')],
-    [kept('vault-leader-crash', '2026-12-02')],
-    [kept('standby-loss-2', '2026-12-07')],
-    [kept(slow, '2026-12-21')],
-  ]
-  for (const [record, more] of runs) {
-    const folder = writeRun(out, [record], { suite: record.plan.name })
-    await prepareEvidence(folder, KINDS, ADA)
+/** Writes a project into a new folder below `home`, and returns that folder. */
+export function writeProject(home: string, { files, ...settings }: Settings = {}): string {
+  const folder = mkdtempSync(join(home, 'project-'))
+  const project = { objectives: OBJECTIVES, backups: { every: '30min' }, ...settings }
+  for (const [name, text] of Object.entries({ ...files, 'vault-drill.yaml': stringify(project) })) {
+    writeFileSync(join(folder, name), text)
+  }
+  return folder
+}
+
+/** Real records, and the run that each stands for. */
+const RECORDS = {
+  restore: ['application-restore', 'full-restore'],
+  'failed restore': ['busy-init-refused', 'full-restore'],
+  failover: ['vault-leader-crash', 'leader-crash'],
+  standby: ['standby-loss', 'standby-loss'],
+  watch: ['watch-failover', 'watch:failover'],
+  snapshot: ['snapshot-test-with-token', 'snapshot-test'],
+  gaps: ['snapshot-rpo', 'snapshot-rpo'],
+} as const
+export type Replayed = keyof typeof RECORDS
+
+/** Returns the observations of a real run, as if a project had planned it and started it at `time`. */
+export async function replay(what: Replayed, time: string, project: string): Promise<RunRecord> {
+  const [file, name] = RECORDS[what]
+  const proofs = await listProofs(loadProject(project))
+  const { objectives, setup, provisioningMs } = proofs.find((each) => each.name === name) as Proof
+  const kept = readKeptRun(file)
+  const shiftMs =
+    Date.parse(time) - Date.parse(kept.events.find((each) => each.type === 'clock')?.utc ?? '')
+  const shift = (key: string, value: string | number) => {
+    if (key === 'name') return String(value).replace(/\d{8}-\d{6}/, time.slice(0, 10))
+    if (!['utc', 'savedAt', 'listedAt'].includes(key)) return value
+    return typeof value === 'number'
+      ? value + shiftMs
+      : new Date(Date.parse(value) + shiftMs).toISOString()
+  }
+  const [plan, events] = JSON.parse(JSON.stringify([kept.plan, kept.events]), shift)
+  if (plan.kind === 'drill') {
+    Object.assign(plan, { name, objectives, site: { provisioningMs } })
+    if (!objectives.some(({ kind }) => kind === 'application')) plan.applications = undefined
+  } else {
+    plan.objectives = kept.plan.objectives.map((old) => ({
+      ...(objectives.find(({ id }) => id === old.id) ?? old),
+      ...('periodMs' in old && { periodMs: old.periodMs }),
+    }))
+  }
+  return { ...kept, events, plan: { ...plan, setup } }
+}
+
+export type Quarter = {
+  readonly project: Settings
+  /** What the team has changed in its project after the last run. */
+  readonly later?: Settings
+  /** Each run with its day in 2026, and a further row for its review. */
+  readonly runs: readonly (readonly [Replayed, day: string, finding?: string])[]
+}
+
+/** Writes and signs the runs of the third quarter of 2026. Returns the options of `evidence report`. */
+export async function writeQuarter(home: string, quarter: Quarter): Promise<readonly string[]> {
+  const [reports, signers] = [join(home, 'reports'), join(home, 'allowed_signers')]
+  mkdirSync(reports, { recursive: true })
+  for (const name of ['ada', 'grace']) {
+    execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, name)])
+    appendFileSync(signers, `${name}@example.com ${readFileSync(join(home, `${name}.pub`))}`)
+  }
+  const project = writeProject(home, quarter.project)
+  for (const [what, day, finding = ''] of quarter.runs) {
+    const folder = writeRun(reports, [await replay(what, `2026-${day}T09:00Z`, project)])
+    await prepareEvidence(folder, KINDS, 'Ada Lovelace <ada@example.com>')
     const review = join(folder, 'review.md')
     const filled = readFileSync(review, 'utf8')
-      .replace('- Approver:', `- Approver: ${GRACE}`)
-      .replace(/in scope:/, '$& vault.acme.internal, the secrets of the trading desk')
-      .replace('- Reported to:', '$& the board, on 4 January 2027')
-      .replace(/(leader-crash: .*?\|) \| \| \|/, '$1 Shorten the timeout | Linus | 1 March 2027 |')
-    writeFileSync(review, filled)
-    if (more !== undefined)
-      appendFileSync(review, `| ${more} | Ask the bank | Ada | 1 December 2026 |\n`)
-    await signRun(folder, KINDS, { key: keys[0], role: 'operator', name: ADA })
-    await signRun(folder, KINDS, { key: keys[1], role: 'approver' })
+      .replace('- Approver:', '$& Grace Hopper <grace@example.com>')
+      .replace('in scope:', '$& the Vault of the trading desk')
+      .replace('| | | |', '| Wait for the node before step 7 | Linus | 31 Aug 2026 |')
+    writeFileSync(review, `${filled}${finding}\n`)
+    await signRun(folder, KINDS, { key: join(home, 'ada'), role: 'operator' })
+    await signRun(folder, KINDS, { key: join(home, 'grace'), role: 'approver' })
   }
-  writeRun(out, [kept('leader-crash', '2026-12-22')])
-  writeRun(out, [kept('leader-crash', '2026-12-23')], { shard: { index: 1, count: 2 } })
+  const today = writeProject(home, { ...quarter.project, ...quarter.later })
+  const period = ['--since', '2026-07-01', '--until', '2026-09-30']
+  return ['--from', reports, '--project', today, '--signers', signers, ...period]
 }

@@ -9,7 +9,7 @@ import { writeRun } from '../../../tests/support/write-run.ts'
 import { KINDS } from '../../cli/kinds.ts'
 import { describeVerdict } from '../../cli/print-verdict.ts'
 import { readReview } from '../../evidence/review.ts'
-import { STANDARDS, supportsStandard } from '../../evidence/standards.ts'
+import { showsFacts } from '../../evidence/standards.ts'
 import { buildOverview } from '../../report/overview.ts'
 import { readRun } from '../../report/read-run.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
@@ -117,10 +117,8 @@ test.each<[string, Partial<Contents>, string, boolean]>([
     expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
     const run = await readRun(writeRun(home, [record]), KINDS)
     expect(buildOverview(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
-    const supported = STANDARDS.filter((each) =>
-      supportsStandard(each, { run, review: readReview(run) }),
-    )
-    expect(supported.some(({ name }) => name === 'SOC 2, A1.3, backups')).toBe(isEvidence)
+    const needs = ['backup', 'secrets-read']
+    expect(run.scenarios.some((each) => showsFacts(needs, each, readReview(run)))).toBe(isEvidence)
   },
 )
 

@@ -1,11 +1,9 @@
 import chalk from 'chalk'
-import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { toSeconds } from '../../report/metrics.ts'
 import type { Metric, ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { type Html, html } from '../../report/template.ts'
-import { describeMeasurement } from '../../verdict/judge/judgement.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import {
   describeTimeSource,
@@ -15,7 +13,6 @@ import {
   listGaps,
   type Points,
 } from '../judge/recovery-points.ts'
-import type { LocationPlan } from '../record/plan.ts'
 
 /** The period that `snapshot rpo` measures, in milliseconds since 1970. */
 type Period = Span & { readonly rpoMs: number; readonly points: Points }
@@ -110,20 +107,6 @@ function dividePeriod(
 
 const findMeasure = ({ verdict }: ScenarioRun, measure: string) =>
   verdict.objectives.find(({ id }) => id === measure)
-
-/** Tells an auditor how often each location passed, and its longest gap. */
-export function listRpoAnswers(measured: readonly ScenarioRun<LocationPlan>[]): [string, string][] {
-  return [...Map.groupBy(measured, ({ plan }) => plan.location)].map(([location, all]) => {
-    const passed = all.filter(({ entry }) => entry.result === 'passed').length
-    const [gap] = all
-      .flatMap((each) => findMeasure(each, 'gap') ?? [])
-      .sort((a, b) => (b.value ?? 0) - (a.value ?? 0))
-    return [
-      'What is the RPO of the real backups?',
-      `${location}: ${passed} of ${count(all.length, 'measurement')} passed. Longest gap: ${gap && describeMeasurement(gap)}, target ${gap?.target}.`,
-    ]
-  })
-}
 
 /** The durations of `snapshot rpo`: the measure, the name of its metric, and the help text. */
 const MEASURES = [

@@ -28,6 +28,7 @@ import {
 } from './plan-objectives.ts'
 import { collectProcedures, readProcedures } from './procedures.ts'
 import { planReplacements } from './replacements.ts'
+import { describeSetup } from './setup.ts'
 import { explainSkip, findSkipReason } from './skip-reasons.ts'
 import { resolveSystem, type System } from './system.ts'
 
@@ -131,6 +132,7 @@ export function resolvePlan(
     ...(scenario.isSequence && { isSequence: true as const }),
     runbook: planRunbook(runbook, Object.keys(collectProcedures(scenario))),
     sideEffects: project.runbook['side-effects'],
+    setup: describeSetup(name, scenario, system, cluster),
     site: planSite(project),
     changes: listChanges(variant, objectives, system),
     ...(replacements.length > 0 && { replacements }),

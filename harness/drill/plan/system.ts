@@ -14,6 +14,7 @@ import type {
   NodeCount,
   Product,
   Replacement,
+  Setup,
   SiteNames,
   UserConfig,
 } from '../../verdict/record/plan.ts'
@@ -36,6 +37,8 @@ export type System<T extends Target = Target> = {
   readonly files: ServerFiles
   /** What the sandbox replaces in the Helm values and in the alert rules. */
   readonly replacements?: Readonly<Record<'values' | 'alerts', readonly Replacement[] | undefined>>
+  /** Describes a real cluster for the audit report. Unset for a sandbox. */
+  readonly setup?: Setup
   /** An additional skip rule, which is checked before the common rules. */
   readonly skipRule?: (scenario: Scenario, system: System) => SkipReason | undefined
 }

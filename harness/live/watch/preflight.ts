@@ -125,7 +125,12 @@ export async function preflight(
 
 const KINDS: readonly Objective['kind'][] = ['recovery', 'rpo', 'no-lost-writes', 'latency']
 
-function resolveObjectives(name: string, project: Project, expects: WatchRequest['expects']) {
+/** Returns the objectives of a watch, with the limits of its cluster. */
+export function listWatchObjectives(
+  name: string,
+  project: Project,
+  expects: WatchRequest['expects'],
+) {
   const listed = [
     expects === 'failover' ? failover() : rto(),
     expects === 'restore' ? rpo() : noLostWrites(),
@@ -135,6 +140,11 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   const backups = { ...project.backups, every: undefined }
   const ofCluster = { ...applyClusterEntry(name, project), backups }
   const objectives = applyProjectLimits(`watch-${name}`, listed, ofCluster)
+  return objectives.filter(({ kind }) => KINDS.includes(kind))
+}
+
+function resolveObjectives(name: string, project: Project, expects: WatchRequest['expects']) {
+  const objectives = listWatchObjectives(name, project, expects)
   // Only the first two objectives check that a drill took place, so neither may be informational.
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
@@ -142,7 +152,7 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
       `${project.citeKey(['clusters', name])}: the objective "${optional.id}" is informational, so it cannot judge the drill; set a limit in the cluster's "objectives"`,
     )
   }
-  return objectives.filter(({ kind }) => KINDS.includes(kind))
+  return objectives
 }
 
 /** The estimated size of a line in the history. A probe adds three lines, and a health check one. */

@@ -12,6 +12,7 @@ type Watch = WatcherOptions & {
   /** The cluster's key below `clusters`. */
   readonly name: string
   readonly expects: WatchPlan['watch']['expects']
+  readonly setup?: WatchPlan['setup']
   /** Where the folder of the run is created. */
   readonly out: string
   /** The command line. */
@@ -71,7 +72,13 @@ const TASKS: TaskList<Watch & { watcher: Watcher }> = [
   },
 ]
 
-function buildWatchPlan({ name, watched, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
+function buildWatchPlan({
+  name,
+  watched,
+  expects,
+  perSecond,
+  setup,
+}: Watch): SinglePlan<WatchPlan> {
   const { product, version, address, clusterId, folder, nodes, objectives } = watched
   return {
     kind: 'watch',
@@ -81,6 +88,7 @@ function buildWatchPlan({ name, watched, expects, perSecond }: Watch): SinglePla
     product,
     version,
     objectives,
+    setup,
     watch: {
       ...{ cluster: name, address, clusterId, nodes: Object.keys(nodes) },
       ...{ path: `${folder.mount}${folder.path}/`, perSecond, expects },

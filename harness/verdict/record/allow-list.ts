@@ -198,6 +198,7 @@ const omitQuery = (text: string): string => text.replace(/(:\/\/[^?\s]*)\?\S*/g,
 export const PLAN_RULES = {
   ...names('kind', 'name', 'title', 'source', 'product', 'version', 'changes'),
   objectives: names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
+  setup: names('part', 'value'),
   run: {
     ...names('id', 'suite', 'leftOut', 'userScenarios', 'operator', 'seed', 'inputs'),
     // No option takes a secret: keys and tokens arrive through descriptors, prompts and commands.

@@ -357,6 +357,10 @@ export const RunbookPlan = z.strictObject({
 })
 export type RunbookPlan = z.infer<typeof RunbookPlan>
 
+/** The parts of the tested system, such as `seal`. The value of a file is a hash of its meaning. */
+const Setup = list(z.strictObject({ part: z.string(), value: z.string() }))
+export type Setup = z.infer<typeof Setup>
+
 /** The fields that `plan.json` has in every kind of run. Each kind extends this schema. */
 export const AnyPlan = z.strictObject({
   format: Format,
@@ -369,6 +373,7 @@ export const AnyPlan = z.strictObject({
   product: Product,
   version: z.string(),
   objectives: list(Objective),
+  setup: Setup.optional(),
   /** Options that changed this plan, as given: `--limit rto=10min`. */
   changes: Texts,
   /** The run that this plan belongs to. Set when the run begins. */

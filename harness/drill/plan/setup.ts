@@ -1,0 +1,146 @@
+/**
+ * Describes the system that a run tests, so that the audit report can tell whether the project has
+ * changed since. A setup has no paths, line numbers, comments or prose: they decide no result.
+ */
+
+import { hash } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { parseAllDocuments } from 'yaml'
+import type { ServerFiles } from '../../cluster/target.ts'
+import { readUserConfig } from '../../cluster/vault/user-config.ts'
+import { readFile } from '../../lib/read-file.ts'
+import { maskSecrets } from '../../lib/secret.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { getClusterEntry } from '../../project/clusters.ts'
+import type { Project } from '../../project/project.ts'
+import { findProcedure, getProcedureOrigin } from '../../runbook/find-procedure.ts'
+import type { Procedure } from '../../runbook/procedure.ts'
+import { resolveScriptPath } from '../../runbook/unchecked.ts'
+import { TARGETS } from '../../sandbox/targets.ts'
+import { type ClusterOptions, DEFAULT_KEY_SHARES, type Setup } from '../../verdict/record/plan.ts'
+import type { Scenario } from '../scenario.ts'
+import { chooseApplications } from './plan-applications.ts'
+import { collectProcedures } from './procedures.ts'
+import type { System } from './system.ts'
+
+/** Describes the servers, procedures and applications with which a scenario runs. */
+export function describeSetup(
+  name: string,
+  scenario: Scenario,
+  system: System,
+  cluster: ClusterOptions,
+): Setup {
+  const { project, runbook, target } = system
+  const procedures = Object.entries(collectProcedures(scenario)).map(([procedure, values]) => {
+    const options = { runbook, values, operator: target.operator, seal: cluster.seal }
+    const read = () => [
+      reduceProcedure(findProcedure(procedure, options), target.operator.platform),
+      project.runbook['side-effects']?.[procedure],
+    ]
+    const isBuiltIn = getProcedureOrigin(procedure, runbook) === 'built-in'
+    return { part: `procedure ${procedure}`, value: isBuiltIn ? 'built-in' : digest(read) }
+  })
+  const { applications = [] } = chooseApplications(name, scenario, project)
+  const clients = (scenario.applications ? [] : applications).map((each) => {
+    const read = () => [
+      'compose' in each ? [readYaml(each.compose), each.services] : [each.command, each.url],
+      [each.setup, each.deploy].map((path) => path && readFile(path, String)),
+    ]
+    return { part: `application ${each.name}`, value: digest(read) }
+  })
+  return [...(system.setup ?? describeSandbox(system, cluster)), ...procedures, ...clients]
+}
+
+function describeSandbox({ target, files }: System, cluster: ClusterOptions): Setup {
+  const { seal = 'awskms', keyShares = DEFAULT_KEY_SHARES, alerts, names } = cluster
+  return toSetup({
+    sandbox: target.title,
+    seal: seal === 'shamir' ? `shamir (${keyShares.threshold} of ${keyShares.shares})` : seal,
+    'number of nodes': cluster.nodes ?? 3,
+    'Raft multiplier': cluster.raftMultiplier,
+    'Autopilot interval': cluster.autopilotMs && `${cluster.autopilotMs} ms`,
+    'TLS setting': digest(() => [names?.tls, names?.publicTls]),
+    'restart policy': digest(() => names?.service),
+    'alert configuration': alerts && digest(() => [readYaml(files.alerts), files.labels]),
+    ...describeFiles(files),
+  })
+}
+
+/** Describes one of the user's clusters as the project declares it. */
+export function describeRealCluster(name: string, project: Project, seal = project.server.seal) {
+  const { address, nodes } = getClusterEntry(name, project)
+  return toSetup({
+    address: new URL(address).origin,
+    seal: seal ?? 'awskms',
+    'number of nodes': Object.keys(nodes).length || (project.server.nodes ?? 3),
+    'Raft multiplier': project.server.raft?.['performance-multiplier'],
+    ...describeFiles(Object.assign({}, ...TARGETS.map((each) => each.listServerFiles(project)))),
+  })
+}
+
+const toSetup = (parts: Readonly<Record<string, string | number | undefined>>): Setup =>
+  Object.entries(parts).flatMap(([part, value]) => (value ? { part, value: String(value) } : []))
+
+const describeFiles = ({ config, values, chart }: ServerFiles) => ({
+  'server configuration': config && digest(() => readFile(config, readUserConfig).settings),
+  'file of Helm values': values && digest(() => readYaml(values)),
+  'Helm chart':
+    chart && (URL.canParse(chart) ? chart : digest(() => readYaml(`${chart}/Chart.yaml`))),
+})
+
+const readYaml = (path = '') =>
+  readFile(path, (text) => parseAllDocuments(text).map((document) => document.toJS()))
+
+/** Returns what a procedure executes and assumes, including the files that its commands name. */
+function reduceProcedure(procedure: Procedure, platform: string) {
+  const { before, goOn, shell, secrets = [] } = procedure
+  const folder = dirname(procedure.path)
+  const scripts = new Set([...before, ...procedure.steps.flatMap(({ blocks }) => blocks)])
+  for (const script of scripts) {
+    const words = new Set(script.replaceAll('$platform', platform).match(/[\w.~/-]{1,200}/g))
+    for (const word of words
+      .values()
+      .filter((each) => !/(\.(md|log|snap)|vault-drill\.yaml)$/.test(each))) {
+      const file = [resolveScriptPath(folder, word), join(folder, basename(word))].find(isSmallFile)
+      if (file !== undefined) scripts.add(readFile(file, String))
+    }
+  }
+  const mayFail = Object.entries(shell?.mayFail ?? {}).filter(([command]) =>
+    command.split(' ').every((word) => scripts.values().some((text) => text.includes(word))),
+  )
+  const steps = procedure.steps.map(
+    ({ title, text, written, substitutions, timeLines, ...step }) => step,
+  )
+  const parts = { ...shell, mayFail: mayFail.sort(), goOn, steps, scripts: [...scripts] }
+  // A rotated password does not change the procedure, and its hash must not be recorded.
+  return JSON.parse(JSON.stringify(parts), (_, value) =>
+    typeof value === 'string' ? maskSecrets(value, secrets) : value,
+  )
+}
+
+function isSmallFile(path: string): boolean {
+  const found = statSync(path, { throwIfNoEntry: false })
+  return found?.isFile() === true && found.size < 1e6
+}
+
+/** Hashes what `read` returns. A file that no run would accept matches no recorded hash. */
+function digest(read: () => unknown): string {
+  try {
+    return `sha256:${hash('sha256', JSON.stringify([read()], normalize)).slice(0, 12)}`
+  } catch (error) {
+    if (error instanceof WrongInput) return 'not usable'
+    throw error
+  }
+}
+
+/** Removes line numbers, comment lines, blank lines, and the order of keys and of HCL settings. */
+function normalize(key: string, value: unknown): unknown {
+  if (key === 'line') return undefined
+  if (typeof value === 'string') return value.replaceAll(/^[ \t]*(#(?!!).*)?(\r?\n|$)/gm, '').trim()
+  if (typeof value !== 'object' || value === null) return value
+  if (!Array.isArray(value)) return Object.fromEntries(Object.entries(value).sort(byKey))
+  return value[0]?.labels ? value.toSorted((a, b) => byKey([a.name], [b.name])) : value
+}
+
+const byKey = ([a]: [string, unknown?], [b]: [string, unknown?]) => Number(a > b) - Number(a < b)

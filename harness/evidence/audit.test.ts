@@ -1,0 +1,274 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import {
+  OBJECTIVES,
+  type Replayed,
+  replay,
+  type Settings,
+  writeProject,
+} from '../../tests/support/write-quarter.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
+import { loadProject } from '../project/project.ts'
+import type { RunRecord } from '../verdict/record/read-record.ts'
+import { buildAudit } from './audit.ts'
+import { readPolicy } from './policy.ts'
+import { renderRunPage } from './run-page.ts'
+import { type VerifiedRun, verifyRun } from './verify.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'audit-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+/** A run that counts as signed. Each run and each audit has its project in another folder. */
+async function drill(
+  what: Replayed,
+  day: string,
+  settings?: Settings,
+  change = (record: RunRecord) => record,
+): Promise<VerifiedRun> {
+  const record = await replay(what, `2026-${day}T09:00Z`, writeProject(home, settings))
+  return { ...(await verifyRun(writeRun(home, [change(record)]), KINDS)), isSigned: true }
+}
+
+/** Returns each row of the third quarter as `status: sentences`, by the first word of its title. */
+async function audit(drills: readonly VerifiedRun[], settings?: Settings, only?: string) {
+  const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), only))
+  const { rows } = buildAudit(drills, JSON.parse(policy), {
+    since: '2026-07-01',
+    until: '2026-09-30',
+  })
+  return Object.fromEntries(
+    rows.map((row) => [row.title.split(' ')[0], `${row.status}: ${row.sentences.join(' ')}`]),
+  )
+}
+
+const requiring = (keys: string) => ({
+  requirements: 'plan.yaml',
+  files: { 'plan.yaml': `# The plan\n- { title: Plan, source: a, ${keys} }` },
+})
+const MET = /^met/
+const restored = await drill('restore', '08-18')
+
+test('a killed standby measures neither the RTO nor the RPO, also on its own page', async () => {
+  const killed = await drill('standby', '08-18')
+  const { RTO, RPO } = await audit([killed])
+  expect([RTO, RPO]).toEqual(Array(2).fill('not measured: No signed run has tested it.'))
+  expect(await renderRunPage(killed, killed.run.file.code)).toMatch(
+    /RTO.{0,20}Not measured.*RPO.{0,20}Not measured/s,
+  )
+})
+
+describe('after a restore', async () => {
+  const files = {
+    'DR.md':
+      '# Restore\n\n## Fetch\n\nThis gets the file.\n\n```sh\n./fetch.sh BUCKET\n```\n\n# Other\n\nText.\n',
+    'fetch.sh': '#!/bin/sh\nset -e\n. ./common.sh\n',
+    'common.sh': 'echo one\n',
+    'vault.hcl':
+      'ui = true\nstorage "raft" {\n  path = "/opt/vault/data"\n}\nlistener "tcp" {\n  address = "0.0.0.0:8200"\n  tls_disable = true\n}\nseal "awskms" {}\n',
+    'values.yaml': 'server:\n  ha: { enabled: true, replicas: 3, raft: { enabled: true } }\n',
+  }
+  const runbook = {
+    procedures: { 'restore-cluster': 'DR.md#Restore' },
+    substitutions: { BUCKET: 'a' },
+  }
+  const server = { config: 'vault.hcl' }
+  const team = { files, runbook, server }
+  const helm = { server: {}, targets: { kubernetes: { values: 'values.yaml' } } }
+  const edit = (name: keyof typeof files, from: string, to: string) => ({
+    files: { ...files, [name]: files[name].replace(from, to) },
+  })
+  const drills = [await drill('restore', '08-18', team)]
+
+  test.each<[string, Settings]>([
+    ['a moved folder', {}],
+    [
+      'a renamed file',
+      { server: { config: 'a.hcl' }, files: { ...files, 'a.hcl': files['vault.hcl'] } },
+    ],
+    [
+      'a comment in the configuration',
+      edit('vault.hcl', 'ui = true', '# Why\n\nui   = true // so'),
+    ],
+    ['other prose', edit('DR.md', 'This gets', 'This\nstep gets')],
+    ['another section', edit('DR.md', 'Text.', '```sh\nfalse\n```')],
+    ['a comment in a script', edit('common.sh', 'echo', '# Why\necho')],
+    [
+      'an unused substitution',
+      { runbook: { ...runbook, substitutions: { BUCKET: 'a', ZZ: 'b' } } },
+    ],
+    [
+      'defaults that are spelled out',
+      { server: { ...server, product: 'vault', nodes: 3, seal: 'awskms' } },
+    ],
+    ['another contact', { site: { operator: 'Linus' } }],
+    ['a looser limit', { objectives: { ...OBJECTIVES, rto: '1h' } }],
+    ['another RPO', { objectives: { ...OBJECTIVES, rpo: '45min' } }],
+  ])('the RTO stays met with %s', async (_, change) => {
+    expect((await audit(drills, { ...team, ...change })).RTO).toMatch(MET)
+  })
+
+  test.each<[string, Settings]>([
+    ['product was vault and is now openbao', { server: { ...server, product: 'openbao' } }],
+    ['release was 2.0.1 and is now 2.1.0', { server: { ...server, version: '2.1.0' } }],
+    ['number of nodes was 3 and is now 5', { server: { ...server, nodes: 5 } }],
+    ['seal was awskms and is now shamir', edit('vault.hcl', 'seal "awskms" {}', '')],
+    ['server configuration has changed', edit('vault.hcl', 'ui = true', 'disable_cache = true')],
+    ['multiplier was 5 and is now 1', { server: { raft: { 'performance-multiplier': 1 } } }],
+    ['sandbox was Docker and is now Kubernetes', helm],
+    ['restart policy has changed', { site: { service: { restart: 'no' } } }],
+    ['restore-cluster has changed', edit('DR.md', 'BUCKET', 'BUCKET --oldest')],
+    ['restore-cluster has changed', edit('common.sh', 'one', 'two')],
+    ['restore-cluster has changed', { runbook: { ...runbook, substitutions: { BUCKET: 'b' } } }],
+    ['restore-cluster has changed', { runbook: { ...runbook, 'may-fail': { './fetch.sh': [1] } } }],
+    ['restore-cluster has changed', { runbook: {} }],
+    ['less data', { data: { bytes: '500MB' } }],
+    ['provisioning time was not set and is now 3 min', { site: { 'provisioning-time': '3min' } }],
+    ['backup interval was 30 min and is now 1 h', { backups: { every: '1h' } }],
+    ['was 30 min and is now 10 min', { objectives: { ...OBJECTIVES, rto: '10min' } }],
+  ])('the row says: %s', async (says, change) => {
+    const rows = await audit(drills, { ...team, ...change }, 'full-restore')
+    expect(rows['full-restore']).toMatch(new RegExp(`^system changed: .*${says}`))
+  })
+
+  test('Helm values count by their meaning', async () => {
+    const drills = [await drill('restore', '08-18', { ...helm, files })]
+    const read = async (to: string) =>
+      (await audit(drills, { ...helm, ...edit('values.yaml', 'server:', to) })).RTO
+    expect(await read('server: # Vault')).toMatch(MET)
+    expect(await read('server:\n  updateStrategyType: RollingUpdate')).toContain(
+      'Helm values has changed',
+    )
+  })
+})
+
+test('each objective has its own result when an application never recovers', async () => {
+  const shop = { command: 'node shop.js', url: 'http://localhost:$PORT/' }
+  const team = { objectives: { ...OBJECTIVES, application: '5s' }, applications: { shop } }
+  const broken = await drill('restore', '08-18', team, ({ healthChecks = [], ...record }) => {
+    const fault = record.events.find(({ type }) => type === 'fault')?.at ?? 0
+    return {
+      ...record,
+      healthChecks: healthChecks.map((each) =>
+        each.to < fault ? each : { ...each, isHealthy: false },
+      ),
+    }
+  })
+  expect(await audit([broken], team)).toMatchObject({
+    RTO: expect.stringMatching(MET),
+    RPO: expect.stringMatching(MET),
+    Recovery: expect.stringMatching(/^not met: The application shop/),
+  })
+  expect((await audit([await drill('restore', '08-18', team)], team)).Recovery).toMatch(MET)
+  expect((await audit([restored], team)).Recovery).toMatch(/^system changed/)
+})
+
+test.each([
+  ['quarter', ['07-01'], MET],
+  ['quarter', ['06-30'], /^overdue/],
+  ['quarter', ['10-01'], /^not measured/],
+  ['year', ['01-05'], MET],
+  ['month', ['07-01', '08-31', '09-01'], MET],
+  ['month', ['07-01', '09-01'], /^overdue: .*1 Aug 2026/],
+  ['week', ['09-20'], /^overdue: .*more than a week old/],
+])('every %s, with restores on %j', async (every, days, status) => {
+  const drills = await Promise.all(days.map((day) => drill('restore', day)))
+  expect((await audit(drills, { evidence: { every } })).RTO).toMatch(status)
+})
+
+describe('a failed restore', async () => {
+  const [early, late] = [
+    await drill('failed restore', '08-11'),
+    await drill('failed restore', '08-25'),
+  ]
+  const unsigned = (run: VerifiedRun) => ({ ...run, isSigned: false })
+  const shamir = { server: { seal: 'shamir' } }
+  const other = await drill('restore', '08-18', shamir)
+  test.each<[string, VerifiedRun[], RegExp, Settings?]>([
+    ['is closed by a later pass', [early, restored], MET],
+    ['is closed by a pass of the changed system', [early, other], MET, shamir],
+    ['stays after a pass of another system', [early, other], /^not met/],
+    ['stays after an unsigned pass', [early, unsigned(restored)], /^not met/],
+    ['replaces an earlier pass', [restored, late], /^not met/],
+    ['is not hidden by leaving it unsigned', [restored, unsigned(late)], /^not met/],
+  ])('%s', async (...[, drills, status, settings]) => {
+    const { RTO, Failures } = await audit(drills, settings)
+    expect([RTO, Failures]).toEqual(Array(2).fill(expect.stringMatching(status)))
+  })
+})
+
+test.each([
+  ['2026-09-30', MET],
+  ['1 March 2027', MET],
+  ['2026-09-29', /^not met/],
+  ['soon', /^not met/],
+])('a finding that is due on "%s"', async (due, status) => {
+  const actions = [{ failure: 'an old phone list', action: '', owner: '', due, id: '' }]
+  expect(
+    (await audit([{ ...restored, review: { ...restored.review, actions } }])).Failures,
+  ).toMatch(status)
+})
+
+test.each<[string, rpo: string, day: string, Settings, RegExp]>([
+  ['replaces the assumed interval', '2h', '09-01', {}, /^met: RPO: 1 h.*real backups/],
+  ['can miss the RPO', '45min', '09-01', {}, /^not met: RPO: 1 h/],
+  [
+    'of another location is ignored',
+    '2h',
+    '09-01',
+    { backups: { location: 's3://other/' } },
+    /assumed/,
+  ],
+  ['of long ago is ignored', '2h', '01-01', {}, /assumed/],
+])('the measured gap %s', async (_, rpo, day, measured, row) => {
+  const team = { objectives: { ...OBJECTIVES, rpo } }
+  const drills = [await drill('restore', '08-18', team), await drill('gaps', day, measured)]
+  expect((await audit(drills, team)).RPO).toMatch(row)
+})
+
+test('a snapshot test proves a requirement only with a limit on the age of the snapshot', async () => {
+  const team = requiring('scenarios: [snapshot-test]')
+  const anyAge = await drill('snapshot', '08-03', {}, ({ plan, ...record }) => {
+    const objectives = plan.objectives.map((each) =>
+      each.kind === 'snapshot-age' ? { ...each, maxAgeMs: undefined } : each,
+    )
+    return { ...record, plan: { ...plan, objectives } }
+  })
+  expect((await audit([anyAge], team)).Plan).toContain('"Snapshot age" was not set')
+  expect((await audit([await drill('snapshot', '08-03')], team)).Plan).toMatch(MET)
+})
+
+test.each([
+  ['on: staging, scenarios: [watch:failover]', MET],
+  ['on: staging, scenarios: [watch:restore]', /^not measured/],
+  ['on: production, scenarios: [watch:failover]', /^not measured/],
+])('a watched failover of staging, for "%s"', async (keys, status) => {
+  const staging = { address: 'https://secrets:8443', path: 'apps/drill' }
+  const team = { ...requiring(keys), clusters: { staging, production: staging } }
+  expect((await audit([await drill('watch', '09-15', team)], team)).Plan).toMatch(status)
+})
+
+test('an informational RTO keeps its row, which is never met', async () => {
+  const objectives = { ...OBJECTIVES, rto: { limit: '30min', informational: true } }
+  expect((await audit([restored], { objectives })).RTO).toMatch(/^not measured: .*informational/)
+})
+
+test("a user's scenario is no evidence for the built-in one of its name", async () => {
+  const record = await replay('restore', '2026-08-18T09:00Z', writeProject(home))
+  const own = await verifyRun(writeRun(home, [record], { userScenarios: ['full-restore'] }), KINDS)
+  expect((await audit([{ ...own, isSigned: true }])).RTO).toMatch(/^not measured/)
+})
+
+test.each([
+  ['scenarios: [leader-crsh]', 'there is no scenario "leader-crsh"; did you mean "leader-crash"?'],
+  ['limit: 7s, scenarios: [leader-crash]', 'leader-crash enforces no limit of 7 s'],
+  ['limit: soon, scenarios: [leader-crash]', 'expected a duration'],
+  ['scenarios: []', 'name the "scenarios" that test it'],
+  ['scenarios: [watch:failover]', 'need "on"'],
+])('a requirement with "%s" is refused, with its line', async (keys, why) => {
+  await expect(audit([], requiring(keys))).rejects.toThrow(
+    new RegExp(`plan.yaml:2: .*${RegExp.escape(why)}`),
+  )
+})

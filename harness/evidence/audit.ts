@@ -1,0 +1,289 @@
+/** Decides the audit table. The page, `evidence status` and their exit codes only display it. */
+
+import { count } from '../lib/count.ts'
+import { toSentence } from '../lib/sentence.ts'
+import { formatDate, formatMs, hours } from '../lib/time.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
+import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
+import { describeMeasurement } from '../verdict/judge/judgement.ts'
+import { InstanceName } from '../verdict/record/applications.ts'
+import type { ObjectiveResult } from '../verdict/record/verdict.ts'
+import { type Finding, listFindings } from './corrective-actions.ts'
+import { countsAsEvidence } from './drills.ts'
+import { type Demand, NO_PROOF, type Policy } from './policy.ts'
+import { getPart, isRunOf, listChanges, type Proof, prefer } from './proofs.ts'
+import { isInvalid, type VerifiedRun } from './verify.ts'
+
+/** The first and the last day in UTC, such as `2026-10-01`. */
+export type Period = { readonly since: string; readonly until: string }
+
+export type Row = {
+  readonly title: string
+  /** Unset in the rows about findings and records. */
+  readonly demand?: Demand
+  readonly status: 'met' | 'not met' | 'not measured' | 'system changed' | 'overdue'
+  /** Why the row is not met, and what was measured and assumed. */
+  readonly sentences: readonly string[]
+  /** The runs from which the numbers come. */
+  readonly evidence: readonly Sample[]
+}
+
+/** One scenario of a verified run. */
+export type Sample = { readonly drill: VerifiedRun; readonly scenario: ScenarioRun }
+
+export type Audit = ReturnType<typeof buildAudit>
+
+/**
+ * Judges each demand of a policy as of the last day of the period.
+ * @param all every run on disk, from oldest to newest
+ */
+export function buildAudit(all: readonly VerifiedRun[], policy: Policy, period: Period) {
+  const { proofs, demands } = policy
+  // An invalid run is included whatever its date, because the date may be forged.
+  const drills = all.filter((drill) => isInvalid(drill) || getDay(drill) <= period.until)
+  const valid = drills.filter((drill) => !isInvalid(drill))
+  const isCurrent = (run: ScenarioRun) =>
+    proofs.some((proof) => isRunOf(proof, run) && listChanges(run, proof).length === 0)
+  const findings = listFindings(valid, isCurrent).filter(
+    ({ closedBy }) => closedBy === undefined || getDay(closedBy) >= period.since,
+  )
+  // An unsigned run proves nothing, but leaving a failure unsigned must not hide it.
+  const failed = findings.flatMap((finding) => (finding.closedBy ? [] : finding.failed))
+  const samples = valid
+    .flatMap((drill) => drill.run.scenarios.map((scenario) => ({ drill, scenario })))
+    .filter(({ drill, scenario }) => countsAsEvidence(drill) || failed.includes(scenario))
+  const rows = [
+    ...demands.map((demand) => judgeDemand(demand, samples, policy, period)),
+    judgeFindings(findings, period),
+    judgeRecords(drills),
+  ]
+  const cited = [...rows.flatMap(({ evidence }) => evidence), ...findings].map(({ drill }) => drill)
+  const runs = drills.filter((drill) => getDay(drill) >= period.since || cited.includes(drill))
+  return {
+    policy,
+    period,
+    rows,
+    findings,
+    runs,
+    isMet: rows.every(({ status }) => status === 'met'),
+  }
+}
+
+export const getDay = ({ run }: VerifiedRun): string => run.file.started.slice(0, 10)
+
+export const formatDay = (day: string | Date): string => formatDate(day, { dateStyle: 'medium' })
+
+function judgeDemand(
+  demand: Demand,
+  samples: readonly Sample[],
+  policy: Policy,
+  period: Period,
+): Row {
+  const { title, every, proofs } = demand
+  const location = getPart(
+    policy.proofs.flatMap(({ setup }) => setup),
+    'backup location',
+  )
+  const gaps = samples
+    .filter(({ drill, scenario }) => isRecent(drill, every, period) && findGap(scenario))
+    .findLast(({ scenario }) => getPart(scenario.plan.setup ?? [], 'backup location') === location)
+  const all = samples.flatMap((sample) => {
+    const [closest] = proofs
+      .filter((proof) => isRunOf(proof, sample.scenario))
+      .map((proof) => ({ proof, changes: listChanges(sample.scenario, proof) }))
+      .sort((a, b) => a.changes.length - b.changes.length)
+    return closest ? { ...sample, ...closest, ...judgeSample(sample, demand, gaps, policy) } : []
+  })
+  const current = prefer(all, ({ changes }) => changes.length === 0)
+  const conclusive = prefer(current, ({ status }) => status !== 'not measured')
+  // Only a later run of the same proof replaces a miss.
+  const latest = conclusive.filter(
+    ({ proof, drill }) => conclusive.findLast((each) => each.proof === proof)?.drill === drill,
+  )
+  const found = prefer(latest, ({ status }) => status === 'not met').at(-1)
+  const build = (status: Row['status'], ...sentences: readonly string[]): Row => {
+    return { title, demand, status, sentences, evidence: found?.evidence ?? [] }
+  }
+  if (found === undefined) return build('not measured', explainAbsence(proofs[0]))
+  const { changes, status, sentences, drill } = found
+  if (changes.length > 0)
+    return build('system changed', `The run does not count: ${changes.join('; ')}.`)
+  if (status !== 'met') return build(status, ...sentences)
+  if (!isRecent(drill, every, period))
+    return build('overdue', `The last result is more than a ${every} old.`)
+  const days = all.flatMap((each) => (each.status === 'not measured' ? [] : getDay(each.drill)))
+  const skipped = listSkipped(days, every, period)
+  return build(skipped.length > 0 ? 'overdue' : 'met', ...skipped, ...sentences)
+}
+
+function explainAbsence(proof: Proof | undefined): string {
+  if (proof === undefined) return NO_PROOF
+  const { name, notApplicable } = proof
+  return notApplicable ? `The scenario ${name} ${notApplicable}.` : 'No signed run has tested it.'
+}
+
+/** Judges a demand by one run. */
+function judgeSample(
+  sample: Sample,
+  { shown, isRequirement }: Demand,
+  gaps: Sample | undefined,
+  policy: Policy,
+): Pick<Row, 'status' | 'sentences' | 'evidence'> {
+  const { result, because, reasons, objectives, caveats } = sample.scenario.verdict
+  const ids = shown.flatMap((id) => [id, ...InstanceName.options.map((each) => `${id}-${each}`)])
+  const own = objectives
+    .filter(({ id, kind }) => ids.includes(id) || (kind === 'application' && ids.includes(kind)))
+    .map((each) => applyBackupGap(each, sample.scenario, gaps, policy))
+  // A limit that another objective has missed leaves this measurement intact. Nothing else does.
+  const limits = objectives.filter(({ target, isInformational }) => target && !isInformational)
+  const isIntact = reasons.every((reason) => limits.some((each) => each.reason === reason))
+  if (result !== 'passed' && (isRequirement || !isIntact)) {
+    const status = result === 'failed' ? 'not met' : 'not measured'
+    return { status, sentences: [because], evidence: [sample] }
+  }
+  const judged = prefer(own, (each) => !each.isInformational)
+  const worst = prefer(
+    prefer(judged, (each) => each.result !== 'met'),
+    (each) => each.result === 'missed',
+  )
+  const sentences = [
+    ...worst.map((each) => each.because ?? `${each.label}: ${describeMeasurement(each)}`),
+    ...listHeadlinePhrases(caveats).map((phrase) => `Caveat: ${phrase}`),
+    ...(own.some(({ id }) => id === 'rto') ? qualifyRto(sample.scenario) : []),
+  ]
+  const statuses = { met: 'met', missed: 'not met', inconclusive: 'not measured' } as const
+  return {
+    status: statuses[worst[0]?.result ?? (isRequirement ? 'met' : 'inconclusive')],
+    sentences: own.length > 0 ? sentences.map(toSentence) : [because],
+    evidence: gaps && own.some((each) => !objectives.includes(each)) ? [sample, gaps] : [sample],
+  }
+}
+
+/** Lists why a real recovery may take longer than this one. */
+const qualifyRto = ({ verdict: { caveats, timeline, data } }: ScenarioRun): readonly string[] =>
+  [
+    findCaveats(caveats, 'no-provisioning-time')[0] && 'it excludes the provisioning of hosts',
+    timeline.steps.at(-1)?.origin === 'built-in' &&
+      "the built-in procedure ran, not the team's own",
+    data && `Data: ${data.text}`,
+  ].filter((text) => typeof text === 'string')
+
+const findGap = ({ verdict }: ScenarioRun): ObjectiveResult | undefined =>
+  verdict.objectives.find(({ kind, id, value }) => kind === 'location' && id === 'gap' && value)
+
+/** Replaces the assumed backup interval in an RPO by the longest gap between the real backups. */
+function applyBackupGap(
+  rpo: ObjectiveResult,
+  { plan }: ScenarioRun,
+  gaps: Sample | undefined,
+  { backupEveryMs }: Policy,
+): ObjectiveResult {
+  const planned = plan.objectives.find(({ id }) => id === rpo.id)
+  if (planned?.kind !== 'rpo' || rpo.result !== 'met' || rpo.unit !== 'ms') return rpo
+  const { backupEveryMs: assumedMs, withinMs } = planned
+  const gap = gaps && findGap(gaps.scenario)
+  if (gap === undefined && assumedMs !== undefined) return rpo
+  const gapMs = gap?.value ?? backupEveryMs
+  if (gapMs === undefined) {
+    return { ...rpo, result: 'inconclusive', because: 'the time between two backups is unknown' }
+  }
+  // A drill restores a new backup, so its loss adds to the gap. A watch restores one of any age.
+  const lostMs = Math.max(0, (rpo.value ?? 0) - (assumedMs ?? 0))
+  const value = assumedMs === undefined ? Math.max(gapMs, lostMs) : gapMs + lostMs
+  const periodMs = gaps?.scenario.plan.objectives.find((each) => each.kind === 'location')?.periodMs
+  const between = periodMs
+    ? `measured as the longest gap between the real backups of ${formatMs(periodMs)}`
+    : 'assumed between backups'
+  const detail = `${formatMs(gapMs)} ${between}; ${formatMs(lostMs)} lost in the restore`
+  const result = gap?.result === 'inconclusive' ? gap.result : value > withinMs ? 'missed' : 'met'
+  return { ...rpo, result, measured: formatMs(value), detail }
+}
+
+const DAY_MS = hours(24)
+const LONGEST_DAYS = { day: 1, week: 7, month: 31, quarter: 92, 'half-year': 184, year: 366 }
+
+const isRecent = (drill: VerifiedRun, every: Demand['every'], { until }: Period): boolean =>
+  Date.parse(until) - Date.parse(getDay(drill)) <= LONGEST_DAYS[every] * DAY_MS
+
+/** Names the calendar weeks, months and so on that lie within the period and have no result. */
+function listSkipped(days: readonly string[], every: Demand['every'], { since, until }: Period) {
+  const length = LONGEST_DAYS[every]
+  const getIndex = (time: number) => {
+    if (length <= 7) return Math.floor((time / DAY_MS + 3) / length) // 1970 began on a Thursday
+    const date = new Date(time)
+    return Math.floor((12 * date.getUTCFullYear() + date.getUTCMonth()) / Math.round(length / 31))
+  }
+  const [first, last] = [Date.parse(since), Date.parse(until)]
+  // The last day may be today, and its drill may be yet to come.
+  const unfinished = every === 'day' ? last : last + DAY_MS
+  const seen = new Set([first - DAY_MS, unfinished, ...days.map(Date.parse)].map(getIndex))
+  const skipped: string[] = []
+  for (let time = first; time <= last; time += DAY_MS) {
+    if (!seen.has(getIndex(time))) skipped.push(formatDay(new Date(time)))
+    seen.add(getIndex(time))
+  }
+  if (skipped.length === 0) return []
+  return [
+    `There is no result for ${count(skipped.length, every)}, beginning on ${skipped.join(', ')}.`,
+  ]
+}
+
+/** A failure must be closed. Any other finding may stay open until its due date. */
+function judgeFindings(findings: readonly Finding[], { until }: Period): Row {
+  const open = findings.filter(({ closedBy }) => closedBy === undefined)
+  const problems = open.flatMap(({ failed, failure, due }) => {
+    if (failed.some(({ entry }) => entry.result === 'failed')) return `Not corrected: ${failure}`
+    return Date.parse(`${due} UTC`) >= Date.parse(until)
+      ? []
+      : `Overdue, or without a due date: ${failure}`
+  })
+  const summary = `Findings: ${findings.length - open.length} closed, ${open.length} open and not yet due.`
+  return buildRow(
+    'Failures are corrected',
+    problems,
+    findings.length > 0 ? summary : 'There is no finding.',
+  )
+}
+
+/** An incomplete run may hide a failure, until a later run counts. */
+function judgeRecords(drills: readonly VerifiedRun[]): Row {
+  const newest = drills.findLastIndex(countsAsEvidence)
+  const problems = drills
+    .filter((drill, i) => isInvalid(drill) || (i > newest && drill.run.problems.length > 0))
+    .map(({ run }) => `The run ${run.file.id} does not count: ${run.problems[0]?.text}`)
+  return buildRow(
+    'Records are intact',
+    problems,
+    'No run contradicts its raw files or its signatures.',
+  )
+}
+
+const buildRow = (title: string, problems: readonly string[], otherwise: string): Row => ({
+  title,
+  status: problems.length > 0 ? 'not met' : 'met',
+  sentences: problems.length > 0 ? problems.map(toSentence) : [otherwise],
+  evidence: [],
+})
+
+/** Returns the headline of the table: its result, and the rows that decide it. */
+export function summarizeAudit({ rows, isMet, policy }: Audit) {
+  const unmet = rows.filter(({ status }) => status !== 'met')
+  const sentences = [...Map.groupBy(unmet, ({ status }) => status)].map(([status, same]) => {
+    const titles =
+      same.length > 4 ? `${same.length} rows` : same.map(({ title }) => `“${title}”`).join(', ')
+    return toSentence(`${status}: ${titles}`)
+  })
+  const { length } = policy.untested
+  if (length > 0)
+    sentences.push(`Not tested by any drill: ${count(length, 'further requirement')}.`)
+  const title = isMet
+    ? `All ${rows.length} ${length > 0 ? 'tested ' : ''}requirements are met`
+    : `${unmet.length} of ${rows.length} requirements ${unmet.length === 1 ? 'is' : 'are'} not met`
+  return { title, sentence: sentences.join(' ') }
+}
+
+/** Says which run proves a demand, and how often it is due: `full-restore, every quarter`. */
+export function describeDuty({ proofs, every }: Demand, ran?: Sample): string {
+  const [proof] = prefer(proofs, (each) => ran !== undefined && isRunOf(each, ran.scenario))
+  return `${proof?.name ?? 'none'}${proof?.cluster ? ` on ${proof.cluster}` : ''}, every ${every}`
+}

@@ -1,0 +1,179 @@
+import { suggestName } from '../lib/nearest.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { isNamed } from '../project/objectives.ts'
+import type { Project } from '../project/project.ts'
+import { describeLimit, type Requirement, readRequirements } from '../project/requirements.ts'
+import { describeObjective } from '../verdict/judge/describe-objective.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
+import { getLimit, getPart, listProofs, type Proof, prefer } from './proofs.ts'
+
+/** What a project has to prove: the audit table before any run is read. It is plain data. */
+export type Policy = {
+  readonly standards: readonly string[]
+  readonly backupEveryMs: number | undefined
+  /** Sentences about the manual duties whose dates the project file records. */
+  readonly duties: readonly string[]
+  readonly proofs: readonly Proof[]
+  readonly demands: readonly Demand[]
+  /** What the project states, and no drill judges: the title, the source and the reason. */
+  readonly untested: readonly (readonly string[])[]
+}
+
+/** An objective, or one scenario of a requirement. Each is a row of the audit table. */
+export type Demand = {
+  readonly title: string
+  readonly target: string | undefined
+  readonly source: string | undefined
+  readonly every: Project['evidence']['every']
+  /** A run of any of these proves the demand. */
+  readonly proofs: readonly Proof[]
+  /** The IDs of the objectives whose measurements the row shows. */
+  readonly shown: readonly string[]
+  /** A requirement needs its whole scenario to pass. An objective has a result of its own. */
+  readonly isRequirement: boolean
+}
+
+const RESTORES = [
+  'full-restore',
+  'applications:after-restore',
+  'namespace-lost',
+  'kubernetes-lost',
+  'watch:restore',
+]
+
+/** The title of each general objective, and the runs that prove it. The first run sets the limit. */
+const OBJECTIVES = [
+  ['rto', 'RTO of the cluster', RESTORES],
+  ['rpo', 'RPO', RESTORES],
+  ['failover', 'Failover', ['leader-crash', 'watch:failover']],
+  ['latency', 'SLO under load', ['load-slo:sustained']],
+  ['alert', 'Time to alert', ['monitoring:sealed', 'monitoring:no-leader']],
+] as const
+
+/**
+ * Derives the rows of the audit table from a project.
+ * @param only a scenario; the table then has its requirements, or else one row for it
+ * @throws {WrongInput} for a requirement whose scenario does not exist or does not enforce its limit
+ */
+export async function readPolicy(project: Project, only?: string): Promise<Policy> {
+  const proofs = await listProofs(project)
+  const expand = (requirement: Requirement) =>
+    requirement.scenarios.map((name) => buildRequirement(requirement, name, proofs, project))
+  const requirements = readRequirements(project)
+  const tested = requirements.filter((each) => !each['not-tested']).flatMap(expand)
+  const { site, runbook, evidence, backups } = project
+  const duties = Object.entries({
+    'recovery keys were last rotated': site['keys-rotated'],
+    'runbook was last reviewed': runbook.reviewed,
+  }).flatMap(([what, day]) => (day ? `The project file states that the ${what} on ${day}.` : []))
+  const common = { proofs, duties, standards: evidence.standards, backupEveryMs: backups.every }
+  if (only !== undefined) {
+    const own = tested.filter((each) => each.proofs[0]?.name === only)
+    const alone = { title: only, source: '', scenarios: [only], controls: [], place: 'status' }
+    return { ...common, demands: own.length > 0 ? own : expand(alone), untested: [] }
+  }
+  const objectives = listObjectives(project, proofs)
+  // The first two rows, RTO and RPO, exist even if nothing can prove them.
+  const judged = objectives.filter(({ proofs }, i) => i < 2 || proofs.length > 0)
+  const untested = [
+    ...objectives.flatMap((each) => (judged.includes(each) ? [] : [[each.title, '', NO_PROOF]])),
+    ...requirements.flatMap(({ title, source, 'not-tested': why }) =>
+      why ? [[title, source, why]] : [],
+    ),
+  ]
+  return { ...common, demands: [...judged, ...tested], untested }
+}
+
+export const NO_PROOF =
+  'The objective is informational, or its scenario does not apply to the project.'
+
+function listObjectives(project: Project, all: readonly Proof[]): readonly Demand[] {
+  const { objectives, applications, evidence } = project
+  const named = (names: readonly string[]) =>
+    names.flatMap((name) => all.filter((each) => each.name === name && !each.isUserScenario))
+  const build = (key: string, title: string, candidates: readonly Proof[]): Demand => {
+    const proofs = candidates
+      .map((each) => ({
+        ...each,
+        objectives: each.objectives.filter((one) => getKey(one) === key),
+      }))
+      .filter((each) => each.objectives.length > 0 && !each.notApplicable)
+      .filter((each, _, [first = each]) => canReplace(each, first))
+    const own = proofs[0]?.objectives ?? []
+    const limits = own.map((each) => describeObjective(each).target).join(', ')
+    const target = key === 'application' ? `${limits} after Vault` : limits
+    const shown = proofs.flatMap((each) => each.objectives.map(({ id }) => id))
+    const { every } = evidence
+    return { title, target, source: own[0]?.source, every, proofs, shown, isRequirement: false }
+  }
+  const general = OBJECTIVES.flatMap(([key, title, names]) =>
+    objectives[key] ? build(key, title, named(names)) : [],
+  )
+  const ofApplications = Object.keys(applications).map((name) => {
+    const running = [...named(RESTORES), ...all].filter(({ setup }) =>
+      getPart(setup, `application ${name}`),
+    )
+    const proofs = prefer([...new Set(running)], (each) => RESTORES.includes(each.name))
+    return {
+      ...build('application', `Recovery of ${name}`, proofs),
+      shown: [`application-${name}`],
+    }
+  })
+  const specific = objectives['per-scenario'].flatMap(({ scenarios, target, ...limits }) =>
+    Object.entries(limits).flatMap(([key, limit]) => {
+      if (typeof limit !== 'object' || ('informational' in limit && limit.informational)) return []
+      const [, title, covered] = OBJECTIVES.find(([each]) => each === key) ?? []
+      return scenarios.flatMap((name) => {
+        const proofs = all
+          .filter((each) => isNamed(each.name, name))
+          .filter(({ setup }) => !target || getPart(setup, 'sandbox')?.toLowerCase() === target)
+        const sample = proofs[0]?.objectives.find((each) => getKey(each) === key)
+        if (sample === undefined || (key in objectives && name === covered?.[0])) return []
+        return build(key, `${title ?? describeObjective(sample).label} in ${name}`, proofs)
+      })
+    }),
+  )
+  return [...general, ...ofApplications, ...specific]
+}
+
+/** Returns the key below `objectives` in the project file that sets an objective's limit. */
+function getKey({ kind, id }: Objective): string {
+  if (kind === 'latency' || kind === 'errors') return 'latency'
+  return kind === 'alert' ? kind : id
+}
+
+/** Whether `other` has as many nodes as `usual`, and no looser limit. */
+const canReplace = (other: Proof, usual: Proof): boolean =>
+  getPart(other.setup, 'number of nodes') === getPart(usual.setup, 'number of nodes') &&
+  other.objectives.every((each, i) => getLimit(each) <= getLimit(usual.objectives[i] ?? each))
+
+function buildRequirement(
+  requirement: Requirement,
+  name: string,
+  all: readonly Proof[],
+  project: Project,
+): Demand {
+  const { title, source, limit, place, on, every = project.evidence.every } = requirement
+  const there = all.filter(({ cluster }) => cluster === on)
+  const named = there.filter((each) => each.name === name)
+  if (named.length === 0) {
+    const needsCluster = there.length === 0 || name.startsWith('watch')
+    const advice = needsCluster
+      ? 'watch, watch:failover and watch:restore need "on" with a name below "clusters"'
+      : suggestName(name, [...new Set(there.map((each) => each.name))], '"./drill list" shows all')
+    throw new WrongInput(
+      `${place}: there is no scenario "${name}"${on ? ` on ${on}` : ''}; ${advice}`,
+    )
+  }
+  const target = describeLimit(requirement)
+  const isShown = (each: Objective) => limit === undefined || getLimit(each) === limit.value
+  const proofs = named.filter(({ objectives }) => limit === undefined || objectives.some(isShown))
+  if (proofs[0] === undefined) {
+    const key = on ? `clusters.${on}.objectives` : 'objectives.per-scenario'
+    throw new WrongInput(
+      `${place}: ${name} enforces no limit of ${target}; set one below ${key} in the project file`,
+    )
+  }
+  const shown = proofs[0].objectives.filter(isShown).map(({ id }) => id)
+  return { title, target, source, every, proofs, shown, isRequirement: true }
+}
