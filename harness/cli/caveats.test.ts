@@ -33,7 +33,7 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'no-provisioning-time': [{ keptHosts: false }, 'does not include the provisioning'],
   'rpo-assumed': [{}, 'assumes the backup schedule'],
   'rpo-from-one-backup': [{}, 'the age of one backup'],
-  'application-not-proven': [{ name: 'shop' }, 'proves nothing about shop'],
+  'application-not-proven': [{ name: 'shop' }, 'each instance of shop'],
   'application-not-run': [{ name: 'shop', why: 'no image' }, 'did not run: no image'],
   'no-application-after-backup': [{}, 'application started after the backup'],
   'outage-shortened': [{ assumedMs: 240_000 }, 'did not wait for the 4 min'],

@@ -23,8 +23,11 @@ export const buildContainerEnvironment = (cluster: Cluster) =>
  * Writes the CA files to `folder`, and returns the variables that a program on this host needs to
  * reach the load balancer. No token is included.
  */
-export function writeHostEnvironment(cluster: Cluster, folder: string): Variables {
-  const { host, port, ca } = cluster.endpoint('balancer')
+export function writeHostEnvironment(
+  cluster: Cluster,
+  folder: string,
+  { host, port, ca } = cluster.endpoint('balancer'),
+): Variables {
   const url = `${ca === undefined ? 'http' : 'https'}://${host}:${port}`
   const { variables, files } = buildClientEnvironment(url, cluster, resolve(folder))
   mkdirSync(folder, { recursive: true, mode: 0o700 })

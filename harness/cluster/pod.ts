@@ -1,4 +1,5 @@
 import type { File } from '../lib/files.ts'
+import type { Endpoint } from '../lib/http.ts'
 import type { Shell } from './shell.ts'
 
 /** The image that has the CLI of the server, with `sh`, curl, jq, Python and hvac. */
@@ -11,7 +12,12 @@ export type PodSpec = {
   /** Volume name → initial files, with relative paths. If `undefined`, the image provides them. */
   readonly volumes: Readonly<Record<string, readonly File[] | undefined>>
   readonly containers: readonly PodContainerSpec[]
+  /** If set, the pod reaches the load balancer through a relay, which reports Vault's responses. */
+  readonly onResponse?: OnResponse | undefined
 }
+
+/** Vault has `served` data for an authenticated request, or has `refused` the credentials. */
+export type OnResponse = (response: 'served' | 'refused') => void
 
 /** Optional settings default to the values of the image. */
 export type PodContainerSpec = {
@@ -36,6 +42,8 @@ export type PodContainerSpec = {
 export type Pod = {
   /** The containers by name. The caller starts them. */
   readonly containers: ReadonlyMap<string, PodContainer>
+  /** Where a program on this host reaches the load balancer, through the relay if there is one. */
+  readonly balancer: Endpoint
   /** Removes the pod. Idempotent. */
   remove(): Promise<void>
 }

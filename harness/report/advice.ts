@@ -32,9 +32,10 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['check-proves-nothing'],
-    cause: 'The health check of an application passed while Vault was down.',
+    cause:
+      'The health check of an application passed, but that does not prove that Vault serves it.',
     action:
-      'Use a check that needs Vault. With a cache, read the secret in $DRILL_CLOCK, and fail when it is old: see docs/applications.md.',
+      'Let the check read a secret with the token of the application, or let its cache expire within objectives.application. A client with TLS certificate auth cannot be observed. See docs/applications.md.',
   },
   {
     reasons: ['no-schedule'],

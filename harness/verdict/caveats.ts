@@ -97,8 +97,9 @@ const CAVEATS = {
 
   // Caveats about applications
   'application-not-proven': gap<{ name: string }>(
-    ({ name }) => `${name} not proven, as its health check noticed no outage`,
-    ({ name }) => `the run proves nothing about ${name}, whose health check noticed no outage`,
+    ({ name }) => `${name} not proven`,
+    ({ name }) =>
+      `the run does not prove that Vault serves each instance of ${name} after an outage`,
   ),
   'application-not-run': gap<{ name: string; why: string }>(
     ({ name }) => `${name} not run`,

@@ -21,6 +21,8 @@ type Options = {
   readonly limitMs?: number
   /** How long after Vault the checks go on. */
   readonly watchedMs?: number
+  /** When Vault serves the instances. By default, it does so when a check passes after an outage. */
+  readonly isServed?: Health
   readonly symptoms?: readonly Symptom[]
 }
 
@@ -28,7 +30,7 @@ type Options = {
 export const application =
   (
     instances: Partial<Record<InstanceName, Health>>,
-    { limitMs = 30_000, watchedMs = 40_000, symptoms = [] }: Options = {},
+    { limitMs = 30_000, watchedMs = 40_000, symptoms = [], isServed }: Options = {},
   ): Spoil =>
   (run) => {
     const fault = faultOf(run)
@@ -45,12 +47,13 @@ export const application =
         change: 'started',
         saw: '',
       })
+      let hasFailed = false
       for (let from = starts[instance]; from < vault + watchedMs; from += 1000) {
-        const isHealthy = isHealthyAt({
-          fault: (from - fault) / 1000,
-          vault: (from - vault) / 1000,
-        })
-        healthChecks.push({ ...about, from, to: from + 20, isHealthy })
+        const time = { fault: (from - fault) / 1000, vault: (from - vault) / 1000 }
+        const isHealthy = isHealthyAt(time)
+        hasFailed ||= !isHealthy && time.vault > -1
+        const served = (isServed?.(time) ?? (isHealthy && hasFailed)) && { servedAt: from }
+        healthChecks.push({ ...about, from, to: from + 20, isHealthy, ...served })
       }
       const at = vault + watchedMs
       events.push({ type: 'application-end', at, ...about, symptoms, saw: 'its log is empty' })

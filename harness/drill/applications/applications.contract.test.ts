@@ -61,7 +61,7 @@ test('a container reaches the load balancer, and nothing else', async () => {
   const { IPAM } = await docker.getNetwork(network).inspect()
   const container = { name: 'shop', image: SERVER_IMAGE, command: ['sleep', '99'], restart: 'no' }
   const containers = [{ ...container, env: {}, mounts: [], files: [] }]
-  const pod = await createPod({ name: 'confined', volumes: {}, containers })
+  const pod = await createPod({ name: 'confined', volumes: {}, containers, onResponse() {} })
   const shop = pod.containers.get('shop')
   await shop?.start()
   const succeeds = async (script: string) =>
@@ -84,6 +84,27 @@ test('a container reaches the load balancer, and nothing else', async () => {
     ...{ firewall: false, rawSocket: false, sharedPrograms: false },
   })
   await pod.remove()
+})
+
+test.each(['1.1', '2'])('the relay keeps HTTP/%s, and reports only proof', async (version) => {
+  const { url, createPod } = vault.cluster.need('applications')
+  const env = { ROOT: vault.cluster.need('admin').rootToken.reveal() }
+  const container = { name: 'shop', image: SERVER_IMAGE, command: ['sleep', '99'], restart: 'no' }
+  const responses: string[] = []
+  const pod = await createPod({
+    name: `http-${version}`,
+    volumes: {},
+    containers: [{ ...container, env, mounts: [], files: [] }],
+    onResponse: (response) => responses.push(response),
+  })
+  const shop = pod.containers.get('shop')
+  await shop?.start()
+  const script = `get() { curl -sk --http${version} -o /dev/null -w '%{http_version} ' -H "X-Vault-Token: $2" ${url}/v1/$1; }
+    get sys/health $ROOT; get sys/internal/ui/mounts; get sys/mounts lost; get sys/mounts $ROOT`
+  const result = await shop?.exec(['sh', '-c', script], { withinMs: 20_000 })
+  expect(result?.output).toBe(`${version} `.repeat(4))
+  await pod.remove()
+  expect(responses).toEqual(['refused', 'served'])
 })
 
 test('services start in order, share their volumes, and log no secret', async () => {

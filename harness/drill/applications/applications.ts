@@ -1,6 +1,7 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { OnResponse } from '../../cluster/pod.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { findLockedRoles } from '../../cluster/vault/lockout.ts'
 import { settleAll } from '../../lib/all-or-none.ts'
@@ -49,6 +50,8 @@ export class Applications implements Deployments {
   readonly #closed = new AbortController()
   #clock: Promise<void> | undefined
   #deployments = 0
+  /** When Vault last failed to store the time. */
+  #outageAt = 0
   /** The instances that will start after the first fault. Unset until `beforeFault` is called. */
   #waiting: RunningInstance[] | undefined
 
@@ -64,9 +67,12 @@ export class Applications implements Deployments {
    * @throws {ApplicationFailed} if a script fails, or an instance does not become healthy
    */
   async start(signal: AbortSignal): Promise<void> {
-    const { planned, cluster } = this.#setup
+    const { planned, cluster, events } = this.#setup
     cluster.isReusable = false
-    this.#clock = keepTime(cluster, this.#closed.signal)
+    const onFailure = () => {
+      this.#outageAt = events.clock.now()
+    }
+    this.#clock = keepTime(cluster, onFailure, this.#closed.signal)
     // Run the scripts sequentially, because two of them may enable the same auth method.
     for (const each of planned) this.#files.set(each, await this.#run(each, 'setup', []))
     await this.#startHealthy(await this.#create(['first']), signal)
@@ -103,12 +109,16 @@ export class Applications implements Deployments {
 
   /** Waits until all health checks pass, but no longer than `atMostMs` or the recovery limit. */
   async waitForChecks(atMostMs: number, signal: AbortSignal): Promise<void> {
-    await this.#waitUntilHealthy(0, Math.min(atMostMs, this.#setup.limitMs), signal)
+    const works = (each: RunningInstance, since: number) => each.wasHealthy(since, 0)
+    await this.#waitForAll(works, Math.min(atMostMs, this.#setup.limitMs), signal)
   }
 
-  /** Waits until all instances are stably healthy, or the recovery limit has passed. */
+  /** Waits until all instances are stably healthy and served by Vault, or the limit has passed. */
   async waitForRecovery(signal: AbortSignal): Promise<void> {
-    await this.#waitUntilHealthy(STABLE_MS, this.#setup.limitMs + STABLE_MS + 2000, signal)
+    const restoredAt = this.#setup.events.all.findLast(({ type }) => type === 'restore')?.at ?? 0
+    const works = (each: RunningInstance, since: number) =>
+      each.wasHealthy(since, STABLE_MS) && each.isServed(Math.max(this.#outageAt, restoredAt))
+    await this.#waitForAll(works, this.#setup.limitMs + STABLE_MS + 2000, signal)
     for (const instance of this.#instances) instance.endChecks()
   }
 
@@ -135,10 +145,14 @@ export class Applications implements Deployments {
       .filter((each) => !this.#waiting?.includes(each))
 
   /** Does not throw on timeout, because the judge sees the failure in the health checks. */
-  async #waitUntilHealthy(forMs: number, withinMs: number, signal: AbortSignal): Promise<void> {
+  async #waitForAll(
+    works: (instance: RunningInstance, since: number) => boolean,
+    withinMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const since = this.#setup.events.clock.now()
     const allWork = () => {
-      const failing = this.#running().find((instance) => !instance.wasHealthy(since, forMs))
+      const failing = this.#running().find((instance) => !works(instance, since))
       if (failing !== undefined) throw new NotYet(`${failing.application} does not work`)
     }
     const wait = { withinMs, everyMs: 100, signal }
@@ -150,7 +164,8 @@ export class Applications implements Deployments {
     const shared = { events, now: cluster.now, checks: this.#checks, redactor: this.#redactor }
     const creations = planned.flatMap((each) =>
       kinds.map(async (instance) => {
-        const create = () => this.#deployOne(each)
+        const onResponse: OnResponse = (response) => created.noteResponse(response)
+        const create = () => this.#deployOne(each, onResponse)
         const setup = { application: each.name, instance, create, ...shared }
         const created = new RunningInstance(setup, await create())
         this.#instances.push(created)
@@ -172,13 +187,14 @@ export class Applications implements Deployments {
     }
   }
 
-  async #deployOne(application: Application): Promise<Deployment> {
+  async #deployOne(application: Application, onResponse: OnResponse): Promise<Deployment> {
     const { cluster } = this.#setup
     const files = await this.#run(application, 'deploy', this.#files.get(application) ?? [])
     const name = `${application.name}-${++this.#deployments}`
+    const pod = hasCertificateLogin(application) ? { name } : { name, onResponse }
     const deployment = await ('compose' in application
-      ? createInContainers(cluster, application, name, files)
-      : createOnHost(cluster, application, files))
+      ? createInContainers(cluster, application, pod, files)
+      : createOnHost(cluster, application, pod, files))
     this.#redactor.addFiles(deployment.settings)
     return deployment
   }
@@ -197,3 +213,7 @@ export class Applications implements Deployments {
     throw new ApplicationFailed([headline, ...lines].join('\n    '))
   }
 }
+
+/** Whether the scripts set up TLS certificate auth. No relay can forward such a login. */
+const hasCertificateLogin = ({ setup, deploy }: Application): boolean =>
+  [setup, deploy].some((path) => path && /auth\/\S+\/certs\//.test(readFileSync(path, 'utf8')))

@@ -12,7 +12,11 @@ export const CLOCK_PATH = `secret/data/${CLOCK_FOLDER}/time`
  * Writes the time to a secret once a second, so that a health check can tell a fresh value from a
  * cached one. Returns when `signal` aborts.
  */
-export async function keepTime(cluster: Cluster, signal: AbortSignal): Promise<void> {
+export async function keepTime(
+  cluster: Cluster,
+  onFailure: () => void,
+  signal: AbortSignal,
+): Promise<void> {
   const write = (serving: Cluster) => {
     const body = { data: { now: String(Math.floor(cluster.now() / 1000)) } }
     const api = serving.vault('balancer').withToken(cluster.data.clientsToken)
@@ -22,6 +26,7 @@ export async function keepTime(cluster: Cluster, signal: AbortSignal): Promise<v
     // Failed writes are expected during an outage.
     await inServingRegion(cluster, write).catch((error) => {
       if (isBug(error)) throw error
+      onFailure()
     })
     await pause(1000, signal).catch(() => {})
   }

@@ -3,7 +3,7 @@ import { dirname, join, posix } from 'node:path'
 import { parseEnv } from 'node:util'
 import { buildContainerEnvironment } from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { PodContainer, PodContainerSpec } from '../../cluster/pod.ts'
+import type { PodContainer, PodContainerSpec, PodSpec } from '../../cluster/pod.ts'
 import type { File } from '../../lib/files.ts'
 import { hours, minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
@@ -16,14 +16,13 @@ import { ApplicationFailed, type Deployment } from './instance.ts'
 
 /**
  * Creates the containers of one instance, without starting them.
- * @param name must be unique within the cluster
  * @param written files from the application's scripts, which override those beside the Compose file
  * @throws {WrongInput} for a mistake in the Compose file
  */
 export async function createInContainers(
   cluster: Cluster,
   application: InCompose,
-  name: string,
+  spec: Pick<PodSpec, 'name' | 'onResponse'>,
   written: readonly File[],
 ): Promise<Deployment> {
   const access = buildContainerEnvironment(cluster)
@@ -38,7 +37,7 @@ export async function createInContainers(
     return { name, ...program, mounts, files: [...access.files, ...files] }
   })
   const { volumes } = sources
-  const pod = await cluster.need('applications').createPod({ name, volumes, containers: specs })
+  const pod = await cluster.need('applications').createPod({ ...spec, volumes, containers: specs })
   const members = services.map((service) => {
     const container = pod.containers.get(service.name) as PodContainer
     const checker = service.check && new HealthChecker(container, service.check)

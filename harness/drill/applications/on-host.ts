@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { writeHostEnvironment } from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { PodSpec } from '../../cluster/pod.ts'
 import type { File } from '../../lib/files.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
@@ -30,8 +31,12 @@ const MAX_LINES = 50_000
 export async function createOnHost(
   cluster: Cluster,
   { command, url, folder }: OnHost,
+  spec: Pick<PodSpec, 'name' | 'onResponse'>,
   written: readonly File[],
 ): Promise<Deployment> {
+  const relay = await cluster
+    .need('applications')
+    .createPod({ ...spec, volumes: {}, containers: [] })
   const temporary = mkdtempSync(join(tmpdir(), 'vault-drill-application-'))
   const files = join(temporary, 'files')
   mkdirSync(files)
@@ -42,7 +47,7 @@ export async function createOnHost(
   const port = await findFreePort()
   const env = {
     ...getInheritedVariables(),
-    ...writeHostEnvironment(cluster, temporary),
+    ...writeHostEnvironment(cluster, temporary, relay.balancer),
     PORT: String(port),
     DRILL_CLOCK: CLOCK_PATH,
     DRILL_FILES: files,
@@ -94,6 +99,7 @@ export async function createOnHost(
       await stop()
       client.close()
       rmSync(temporary, { recursive: true, force: true })
+      await relay.remove()
     },
   }
 }

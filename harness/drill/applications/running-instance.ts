@@ -1,6 +1,12 @@
+import type { OnResponse } from '../../cluster/pod.ts'
 import type { JsonLines } from '../../lib/json-lines.ts'
 import { getErrorMessage, NotYet, pause, until, WaitTimeoutError } from '../../lib/until.ts'
-import type { HealthCheck, InstanceName, Symptom } from '../../verdict/record/applications.ts'
+import {
+  type HealthCheck,
+  type InstanceName,
+  STABLE_MS,
+  type Symptom,
+} from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { ApplicationFailed, type Deployment } from './instance.ts'
 import type { Redactor } from './redactor.ts'
@@ -47,8 +53,9 @@ export class RunningInstance {
   #watch: Promise<void> | undefined
   /** The logs of earlier deployments. */
   #oldLogs = ''
-  /** When the last health check ended, and when the current streak of passing checks began. */
-  #last: { readonly to: number; readonly since?: number } | undefined
+  /** The last health check, and when the current streak of passing checks began. */
+  #last: (HealthCheck & { readonly since?: number }) | undefined
+  #responses: Pick<HealthCheck, 'servedAt' | 'refusedAt'> = {}
   /** The output of the last failed health check, and its end time on the log's clock. */
   #failure = { output: '', utc: '' }
 
@@ -90,6 +97,17 @@ export class RunningInstance {
   wasHealthy(since: number, forMs: number): boolean {
     const last = this.#last
     return last?.since !== undefined && last.to - Math.max(last.since, since) >= forMs
+  }
+
+  noteResponse: OnResponse = (response) => {
+    if (this.#start.signal.aborted) return // the deployment is being replaced
+    this.#responses[`${response}At`] = this.#setup.events.clock.now()
+  }
+
+  /** Whether Vault has served the instance after `since`, and has not refused it lately. */
+  isServed(since: number): boolean {
+    const { to = 0, servedAt = 0, refusedAt = -Infinity } = this.#last ?? {}
+    return servedAt >= since && to - refusedAt >= STABLE_MS
   }
 
   /** @throws {ApplicationFailed} with the last log lines, on exit or timeout */
@@ -139,6 +157,7 @@ export class RunningInstance {
     if (this.#closed.signal.aborted) return
     this.#start = new AbortController()
     this.#startError = undefined
+    this.#responses = {}
     const { signal } = this.#start
     this.#starting = this.#deployment.start(signal).catch((error) => {
       if (!signal.aborted) this.#startError = getErrorMessage(error)
@@ -158,9 +177,10 @@ export class RunningInstance {
       const { isHealthy, output } = await this.#deployment.check()
       if (signal.aborted) return
       const to = events.clock.now()
-      checks.append({ application, instance, from, to, isHealthy })
+      const check = { application, instance, from, to, isHealthy, ...this.#responses }
+      checks.append(check)
       const since = this.#last?.since
-      this.#last = { to, ...(isHealthy && { since: since ?? to }) }
+      this.#last = { ...check, ...(isHealthy && { since: since ?? to }) }
       if (!isHealthy) this.#failure = { output, utc: new Date(this.#setup.now()).toISOString() }
       if (isHealthy && since === undefined) this.#record('passes', '')
       if (!isHealthy && since !== undefined) this.#record('fails', this.#checkOutput())
@@ -193,7 +213,7 @@ export class RunningInstance {
 
   /** Returns the last ten log lines, without timestamps. Lines after a recovery are ignored. */
   async #lastLines(): Promise<readonly string[]> {
-    const isDown = this.#last?.since === undefined
+    const isDown = this.#last?.since === undefined || !this.isServed(0)
     return (await this.#deployment.logs())
       .split('\n')
       .filter((line) => isDown || line < this.#failure.utc)

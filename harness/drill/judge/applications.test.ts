@@ -15,7 +15,7 @@ import {
   traffic,
   transfer,
 } from '../../../tests/records/small-run.ts'
-import { event, inRestored, type Spoil, withObjectives } from '../../../tests/records/spoil.ts'
+import { inRestored, type Spoil, withObjectives } from '../../../tests/records/spoil.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { rto } from '../../project/objective-factories.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
@@ -85,6 +85,13 @@ test.each<[string, Spoil, Verdict['result'], ...string[]]>([
     'check-proves-nothing',
   ],
   [
+    'the check asks only `sys/health`',
+    application(allInstances(prompt), { isServed: never }),
+    'inconclusive',
+    'check-proves-nothing',
+  ],
+  ['a cache expires in time', application(allInstances(always), { isServed: prompt }), 'passed'],
+  [
     'a cache hides the outage, and a new instance never starts',
     application({ ...allInstances(always), 'in-outage': never }),
     'failed',
@@ -125,7 +132,9 @@ test.each([
   ['`true`', always],
   ['one that fails only at the start', afterStart],
 ])('a failover that %s does not notice proves nothing, and the headline says so', (_, health) => {
-  const verdict = judgeSpoiled(application({ first: always, 'in-outage': health }))
+  const verdict = judgeSpoiled(
+    application({ first: always, 'in-outage': health }, { isServed: never }),
+  )
   expect(verdict.because).toContain('shop not proven')
   expect(rowsOf(verdict).map(({ result }) => result)).toEqual(['inconclusive', 'inconclusive'])
 })
@@ -177,22 +186,6 @@ test('the restore has not lost the token of an instance from before the backup',
   expect(because).toContain('which may have expired')
 })
 
-test('a check of `true` that fails during a restart proves nothing', () => {
-  const stopped: Health = ({ fault }) => fault < 5 || fault > 15
-  const restart = (instance: InstanceName) =>
-    event(5000, {
-      type: 'application',
-      application: 'shop',
-      instance,
-      change: 'restarted',
-      saw: '',
-    })
-  const instances = application({ first: stopped, 'in-outage': stopped })
-  expect(judgeSpoiled(instances, restart('first'), restart('in-outage')).because).toContain(
-    'not proven',
-  )
-})
-
 type Case = Parts & {
   /** When Vault is down. By default, from the fault at 10 s to 12 s. */
   readonly vault?: readonly (readonly [number, number])[]
@@ -200,6 +193,9 @@ type Case = Parts & {
   readonly down?: readonly [number, number]
   readonly instance?: InstanceName
   readonly checks?: number
+  /** When Vault serves the instance. By default, it does so with each check that passes. */
+  readonly served?: readonly number[]
+  readonly refused?: readonly number[]
 }
 
 /** Judges one instance that starts after 5 s, and may need 3 s longer than Vault. */
@@ -208,6 +204,8 @@ function judgeInstance({
   down = [10_000, 15_000],
   instance = 'first',
   checks = 55,
+  served,
+  refused,
   ...parts
 }: Case) {
   const about = { application: 'shop', instance }
@@ -227,8 +225,14 @@ function judgeInstance({
     ],
     healthChecks: Array.from({ length: checks }, (_, i) => {
       const from = 5000 + 1000 * i
-      return { ...about, from, to: from + 10, isHealthy: from < down[0] || from >= down[1] }
-    }),
+      const isHealthy = from < down[0] || from >= down[1]
+      const servedAt = (served ?? (isHealthy ? [from] : [])).findLast((at) => at <= from)
+      const refusedAt = refused?.findLast((at) => at <= from)
+      const own = { ...about, from, to: from + 10, isHealthy, servedAt, refusedAt }
+      // Vault always serves the others, which must not count for this instance.
+      const other = { ...own, servedAt: from, refusedAt: undefined }
+      return [own, { ...other, application: 'other' }, { ...other, instance: 'in-outage' as const }]
+    }).flat(),
   })
   const rows = judgeApplications({ id: 'a', kind: 'application', withinMs: 3000 }, facts)
   return rows.find(({ id }) => id.endsWith(instance))
@@ -294,7 +298,7 @@ test.each<[string, Case, Outcome]>([
   ['has an untimed step, and no RTO', { events: UNTIMED }, 'met'],
   ['is down at the limit when the checks end', { ...LATE, checks: 11 }, 'short-watch'],
   ['is healthy, and watched for 4 s', { down: [0, 0], checks: 12 }, 'short-watch'],
-  ['is healthy, and watched for 5 s', { down: [0, 0], checks: 13 }, 'inconclusive'],
+  ['is healthy, and watched for 5 s', { down: [0, 0], checks: 13 }, 'met'],
   ['has no Vault until the end', { vault: [[10_000, 70_000]] }, 'short-watch'],
   [
     'fails while Vault serves',
@@ -302,7 +306,7 @@ test.each<[string, Case, Outcome]>([
     'slow-recovery',
   ],
   ['fails 1 s before the fault', { down: [9000, 15_000] }, 'met'],
-  ['fails 2 s before the fault', { down: [8000, 15_000] }, 'inconclusive'],
+  ['fails 2 s before the fault', { down: [8000, 15_000] }, 'met'],
   [
     'fails in the first of two outages',
     {
@@ -329,18 +333,45 @@ test.each<[string, Case, Outcome]>([
   [
     'fails only in a much later step',
     { down: [33_000, 35_000], events: [step(33_000, 35_000)] },
-    'inconclusive',
+    'met',
   ],
-  ['fails through its redeployment', { events: [redeployed(11_000)] }, 'inconclusive'],
-  ['fails while another is redeployed', { events: [redeployed(11_000, 'other')] }, 'met'],
-  ['passes again in an outage of 20 s', LONG, 'check-proves-nothing'],
-  ['passes just before our reads do', { vault: [[10_000, 31_500]], down: [10_000, 31_000] }, 'met'],
+  ['is served only before the fault', { served: [9000] }, 'inconclusive'],
   [
-    'passes seconds before our reads do',
-    { vault: [[10_000, 33_500]], down: [10_000, 31_000] },
+    'is served only before a restore',
+    { served: [11_500], events: restoreOf(2) },
     'check-proves-nothing',
   ],
-  ['follows DNS before our clients do', { ...LONG, events: [moved(9000), moved(14_010)] }, 'met'],
+  [
+    'is served only before its redeployment',
+    { served: [13_000], events: [redeployed(14_000)] },
+    'inconclusive',
+  ],
+  [
+    'is served before another is redeployed',
+    { served: [13_000], events: [redeployed(14_000, 'other')] },
+    'met',
+  ],
+  ['is served just before our clients', { ...LONG, served: [29_500] }, 'met'],
+  [
+    'is served only seconds before our clients',
+    { ...LONG, served: [27_000] },
+    'check-proves-nothing',
+  ],
+  [
+    'follows DNS before our clients do',
+    { ...LONG, served: [15_000], events: [moved(9000), moved(14_010)] },
+    'met',
+  ],
+  ['asks Vault only after the limit', { ...LONG, served: [40_000] }, 'check-proves-nothing'],
+  ['is healthy, and refused', { served: [], refused: [13_000] }, 'no-recovery'],
+  [
+    'is healthy, and refused for too long',
+    { served: [20_000], refused: [13_000] },
+    'slow-recovery',
+  ],
+  ['is refused once, and logs in again', { refused: [13_000] }, 'met'],
+  ['is served, and still refused', { refused: [13_000, 58_000] }, 'check-proves-nothing'],
+  ['is served, and refused as before the fault', { refused: [6000, 58_000] }, 'met'],
   [
     'is newer than the restored snapshot',
     { instance: 'after-backup', events: restoreOf(4999) },

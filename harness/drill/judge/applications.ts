@@ -11,18 +11,13 @@ import {
 } from '../../verdict/record/applications.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type {
-  Downtime,
-  InstanceOnTimeline,
-  ObjectiveResult,
-  Outage,
-} from '../../verdict/record/verdict.ts'
+import type { Downtime, InstanceOnTimeline, ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
 
-/** Even a correct health check may miss an outage that is shorter than this. */
+/** After a shorter outage without a restore, an application that is not proven is only a caveat. */
 const LONG_OUTAGE_MS = 20_000
 
 type Limits = {
@@ -106,15 +101,60 @@ function judgeInstance(
       'is older than the restored snapshot, so the restore did not affect its credentials',
     )
   }
-  if (worst !== undefined && isWitnessed(instance, facts)) return worst
-  const outage = findLongOutage(facts)
-  if (outage === undefined) {
-    const measured = 'not proven'
-    const detail = 'its health check noticed no outage'
-    return { result: 'inconclusive', isInformational: true, measured, detail }
+  const served = judgeResponses(instance, limits, facts)
+  return pickWorst([worst ?? served, served]) ?? served
+}
+
+/**
+ * Judges when Vault served the instance again. A health check cannot prove that, because it may
+ * ask `sys/health`, or read from a cache.
+ */
+function judgeResponses(instance: InstanceOnTimeline, limits: Limits, facts: Facts): Judgement {
+  const { events, recoveries, timeline, healthChecks = [] } = facts
+  const all = healthChecks.filter(({ application }) => application === instance.application)
+  const checks = all.filter((each) => each.instance === instance.instance)
+  const { issued = Infinity } = timeline.faults[0] ?? {}
+  const from = recoveries.at(-1)?.from ?? issued
+  const since = findProofStart(instance, facts)
+  const servedAt = checks.find(({ servedAt = 0 }) => servedAt > since)?.servedAt
+  const downtime = { from, to: servedAt ?? instance.to, isOpen: servedAt === undefined }
+  const judged = judgeDowntime(instance, downtime, limits, facts)
+  // Some clients try paths that they may not read. Their refusals say nothing about a recovery.
+  const isUsual = all.some(({ refusedAt = Infinity }) => refusedAt < issued)
+  const refusedAt = isUsual ? 0 : findMax(checks.map((each) => each.refusedAt ?? 0))
+  const isRefused = refusedAt > since
+  if (isRefused && judged.result !== 'met') return judged
+  if (isRefused && instance.to - refusedAt < STABLE_MS) {
+    return unproven('Vault still refuses some of its requests', true)
   }
-  const because = `has a health check that passed while Vault was down for ${formatMs(outage.to - outage.from)}, so it proves nothing`
-  return { result: 'inconclusive', reason: 'check-proves-nothing', measured: 'not proven', because }
+  const wasRestored = ofType(events, 'restore').length > 0
+  if (recoveries.length === 0 && !wasRestored) return unproven('Vault had no outage', false)
+  if (!downtime.isOpen && judged.result !== 'missed') return judged
+  const isRequired = wasRestored || recoveries.some(({ high }) => high >= LONG_OUTAGE_MS)
+  return unproven('Vault was not seen to serve it an authenticated request in time', isRequired)
+}
+
+function unproven(detail: string, isRequired: boolean): Judgement {
+  const about = { result: 'inconclusive', measured: 'not proven', detail } as const
+  const because = `is not proven: its health check passes, but ${detail}`
+  if (isRequired) return { ...about, reason: 'check-proves-nothing', because }
+  return { ...about, isInformational: true }
+}
+
+/** Returns when the last outage, restore or restart was over. Only later responses are proof. */
+function findProofStart({ application, instance }: InstanceOnTimeline, facts: Facts): number {
+  const { events, recoveries, timeline } = facts
+  // Applications are served before the drill's clients. Those cache an address for its TTL, and
+  // after a restore they read a lost secret until their next write succeeds.
+  const ends = (recoveries.at(-1)?.outages ?? []).map(({ from, noticed, lastBad = from }) => {
+    const moves = ofType(events, 'dns').flatMap(({ at }) => (at > from ? at : []))
+    return Math.max(noticed, findMin([lastBad - CLIENT_TIMEOUT_MS, ...moves]))
+  })
+  const restarts = ofType(events, 'application')
+    .filter((each) => each.application === application && each.instance === instance)
+    .flatMap(({ change, at }) => (change === 'restarted' || change === 'redeployed' ? at : []))
+  const restores = ofType(events, 'restore').map(({ to }) => to)
+  return findMax([timeline.faults[0]?.issued ?? Infinity, ...ends, ...restarts, ...restores])
 }
 
 /** Whether a snapshot that predates the instance was restored while the instance ran. */
@@ -124,50 +164,6 @@ const isNewerThanRestored = ({ from }: InstanceOnTimeline, { events }: Facts): b
     .some(({ sha256 }) =>
       ofType(events, 'snapshot').every((each) => each.sha256 !== sha256 || each.to < from),
     )
-
-/** Returns the longest read outage, if it is so long that any health check must notice it. */
-const findLongOutage = ({ timeline }: Facts): Outage | undefined =>
-  timeline.outages
-    .filter(({ lane, from, lastBad = from }) => lane === 'read' && lastBad - from >= LONG_OUTAGE_MS)
-    .toSorted((a, b) => b.to - b.from - (a.to - a.from))[0]
-
-/**
- * Whether the health check is shown to depend on Vault. Any new process fails its first checks, so
- * an instance that was healthy before the fault must have noticed the outage too.
- */
-function isWitnessed(instance: InstanceOnTimeline, facts: Facts): boolean {
-  const earlier = (facts.timeline.instances ?? []).filter(
-    (each) => each.application === instance.application && each.instance !== 'in-outage',
-  )
-  return hasNoticed(instance, facts) && earlier.some((each) => hasNoticed(each, facts))
-}
-
-/** Whether the health check failed at the end of a long outage, or soon after a short one. */
-function hasNoticed(instance: InstanceOnTimeline, facts: Facts): boolean {
-  const { events, timeline, healthChecks = [] } = facts
-  const isOwn = (each: Pick<InstanceOnTimeline, 'application' | 'instance'>) =>
-    each.application === instance.application && each.instance === instance.instance
-  // A stopped container fails any check.
-  const [stopped = Infinity] = ofType(events, 'application')
-    .filter((each) => isOwn(each) && ['restarted', 'redeployed'].includes(each.change))
-    .map(({ at }) => at)
-  const outage = findLongOutage(facts)
-  if (outage === undefined || instance.from > outage.to) {
-    const followsOutage = (at: number) =>
-      timeline.outages.some(({ from, to }) => at >= from - 1000 && at <= to + LONG_OUTAGE_MS)
-    return instance.downtimes.some(({ from }) => from + 1000 < stopped && followsOutage(from))
-  }
-  // The drill's clients cache an address for its TTL. Applications may follow DNS at once.
-  const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
-  const wasFailingAt = (at: number) => {
-    const end = findMin([at, stopped, ...moves])
-    return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
-  }
-  // After a restore, the clients read a lost secret until their next write succeeds. Vault already
-  // serves applications in that last moment of the outage.
-  const { lastBad = 0 } = outage
-  return wasFailingAt(lastBad) || wasFailingAt(lastBad - CLIENT_TIMEOUT_MS)
-}
 
 /**
  * The RTO of an instance counts from the fault, as that of Vault does. A manual step counts if a command
@@ -281,7 +277,7 @@ export function listApplicationCaveats(
   const isUnproven = (name: string) =>
     InstanceName.options
       .flatMap((instance) => results.filter(({ id }) => id === buildResultId(name, instance)))
-      .every(({ result, isInformational }) => result === 'inconclusive' && isInformational)
+      .some(({ result, isInformational }) => result === 'inconclusive' && isInformational)
   const caveats = applications
     .filter(({ name }) => isUnproven(name))
     .map(({ name }): Caveat => ({ code: 'application-not-proven', name }))

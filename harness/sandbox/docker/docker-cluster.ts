@@ -124,6 +124,7 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
       url: formatPublicAddress(cluster.names),
       balancerIps: listRegions(options.secondRegion).map(({ balancer }) => cluster.ip(balancer)),
       dns,
+      authority: cluster.data.authority,
     }),
     ...(monitoring && {
       monitoring: {

@@ -1,9 +1,19 @@
 /** The containers of an application. They run in Docker, beside a cluster of any target. */
 
+import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path/posix'
+import { createInterface } from 'node:readline'
 import type { Capabilities } from '../../cluster/cluster.ts'
-import { type Pod, type PodContainerSpec, type PodSpec, SERVER_IMAGE } from '../../cluster/pod.ts'
+import {
+  type OnResponse,
+  type Pod,
+  type PodContainerSpec,
+  type PodSpec,
+  SERVER_IMAGE,
+} from '../../cluster/pod.ts'
+import { type Authority, issueCertificate } from '../../lib/certificates.ts'
 import type { File, Folder } from '../../lib/files.ts'
+import { NotYet, until } from '../../lib/until.ts'
 import {
   Container,
   formatEnv,
@@ -12,6 +22,7 @@ import {
   NO_HEALTH_CHECK,
   toMounts,
 } from '../engine/containers.ts'
+import { connectEngine } from '../engine/engine.ts'
 import { APPLICATION_LABEL } from '../engine/external-changes.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
 import { PROGRAMS, provideProgram } from '../images/programs.ts'
@@ -22,7 +33,11 @@ type Access = {
   readonly url: string
   readonly balancerIps: readonly string[]
   readonly dns?: string | undefined
+  readonly authority?: Authority | undefined
 }
+
+/** The port is above the range from which Linux assigns ports to the application. */
+const RELAY_PORT = 61999
 
 export function buildApplicationsCapability(
   stack: SandboxStack,
@@ -59,17 +74,20 @@ async function createConfinedPod(
     ],
     dns: access.dns ?? NO_DNS,
     capabilities: ['NET_ADMIN'],
+    publish: (await connectEngine()).isLocal ? [] : [RELAY_PORT],
     volumes: { ...PROGRAMS, ...Object.fromEntries(filled.map((each) => [each.volume, each.root])) },
     files,
     folders: listWritableFolders(roots, files),
   })
   const containers = new Map<string, Container>()
   await netns.script(buildFirewallScript(access), 60_000)
+  const relay = spec.onResponse && (await startRelay(netns, access, spec.onResponse))
   for (const each of spec.containers) {
     containers.set(each.name, await createPodContainer(stack, netns, each))
   }
   return {
     containers,
+    balancer: { ...stack.endpoint('balancer'), ...relay },
     async remove() {
       await Promise.all([...containers.values(), netns].map((container) => container.remove()))
       for (const name of volumes) await docker.getVolume(name).remove().catch(ignore(404, 409))
@@ -91,17 +109,47 @@ function listWritableFolders(roots: readonly string[], files: readonly File[]): 
  * would not be enough, because this host and LocalStack are in the same subnet.
  */
 function buildFirewallScript({ url, balancerIps, dns }: Access): string {
-  const { port, protocol } = new URL(url)
-  const toBalancer = `-p tcp --dport ${port || (protocol === 'https:' ? 443 : 80)}`
   const allowed = [
     '-o lo',
-    ...balancerIps.map((ip) => `-d ${ip} ${toBalancer}`),
+    ...balancerIps.map((ip) => `-d ${ip} -p tcp --dport ${findPort(url)}`),
     ...(dns === undefined ? [] : [`-d ${dns} -p udp --dport 53`]),
   ]
   return `set -e
 ${allowed.map((rule) => `iptables -A OUTPUT ${rule} -j ACCEPT`).join('\n')}
 iptables -A OUTPUT -j REJECT
 [ ! -e /proc/net/if_inet6 ] || { ip6tables -A OUTPUT -o lo -j ACCEPT; ip6tables -P OUTPUT DROP; }`
+}
+
+const findPort = (url: string) => new URL(url).port || (url.startsWith('https:') ? '443' : '80')
+
+/** Redirects the pod's connections to `relay.py`. Returns the relay's address for this host. */
+async function startRelay(netns: Container, access: Access, onResponse: OnResponse) {
+  const { url, balancerIps, authority } = access
+  const [{ hostname }, port] = [new URL(url), findPort(url)]
+  const endpoint = await netns.endpoint(RELAY_PORT)
+  const path = url.startsWith('https:') ? '/relay.pem' : ''
+  if (path && authority) {
+    const wanted = { names: [hostname], ips: [endpoint.host, ...balancerIps] } as const
+    const { cert, key } = await issueCertificate(authority, wanted)
+    await netns.put([{ path, content: cert + authority.ca + key.reveal() }])
+  }
+  const script = `iptables -I OUTPUT -d 127.0.0.1 -j ACCEPT
+iptables -I OUTPUT -p tcp --sport ${RELAY_PORT} ! --syn -j ACCEPT
+iptables -t nat -A OUTPUT -d ${balancerIps} -p tcp --dport ${port} -m mark --mark 0 -j DNAT --to 127.0.0.1:${RELAY_PORT}
+exec python3 -c "$0" ${RELAY_PORT} ${hostname} ${balancerIps[0]} ${port} '${path}'`
+  const program = readFileSync(`${import.meta.dirname}/relay.py`, 'utf8')
+  const { output } = await netns.open(['sh', '-ec', script, program], { env: {}, cwd: '' })
+  let last = 'no output'
+  const lines = createInterface({ input: output }).on('error', () => {}) // the pod was removed
+  lines.on('line', (line) => {
+    last = line
+    if (line === 'served' || line === 'refused') onResponse(line)
+  })
+  const isReady = () => {
+    if (last !== 'ready') throw new NotYet(last)
+  }
+  await until('the relay of the application listens', isReady, { withinMs: 60_000, everyMs: 50 })
+  return endpoint
 }
 
 /** As in the official image, the command may begin with a program, or with a verb such as `agent`. */

@@ -13,6 +13,7 @@ import { ofType } from './timeline.ts'
  * got; those of the first version were converted. These are judged differently now, on purpose.
  */
 const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: string]>> = {
+  'application-restore': ['inconclusive', 'the record lacks the responses to its application'],
   'backup-job-broken-off': ['error', 'what the harness broke is no verdict on the cluster'],
   'bring-up': ['inconclusive', 'no data was read back'],
   'busy-leader-crash': ['passed', 'the limit is met with all unsent requests counted as failed'],

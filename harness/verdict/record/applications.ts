@@ -48,10 +48,14 @@ export const HealthCheck = z.strictObject({
   from: Ms,
   to: Ms,
   isHealthy: z.boolean(),
+  /** When Vault last returned data for an authenticated request of this instance. */
+  servedAt: Ms.optional(),
+  /** When Vault last refused a token or a login of this instance. */
+  refusedAt: Ms.optional(),
 })
 export type HealthCheck = z.infer<typeof HealthCheck>
 
-/** An instance has recovered when its health check has passed for this long. */
+/** An instance is healthy again when its health check has passed for this long. */
 export const STABLE_MS = 5000
 
 /** The recognized causes of an instance's failure, the most specific first. */

@@ -13,7 +13,7 @@ import type { KubernetesStack } from './stack.ts'
 import { buildNamespaceCapability, buildWorkloadsCapability } from './workloads.ts'
 
 export function buildKubernetesCapabilities(cluster: KubernetesStack): Partial<Capabilities> {
-  const { transit, address: url, addresses } = cluster.data
+  const { transit, address: url, addresses, authority } = cluster.data
   return {
     process: buildProcessCapability(cluster),
     machine: buildMachineCapability(cluster),
@@ -22,7 +22,11 @@ export function buildKubernetesCapabilities(cluster: KubernetesStack): Partial<C
     awsLink: buildKubernetesAwsLink(cluster),
     load: buildLoadCapability(cluster),
     // Applications run outside of Kubernetes, so they survive its loss.
-    applications: buildApplicationsCapability(cluster, { url, balancerIps: [addresses.control] }),
+    applications: buildApplicationsCapability(cluster, {
+      url,
+      authority,
+      balancerIps: [addresses.control],
+    }),
     power: {
       findMachine: (node) => cluster.findWorker(node),
       isOn: async (machine) => (await cluster.container(machine).state())?.running === true,

@@ -9,7 +9,7 @@ import { buildServerConfig, describeKmsPlugin } from '../../../cluster/vault/con
 import type { Release } from '../../../cluster/vault/products.ts'
 import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { listListeners } from '../../../cluster/vault/user-config.ts'
-import { createAuthority, issueCertificate } from '../../../lib/certificates.ts'
+import { type Authority, createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
 import { type ClusterOptions, DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
 import { loadKmsPlugin } from '../../images/programs.ts'
@@ -28,7 +28,7 @@ export const CHART = '/opt/chart.tgz'
 /**
  * Installs Vault with the user's values. The servers start uninitialized.
  * @param upgradeTo the release to which a procedure will upgrade
- * @returns name and version of the user's chart, such as `vault-0.31.0`, and the CA certificate if
+ * @returns name and version of the user's chart, such as `vault-0.31.0`, and the CA if
  *   the values enable TLS
  */
 export async function installVault(cluster: KubernetesStack, upgradeTo: string | undefined) {
@@ -40,7 +40,8 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   const set = (path: string, value: unknown) =>
     values.setIn(['server', ...path.split('.')], values.createNode(value))
   const hasTls = values.getIn(['global', 'tlsDisable']) === false
-  const certificates = hasTls ? await issuePodCertificates(cluster) : []
+  const authority = hasTls ? await createAuthority() : undefined
+  const certificates = authority ? await issuePodCertificates(cluster, authority) : []
   // All hosts mount /shared. Each pod gets these files from there.
   const files = [
     ...certificates,
@@ -92,19 +93,18 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
        --create-namespace --values=/opt/values.yaml >> /run/log/helm.log`,
     60_000,
   )
-  return {
-    chart: chart && packed.trim().replace('.tgz', ''),
-    ca: caPem,
-  }
+  return { chart: chart && packed.trim().replace('.tgz', ''), authority }
 }
 
 /** The built-in chart, for when the official one is not available. */
 const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
 
 /** Issues one certificate for all nodes, with the names that clients and other nodes use. */
-async function issuePodCertificates({ product, kubernetes, data }: KubernetesStack) {
+async function issuePodCertificates(
+  { product, kubernetes, data }: KubernetesStack,
+  authority: Authority,
+) {
   const host = kubernetes.control.name
-  const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, {
     names: ['balancer', host, 'localhost', `*.${product}-internal`, `${product}-active`],
     ips: [data.addresses.control, '127.0.0.1'],

@@ -1,3 +1,4 @@
+import type { Authority } from '../../../lib/certificates.ts'
 import type { Endpoint } from '../../../lib/http.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { SandboxStack, type StackData } from '../../stack.ts'
@@ -7,6 +8,7 @@ import { type Addresses, Kubernetes, NAMESPACE } from './kubernetes.ts'
 
 export type KubernetesClusterData = StackData & {
   readonly addresses: Addresses
+  readonly authority?: Authority | undefined
   /** The URL of the clients' Service, for containers. */
   readonly address: string
   /** The endpoint of each node, and of the clients' Service as `balancer`. */

@@ -101,10 +101,11 @@ async function install(cluster: LocalCluster, options: SandboxOptions): Promise<
   const { docker, kubernetes, data } = cluster
   await storeTransitSecrets(data)
   await publishPodImages(cluster)
-  const { chart, ca } = await installVault(cluster, options.upgradeTo)
+  const { chart, authority } = await installVault(cluster, options.upgradeTo)
+  const ca = authority?.ca
   const endpoints = await kubernetes.endpoints(data.product, ca)
   const address = `${ca ? 'https' : 'http'}://${kubernetes.control.name}:${NODE_PORTS.balancer}`
-  return new LocalCluster(docker, { ...data, chart, endpoints, address })
+  return new LocalCluster(docker, { ...data, chart, authority, endpoints, address })
 }
 
 /** Forms a Raft cluster of the empty servers. Returns its tokens and keys. */
