@@ -54,7 +54,8 @@ slow=1                                 # multiplies all timeouts; a large snapsh
 # Only in Kubernetes, where the nodes are the pods: vault-0 vault-1 vault-2
 context=${context:-}                   # of the kubeconfig; empty: the current one, which this shell then keeps
 namespace=${VAULT_NAMESPACE_K8S:-vault}
-release=${VAULT_RELEASE:-vault}        # the Helm release, and the name of its StatefulSet
+release=${VAULT_RELEASE:-vault}        # the name of the StatefulSet
+helm_name=${VAULT_HELM_NAME:-$release} # the Helm release, as in `helm list`
 chart=${VAULT_CHART:-hashicorp/vault}
 chart_version=${VAULT_CHART_VERSION:-} # as in `helm list`. Set it: if it is empty, Helm installs the newest chart
 # This file must hold all values of the release: Helm resets the others.

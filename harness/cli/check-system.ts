@@ -16,7 +16,6 @@ import {
   type System,
 } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
-import { count } from '../lib/count.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { say } from '../lib/say.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
@@ -36,12 +35,8 @@ import { print } from './print.ts'
 export async function readSystem(written: Project, overrides: Overrides): Promise<SandboxSystem> {
   const data = overrides.data ?? (await resolveAmounts(written))
   const system = resolveSystem(written, overrides, data)
-  const { project, target, cluster } = system
+  const { project } = system
   const warnings = findContradictions(project).concat(describeMissingStore(project) ?? [])
-  if (cluster.nodes !== (project.server.nodes ?? cluster.nodes)) {
-    const place = project.citeKey(['server', 'nodes'])
-    warnings.push(`${place}: in ${target.title}, the cluster has ${count(cluster.nodes, 'node')}`)
-  }
   for (const line of warnings) say(`${chalk.yellow('warning')} ${line}`)
   return system
 }

@@ -47,7 +47,7 @@ test.each([
 
 test.each([
   ['--rto 10', '--rto 10: expected a duration'],
-  ['--vault-config none.hcl', 'none.hcl cannot be read'],
+  ['--vault-config none.hcl', 'there is no none.hcl'],
 ])('%s is refused, and nothing is written', async (options, message) => {
   const { status, stderr } = await init(`${options} --runbook`)
   expect([status, globSync('*')]).toEqual([64, []])
@@ -104,13 +104,12 @@ test('it takes size, host name and KMS alias from a server configuration', async
 test.each([
   ['the name of a node, a key ID and two peers', config('a.acme.io', '19ec80b0', ['a', 'b'])],
   ['an IP address', config('10.0.0.1', '19ec80b0', [])],
-  ['Consul storage', 'storage "consul" {}'],
-  ['a template', 'api_addr = {{ address }}'],
+  ['a single peer', config('10.0.0.1', '19ec80b0', ['balancer'])],
 ])('it takes no setting from %s', async (_, text) => {
   writeFileSync('a.hcl', text)
   const { status, stdout } = await init('--vault-config a.hcl')
   expect(status).toBe(0)
-  expect(stdout).toContain('not taken')
+  expect(stdout).toContain('Set server.nodes')
   expect(written()).not.toMatch(/^ *(nodes|address|kms-alias):/m)
 })
 
@@ -123,8 +122,30 @@ test('it takes product, version, size and host name from Helm values', async () 
   writeFileSync('#values.yaml', values)
   await init('--helm-values #values.yaml')
   expect(loadProject()).toMatchObject({
-    server: { product: 'openbao', version: '2.6.2', nodes: 5 },
+    server: { product: 'openbao', version: '2.6.2', nodes: 5, seal: 'shamir' },
     site: { address: 'https://bao.acme.io', 'kms-alias': 'alias/bao' },
     targets: { kubernetes: { values: '#values.yaml' } },
   })
+})
+
+const HA = 'ha: { enabled: true, raft: { enabled: true } }'
+
+test.each([
+  ['--vault-config', 'storage "consul" {}', 'line 1: the storage backend is "consul"'],
+  ['--vault-config', 'api_addr = {{ address }}', 'line 1'],
+  ['--vault-config', config('x', 'k', [...'abcdefg']), 'server.nodes: 7'],
+  ['--helm-values', `server: { ${HA.replace('{', '{ replicas: 2,')} }`, 'replicas is 2'],
+  ['--helm-values', `server: { ${HA}, extraArgs: -config=/seal.hcl }`, 'the seal is unknown'],
+  [
+    '--helm-values',
+    `server: { ${HA}, extraSecretEnvironmentVars: [{ envName: VAULT_SEAL_TYPE }] }`,
+    'the seal is unknown',
+  ],
+  ['--vault-config a.hcl --helm-values', `server: { ${HA} }`, 'awskms in a.hcl, but shamir in b'],
+])('%s with %j is refused, and nothing is written', async (option, text, message) => {
+  writeFileSync('a.hcl', config('x', 'k'))
+  writeFileSync('b', text)
+  const { status, stderr } = await init(`${option} b --runbook`)
+  expect([status, globSync('*').sort()]).toEqual([64, ['a.hcl', 'b']])
+  expect(stderr).toContain(message)
 })

@@ -5,10 +5,12 @@ import { parse, parseDocument } from 'yaml'
 import { detectConfigSettings } from '../cluster/vault/config-findings.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { resolveSystem } from '../drill/plan/system.ts'
+import { readFile } from '../lib/read-file.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   formatProjectFile,
+  type ImpliedSetting,
   type InitialSettings,
   REQUIRED_KEYS,
   whyInvalid,
@@ -17,7 +19,7 @@ import { findContradictions, loadProject, PROJECT_FILE } from '../project/projec
 import { ProjectFile } from '../project/schema.ts'
 import { readText, readYamlFile } from '../project/yaml-file.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
-import { adaptValues, inferSettingsFromValues } from '../sandbox/targets.ts'
+import { inferSettingsFromValues } from '../sandbox/targets.ts'
 import { printWeaknesses } from './check-system.ts'
 import { print } from './print.ts'
 
@@ -75,10 +77,20 @@ async function init({ runbook, ...options }: Options): Promise<void> {
 }
 
 function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbook = false): void {
+  const ofConfig = takeFrom(vaultConfig, 'server.config', (text, file) =>
+    detectConfigSettings(readUserConfig(text, file)),
+  )
+  const ofValues = takeFrom(helmValues, 'targets.kubernetes.values', inferSettingsFromValues)
+  for (const key of ['server.seal', 'server.nodes']) {
+    const [a, b] = [ofConfig[key], ofValues[key]]
+    if (!a || !b || a === b) continue
+    throw new WrongInput(
+      `${key} is ${a} in ${vaultConfig}, but ${b} in ${helmValues}. Write one project for each cluster`,
+    )
+  }
   const settings: InitialSettings = {
-    // Helm values override the config: `replicas` counts nodes better than `retry_join`.
-    ...takeFrom(vaultConfig, 'server.config', detectConfigSettings, readUserConfig),
-    ...takeFrom(helmValues, 'targets.kubernetes.values', inferSettingsFromValues, adaptValues),
+    ...ofConfig,
+    ...ofValues,
     'objectives.rto': options.rto,
     'objectives.rpo': options.rpo,
     'objectives.failover': options.failover,
@@ -93,42 +105,43 @@ function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbo
   for (const key of REQUIRED_KEYS.filter((each) => settings[each] === undefined)) {
     print(`${key} is an example: replace it with yours.`)
   }
-  if (options.backupEvery === undefined) {
-    print(
-      'Set backups.every: without it, the RPO of a drill is unknown, and a restore is INCONCLUSIVE.',
-    )
+  for (const [key, effect] of Object.entries(IF_UNSET)) {
+    if (settings[key] === undefined) print(`Set ${key}: without it, ${effect}.`)
   }
+}
+
+/** The facts that `init` asks for unless a file or an option states them. */
+const IF_UNSET = {
+  'server.version': 'drills use the current release',
+  'server.nodes': 'drills assume three nodes',
+  'server.seal': 'drills assume AWS KMS',
+  'backups.every': 'the RPO of a drill is unknown, and a restore is INCONCLUSIVE',
 }
 
 /**
  * Infers project settings from a server config or Helm values. Prints and returns the valid ones.
- * @param pathKey the project key that is set to the file's path, if `validate` accepts the file
+ * @param pathKey the project key that is set to the file's path
+ * @throws {WrongInput} if no sandbox can run the cluster that the file describes
  */
 function takeFrom(
   file: string | undefined,
   pathKey: string,
-  inferSettings: typeof detectConfigSettings,
-  validate: (text: string, file: string) => unknown,
+  inferSettings: (text: string, file: string) => readonly ImpliedSetting[],
 ): InitialSettings {
   if (file === undefined) return {}
-  const text = readText(file)
+  const implied = readFile(file, inferSettings)
   const path = relative('.', resolve(file))
-  const taken: Record<string, string | number> = {}
+  const taken: Record<string, string | number> = { [pathKey]: path.startsWith('..') ? file : path }
   print(`From ${file}:`)
-  try {
-    for (const { key, value, from } of inferSettings(text)) {
-      if (key in taken) continue
-      const why = whyInvalid(key, value)
-      if (why === undefined) taken[key] = value
-      const setting = `${key}: ${value} (${from})`
-      print(why ? `  not taken: ${setting}: ${why}` : `  ${setting}`)
+  for (const { key, value, from } of implied) {
+    if (key in taken) continue
+    const why = key.includes('.') ? whyInvalid(key, value) : undefined
+    const setting = `${key}: ${value} (${from})`
+    if (why && key === 'server.nodes') {
+      throw new WrongInput(`${file}: ${setting}: ${why}. To test a smaller cluster, edit a copy`)
     }
-    validate(text, file)
-    taken[pathKey] = path.startsWith('..') ? file : path
-    print(`  ${pathKey}: ${taken[pathKey]}`)
-  } catch (error) {
-    if (!(error instanceof WrongInput)) throw error
-    print(`  not taken: ${pathKey}: ${error.message}`)
+    if (why === undefined) taken[key] = value
+    print(why ? `  not taken: ${setting}: ${why}` : `  ${setting}`)
   }
   return taken
 }

@@ -60,8 +60,6 @@ export type Target = {
   /** Warnings that are printed with each plan. */
   readonly warnings?: readonly string[]
   readonly operator: OperatorHost
-  /** The largest supported cluster. A project with more nodes is scaled down to this size. */
-  readonly maxNodes?: 3
   /**
    * How long the load balancer may still send requests to a former leader. If unset, open
    * connections stay with that node.

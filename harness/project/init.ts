@@ -6,7 +6,7 @@ export type InitialSettings = Readonly<Record<string, string | number | undefine
 
 /** A setting that one of the user's files implies. */
 export type ImpliedSetting = {
-  /** The project key, such as `server.version`. */
+  /** The project key, such as `server.version`. A name without a dot is only shown. */
   readonly key: string
   readonly value: string | number
   /** The setting in the user's file, such as `server.image.tag`. */
@@ -27,6 +27,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['server.product', 'vault', 'or openbao'],
   ['server.version', '2.0.1', ''],
   ['server.nodes', '3', 'or 1, or 5'],
+  ['server.seal', 'awskms', 'or shamir, or transit'],
   ['server.config', 'vault.hcl', ''],
   ['server.raft', '{ performance-multiplier: 1 }', 'without a config; default: 5'],
   ['site.hosts', '[vault-1, vault-2, vault-3]', 'the nodes, as your procedures name them'],

@@ -16,7 +16,6 @@ import { KUBERNETES } from './kubernetes/target.ts'
 import type { SandboxOptions } from './stack.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
-export { adaptValues } from './kubernetes/values.ts'
 export { inferSettingsFromValues } from './kubernetes/values-findings.ts'
 
 /** A target, with the functions that create its clusters. */

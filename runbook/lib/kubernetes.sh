@@ -128,7 +128,7 @@ helm_release() {
   image=$(k get statefulset $release --ignore-not-found -o 'jsonpath={.spec.template.spec.containers[0].image}') || return
   image=${image##*/}
   [ -z "$image" ] || kept+=(--set "server.image.tag=${image#*:}")
-  HELM_KUBECONTEXT=$context helm upgrade --install $release $chart ${chart_version:+--version "$chart_version"} \
+  HELM_KUBECONTEXT=$context helm upgrade --install $helm_name $chart ${chart_version:+--version "$chart_version"} \
     --namespace "$namespace" --create-namespace -f "$values" "${kept[@]}" "$@" | grep STATUS
 }
 
@@ -201,7 +201,7 @@ retained_volumes() {
     select(.spec.claimRef | .namespace == $namespace and (.name | startswith($claim))).metadata.name'
 }
 # After an interrupted `helm upgrade`, Helm refuses each further one.
-unlock_release() { k delete secret -l "owner=helm, name=$release, status in (pending-install, pending-upgrade)" > /dev/null; }
+unlock_release() { k delete secret -l "owner=helm, name=$helm_name, status in (pending-install, pending-upgrade)" > /dev/null; }
 # Prints each entity alias of a Kubernetes auth method as a JSON object. Vault responds with 404 if there is none.
 read_aliases() {
   local id

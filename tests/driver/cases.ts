@@ -66,4 +66,6 @@ export const scenarioOf = ({ command }: CaseRun): string | undefined =>
 
 /** Whether a run needs a process of its own, and Docker. The other runs are unit tests. */
 export const needsContainers = ({ command, setup, files }: CaseRun): boolean =>
-  files === 'checkout' || setup !== undefined || !/--dry-run|^runbook (show|import) /.test(command)
+  files === 'checkout' ||
+  setup !== undefined ||
+  !/--dry-run|^(init|runbook (show|import)) /.test(command)

@@ -1,29 +1,29 @@
-import { isBlock, readHclOrNothing, type Setting, unquoteHcl } from '../../lib/hcl.ts'
+import { unquoteHcl } from '../../lib/hcl.ts'
 import type { ImpliedSetting } from '../../project/init.ts'
+import type { UserConfig } from '../../verdict/record/plan.ts'
+import { findAutoUnseal, findSettings, findSettingValue, findStorageBlock } from './user-config.ts'
 
-/**
- * Extracts the cluster's size, public address and KMS key from a server configuration, without
- * validating them. Returns `[]` if the text is neither HCL nor JSON.
- */
-export function detectConfigSettings(text: string): readonly ImpliedSetting[] {
-  const settings = readHclOrNothing(text)
-  const peers = new Set(
-    ['storage', 'backend'].flatMap((name) =>
-      findStrings(settings, name, 'raft', 'retry_join', 'leader_api_addr'),
-    ),
-  )
-  const nodeHosts = [...peers, ...findStrings(settings, 'cluster_addr')].map(parseUrlHostname)
-  // Take `api_addr` as the public address only if it is a DNS name that belongs to no node.
-  const addresses = findStrings(settings, 'api_addr').filter(
-    (address) =>
-      !nodeHosts.includes(parseUrlHostname(address)) && isName(parseUrlHostname(address)),
-  )
+/** Extracts the seal, size, public address and KMS key, without validating them. */
+export function detectConfigSettings(config: UserConfig): readonly ImpliedSetting[] {
+  const findJoins = (name: string) => findSettings(findStorageBlock(config), 'retry_join', name)
+  const peers = new Set(findJoins('leader_api_addr').map(({ value = '' }) => unquoteHcl(value)))
+  const own = parseHostname(findSettingValue(config, 'cluster_addr'))
+  const address = findSettingValue(config, 'api_addr') ?? ''
+  const [host, hosts] = [parseHostname(address), [...peers].map(parseHostname)]
+  // A single peer may be a load balancer, and an even number usually omits the node itself.
+  const isComplete = peers.size > 1 && peers.size % 2 === 1 && findJoins('auto_join').length === 0
+  const isPublic = !/^[\d.]*$/.test(host) && ![own, ...hosts].includes(host)
+  const seal = findAutoUnseal(config)
+  const keyId = findSettingValue(seal, 'kms_key_id')
   return [
-    ...(peers.size > 0 ? [{ key: 'server.nodes', value: peers.size, from: 'retry_join' }] : []),
-    ...addresses.map((value) => ({ key: 'site.address', value, from: 'api_addr' })),
-    ...findStrings(settings, 'seal', 'awskms', 'kms_key_id').map((id) =>
-      detectKmsAlias(id, 'kms_key_id'),
-    ),
+    {
+      key: 'server.seal',
+      value: seal?.labels[0] ?? 'shamir',
+      from: seal ? 'seal' : 'no auto-unseal',
+    },
+    ...(isComplete ? [{ key: 'server.nodes', value: peers.size, from: 'retry_join' }] : []),
+    ...(isPublic ? [{ key: 'site.address', value: address, from: 'api_addr' }] : []),
+    ...(keyId ? [detectKmsAlias(keyId, 'kms_key_id')] : []),
   ]
 }
 
@@ -34,16 +34,4 @@ export const detectKmsAlias = (id: string, from: string): ImpliedSetting => ({
   from,
 })
 
-/** Returns the string values at a path of block names and labels. */
-function findStrings(settings: readonly Setting[], ...[name, ...rest]: string[]): string[] {
-  return settings
-    .filter((each) => each.name === name)
-    .flatMap(({ value }) => {
-      if (isBlock(value)) return findStrings(value.settings, ...rest)
-      return rest.length === 0 && typeof value === 'string' ? unquoteHcl(value) : []
-    })
-}
-
-const isName = (host: string): boolean => !/^[\d.]*$/.test(host)
-
-const parseUrlHostname = (address: string): string => URL.parse(address)?.hostname ?? ''
+const parseHostname = (address = ''): string => URL.parse(address)?.hostname ?? ''

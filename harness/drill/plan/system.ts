@@ -87,6 +87,11 @@ export function resolveSystem(
   const files = target.listServerFiles(written)
   if (product === 'auto') refuseOpenbaoFiles(files)
   const { options, config, replacements: values } = target.read(files, product)
+  if (options?.nodes && server.nodes && options.nodes !== server.nodes) {
+    throw new WrongInput(
+      `${written.citeKey(['server', 'nodes'])}: it is ${server.nodes}, but ${files.values} has ${options.nodes}; correct one of them`,
+    )
+  }
   const { alerts, labels } = files
   const rules = alerts ? readFile(alerts, (text) => readAlerts(text, alerts, labels)) : undefined
   const project = applyConfiguredSeal(config, applyTargetObjectives(target.name, written))
@@ -118,7 +123,7 @@ export function buildSystem<T extends Target>(
     ...options,
     ...(target.name !== TARGETS[0].name && { target: target.name }),
     ...(seal && { seal }),
-    nodes: Math.min(nodes, target.maxNodes ?? nodes) as NodeCount,
+    nodes,
     names: target.adaptNames(resolveSiteNames(project)),
   }
   const runbook = resolveRunbook(project)

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
@@ -16,17 +17,16 @@ import { composeFolder, getPinned } from './recipe.ts'
 /** The folder for downloaded programs that run on this host, outside of containers. */
 export const TOOLS = join(STATE, 'tools')
 
+type HostProgram = 'age' | 'helm' | 'rclone'
+
 /**
  * Returns the path of a program. If the program is not in `PATH`, its pinned version is downloaded
  * once from conda-forge into the state folder.
  * @throws if the program is missing and cannot be downloaded
  */
-export async function ensureHostProgram(name: 'age' | 'rclone'): Promise<string> {
-  const version = getPinned(`${name.toUpperCase()}_VERSION`)
-  const path = join(TOOLS, `${name}-${version}`, name)
-  const own = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name))
-  const found = [...own, path].find(existsSync)
-  if (found !== undefined) return found
+export async function ensureHostProgram(name: HostProgram): Promise<string> {
+  const { version, path } = locate(name)
+  if (existsSync(path)) return path
   try {
     await extract(await download(name, version), `bin/${name}`, path)
     return path
@@ -36,10 +36,25 @@ export async function ensureHostProgram(name: 'age' | 'rclone'): Promise<string>
   }
 }
 
+/** Runs {@link ensureHostProgram} in a child process, for callers that are synchronous. */
+export function ensureHostProgramSync(name: HostProgram): string {
+  const { path } = locate(name)
+  if (existsSync(path)) return path
+  const { status, stderr } = spawnSync(process.execPath, [import.meta.filename, name])
+  if (status !== 0) throw new Error(/^Error: (.*)/m.exec(String(stderr))?.[1])
+  return path
+}
+
+function locate(name: HostProgram) {
+  const version = getPinned(`${name.toUpperCase()}_VERSION`)
+  const own = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name))
+  return { version, path: own.find(existsSync) ?? join(TOOLS, `${name}-${version}`, name) }
+}
+
 async function download(name: string, version: string): Promise<Buffer> {
   const platform = `${process.platform}-${process.arch.replace('x64', '64')}`
   const known = (await readFile(join(composeFolder, 'host-programs.txt'), 'utf8')).split('\n')
-  const line = known.find((each) => each.includes(`/${platform}/${name}-${version}-`))
+  const line = known.find((each) => each.match(`/${platform}/.*${name}-${version}-`))
   if (line === undefined) throw new Error(`no package is pinned for ${platform}`)
   const [url = '', sha256] = (await applyCondaMirror(line)).split(' ')
   say(`${name} is missing: downloading ${version} from conda-forge`)
@@ -71,3 +86,5 @@ async function extract(content: Buffer, member: string, path: string): Promise<v
   }
   throw new Error(`the package has no ${member}`)
 }
+
+if (process.argv[1] === import.meta.filename) void ensureHostProgram(process.argv[2] as HostProgram)

@@ -1,7 +1,17 @@
+import { parse } from 'yaml'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
 
+/** Returns the names of the Helm release. `fullName` begins the names of its pods and Services. */
+export function nameRelease(product: Product, { kubernetes }: ClusterOptions) {
+  const { release = product, namespace = 'vault', values = '' } = kubernetes ?? {}
+  const { nameOverride, fullnameOverride } = parse(values) ?? {}
+  const name: string = nameOverride || product
+  const usual = release.includes(name) ? release : `${release}-${name}`
+  return { release, namespace, fullName: String(fullnameOverride || usual) }
+}
+
 /** Lists the pod names of the StatefulSet. */
-export const listPodNames = (
-  product: Product,
-  { nodes = 3 }: ClusterOptions = {},
-): readonly string[] => Array.from({ length: nodes }, (_, i) => `${product}-${i}`)
+export function listPodNames(product: Product, options: ClusterOptions = {}): readonly string[] {
+  const { fullName } = nameRelease(product, options)
+  return Array.from({ length: options.nodes ?? 3 }, (_, i) => `${fullName}-${i}`)
+}

@@ -22,8 +22,15 @@ export function readHelmFiles(
       'the address in targets.kubernetes.chart has a password, which each run would record. Download the chart with "helm pull --untar", and name its folder instead',
     )
   }
-  if (chart !== undefined && !isRepositoryUrl(chart)) checkChart(chart, product)
-  const adapted = values ? readFile(values, adaptValues) : undefined
+  const folder = isRepositoryUrl(chart) ? undefined : chart
+  const version = folder && checkChart(folder, product)
+  const adapted = values ? readFile(values, (text) => adaptValues(text, values, folder)) : undefined
+  const { chartVersion = '' } = adapted?.kubernetes ?? {}
+  if (folder && /^\d+\.\d+\.\d+$/.test(chartVersion) && chartVersion !== version) {
+    throw new WrongInput(
+      `${folder} has version ${version} of the chart, but ${values} installs ${chartVersion}. Download it with "helm pull --untar --version ${chartVersion}"`,
+    )
+  }
   return {
     options: {
       kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
@@ -41,13 +48,13 @@ const BUILT_IN_CHART =
 
 /**
  * Checks the chart's name, from which the names of pods and Services are derived.
+ * @returns the chart's version
  * @throws {WrongInput} unless the folder has the official chart of this product
  */
-function checkChart(folder: string, product: string | undefined): void {
+function checkChart(folder: string, product: string | undefined): string {
   const file = `${folder}/Chart.yaml`
-  const name = existsSync(file)
-    ? readFile(file, (text) => parseDocument(text).get('name'))
-    : undefined
+  const chart = existsSync(file) ? readFile(file, (text) => parseDocument(text)) : undefined
+  const name = chart?.get('name')
   if (!Object.keys(products).some((each) => each === name)) {
     throw new WrongInput(
       `${folder} does not contain the official chart of Vault or OpenBao. To download it: helm pull hashicorp/vault --untar`,
@@ -56,6 +63,7 @@ function checkChart(folder: string, product: string | undefined): void {
   if (name !== product) {
     throw new WrongInput(`${folder} has the chart of ${name}; set server.product to ${name}`)
   }
+  return String(chart?.get('version'))
 }
 
 /** @throws {WrongInput} unless the chart repository responds, and has a chart for each product */

@@ -4,13 +4,12 @@ import { buildPodSandbox } from './local/install-vault.ts'
 import { listPodNames } from './nodes.ts'
 import { checkRepository, readHelmFiles } from './read-files.ts'
 
-/** A Helm release in a disposable Kubernetes with three worker machines. */
+/** A Helm release in a disposable Kubernetes with at least three worker machines. */
 export const KUBERNETES: SandboxTarget = {
   name: 'kubernetes',
   title: 'Kubernetes',
   offers: [...SANDBOX_OFFERS, 'power', 'pods', 'drain', 'namespace', 'rebuild', 'workloads'],
   operator: { platform: 'kubernetes', stubs: [] },
-  maxNodes: 3,
   listServerFiles: ({ targets: { kubernetes } }) => ({
     values: kubernetes.values,
     chart: kubernetes.chart,

@@ -1,35 +1,33 @@
 import { detectConfigSettings, detectKmsAlias } from '../../cluster/vault/config-findings.ts'
 import type { ImpliedSetting } from '../../project/init.ts'
-import { isStandalone, readValues } from './values.ts'
+import { readRelease } from './release.ts'
+import { adaptValues } from './values.ts'
 
 /**
- * Infers project settings from Helm values: product, version, size, public address and KMS key.
- * They are not validated. If a key occurs twice, the first result is the more reliable.
- * @throws {WrongInput} for a text that is not YAML
+ * Infers project settings from Helm values. If a key occurs twice, the first is the more reliable.
+ * @throws {WrongInput} for values that a drill cannot use
  */
-export function inferSettingsFromValues(text: string): readonly ImpliedSetting[] {
-  const user = readValues(text)
-  const { image, ha, standalone, ingress, route, extraEnvironmentVars } = user.server ?? {}
+export function inferSettingsFromValues(text: string, file: string): readonly ImpliedSetting[] {
+  const { config, nodes } = adaptValues(text, file)
+  const { values, product, release, namespace, chartVersion } = readRelease(text)
+  const { image, ingress, route, extraEnvironmentVars } = values.server
   const finding = (key: string, from: string, value?: string | number) =>
-    value ? [{ key, value, from: `server.${from}` }] : []
-  const toHttpsUrl = (host?: string) => host && `https://${host}`
-  const product = /openbao/.exec(image?.repository) ?? /vault/.exec(image?.repository)
+    value ? [{ key, value, from }] : []
+  const toUrl = (host?: string) => host && `https://${host}`
+  const ofImage = /openbao/.exec(image?.repository) ?? /vault/.exec(image?.repository)
   const version = /^v?(\d+\.\d+\.\d+)/.exec(image?.tag)?.[1] ?? image?.tag
   const keyId = extraEnvironmentVars?.VAULT_AWSKMS_SEAL_KEY_ID
-  const config = isStandalone(user) ? standalone.config : (ha?.raft?.config ?? '')
   return [
-    ...finding('server.product', 'image.repository', product?.[0]),
+    ...finding('release', 'each run reads it', release),
+    ...finding('namespace', 'each run reads it', namespace),
+    ...finding('chart version', 'used if you set targets.kubernetes.chart', chartVersion),
+    ...finding('server.product', 'image.repository', ofImage?.[0]),
+    ...finding('server.product', 'chart', product),
     ...finding('server.version', 'image.tag', version),
-    ...(isStandalone(user)
-      ? finding('server.nodes', 'standalone', 1)
-      : finding('server.nodes', 'ha.replicas', ha?.replicas)),
-    ...finding(
-      'site.address',
-      'ingress.hosts',
-      ingress?.enabled && toHttpsUrl(ingress.hosts?.[0]?.host),
-    ),
-    ...finding('site.address', 'route.host', route?.enabled && toHttpsUrl(route.host)),
+    ...finding('server.nodes', 'replicas', nodes),
+    ...finding('site.address', 'ingress', ingress?.enabled && toUrl(ingress.hosts?.[0]?.host)),
+    ...finding('site.address', 'route', route?.enabled && toUrl(route.host)),
     ...(keyId ? [detectKmsAlias(String(keyId), 'VAULT_AWSKMS_SEAL_KEY_ID')] : []),
-    ...detectConfigSettings(typeof config === 'string' ? config : JSON.stringify(config)),
+    ...detectConfigSettings(config),
   ]
 }

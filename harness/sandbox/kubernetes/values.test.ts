@@ -62,19 +62,10 @@ describe('the values of a chart', () => {
       'injector',
       'server.dataStorage',
       'server.extraSecretEnvironmentVars',
-      'server.ha.replicas',
       'server.image.tag',
       'server.ingress',
       'server.nodeSelector',
     ])
-    expect(replacements).toContainEqual({
-      file: 'values.yaml',
-      setting: 'server.ha.replicas',
-      written: 'replicas: 5',
-      used: 'replicas: 3',
-      untested: 'server.ha.replicas',
-      reason: 'sandbox',
-    })
   })
 
   test('reach the chart as written, except for listed replacements and its own defaults', () => {
@@ -87,7 +78,7 @@ describe('the values of a chart', () => {
         (leaf) => !replacements.some(({ setting }) => leaf.startsWith(`${setting}.`)),
       )
     const expected = [...unlisted(PRODUCTION), ...unlisted(builtInValues())].filter(
-      (leaf) => !leaf.startsWith('server.ha.raft.config.'),
+      (leaf) => !/^server.ha.(raft.config|replicas.=5)/.test(leaf),
     )
     expect(new Set(unlisted(kubernetes.values))).toEqual(new Set(expected))
   })
@@ -258,12 +249,6 @@ describe('the values of a chart', () => {
     }
   })
 
-  test('lose templates that only the official charts have', () => {
-    const affinity = 'podAntiAffinity: { app: {{ template "vault.name" . }} }'
-    const own = stringify({ server: { ...parse(`{ ${SMALLEST} }`), affinity } })
-    expect(adapt(own).kubernetes.values).toContain('{ app: {{ .Release.Name }} }')
-  })
-
   test('lose topology spread over what only the hosts of the user have', () => {
     const keys = ['kubernetes.io/hostname', 'karpenter.sh/capacity-type']
     const rules = keys.map((topologyKey) => ({ maxSkew: 1, topologyKey }))
@@ -311,18 +296,6 @@ describe('the values of a chart', () => {
     expect(parse(values, { version: '1.1' }).server.extraLabels).toEqual({ audited: 'yes' })
   })
 
-  test('lose a disruption budget for more nodes', () => {
-    const ha = 'enabled: true, raft: { enabled: true }, disruptionBudget: { maxUnavailable: 2 }'
-    const budget = 'server.ha.disruptionBudget.maxUnavailable'
-    const five = adapt(`server: { ha: { ${ha}, replicas: 5 } }`)
-    expect(listedFor(`server: { ha: { ${ha}, replicas: 5 } }`)).toEqual([
-      'server.ha.replicas',
-      budget,
-    ])
-    expect(five.kubernetes.values).not.toContain('maxUnavailable')
-    expect(adapt(`server: { ha: { ${ha} } }`).kubernetes.values).toContain('maxUnavailable')
-  })
-
   test('are refused when no Service could find the leader', () => {
     const text = withConfig(`storage "raft" {} ${LISTENER}`)
     expect(() => adapt(text)).toThrow('no Service can find the leader')
@@ -330,16 +303,16 @@ describe('the values of a chart', () => {
 
   test.each([
     [
-      '{{ include "vault.fullname" $ }}-{{ $i }}.{{ .Release.Name }}-internal',
+      '{{ include "vault.fullname" $ }}-{{ $i }}.{{ $.Release.Name }}-internal',
       'vault-0.vault-internal vault-1.vault-internal vault-2.vault-internal',
     ],
-    ['{{ .Release.Name }}-1.{{ .Release.Name }}-internal', 'vault-1.vault-internal'],
+    ['{{ $.Release.Name }}-1.{{ $.Release.Name }}-internal', 'vault-1.vault-internal'],
     ['prod-2.prod-internal.security.svc.cluster.local', 'vault-2.vault-internal'],
     ['prod-active', 'vault-active'],
     ['vault-0', 'vault-0'],
   ])('may join %s', (host, expected) => {
     const hcl = `storage "raft" {
-      {{- range $i := until 3 }}
+      {{- range $i := until ${expected.split(' ').length} }}
       retry_join { leader_api_addr = "http://${host}:8200" }
       {{- end }}
     }
@@ -360,27 +333,16 @@ describe('the values of a chart', () => {
   })
 })
 
-test('a budget for five nodes is replaced when it was left out already', () => {
-  const ha = 'enabled: true, raft: { enabled: true }, replicas: 5'
-  const budget = 'disruptionBudget: { maxUnavailable: 2, note: /tls }'
-  const text = `server: { volumeMounts: [{ mountPath: /tls }], ha: { ${ha}, ${budget} } }`
-  expect(adapt(text).kubernetes.values).not.toContain('maxUnavailable')
-})
-
 test('empty values of another kind count as missing, as in the charts', () => {
   const empty = 'extraEnvironmentVars: [], volumeMounts: "", extraVolumes: {}'
   const text = `server: { ${empty}, ha: { enabled: true, raft: { enabled: true } } }`
   expect(listedFor(text)).toEqual([])
 })
 
-test.each([
-  [1, 1, []],
-  [5, 3, ['replicas: 3']],
-])('ha.replicas: %i gives %i nodes', (replicas, nodes, used) => {
-  const text = `server: { ha: { enabled: true, replicas: ${replicas}, raft: { enabled: true } } }`
-  const adapted = adaptValues(text, 'values.yaml')
-  const changed = adapted.replacements.filter(({ setting }) => setting === 'server.ha.replicas')
-  expect([adapted.nodes, changed.map((each) => each.used)]).toEqual([nodes, used])
+test.each([1, 3, 5])('%i replicas are kept, with their disruption budget', (replicas) => {
+  const ha = `replicas: ${replicas}, disruptionBudget: { maxUnavailable: 2 }`
+  const text = `server: { ha: { enabled: true, ${ha}, raft: { enabled: true } } }`
+  expect([adapt(text).nodes, listedFor(text)]).toEqual([replicas, []])
 })
 
 test('limits and the settings of the Go runtime are kept, and requests are not', () => {
@@ -411,3 +373,23 @@ test('a data path outside the volume is refused', () => {
   const text = PRODUCTION.replace(/path += "[^"]*"/, 'path = "/tmp/raft"')
   expect(() => adapt(text)).toThrow(/line \d+: this path is on no volume/)
 })
+
+test.each([
+  [true, ['seal']],
+  [false, []],
+])('Helm decides about a seal whose condition is %s', (kms, seals) => {
+  const seal = '{{ if .Values.server.kms }}seal "awskms" {}{{ end }}'
+  const { config } = adapt(
+    withConfig(`storage "raft" {} ${LISTENER} ${REGISTRATION} ${seal}`, { kms }),
+  )
+  expect(config.settings.slice(3).map(({ name }) => name)).toEqual(seals)
+})
+
+test.each(['{{ include "acme" . }}', '{{ acme }}', '{{ .Values.acme.key }}'])(
+  '%s is refused with the reason, and without the rest of the text',
+  (template) => {
+    expect(() => adapt(withConfig(`token = "planted"\n${template}`))).toThrow(
+      /^Helm (?!.*planted).*acme/,
+    )
+  },
+)

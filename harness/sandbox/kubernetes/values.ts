@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto'
-import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
-import { z } from 'zod'
+import { Document, stringify } from 'yaml'
 import { block, scalar } from '../../cluster/vault/adapt-config.ts'
 import {
   BadConfig,
@@ -11,17 +10,29 @@ import {
   listListeners,
   readUserConfig,
 } from '../../cluster/vault/user-config.ts'
-import { checkShape, Scalar } from '../../lib/check-shape.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { convertYaml } from '../../lib/yaml.ts'
-import type { KubernetesOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
+import {
+  type KubernetesOptions,
+  NodeCount,
+  type Replacement,
+  type UserConfig,
+} from '../../verdict/record/plan.ts'
+import {
+  ALL_VALUES_HINT,
+  type HelmRelease,
+  readRelease,
+  renderValue,
+  type Yaml,
+} from './release.ts'
 
 /**
  * The user's Helm values that the sandbox keeps, because they decide how Vault behaves. Each run's
  * plan stores them, so none may be a secret. The built-in chart supports them all.
  */
 export const KEPT = [
+  'fullnameOverride',
   'global.tlsDisable',
+  'nameOverride',
   'server.affinity',
   'server.extraLabels',
   'server.ha.disruptionBudget',
@@ -114,9 +125,6 @@ const NEEDED = {
 }
 
 const REGISTRATION = 'service_registration "kubernetes"'
-/** The hint for collecting all values in one file. Argo CD creates no Helm release to query. */
-const ALL_VALUES_HINT =
-  'helm get values vault -n vault > all.yaml (with Argo CD: join your values files, separated by --- lines)'
 /** The default server configuration of the official charts. */
 const DEFAULT_CONFIG = `ui = true
 listener "tcp" {
@@ -128,7 +136,6 @@ storage "raft" { path = "/vault/data" }
 ${REGISTRATION} {}`
 
 /** Helm reads YAML 1.1, where `yes` is true, so the string "yes" must keep its quotes. */
-const AS_HELM = { version: '1.1' } as const
 const FOR_HELM = { compat: 'yaml-1.1' }
 /** Scheduling rules that refer to the user's cluster, and would leave all sandbox pods pending. */
 const FOREIGN = {
@@ -137,60 +144,8 @@ const FOREIGN = {
     /topologyKey: +["']?((?!kubernetes\.io\/hostname|topology\.kubernetes\.io\/zone)[\w./-]+)/,
 }
 
-/** Makes a schema optional. As in Helm templates, `""`, `false` and `[]` count as missing. */
-const unlessEmpty = (schema: z.ZodType) =>
-  z.preprocess(
-    (value) => (!value || (Array.isArray(value) && value.length === 0) ? undefined : value),
-    schema.optional(),
-  )
-
-const buildMapSchema = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
-
-/** Builds a schema for a list or a map of objects, because Helm's `range` accepts both. */
-const buildItemsSchema = (fields: z.ZodRawShape) =>
-  unlessEmpty(
-    z.preprocess(
-      (items) => (items instanceof Object ? Object.values(items) : items),
-      z.array(z.object(fields)),
-    ),
-  )
-
-/** The Helm values that vault-drill reads. Helm validates the rest. */
-const Values = z.object({
-  server: buildMapSchema({
-    image: buildMapSchema({ tag: Scalar }),
-    volumeMounts: buildItemsSchema({ mountPath: Scalar }),
-    extraVolumes: buildItemsSchema({ name: Scalar, path: Scalar }),
-    extraSecretEnvironmentVars: buildItemsSchema({ envName: Scalar }),
-    extraEnvironmentVars: buildMapSchema({ VAULT_SEAL_TYPE: Scalar, BAO_SEAL_TYPE: Scalar }),
-    readinessProbe: buildMapSchema({ port: Scalar }),
-    livenessProbe: buildMapSchema({ port: Scalar }),
-    dataStorage: buildMapSchema({ enabled: Scalar }),
-    standalone: buildMapSchema({ enabled: Scalar }),
-    ha: buildMapSchema({ enabled: Scalar, raft: buildMapSchema({ enabled: Scalar }) }),
-  }),
-})
-
 /** Whether a chart comes from a repository, and not from a folder. */
 export const isRepositoryUrl = (chart = ''): boolean => /^https?:\/\//.test(chart)
-
-/**
- * Parses the values of the Vault chart from YAML, which may have several documents.
- * @throws {WrongInput} for invalid YAML, and for a value of the wrong type
- */
-export function readValues(text: string): Yaml {
-  const written = [...parseAllDocuments(text, AS_HELM)]
-  const [error] = written.flatMap(({ errors }) => errors)
-  if (error !== undefined) {
-    const [says] = error.message.split(':\n')
-    throw new WrongInput(`${says}. Is it a template? Name the file that was rendered from it`)
-  }
-  const documents: readonly Yaml[] = written.map((each) => convertYaml(each, text) ?? {})
-  const plain = documents.filter(({ kind }) => kind === undefined)
-  const user = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
-  checkShape(Values, user)
-  return user
-}
 
 /** Returns the default Helm values, for a project without a values file. */
 export const builtInValues = (): string => String(sandboxValues())
@@ -209,6 +164,7 @@ const setValue = (values: Document, path: string, value: unknown): void =>
  * Adapts chart values to the sandbox's Kubernetes.
  * @param text YAML, as `helm install --values` reads it
  * @param file the file name for messages
+ * @param chart the folder of the user's chart, if there is one
  * @returns the adapted values, the server configuration, the node count, and each change made
  * @throws {WrongInput} for invalid YAML, for a Vault without integrated storage, and for HA without
  * service registration
@@ -216,26 +172,28 @@ const setValue = (values: Document, path: string, value: unknown): void =>
 export function adaptValues(
   text: string,
   file: string,
+  chart?: string,
 ): {
   readonly kubernetes: KubernetesOptions
   readonly config: UserConfig
-  readonly nodes: 1 | 3
+  readonly nodes: NodeCount
   readonly replacements: readonly Replacement[]
 } {
-  const user = readValues(text)
+  const release = readRelease(text)
+  const { values: user, product: _, ...stated } = release
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
   const isAlone = isStandalone(user)
   checkNeeded(get, isAlone)
-  const config = parseServerConfig(user, text, file)
-  const nodes = countSandboxNodes(user)
+  const config = parseServerConfig(release, text, file, chart)
+  const nodes = countNodes(user)
   const values = sandboxValues()
   const differences = [
     ...listReplacedSettings(get, nodes, isAlone),
     ...listDroppedSettings(user, get),
     ...copyVariables(get, values),
     ...copyKept(get, values),
-    ...removeUnsuitable(get, values, config, nodes),
-    ...adaptScheduling(get, values),
+    ...removeProbePorts(get, values, config),
+    ...adaptScheduling(get, values, stated.release),
   ]
   const replaced = differences
     .map(({ setting }) => setting)
@@ -254,7 +212,12 @@ export function adaptValues(
     }),
   )
   return {
-    kubernetes: { values: String(values), replaced, written: Object.fromEntries(written) },
+    kubernetes: {
+      ...stated,
+      values: String(values),
+      replaced,
+      written: Object.fromEntries(written),
+    },
     config: { ...config, settings: [...config.settings, ...added] },
     nodes,
     replacements: [...differences, ...additions].map((each) => ({ file, ...each })),
@@ -262,14 +225,19 @@ export function adaptValues(
 }
 
 /** Whether HA is off and the values have an explicit `server.standalone.config`. */
-export const isStandalone = ({ server }: Yaml): boolean =>
+const isStandalone = ({ server }: Yaml): boolean =>
   String(server?.ha?.enabled) !== 'true' &&
   String(server?.standalone?.enabled) !== 'false' &&
   Boolean(server?.standalone?.config)
 
-/** The sandbox has three hosts, so any larger cluster gets three nodes. */
-const countSandboxNodes = (user: Yaml): 1 | 3 =>
-  isStandalone(user) || String(user.server.ha.replicas) === '1' ? 1 : 3
+function countNodes(user: Yaml): NodeCount {
+  const replicas = isStandalone(user) ? 1 : (user.server.ha.replicas ?? 3)
+  const { data: nodes } = NodeCount.safeParse(Number(replicas))
+  if (nodes !== undefined) return nodes
+  throw new WrongInput(
+    `${REPLICAS} is ${show(replicas)}, and a sandbox has 1, 3 or 5 nodes. To test your other values, change it in a copy of the file`,
+  )
+}
 
 const isRegistered = (config: UserConfig): boolean =>
   findSettings(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
@@ -335,7 +303,14 @@ function listReplacedSettings(get: Get, nodes: number, isAlone: boolean): readon
 
 /** Lists the settings that are dropped: they need the user's cluster, or the chart ignores them. */
 function listDroppedSettings(user: Yaml, get: Get): readonly Difference[] {
-  const handled = [...KEPT, ...UNUSED, ...ALWAYS_REPLACED, TAG, ...Object.keys(SANDBOX_VALUES)]
+  const handled = [
+    ...KEPT,
+    'global.namespace',
+    ...UNUSED,
+    ...ALWAYS_REPLACED,
+    TAG,
+    ...Object.keys(SANDBOX_VALUES),
+  ]
   const foreign = listEnabledSettings(user)
     .filter((path) => !handled.includes(path))
     .map((path) => difference(path, 'outside-service', HIDDEN))
@@ -369,37 +344,28 @@ function copyKept(get: Get, values: Document): readonly Difference[] {
   return leftOut
 }
 
-/** Removes the settings from `values` that depend on the user's replica count or listener port. */
-function removeUnsuitable(
-  get: Get,
-  values: Document,
-  config: UserConfig,
-  nodes: number,
-): readonly Difference[] {
-  // A disruption budget for five replicas would allow evicting two of three.
-  const budget = 'server.ha.disruptionBudget.maxUnavailable'
-  const isForOthers = Number(get(REPLICAS) ?? 3) !== nodes && (get(budget) ?? '') !== ''
+function removeProbePorts(get: Get, values: Document, config: UserConfig): readonly Difference[] {
   // The sandbox listens on port 8200. A probe of the user's own port would never succeed.
   const [{ port: clientPort } = { port: 8200 }] = listListeners(config)
   const ports = ['server.readinessProbe.port', 'server.livenessProbe.port'].filter(
     (port) => clientPort !== 8200 && String(get(port)) === String(clientPort),
   )
-  const unsuitable = (isForOthers ? [budget, ...ports] : ports).filter((path) =>
-    values.hasIn(path.split('.')),
-  )
+  const unsuitable = ports.filter((path) => values.hasIn(path.split('.')))
   for (const path of unsuitable) values.deleteIn(path.split('.'))
   return unsuitable.map((path) => difference(path, 'sandbox', show(get(path))))
 }
 
 /** Writes the scheduling rules into `values`, without those in `FOREIGN`. */
-function adaptScheduling(get: Get, values: Document): readonly Difference[] {
+function adaptScheduling(get: Get, values: Document, release?: string): readonly Difference[] {
   const oneLine = (rules: string) => rules.replaceAll(/\s+/g, ' ').trim()
   const changed: Difference[] = []
   for (const [path, foreign] of Object.entries(FOREIGN)) {
     if (get(path) === undefined) continue
-    const written = typeof get(path) === 'string' ? get(path) : stringify(get(path), FOR_HELM)
-    const used = withReleaseName(written).replace(/^\S.*\n?(?:[ \t].*\n?|\n)*/gm, (rule) =>
-      foreign.test(rule) ? '' : rule,
+    const written: string =
+      typeof get(path) === 'string' ? get(path) : stringify(get(path), FOR_HELM)
+    const used = (release ? written : withReleaseName(written)).replace(
+      /^\S.*\n?(?:[ \t].*\n?|\n)*/gm,
+      (rule) => (foreign.test(rule) ? '' : rule),
     )
     setValue(values, path, used)
     if (used === written) continue
@@ -414,73 +380,38 @@ const HIDDEN = '…'
 
 const show = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
 
-/**
- * Rewrites the name labels in scheduling rules to `{{ .Release.Name }}`. The sandbox names its
- * release after the product, so a rule with the user's name would match no pod.
- */
+/** Makes scheduling rules match the sandbox's pods, if the file does not name its release. */
 const withReleaseName = (rules: string): string =>
-  rules
-    .replace(
-      /(app\.kubernetes\.io\/(?:name|instance)["']?(?::|\s+operator: In\s+values:\s*[-[]) *)["']?(?:\{\{.*?\}\}|[\w.-]+)["']?/g,
-      '$1"{{ .Release.Name }}"',
-    )
-    // Also replace helper templates such as `vault.name`, which the built-in chart lacks.
-    .replace(/\{\{[^}]*"(vault|openbao)\.(full)?name"[^}]*\}\}/g, '{{ .Release.Name }}')
-
-/** Any YAML value. */
-type Yaml = ReturnType<Document['toJS']>
-
-/**
- * Finds the Vault chart's values: the object with `server.ha` or `server.standalone`. It may be
- * nested in an umbrella chart's values, or in a Flux or Argo CD resource, even as a string. As in
- * Helm, the parent chart's `global` takes precedence.
- */
-function findValues(place: Yaml, outer = {}): Yaml {
-  const isText = typeof place === 'string' && /^ *server:/m.test(place)
-  const all = isText ? readText(place) : place
-  if (typeof all !== 'object' || all === null) return undefined
-  const global = { ...all.global, ...outer }
-  if (all.server?.ha || all.server?.standalone) return { ...all, global }
-  return Object.values(all)
-    .map((each) => findValues(each, global))
-    .find((found) => found !== undefined)
-}
-
-/** Merges YAML documents as Helm does: maps recursively, and otherwise `b` wins. */
-function merge(a: Yaml, b: Yaml): Yaml {
-  if (![a, b].every((each) => each instanceof Object && !Array.isArray(each))) return b
-  const merged = Object.entries(b).map(([key, each]) => [key, merge(a[key], each)])
-  return { ...a, ...Object.fromEntries(merged) }
-}
-
-/** Parses embedded YAML. Ignores errors, because the text may configure some other program. */
-function readText(text: string): Yaml {
-  try {
-    return convertYaml(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
-  } catch {
-    return undefined
-  }
-}
+  rules.replace(
+    /(app\.kubernetes\.io\/instance["']?(?::|\s+operator: In\s+values:\s*[-[]) *)["']?(?:\{\{.*?\}\}|[\w.-]+)["']?/g,
+    '$1"{{ .Release.Name }}"',
+  )
 
 /**
  * Parses and checks the server configuration in the values. Line numbers refer to the values file
- * if the configuration is a block scalar. Helm templates, mostly in `retry_join`, become `{{}}`.
+ * if the configuration is a block scalar, and rendering keeps its number of lines.
  */
-function parseServerConfig(user: Yaml, text: string, file: string): UserConfig {
+function parseServerConfig(
+  release: HelmRelease,
+  text: string,
+  file: string,
+  chart?: string,
+): UserConfig {
+  const user = release.values
   const { server, global } = user
   const isAlone = isStandalone(user)
   const raft = isAlone ? server.standalone.config : server.ha.raft.config || DEFAULT_CONFIG
   const hcl: string = typeof raft === 'string' ? raft : JSON.stringify(raft)
-  const offset = findLineOffset(hcl, text)
+  const plain = renderValue(hcl, release, chart)
+  const hasSameLines = plain.split('\n').length === hcl.split('\n').length
+  const offset = hasSameLines ? findLineOffset(hcl, text) : undefined
   const key = isAlone ? STANDALONE_CONFIG : CONFIG
-  const place = raft === DEFAULT_CONFIG ? `the chart's default of ${key}` : key
+  const own = hasSameLines ? key : `the rendered ${key}`
+  const place = raft === DEFAULT_CONFIG ? `the chart's default of ${key}` : own
   const refuse = (line: number | undefined, problem: string): never => {
     const where = [line && `line ${line}`, (!line || offset === undefined) && place]
     throw new WrongInput(`${where.filter(Boolean).join(' of ')}: ${problem}`)
   }
-  const plain = hcl
-    .replace(/^[ \t]*\{\{-? *(range|end)\b.*\}\}[ \t]*$/gm, '')
-    .replace(/\{\{.*?\}\}/g, '{{}}')
   let config: UserConfig
   try {
     const name = offset === undefined ? `${place} in ${file}` : file
@@ -516,7 +447,7 @@ function parseServerConfig(user: Yaml, text: string, file: string): UserConfig {
   }
   const [nodeId] = findSettings(findStorageBlock(config), 'node_id')
   const isFixed = nodeId !== undefined && !/HOSTNAME|POD_IP/.test(nodeId.value ?? '')
-  if (isFixed && countSandboxNodes(user) > 1 && String(server.ha.raft.setNodeId) !== 'true') {
+  if (isFixed && countNodes(user) > 1 && String(server.ha.raft.setNodeId) !== 'true') {
     refuse(nodeId?.line, 'all pods get this node_id; remove it, and set server.ha.raft.setNodeId')
   }
   return withSealVariables(config, server)
@@ -539,7 +470,14 @@ function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
   const keyName = names.find((name) => /^(VAULT|BAO)_AWSKMS_SEAL_KEY_ID$/.test(name))
   const written = findAutoUnseal(config)
   const seal = written ?? (type === undefined ? undefined : block('seal', [String(type)], []))
-  if (seal === undefined) return config
+  if (seal === undefined) {
+    const [source] =
+      /-config\b|(VAULT|BAO)_(SEAL_TYPE|LOCAL_CONFIG)/.exec(`${server.extraArgs} ${names}`) ?? []
+    if (source === undefined || findSettings(config, 'seal').length > 0) return config
+    throw new WrongInput(
+      `the seal is unknown: the configuration has none, but the servers also get ${source}. In a copy of the file, add your seal stanza without its credentials, or seal "shamir" {}`,
+    )
+  }
   const hasKey = keyName === undefined || findSettingValue(seal, 'kms_key_id') !== undefined
   const settings = [
     ...(seal.settings ?? []),

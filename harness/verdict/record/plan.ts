@@ -33,6 +33,10 @@ const KubernetesOptions = z.strictObject({
   written: z.record(z.string(), z.string()).readonly().optional(),
   /** The chart's folder or repository URL. If unset, the built-in chart is used. */
   chart: z.string().optional(),
+  /** What the user's Flux or Argo CD object states. The version may be a range. */
+  chartVersion: z.string().optional(),
+  release: z.string().optional(),
+  namespace: z.string().optional(),
 })
 export type KubernetesOptions = z.infer<typeof KubernetesOptions>
 

@@ -1,4 +1,6 @@
 # All values that this chart reads, with the defaults of the official charts.
+nameOverride: ""
+fullnameOverride: ""
 global:
   tlsDisable: true
 server:
@@ -6,7 +8,8 @@ server:
     podAntiAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
         - topologyKey: kubernetes.io/hostname
-          labelSelector: { matchLabels: { app.kubernetes.io/name: "{{ .Release.Name }}", component: server } }
+          labelSelector: { matchLabels: { app.kubernetes.io/name: {{ template "vault.name" . }}, component: server } }
+  dataStorage: { mountPath: /vault/data }
   extraEnvironmentVars: {}
   extraLabels: {}
   ha:
@@ -32,7 +35,7 @@ server:
     path: /v1/sys/health?standbyok=true
     initialDelaySeconds: 60
   resources: {}
-  service: { activeNodePort: null, publishNotReadyAddresses: true, targetPort: 8200 }
+  service: { activeNodePort: null, port: 8200, publishNotReadyAddresses: true, targetPort: 8200 }
   terminationGracePeriodSeconds: 10
   tolerations: []
   topologySpreadConstraints: []

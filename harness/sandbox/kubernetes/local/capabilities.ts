@@ -105,7 +105,7 @@ const buildRebuildCapability = (cluster: KubernetesStack): Capabilities['rebuild
     kubernetes.disconnect()
     await Promise.all([control, ...workers].map((host) => host.start()))
     await waitForKubernetes(kubernetes, undefined)
-    const { balancer } = await kubernetes.endpoints(cluster.product)
+    const { balancer } = await kubernetes.endpoints(cluster.nodes)
     if (balancer?.port !== cluster.endpoint('balancer').port) {
       throw new Error('Docker has published the new Kubernetes on other ports; use Docker on Linux')
     }
@@ -126,7 +126,7 @@ const buildReleaseCapability = (cluster: KubernetesStack): Capabilities['release
     const { version: tag } = requireServerImage(cluster, version)
     // Under RollingUpdate, Kubernetes would restart all pods now.
     await cluster.kubernetes.control.script(
-      `helm upgrade ${cluster.product} ${CHART} --namespace=${cluster.namespace} --reuse-values \\
+      `helm upgrade ${cluster.helm.release} ${CHART} --namespace=${cluster.namespace} --reuse-values \\
          --set server.image.tag=${tag},server.updateStrategyType=OnDelete`,
       60_000,
     )

@@ -93,10 +93,11 @@ done 2> /dev/null &
 
 # Logs which pods are behind the clients' Service, and which of them are ready.
 while sleep 1; do
-  kubectl get endpointslices --all-namespaces --watch --no-headers \
-    --selector='kubernetes.io/service-name in (vault-active, openbao-active)' \
-    --output='custom-columns=N:.endpoints[*].targetRef.name,R:.endpoints[*].conditions.ready' |
-    while read -r nodes ready; do echo "$(date -u +%FT%TZ) it leads to $nodes, ready: $ready"; done || true
+  kubectl get endpointslices --namespace=$namespace --watch --no-headers \
+    --output='custom-columns=S:.metadata.generateName,N:.endpoints[*].targetRef.name,R:.endpoints[*].conditions.ready' |
+    while read -r name nodes ready; do
+      [[ $name != *-active- ]] || echo "$(date -u +%FT%TZ) it leads to $nodes, ready: $ready"
+    done || true
 done >> /run/log/service.log 2> /dev/null &
 
 # Forwards one port to each pod, without a Service, which would be deleted with its namespace. The
@@ -114,7 +115,7 @@ reach_pods() {
   done
   while true; do
     kubectl get pods --namespace=$namespace --watch --output-watch-events \
-      --selector='component=server, apps.kubernetes.io/pod-index in (0, 1, 2)' \
+      --selector='component=server, apps.kubernetes.io/pod-index in (0, 1, 2, 3, 4)' \
       --output='jsonpath={.type} {.object.metadata.labels.apps\.kubernetes\.io/pod-index} {.object.status.podIP}{"\n"}' |
       while read -r event index ip; do
         [ $event != DELETED ] || ip=

@@ -6,6 +6,7 @@ import { type Container, createContainer } from '../../engine/containers.ts'
 import { connectEngine } from '../../engine/engine.ts'
 import { buildRunLabels, removeRun } from '../../engine/sweep.ts'
 import { resolveImages } from '../../images/images.ts'
+import { describeChart } from '../release.ts'
 import { adaptValues } from '../values.ts'
 import { buildHelmRules, HELM_RULES } from './helm-rules.ts'
 import { CHART, readFolderFiles } from './install-vault.ts'
@@ -50,12 +51,13 @@ beforeAll(async () => {
       { path: HELM, content: helm, mode: 0o755 },
       { path: '/usr/bin/helm', content: wrapper, mode: 0o755 },
       { path: HELM_RULES, content: buildHelmRules(String(installed), kubernetes) },
+      { path: '/chart/Chart.yaml', content: describeChart('vault') },
       { path: '/team.yaml', content: TEAM },
       ...readFolderFiles(join(import.meta.dirname, '../chart'), '/chart'),
     ],
   })
   await operator.start()
-  await operator.script(`helm package /chart && mv drill-*.tgz ${CHART}`, 60_000)
+  await operator.script(`helm package /chart && mv vault-*.tgz ${CHART}`, 60_000)
 })
 
 /** The values that reach the chart. */

@@ -11,12 +11,14 @@ import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { listListeners } from '../../../cluster/vault/user-config.ts'
 import { type Authority, createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
+import { shellQuote } from '../../../lib/quoted.ts'
 import { type ClusterOptions, DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
 import { loadKmsPlugin } from '../../images/programs.ts'
-import { listPodNames } from '../nodes.ts'
+import { listPodNames, nameRelease } from '../nodes.ts'
+import { BUILT_IN_CHART, describeChart } from '../release.ts'
 import { isRepositoryUrl } from '../values.ts'
 import { buildHelmRules, HELM_RULES } from './helm-rules.ts'
-import { NAMESPACE, NODE_PORTS } from './kubernetes.ts'
+import { NODE_PORTS } from './kubernetes.ts'
 import type { KubernetesStack } from './stack.ts'
 
 /** Audit to stdout: the chart's defaults have no audit volume. */
@@ -35,7 +37,7 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   const { product, version, options, transit } = cluster.data
   const { control } = cluster.kubernetes
   const plugin = await loadKmsPlugin(product, version)
-  const { values: yaml = '', chart } = options.kubernetes ?? {}
+  const { values: yaml = '', chart, chartVersion = '' } = options.kubernetes ?? {}
   const values = parseDocument(yaml)
   const set = (path: string, value: unknown) =>
     values.setIn(['server', ...path.split('.')], values.createNode(value))
@@ -56,8 +58,7 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
     options,
     transit && { address: transit.address },
   )
-  const caPem = certificates.find(({ path }) => path === DEFAULT_PATHS.ca)?.content
-  const node = { ...pod, caPem, plugin: plugin && describeKmsPlugin(plugin.content) }
+  const node = { ...pod, caPem: authority?.ca, plugin: plugin && describeKmsPlugin(plugin.content) }
   set('ha.raft.config', buildServerConfig(node, options))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
@@ -83,30 +84,36 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   await control.put([
     ...shared,
     ...(isRepositoryUrl(chart) ? [] : readFolderFiles(chart ?? BUILT_IN_CHART, '/opt/chart')),
+    ...(chart ? [] : [{ path: '/opt/chart/Chart.yaml', content: describeChart(product) }]),
     { path: '/opt/values.yaml', content: String(values) },
     { path: HELM_RULES, content: rules },
   ])
-  const get = isRepositoryUrl(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
+  const get = isRepositoryUrl(chart)
+    ? `pull ${product} --repo='${chart}' --version=${shellQuote(chartVersion)}`
+    : 'package /opt/chart'
   const packed = await control.script(
     `helm ${get} --destination=/opt/packed > /run/log/helm.log && ls /opt/packed &&
-     cp /opt/packed/* ${CHART} && helm install ${product} ${CHART} --namespace=${NAMESPACE} \\
+     cp /opt/packed/* ${CHART} && helm install ${cluster.helm.release} ${CHART} --namespace=${cluster.namespace} \\
        --create-namespace --values=/opt/values.yaml >> /run/log/helm.log`,
     60_000,
   )
   return { chart: chart && packed.trim().replace('.tgz', ''), authority }
 }
 
-/** The built-in chart, for when the official one is not available. */
-const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
-
 /** Issues one certificate for all nodes, with the names that clients and other nodes use. */
 async function issuePodCertificates(
-  { product, kubernetes, data }: KubernetesStack,
+  { helm, kubernetes, data }: KubernetesStack,
   authority: Authority,
 ) {
   const host = kubernetes.control.name
   const { cert, key } = await issueCertificate(authority, {
-    names: ['balancer', host, 'localhost', `*.${product}-internal`, `${product}-active`],
+    names: [
+      'balancer',
+      host,
+      'localhost',
+      `*.${helm.fullName}-internal`,
+      `${helm.fullName}-active`,
+    ],
     ips: [data.addresses.control, '127.0.0.1'],
   })
   return [
@@ -131,7 +138,8 @@ export function buildPodSandbox(
   options: ClusterOptions,
   transit?: TransitSeal,
 ): NodeOverrides {
-  const internal = `${product}-internal`
+  const { fullName } = nameRelease(product, options)
+  const internal = `${fullName}-internal`
   const kms = { keyId: resolveSiteNames(options).kmsAlias, region: REGION }
   const [listener] = options.config === undefined ? [] : listListeners(options.config)
   return {
@@ -147,8 +155,10 @@ export function buildPodSandbox(
     peers: listPodNames(product, options).map((node) => `${node}.${internal}`),
     findPeer: (host) => {
       const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
-      if (release !== undefined) return `${product}-${ordinal}.${internal}`
-      if (/^[^.]+-active(\.|$)/.test(host)) return `${product}-active`
+      // If the release's name is known, a peer of another release is the user's mistake.
+      if (release && options.kubernetes?.release && release !== fullName) return host
+      if (release !== undefined) return `${fullName}-${ordinal}.${internal}`
+      if (/^[^.]+-active(\.|$)/.test(host)) return `${fullName}-active`
       // Leave other pod names unchanged: they would fail to resolve in the user's cluster too.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },

@@ -4,23 +4,19 @@ import type Dockerode from 'dockerode'
 import type { File } from '../../../lib/files.ts'
 import type { Endpoint } from '../../../lib/http.ts'
 import { getErrorMessage, NotYet, until } from '../../../lib/until.ts'
-import type { Product } from '../../../verdict/record/plan.ts'
 import { Container, type ContainerSpec, createContainer } from '../../engine/containers.ts'
 import type { Engine } from '../../engine/engine.ts'
 import { buildRunLabels } from '../../engine/sweep.ts'
 import type { Image } from '../../images/images.ts'
 import { PROGRAMS } from '../../images/programs.ts'
 import { type KubernetesAccess, KubernetesApi } from '../api.ts'
-import { listPodNames } from '../nodes.ts'
 
 /**
  * Ports of the control host. `balancer` is the NodePort of the clients' Service. Each of `nodes` is
  * forwarded to one pod by `reach_pods` in control.sh. Kubernetes assigns no port below 30086
  * automatically.
  */
-export const NODE_PORTS = { balancer: 30010, nodes: [30011, 30012, 30013] }
-
-export const NAMESPACE = 'vault'
+export const NODE_PORTS = { balancer: 30010, nodes: [30011, 30012, 30013, 30014, 30015] }
 
 const API_PORT = 6443
 
@@ -33,14 +29,15 @@ const READY = '/run/ready'
 
 /** A real Kubernetes in containers: one for the control plane, and one for each worker host. */
 export class Kubernetes extends KubernetesApi {
-  readonly workers = ['worker-1', 'worker-2', 'worker-3'] as const
+  readonly workers: readonly string[]
   readonly #docker: Dockerode
   readonly #run: string
 
-  constructor(docker: Dockerode, run: string) {
+  constructor(docker: Dockerode, run: string, { workers }: Addresses) {
     super(() => readApiAccess(this.control))
     this.#docker = docker
     this.#run = run
+    this.workers = workers.map((_, i) => `worker-${i + 1}`)
   }
 
   /** Returns the container of a host. Killing it simulates a power failure. */
@@ -54,8 +51,11 @@ export class Kubernetes extends KubernetesApi {
    * Returns the endpoint of each node, and of the clients' Service as `balancer`.
    * @param ca the CA certificate to trust; if unset, the endpoints use plain HTTP
    */
-  async endpoints(product: Product, ca?: string): Promise<Readonly<Record<string, Endpoint>>> {
-    const nodes = listPodNames(product).map((node, i) => [node, NODE_PORTS.nodes[i] ?? 0] as const)
+  async endpoints(
+    pods: readonly string[],
+    ca?: string,
+  ): Promise<Readonly<Record<string, Endpoint>>> {
+    const nodes = pods.map((node, i) => [node, NODE_PORTS.nodes[i] ?? 0] as const)
     const all = [['balancer', NODE_PORTS.balancer] as const, ...nodes].map(async ([name, port]) => {
       const tls = ca && { ca, servername: 'balancer' }
       return [name, { ...(await this.control.endpoint(port)), ...tls }] as const
@@ -81,9 +81,9 @@ export type Addresses = {
 }
 
 /** Picks high addresses, because Docker assigns the lowest ones to other containers. */
-export const assignAddresses = (address: (n: number) => string): Addresses => ({
+export const assignAddresses = (address: (n: number) => string, nodes = 3): Addresses => ({
   control: address(1000),
-  workers: [1001, 1002, 1003].map(address),
+  workers: Array.from({ length: Math.max(3, nodes) }, (_, i) => address(1001 + i)),
   observer: address(1010),
   operator: address(1011),
 })
@@ -92,6 +92,7 @@ type HostOptions = {
   readonly run: string
   readonly network: string
   readonly addresses: Addresses
+  readonly namespace: string
   readonly image: Image
   readonly signal?: AbortSignal | undefined
 }
@@ -100,7 +101,7 @@ type HostOptions = {
 export async function startKubernetes(engine: Engine, options: HostOptions): Promise<Kubernetes> {
   const { docker } = engine
   const { run, signal } = options
-  const kubernetes = new Kubernetes(docker, run)
+  const kubernetes = new Kubernetes(docker, run, options.addresses)
   for (const name of ['shared', 'clients', ...kubernetes.workers]) {
     await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...buildRunLabels(run) } })
   }
@@ -125,7 +126,7 @@ function buildControlSpec(options: HostOptions, { isLocal }: Engine): ContainerS
       ...spec.env,
       KUBECONFIG,
       version: image.version,
-      namespace: NAMESPACE,
+      namespace: options.namespace,
       observer: addresses.observer,
       pod_ports: NODE_PORTS.nodes.join(' '),
     },

@@ -144,7 +144,7 @@ export class LocalCluster extends KubernetesStack {
 
   override async diagnoseOutage(): Promise<string | undefined> {
     type Backend = { conditions: { ready: boolean }; targetRef: { name: string } }
-    const service = `${this.product}-active`
+    const service = `${this.helm.fullName}-active`
     const selector = `labelSelector=kubernetes.io/service-name=${service}`
     const [healths, pods, slices] = await Promise.all([
       this.healths(),

@@ -48,9 +48,9 @@ export async function resetVault(
 /** Whether all pods match the StatefulSet's template, and there is one volume per node. */
 async function areAsInstalled(cluster: KubernetesStack): Promise<boolean> {
   type Set = { readonly status: { readonly updatedReplicas?: number } }
-  const { kubernetes, namespace, product, nodes } = cluster
+  const { kubernetes, namespace, helm, nodes } = cluster
   const set = await kubernetes.get<Set>(
-    `/apis/apps/v1/namespaces/${namespace}/statefulsets/${product}`,
+    `/apis/apps/v1/namespaces/${namespace}/statefulsets/${helm.fullName}`,
   )
   const volumes = await kubernetes.list('/api/v1/persistentvolumes')
   return set?.status.updatedReplicas === nodes.length && volumes.length === nodes.length

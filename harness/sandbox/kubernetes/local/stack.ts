@@ -2,9 +2,9 @@ import type { Authority } from '../../../lib/certificates.ts'
 import type { Endpoint } from '../../../lib/http.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { SandboxStack, type StackData } from '../../stack.ts'
-import { listPodNames } from '../nodes.ts'
+import { listPodNames, nameRelease } from '../nodes.ts'
 import type { PodObject } from '../others.ts'
-import { type Addresses, Kubernetes, NAMESPACE } from './kubernetes.ts'
+import { type Addresses, Kubernetes } from './kubernetes.ts'
 
 export type KubernetesClusterData = StackData & {
   readonly addresses: Addresses
@@ -20,9 +20,10 @@ export type KubernetesClusterData = StackData & {
  * Service `vault-active`. Pods and namespace may be missing at any time.
  */
 export abstract class KubernetesStack extends SandboxStack<KubernetesClusterData> {
-  readonly kubernetes = new Kubernetes(this.docker, this.data.run)
+  readonly kubernetes = new Kubernetes(this.docker, this.data.run, this.data.addresses)
   readonly nodes = listPodNames(this.product, this.data.options)
-  readonly namespace = NAMESPACE
+  readonly helm = nameRelease(this.product, this.data.options)
+  readonly namespace = this.helm.namespace
   override readonly restartsServers = true
 
   /** Returns the API path of objects in Vault's namespace, such as `pods/vault-0`. */

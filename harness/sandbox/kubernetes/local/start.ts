@@ -14,6 +14,7 @@ import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import type { Engine } from '../../engine/engine.ts'
 import { buildStackData, requireImage, type SandboxOptions } from '../../stack.ts'
 import { fillCluster } from '../../synthetic/fill.ts'
+import { nameRelease } from '../nodes.ts'
 import { AUDIT, installVault } from './install-vault.ts'
 import { type Inventory, takeInventory } from './inventory.ts'
 import { type Addresses, assignAddresses, NODE_PORTS, startKubernetes } from './kubernetes.ts'
@@ -22,7 +23,7 @@ import { publishPodImages } from './pod-images.ts'
 import { emptyKubernetes, removeContainers } from './reset.ts'
 
 /**
- * Starts a disposable Kubernetes with three worker hosts, and installs Vault. Returns when all
+ * Starts a disposable Kubernetes with a worker for each pod, and installs Vault. Returns when all
  * voters are healthy and clients are served.
  */
 export async function startKubernetesCluster(
@@ -33,9 +34,12 @@ export async function startKubernetesCluster(
   const { run } = options
   const image = requireImage(options, 'kubernetes')
   const { name: network, address, own } = await createNetwork(docker, run)
-  const addresses = assignAddresses(address)
+  const addresses = assignAddresses(address, options.cluster.nodes)
+  const { namespace } = nameRelease(options.product, options.cluster)
   return createCluster({ docker, addresses, own }, options, async (signal) =>
-    takeInventory(await startKubernetes(engine, { run, network, addresses, image, signal })),
+    takeInventory(
+      await startKubernetes(engine, { run, network, addresses, namespace, image, signal }),
+    ),
   )
 }
 
@@ -49,6 +53,8 @@ export async function reinstallVault(
 ): Promise<LocalCluster> {
   const { docker, origin, data } = used
   if (origin === undefined) throw new Error('cannot reuse a cluster of another process')
+  if ((options.cluster.nodes ?? 3) > data.addresses.workers.length)
+    throw new Error('it is too small')
   const { own, empty } = origin
   await removeContainers(used)
   return createCluster({ docker, addresses: data.addresses, own }, options, async () => {
@@ -103,7 +109,7 @@ async function install(cluster: LocalCluster, options: SandboxOptions): Promise<
   await publishPodImages(cluster)
   const { chart, authority } = await installVault(cluster, options.upgradeTo)
   const ca = authority?.ca
-  const endpoints = await kubernetes.endpoints(data.product, ca)
+  const endpoints = await kubernetes.endpoints(cluster.nodes, ca)
   const address = `${ca ? 'https' : 'http'}://${kubernetes.control.name}:${NODE_PORTS.balancer}`
   return new LocalCluster(docker, { ...data, chart, authority, endpoints, address })
 }
@@ -137,7 +143,7 @@ async function joinByHand(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { ca } = cluster.endpoint(node)
-  const leader = `${cluster.nodes[0]}.${cluster.product}-internal:8200`
+  const leader = `${cluster.nodes[0]}.${cluster.helm.fullName}-internal:8200`
   const body = { leader_api_addr: `${ca ? 'https' : 'http'}://${leader}`, leader_ca_cert: ca }
   const join = () => cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
   const wait = { withinMs: 120_000, everyMs: 250, signal }

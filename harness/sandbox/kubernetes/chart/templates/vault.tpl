@@ -1,14 +1,14 @@
 {{- /*
 A substitute for the official charts, with the same names, labels, Services, RBAC rules,
-probes and scheduling rules. The release must be named after the product.
+probes and scheduling rules. The chart must be named after the product.
 */}}
 {{- define "yaml" }}{{ kindIs "string" .value | ternary (tpl (toString .value) .all) (toJson .value) }}{{ end }}
-{{- $name := .Release.Name }}
-{{- $isVault := eq $name "vault" }}
+{{- $name := include "vault.fullname" . }}
+{{- $isVault := eq .Chart.Name "vault" }}
 {{- $program := ternary "vault" "bao" $isVault }}
 {{- $env := ternary "VAULT" "BAO" $isVault }}
 {{- $scheme := ternary "http" "https" .Values.global.tlsDisable }}
-{{- $labels := dict "app.kubernetes.io/name" $name "app.kubernetes.io/instance" $name }}
+{{- $labels := dict "app.kubernetes.io/name" (include "vault.name" .) "app.kubernetes.io/instance" .Release.Name }}
 {{- $pods := merge (dict "component" "server") $labels }}
 {{- $server := .Values.server }}
 {{- $image := default (ternary "hashicorp/vault" "openbao/openbao" $isVault) $server.image.repository }}
@@ -56,7 +56,7 @@ spec:
   type: NodePort
   publishNotReadyAddresses: {{ $server.service.publishNotReadyAddresses }}
   {{- end }}
-  selector: {{ toJson (ternary $pods (merge (dict (print $name "-active") $active) $pods) (eq $active "")) }}
+  selector: {{ toJson (ternary $pods (merge (dict (print $.Chart.Name "-active") $active) $pods) (eq $active "")) }}
   ports:
     - { name: {{ $scheme }}, port: 8200, targetPort: {{ $server.service.targetPort }}{{ if eq $part "-active" }}, nodePort: {{ $server.service.activeNodePort }}{{ end }} }
     - { name: https-internal, port: 8201 }
@@ -66,7 +66,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: {{ $name }} }
-spec: { maxUnavailable: {{ default 1 $server.ha.disruptionBudget.maxUnavailable }}, selector: { matchLabels: {{ toJson $pods }} } }
+spec: { maxUnavailable: {{ default (max 1 (div $server.ha.replicas 2)) $server.ha.disruptionBudget.maxUnavailable }}, selector: { matchLabels: {{ toJson $pods }} } }
 ---
 {{- end }}
 apiVersion: apps/v1
@@ -93,7 +93,7 @@ spec:
         - { name: home, emptyDir: {} }
         {{- with $server.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
       containers:
-        - name: {{ $name }}
+        - name: {{ .Chart.Name }}
           image: {{ $image }}:{{ default "latest" $server.image.tag }}
           imagePullPolicy: {{ $server.image.pullPolicy }}
           resources: {{ toJson $server.resources }}
