@@ -1,4 +1,12 @@
-import { crash, NotYet, noLostWrites, rto, scenario, seconds } from 'vault-drill'
+import {
+  crash,
+  kmsKeyPendingDeletion,
+  NotYet,
+  noLostWrites,
+  rto,
+  scenario,
+  seconds,
+} from 'vault-drill'
 
 export default scenario('Shamir unseal: all servers restart sealed, and key holders unseal them', {
   keywords: ['unseal', 'key shares'],
@@ -9,9 +17,11 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   procedures: { 'unseal-nodes': {} },
   async body(drill) {
     await drill.operator()
-    await drill.inject(crash('all'))
+    // With KMS auto-unseal, only a procedure of the user runs here, while the key is lost.
+    const hasKms = drill.cluster.data.options.seal === undefined
+    await drill.inject(...(hasKms ? [kmsKeyPendingDeletion()] : []), crash('all'))
     // The unseal procedure expects running servers, so start them if no service manager does.
-    if (drill.cluster.names.service.restart === 'no') await drill.heal()
+    if (drill.cluster.names.service.restart === 'no') await drill.heal({ only: 'crash' })
     const allAreSealed = async () => {
       const states = [...(await drill.cluster.healths()).values()]
       if (states.some((each) => each !== 'sealed')) throw new NotYet(states.join(', '))

@@ -202,7 +202,9 @@ function checkPhases(name: string, scenario: Scenario): void {
 export function planCluster(name: string, scenario: Scenario, system: System): ClusterOptions {
   const wanted = scenario.cluster ?? {}
   const { alerts, config, policies, ...base } = system.cluster
-  const { nodes: _, seal = base.seal, synthetic = base.synthetic, ...rest } = { ...base, ...wanted }
+  const { nodes: _, seal: __, synthetic = base.synthetic, ...rest } = { ...base, ...wanted }
+  // Only the library, which names no scenario, may override the project's seal.
+  const seal = name ? (base.seal ?? wanted.seal) : (wanted.seal ?? base.seal)
   const nodes = wanted.nodes ?? (wanted.secondRegion ? 3 : base.nodes)
   return {
     ...rest,

@@ -2,13 +2,14 @@
 
 import { disablesStandbyReads, hasMetrics } from '../../cluster/vault/user-config.ts'
 import { whyNoTls } from '../../project/network.ts'
+import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import type { Product, Seal } from '../../verdict/record/plan.ts'
 import { describeNotApplicable } from '../../verdict/record/run-header.ts'
 import type { Scenario } from '../scenario.ts'
 import { countRequiredNodes, findRequiredProduct, findUnmetNeed } from './needs.ts'
 import { chooseApplications, judgesApplications } from './plan-applications.ts'
-import { listBuiltInProcedures } from './procedures.ts'
+import { collectProcedures, listBuiltInProcedures } from './procedures.ts'
 import { SEAL_TITLES, type SkipReason, type System } from './system.ts'
 
 /**
@@ -90,9 +91,21 @@ const SEAL_OF_PROCEDURE: Readonly<Record<string, readonly Seal[]>> = {
 }
 
 function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: System) {
-  if (seal === undefined) return undefined
+  const needed = scenario.cluster?.seal ?? seal ?? 'awskms'
+  const own = Object.keys(collectProcedures(scenario)).flatMap(
+    (name) => runbook.procedures[name] ?? [],
+  )
+  if (seal === undefined) {
+    // The user's procedure must not pass on a seal that was chosen to suit it.
+    if (needed === 'awskms' || own.length === 0) return undefined
+    const hint = `Set server.seal or server.config in ${project.file}`
+    return { why: 'needs to know the seal of your servers', hint }
+  }
+  // A procedure that claims to replace the KMS with key shares is drilled on the real seal.
+  const unseal = own.find((each) => each === runbook.procedures['unseal-nodes'])
+  const text = seal === 'awskms' && unseal ? readMarkdown(unseal.path) : ''
+  if (/(operator |sys\/)unseal/.test(text) && !isBuiltInFormat(text)) return undefined
   const yours = `your servers have ${SEAL_TITLES[seal]} (${project.citeKey(['server', 'seal'])})`
-  const needed = scenario.cluster?.seal ?? seal
   if (needed !== seal) return `needs ${SEAL_TITLES[needed]}, and ${yours}`
   const unfit = listBuiltInProcedures(scenario, runbook).find(
     (name) => SEAL_OF_PROCEDURE[name]?.includes(seal) === false,

@@ -437,11 +437,13 @@ test('no name of the site is copied from the procedure', () => {
   expect(mergeProposedEntries(before, project.import().findings)).toBe(before)
 })
 
-test('key shares are proposed on each platform', () => {
+test('the seal is asked for, and never taken from the procedure', () => {
   const project = projectWith(sh('vault operator unseal "$1"'))
-  const isProposed = (on?: 'kubernetes') =>
-    project.import('', on).findings.some(({ entry }) => entry?.keys[0] === 'server')
-  expect([isProposed(), isProposed('kubernetes')]).toEqual([true, true])
+  const { findings } = project.import()
+  expect(formatProposedEntries(findings).join()).toContain('# seal: shamir | awskms')
+  expect(
+    parse(mergeProposedEntries(readFileSync(project.file, 'utf8'), findings)),
+  ).not.toHaveProperty('server')
 })
 
 test('a sentence that rules a node out does not choose it', () => {

@@ -23,9 +23,11 @@ type Proposal = {
 export const PROPOSALS: readonly Proposal[] = [
   {
     pattern: /^(?:vault|bao) operator (?:unseal(?!.* -migrate)|init .*-key-shares)/,
-    reason: 'the procedure unseals with key shares',
+    reason:
+      'the procedure uses key shares. Which seal do your servers have? Recovery keys cannot replace a KMS',
     example: 'vault operator unseal "$1"',
-    entry: ['server seal', 'shamir'],
+    entry: ['server seal', 'shamir | awskms | transit'],
+    isOpen: true,
   },
   {
     pattern: /^(?:vault|bao) operator (?:unseal|rekey)(?: -(?!init|status|cancel|reset)\S+)*$/,
@@ -99,13 +101,14 @@ export function propose(
     }),
   )
   return [...findings, ...proposeHosts(calls, context), ...proposeLogin(calls, context)].filter(
-    ({ entry }) => entry === undefined || !isDeclaredByProject(project, entry.keys, entry.value),
+    ({ entry }) => entry === undefined || !isDeclaredByProject(project, entry.keys),
   )
 }
 
-function isDeclaredByProject(project: Project, keys: readonly string[], value: unknown): boolean {
+function isDeclaredByProject(project: Project, keys: readonly string[]): boolean {
   const own = keys.reduce<unknown>((parent, key) => Object(parent)[key], project)
-  return keys[0] === 'runbook' ? Boolean(own) : own === value
+  const serverFile = project.server.config ?? project.targets.kubernetes.values
+  return Boolean(own || (keys[0] === 'server' && serverFile))
 }
 
 const proposeHosts = (
