@@ -1,4 +1,4 @@
-import { cpSync, existsSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { Command } from 'commander'
 import { parse, parseDocument } from 'yaml'
@@ -62,21 +62,18 @@ async function init({ runbook, ...options }: Options): Promise<void> {
       `${COPY} exists already. To use it, set runbook.folder in ${PROJECT_FILE}; for a new copy, move it away`,
     )
   }
-  if (!existsSync(PROJECT_FILE)) writeProject(options, runbook)
-  else if (runbook && Object.keys(options).length === 0) addRunbook()
-  else
+  if (!existsSync(PROJECT_FILE)) await writeProject(options)
+  else if (!runbook || Object.keys(options).length > 0)
     throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
-  const project = loadProject(PROJECT_FILE)
-  if (options.vaultConfig) await printWeaknesses(resolveSystem(project))
-  if (options.helmValues) await printWeaknesses(resolveSystem(project, { on: 'kubernetes' }))
-  const contradictions = findContradictions(project)
+  if (runbook) addRunbook()
+  const contradictions = findContradictions(loadProject(PROJECT_FILE))
   for (const each of contradictions) print(`warning: ${each}`)
   print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
   ./drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO
   ./drill report --open`)
 }
 
-function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbook = false): void {
+async function writeProject({ vaultConfig, helmValues, ...options }: Options) {
   const ofConfig = takeFrom(vaultConfig, 'server.config', (text, file) =>
     detectConfigSettings(readUserConfig(text, file)),
   )
@@ -95,13 +92,20 @@ function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbo
     'objectives.rpo': options.rpo,
     'objectives.failover': options.failover,
     'backups.every': options.backupEvery,
-    'runbook.folder': hasRunbook ? COPY : undefined,
   }
   // If vault-drill is installed in the project, use a relative path: it works in every checkout.
   const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
   writeFileSync(PROJECT_FILE, formatProjectFile(settings, schema), { flag: 'wx' })
+  try {
+    const project = loadProject(PROJECT_FILE)
+    const { product = 'vault' } = project.server
+    if (vaultConfig) await printWeaknesses(resolveSystem(project, { product }))
+    if (helmValues) await printWeaknesses(resolveSystem(project, { product, on: 'kubernetes' }))
+  } catch (error) {
+    rmSync(PROJECT_FILE)
+    throw error
+  }
   print(`Wrote ${PROJECT_FILE}.`)
-  if (hasRunbook) copyRunbook()
   for (const key of REQUIRED_KEYS.filter((each) => settings[each] === undefined)) {
     print(`${key} is an example: replace it with yours.`)
   }
@@ -112,6 +116,7 @@ function writeProject({ vaultConfig, helmValues, ...options }: Options, hasRunbo
 
 /** The facts that `init` asks for unless a file or an option states them. */
 const IF_UNSET = {
+  'server.product': 'drills assume Vault',
   'server.version': 'drills use the current release',
   'server.nodes': 'drills assume three nodes',
   'server.seal': 'drills assume AWS KMS',
@@ -157,16 +162,12 @@ function addRunbook(): void {
   const edited = EMPTY_SECTION.test(text)
     ? text.replace(EMPTY_SECTION, section)
     : `${text}\n${section}`
-  copyRunbook()
+  cpSync(RUNBOOK, COPY, { recursive: true })
+  print(`Copied the built-in runbook to ${COPY}.`)
   if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
     print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)
     return
   }
   replaceFile(PROJECT_FILE, edited)
   print(`Set runbook.folder in ${PROJECT_FILE}.`)
-}
-
-function copyRunbook(): void {
-  cpSync(RUNBOOK, COPY, { recursive: true, force: false, errorOnExist: true })
-  print(`Copied the built-in runbook to ${COPY}.`)
 }
