@@ -38,6 +38,9 @@ objectives:
       repair-time: { limit: 15min, source: RB 4.2 }
     - scenarios: [applications:repaired]
       application: 30s
+    - scenarios: [damaged-backup]
+      # A damaged backup doubles the loss. To survive one within the RPO, the job must run this often.
+      backup-every: 25min
     - scenarios: [load-slo:sustained]
       # HLD's load test sends no lists, and only the p99 of all its requests decides.
       latency:

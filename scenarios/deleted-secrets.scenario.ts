@@ -26,7 +26,11 @@ export default {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
       await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'before' } } })
-      await drill.runProcedure('backup')
+      // Only the newest backup has the secret's current value.
+      const body = { data: { ...data, secret: 'rotated' } }
+      let rotated: Promise<void> | undefined
+      const onStep = () => (rotated ??= vault.call('POST', `secret/data/${SECRET}`, { body }))
+      await drill.runProcedure('backup', { onStep })
       await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'after' } } })
       await drill.inject(secretsDeleted('tenants/drill'))
       await drill.runProcedure('recover-secrets')

@@ -116,7 +116,7 @@ function asValue(error: Error): Error {
 /** Returns the objectives of a backup location. */
 export function buildLocationObjectives(
   { project, periodMs: namedPeriodMs }: Pick<Measurement, 'project' | 'periodMs'>,
-  { copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
+  { every, copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
   periodMs: number,
 ): readonly Objective[] {
   const { limit: rpoMs, source } = resolveBackupRpo(project)
@@ -128,6 +128,7 @@ export function buildLocationObjectives(
     { ...ofRpo, id: 'age', measure: 'age' },
     { ...ofRpo, id: 'gap', measure: 'gap', isWholePeriod: namedPeriodMs !== undefined },
   ]
+  if (every) objectives.push({ ...about, id: 'interval', measure: 'interval', limitMs: every })
   if (copy !== undefined) {
     const limitMs = lagMs ?? rpoMs
     objectives.push({ ...about, id: 'copy-lag', measure: 'copy-lag', limitMs, rpoMs })

@@ -45,6 +45,7 @@ type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & {
   /** Set if the file is compressed, encrypted or an archive. */
   packing?: Packing
 }
+type Files = readonly File[]
 type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'inventory' | 'packing'>
 
 /**
@@ -74,7 +75,7 @@ export async function survey(
     await compareSizes(inPeriod, newest, reader)
     await readPacked(inPeriod, newest, reader)
     await readDips(inPeriod, reader)
-    await readOtherJobs(inPeriod, newest, reader)
+    await readOtherJobs(inPeriod, older, newest, reader)
   }
   return {
     location,
@@ -95,10 +96,10 @@ function toSurveyedFile(source: BackupSource, location: string): File {
 const mayBeValid = ({ content }: File): boolean =>
   content === undefined || content === 'header' || content === 'valid'
 
-const newestFirst = (files: readonly File[]): readonly File[] =>
+const newestFirst = (files: Files): Files =>
   files.toReversed().sort((a, b) => getFileTime(b) - getFileTime(a))
 
-const lastOfEachName = (files: readonly File[]): readonly File[] => [
+const lastOfEachName = (files: Files): Files => [
   ...new Map(files.map((file) => [getNamePattern(file), file])).values(),
 ]
 
@@ -111,7 +112,7 @@ const spread = <T>(items: readonly T[], most: number): readonly T[] =>
       })
 
 /** Keeps snapshots, and files that are named like them. Unrelated files must not hide a gap. */
-function filterBackupFiles(files: readonly File[]): readonly File[] {
+function filterBackupFiles(files: Files): Files {
   const snapshots = files.filter(({ savedAt }) => savedAt !== undefined)
   if (snapshots.length === 0) return withoutTexts(files)
   const models = spread(snapshots, SAMPLE).map(({ source }) => source)
@@ -125,7 +126,7 @@ function filterBackupFiles(files: readonly File[]): readonly File[] {
 }
 
 /** Removes the logs and marker files from a location that has only packed or encrypted backups. */
-function withoutTexts(files: readonly File[]): readonly File[] {
+function withoutTexts(files: Files): Files {
   const packed = files.filter(({ packing, content }) => packing || content === 'locked')
   if (packed.length === 0) return files
   const models = spread(packed, SAMPLE).map(({ source }) => source)
@@ -141,7 +142,7 @@ function withoutTexts(files: readonly File[]): readonly File[] {
  * Reads the headers of a sample, and of files with an unusual size or time. If a header contradicts
  * the listing or is not a snapshot's, it also reads the neighbours, up to the next dated files.
  */
-async function compareTimes(files: readonly File[], reader: Reader): Promise<void> {
+async function compareTimes(files: Files, reader: Reader): Promise<void> {
   const pairs = files.slice(1).map((file, i) => {
     const before = files[i] as File
     return { file, before, afterMs: file.listedAt - before.listedAt }
@@ -165,7 +166,7 @@ async function compareTimes(files: readonly File[], reader: Reader): Promise<voi
 }
 
 /** Returns the newest valid snapshot. Sorts after each download, which may correct a file's time. */
-async function readNewest(files: readonly File[], reader: Reader): Promise<File | undefined> {
+async function readNewest(files: Files, reader: Reader): Promise<File | undefined> {
   const isPast = (file: File) => getFileTime(file) <= Date.now() + TOLERANCE_MS
   for (;;) {
     const [newest] = newestFirst(files.filter((file) => mayBeValid(file) && isPast(file)))
@@ -175,7 +176,7 @@ async function readNewest(files: readonly File[], reader: Reader): Promise<File 
 }
 
 /** Reads each file that is much smaller than the next snapshot. @param files the newest one first */
-async function compareSizes(files: readonly File[], newest: File, reader: Reader): Promise<void> {
+async function compareSizes(files: Files, newest: File, reader: Reader): Promise<void> {
   let usual = newest.bytes
   for (const file of files) {
     if (file.bytes < USUAL_SHARE * usual && !(await reader.readAll(file))) file.isSuspect = true
@@ -189,7 +190,7 @@ async function compareSizes(files: readonly File[], newest: File, reader: Reader
  * Reads files that are slightly smaller than their neighbours, the smallest first. Stops after a few
  * valid ones, which show that such variation is normal for this cluster.
  */
-async function readDips(files: readonly File[], reader: Reader): Promise<void> {
+async function readDips(files: Files, reader: Reader): Promise<void> {
   const largest = (from: number, to: number) =>
     Math.max(0, ...files.slice(Math.max(0, from), to).map(({ bytes }) => bytes))
   const dips = files
@@ -207,8 +208,8 @@ async function readDips(files: readonly File[], reader: Reader): Promise<void> {
 }
 
 /** Reads files that are packed differently from the newest snapshot, and possible duplicates. */
-async function readPacked(files: readonly File[], newest: File, reader: Reader): Promise<void> {
-  const read = async (some: readonly File[]) => {
+async function readPacked(files: Files, newest: File, reader: Reader): Promise<void> {
+  const read = async (some: Files) => {
     for (const file of some) if (!(await reader.readAll(file))) file.isSuspect = true
   }
   const packed = files.filter(({ packing }) => packing !== undefined)
@@ -221,11 +222,14 @@ async function readPacked(files: readonly File[], newest: File, reader: Reader):
   }
 }
 
-/** Looks for backups of another cluster, among files with other names or much larger sizes. */
-async function readOtherJobs(files: readonly File[], newest: File, reader: Reader): Promise<void> {
+/**
+ * Looks for backups of another cluster: among the period's much larger files, and among `all` files
+ * with other names, because a job may have stopped before the period.
+ */
+async function readOtherJobs(files: Files, all: Files, newest: File, reader: Reader) {
   const [largest = newest] = files.toSorted((a, b) => b.bytes - a.bytes)
   if (newest.bytes < USUAL_SHARE * largest.bytes) await reader.readAll(largest)
-  const named = lastOfEachName(files.filter(mayBeValid).toReversed())
+  const named = lastOfEachName(all.filter(mayBeValid).toReversed())
   for (const file of spread(named, SAMPLE_OF_NAMES)) await reader.readAll(file)
 }
 
@@ -242,7 +246,7 @@ class Reader {
     this.#signal = signal
   }
 
-  async readHeaders(files: readonly File[]): Promise<void> {
+  async readHeaders(files: Files): Promise<void> {
     const queue = files.values()
     const work = async () => {
       for (const file of queue) await this.#readHeader(file)

@@ -45,6 +45,8 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'mounts-not-checked': [{ mounts: 2, upgrade: '2.1' }, '2.1, 2 mounts not checked'],
   'policies-not-checked': [{ unparsed: 1, stored: 2 }, '1 of 2 policies not checked'],
   'period-not-covered': [{ coveredMs: 60_000, periodMs: 1e6 }, 'cover only 1 min'],
+  'arrival-unknown': [{ files: 9 }, 'copied in bulk'],
+  'series-stopped': [{ pattern: 'prod', ageMs: 1000 }, 'snapshot named prod'],
   'files-read': [{ role: 'copy', location: 'b', files: 3, ignored: 0, valid: 1 }, '3 backup files'],
   'file-times': [{ dated: 2, undated: 1, misdated: 0 }, '2 from the archive'],
   'node-not-serving': [{ node: 'kv-a', state: 'sealed' }, 'kv-a was sealed'],

@@ -72,6 +72,21 @@ const replaceThree = (job: Job, contentOf: (i: number) => Buffer | string) => {
   for (const i of range(5, 8)) job.put(i, contentOf(i))
 }
 
+function uploadInBatches(job: Job, place: string) {
+  for (const i of range(0, FILES)) {
+    job.write(job.pathOf(i, place), job.good(i), job.timeOf(i - (i % 6)))
+  }
+}
+
+const setEvery = (job: Job, every: string) =>
+  writeFileSync(job.project, PROJECT.replace('retention', `every: ${every}, retention`))
+
+function addStoppedJob({ root, timeOf, write }: Job, cluster?: 'openbao-shamir') {
+  for (const i of range(400, 403)) {
+    write(`${root}/primary/prod/${i}.snap`, datedSnapshot(timeOf(i), cluster), timeOf(i))
+  }
+}
+
 const FAILURES: readonly (readonly [Reason, string, (job: Job) => unknown])[] = [
   ['job-stopped', 'the job is dead', (job) => job.remove(range(0, 4))],
   ['backup-gap', 'the job has paused', (job) => job.remove(range(5, 8))],
@@ -88,6 +103,14 @@ const FAILURES: readonly (readonly [Reason, string, (job: Job) => unknown])[] = 
     'mixed-clusters',
     'the job now saves another cluster',
     (job) => job.put(0, datedSnapshot(job.timeOf(0), 'openbao-shamir')),
+  ],
+  ['late-upload', 'six snapshots are uploaded at a time', (job) => uploadInBatches(job, 'primary')],
+  ['stalled-copy', 'six snapshots are copied at a time', (job) => uploadInBatches(job, 'copy')],
+  ['slow-schedule', 'the job is slower than backups.every', (job) => setEvery(job, '10min')],
+  [
+    'mixed-clusters',
+    'the job of another cluster stopped before the period',
+    (job) => addStoppedJob(job, 'openbao-shamir'),
   ],
   ['repeated-upload', 'repeats fill a gap', (job) => replaceThree(job, () => job.good(8))],
   ['truncated-file', 'cut files fill a gap', (job) => replaceThree(job, (i) => cut(job.good(i)))],
@@ -129,6 +152,7 @@ test('each reason has a planted failure', () => {
 test.each<[string, (job: Job) => unknown]>([
   ['nothing is wrong', () => {}],
   ['the folder was copied just now', (job) => job.touchAll()],
+  ['one backup of the schedule is missing', (job) => [setEvery(job, '30min'), job.remove([5])]],
   ['one old file is cut, within the RPO', (job) => job.put(5, cut(job.good(5)))],
   [
     'the newest snapshot has a second name',
@@ -154,6 +178,16 @@ test.each<[string, (job: Job) => string]>([
   const job = newJob()
   job.remove(range(0, 4), 'copy')
   expect(await job.measure(nameOf(job))).toMatchObject({ reasons: ['stalled-copy'] })
+})
+
+test.each<[string, (job: Job) => unknown]>([
+  ['copied in bulk', (job) => job.touchAll()],
+  ['no snapshot named prod/#.snap for 8 days', addStoppedJob],
+])('the headline says "%s"', async (phrase, change) => {
+  const job = newJob()
+  expect((await job.call()).stdout).not.toContain(phrase)
+  change(job)
+  expect((await job.call()).stdout).toMatch(new RegExp(`^PASSED .*${phrase}`, 'm'))
 })
 
 test('a location is not its own copy', async () => {

@@ -15,6 +15,7 @@ import type { EventLog } from '../verdict/record/event-log.ts'
 import { BY_HAND, type CheckTitle } from '../verdict/record/record.ts'
 import { parsePersonName } from '../verdict/record/signature.ts'
 import type { Applications } from './applications/applications.ts'
+import { backUpWithHistory } from './backup-history.ts'
 import { type Check, runCheck } from './checks/check.ts'
 import { prepareChecks } from './checks/postconditions/condition.ts'
 import { listConditions } from './checks/postconditions/table.ts'
@@ -318,7 +319,12 @@ export class Drill {
     const isPartial = (options.interrupt ?? options.lastStep) !== undefined
     const run = async () => {
       const onStep = this.#withTimeForApplications(options.onStep)
-      await operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
+      const take = () => operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
+      if (procedure === 'backup' && !isRepair && !isPartial && this.#needsHistory()) {
+        const { objectives, signal } = this
+        const order = { isFirst: !this.#hasRunBackup, needsNewest: options.onStep !== undefined }
+        await backUpWithHistory({ ...context, ...order, objectives, signal }, take)
+      } else await take()
       this.#hasRunBackup ||= procedure === 'backup'
       // A scenario may have healed a fault meanwhile.
       for (const fault of faults.filter((each) => this.#activeFaults.has(each))) {
@@ -338,6 +344,13 @@ export class Drill {
     } finally {
       this.signal.removeEventListener('abort', stop)
     }
+  }
+
+  /** Whether the scenario restores a backup, and the cluster has no real backups. */
+  #needsHistory(): boolean {
+    const { plan, procedures = {}, cluster } = this.#parts
+    const hasRpo = plan.objectives.some(({ kind }) => kind === 'rpo')
+    return cluster.can.admin !== undefined && (hasRpo || 'recover-secrets' in procedures)
   }
 
   /**

@@ -77,21 +77,16 @@ async function createBackupRole(cluster: Cluster): Promise<void> {
 
 /** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
 async function storeKeyShares(cluster: Cluster, region: string): Promise<void> {
-  const { CreateSecretCommand, PutSecretValueCommand } = await import(
-    '@aws-sdk/client-secrets-manager'
-  )
   using aws = await createSecretsClient(cluster.data.awsUrl, region)
   const shares = cluster.need('admin').keys.map((key) => key.reveal())
   const threshold = cluster.data.options.keyShares?.threshold
   try {
-    await aws.send(new CreateSecretCommand({ Name: KEY_SHARES_SECRET }))
-    await aws.send(
-      new PutSecretValueCommand({
-        SecretId: KEY_SHARES_SECRET,
-        SecretString: JSON.stringify({ generation: 1, shares, threshold }),
-        VersionStages: ['AWSCURRENT', 'generation-1'],
-      }),
-    )
+    await aws.createSecret({ Name: KEY_SHARES_SECRET })
+    await aws.putSecretValue({
+      SecretId: KEY_SHARES_SECRET,
+      SecretString: JSON.stringify({ generation: 1, shares, threshold }),
+      VersionStages: ['AWSCURRENT', 'generation-1'],
+    })
   } catch (error) {
     // Keep the secret of an earlier scenario, in which a procedure may have stored newer shares.
     if ((error as Error).name !== 'ResourceExistsException') throw error

@@ -136,6 +136,12 @@ const CAVEATS = {
     ({ coveredMs, periodMs }) =>
       `the snapshots cover only ${formatMs(coveredMs)} of the period of ${formatMs(periodMs)}`,
   ),
+  'arrival-unknown': gap<{ files: number }>(
+    ({ files }) => `${files} snapshots were copied in bulk, so their upload delay is unknown`,
+  ),
+  'series-stopped': gap<{ pattern: string; ageMs: number }>(
+    ({ pattern, ageMs }) => `no snapshot named ${pattern} for ${formatMs(ageMs)}`,
+  ),
   'files-read': important<Listing>(({ role, location, files, ignored, valid }) => {
     const others = ignored > 0 ? `, and ${ignored} of other jobs` : ''
     return `the ${role === 'copy' ? 'copy' : 'location'} ${location} has ${count(files, 'backup file')}${others}; ${valid} read in full and valid, none restored`

@@ -139,6 +139,13 @@ test.each<[string, Files, Outcome]>([
 test.each<[string, Files, Outcome, true?]>([
   ['equals the RPO', [valid(100), listed(70), valid(10)], 'met'],
   ['exceeds the RPO', [listed(100), ...series(71, 10)], 'backup-gap'],
+  ['ends with an upload in time', [valid(70), valid(10, { savedAt: ago(40) })], 'met'],
+  ['ends with a late upload', [valid(70), valid(9, { savedAt: ago(40) })], 'late-upload'],
+  [
+    'is closed by a newer snapshot before a late upload',
+    [...series(90, 30), valid(1, { savedAt: ago(60) })],
+    'met',
+  ],
   ['lasts until now', series(100, 61), 'backup-gap'],
   ['ends where the period begins', series(400, 180, 120, 60), 'met'],
   ['has an unverified file', [valid(100), suspect(50), valid(10)], 'not-tested'],
@@ -155,6 +162,17 @@ test.each<[string, Files, Outcome, true?]>([
   ['is known for a part of the period', series(119, 60), 'not-tested', true],
 ])('the longest gap %s', (_, files, outcome, isWholePeriod) => {
   expectJudgement(judge({ measure: 'gap', isWholePeriod }, files), outcome)
+})
+
+test.each<[string, Files, Outcome]>([
+  ['follow it', series(97, 65, 33, 1), 'met'],
+  ['skip one run', series(180, 150, 120, 60, 30, 0), 'met'],
+  ['come in hourly bursts', series(122, 121, 120, 62, 61, 60, 2, 1, 0), 'slow-schedule'],
+  ['are locked', [locked(60), locked(30)], 'not-tested'],
+  ['are locked and hourly', [locked(70), locked(10)], 'slow-schedule'],
+  ['overwrite each other', series(10), 'not-tested'],
+])('a schedule of 30 min, when the snapshots %s', (_, files, outcome) => {
+  expectJudgement(judge({ measure: 'interval', limitMs: minutes(30) }, files), outcome)
 })
 
 test.each<[string, Files, Files | undefined, Outcome]>([

@@ -1,4 +1,5 @@
 import { count } from '../../lib/count.ts'
+import { findMax } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement, notTested } from '../../verdict/judge/judgement.ts'
@@ -7,8 +8,9 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
-import { isMisdated } from '../record/listing.ts'
+import { getNamePattern, isMisdated } from '../record/listing.ts'
 import {
+  type Dated,
   describeTimeSource,
   findRecoveryPoints,
   formatUtcMinute,
@@ -19,6 +21,7 @@ import {
   listPossiblePoints,
   type Point,
   type Points,
+  predatesLocation,
 } from './recovery-points.ts'
 
 type Objective = ObjectiveOf<'location'>
@@ -30,18 +33,24 @@ type Objective = ObjectiveOf<'location'>
 export function judgeLocation(objective: Objective, { events }: RunRecord): Judgement {
   const points = findRecoveryPoints(events, 'primary')
   if (points === undefined) return notTested('the location was not listed')
-  const { measure } = objective
-  if (measure === 'copy-lag')
-    return judgeCopy(objective, points, findRecoveryPoints(events, 'copy'))
-  const judges = { files: judgeFiles, age: judgeAge, gap: judgeGap, retention: judgeRetention }
-  return judges[measure](objective, points)
+  const judges = {
+    files: judgeFiles,
+    age: judgeAge,
+    gap: judgeGap,
+    interval: judgeInterval,
+    'copy-lag': () => judgeCopy(objective, points, findRecoveryPoints(events, 'copy')),
+    retention: judgeRetention,
+  }
+  return judges[objective.measure](objective, points)
 }
 
 /** Lists the part of the period that was not measured, what was read, and the source of the times. */
 export function listLocationCaveats({ plan, events }: RunRecord): readonly Caveat[] {
   const points = findRecoveryPoints(events, 'primary')
   const caveats = plan.objectives.flatMap((each) =>
-    points && each.kind === 'location' && each.measure === 'gap' ? findUncovered(each, points) : [],
+    points && each.kind === 'location' && each.measure === 'gap'
+      ? findUnmeasured(each, points)
+      : [],
   )
   for (const { role, location, files, ignored } of ofType(events, 'listing')) {
     const valid = files.filter(({ content }) => content === 'valid').length
@@ -50,6 +59,24 @@ export function listLocationCaveats({ plan, events }: RunRecord): readonly Cavea
     const dated = files.filter(({ savedAt }) => savedAt !== undefined).length
     const misdated = files.filter(isMisdated).length
     caveats.push({ code: 'file-times', dated, undated: files.length - dated, misdated })
+  }
+  return caveats
+}
+
+function findUnmeasured(objective: Objective, points: Points): Caveat[] {
+  const { now, counted, listing } = points
+  const caveats = findUncovered(objective, points)
+  const copied = counted.filter(
+    (point) => point.time > now - objective.periodMs && predatesLocation(point, listing),
+  )
+  if (copied.length > 1) caveats.push({ code: 'arrival-unknown', files: copied.length })
+  // A clone has the mounts of its origin, so only the names show that one of two jobs has stopped.
+  const jobs = Map.groupBy(listPossiblePoints(points), ({ file }) => getNamePattern(file))
+  for (const [pattern, own] of jobs.size > 1 ? jobs : []) {
+    const [ageMs = 0, ...earlier] = listGaps(own, 0, now).map(measureSpan).reverse()
+    const hasStopped =
+      earlier.length > 0 && ageMs > Math.max(objective.limitMs, 2 * findMax(earlier))
+    if (hasStopped) caveats.push({ code: 'series-stopped', pattern, ageMs })
   }
   return caveats
 }
@@ -64,7 +91,7 @@ function describeUnsure({ all }: Points): string {
 }
 
 /** Returns a duration, with the snapshot that it was measured from as the detail. */
-const citeSnapshot = (ms: number, point: Point, lead = '') => ({
+const citeSnapshot = (ms: number, point: Dated, lead = '') => ({
   ...duration(ms),
   detail: `${lead}${point.file.name}, ${formatUtcMinute(point.time)}, from ${describeTimeSource(point)}`,
 })
@@ -109,8 +136,8 @@ function judgeAge({ limitMs }: Objective, points: Points): Judgement {
     const because = `there is no valid snapshot in ${listing.location}`
     return { measured: 'no snapshot', ...missed('no-snapshot', because) }
   }
-  const measureAge = ({ time }: Point) => Math.max(0, now - time)
-  const about = (point: Point) => citeSnapshot(measureAge(point), point)
+  const measureAge = ({ time }: Dated) => Math.max(0, now - time)
+  const about = (point: Dated) => citeSnapshot(measureAge(point), point)
   if (newest !== undefined && measureAge(newest) <= limitMs)
     return { result: 'met', ...about(newest) }
   if (measureAge(last) <= limitMs) return notTested(describeUnsure(points))
@@ -123,7 +150,7 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   const { now, counted, all } = points
   const since = now - periodMs
   const about = (gap: Span, among: readonly Point[]) => {
-    const ends = among.filter(({ time }) => time === gap.from || time === gap.to)
+    const ends = among.filter(({ time, arrival }) => time === gap.from || arrival === gap.to)
     const origins = [...new Set(ends.map(describeTimeSource))].join(' and ')
     const span = `${formatUtcMinute(gap.from)} to ${gap.to === now ? 'now' : formatUtcMinute(gap.to)}`
     return { ...duration(measureSpan(gap)), detail: `${span}, from ${origins}` }
@@ -135,8 +162,12 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   )
   if (certain === undefined) return notTested('there is no valid snapshot')
   if (measureSpan(certain) > limitMs) {
-    const because = `there is no snapshot for ${formatMs(measureSpan(certain))} after ${formatUtcMinute(certain.from)}, and the RPO is ${formatMs(limitMs)}`
-    return { ...about(certain, possible), ...missed('backup-gap', because) }
+    const span = `for ${formatMs(measureSpan(certain))} after ${formatUtcMinute(certain.from)}, and the RPO is ${formatMs(limitMs)}`
+    const late = possible.find(({ time }) => time > certain.from && time <= certain.from + limitMs)
+    const because = late
+      ? `no snapshot arrived ${span}: ${late.file.name} was stored ${formatMs(late.arrival - late.time)} after it was saved`
+      : `there is no snapshot ${span}`
+    return { ...about(certain, possible), ...missed(late ? 'late-upload' : 'backup-gap', because) }
   }
   const proven = findLongestGap(listGaps(counted, since, now))
   const findCoverageStart = ([first]: readonly Point[]) => Math.max(since, first?.time ?? now)
@@ -160,9 +191,43 @@ function findUncovered({ limitMs, periodMs }: Objective, { now, counted }: Point
   return [{ code: 'period-not-covered', coveredMs, periodMs }]
 }
 
-/** Judges the replication lag: how long the next snapshot has been waiting to be copied. */
+/** A job that pauses between its runs, or has a random delay, is a little slower than its schedule. */
+const SCHEDULE_SLACK = 1.1
+
+/**
+ * Judges `backups.every` by the median time between two snapshots. The median is weighted by time, so
+ * that neither one missed backup nor a burst of snapshots decides.
+ */
+function judgeInterval({ limitMs, periodMs }: Objective, points: Points): Judgement {
+  const measure = (some: readonly Point[]) => {
+    const lengths = some
+      .map(({ time }, i) => time - (some[i - 1]?.time ?? time))
+      .filter((length, i) => length > 0 && Number(some[i]?.time) > points.now - periodMs)
+    let rest = lengths.reduce((sum, length) => sum + length, 0) / 2
+    for (const length of lengths.sort((a, b) => b - a)) {
+      rest -= length
+      if (rest <= 0) return length
+    }
+    return undefined
+  }
+  const [proven, possible] = [measure(points.counted), measure(listPossiblePoints(points))]
+  if (possible === undefined) {
+    return { ...notTested('the period has fewer than two snapshots'), isInformational: true }
+  }
+  if (proven && proven <= SCHEDULE_SLACK * limitMs) return { result: 'met', ...duration(proven) }
+  if (
+    possible <= SCHEDULE_SLACK * limitMs ||
+    points.all.some(({ status }) => status === 'undated')
+  ) {
+    return notTested(describeUnsure(points))
+  }
+  const because = `the location has a snapshot every ${formatMs(possible)}, but drills assume one every ${formatMs(limitMs)}: correct backups.every, or the schedule of the job`
+  return { ...duration(possible), ...missed('slow-schedule', because) }
+}
+
+/** Judges the replication lag: how long a snapshot of the period has waited to be copied. */
 function judgeCopy(
-  { limitMs, rpoMs = 0 }: Objective,
+  { limitMs, periodMs, rpoMs = 0 }: Objective,
   primary: Points,
   copy: Points | undefined,
 ): Judgement {
@@ -177,7 +242,7 @@ function judgeCopy(
     const because = `the newest snapshot in the copy ${location} is of another cluster`
     return { measured: 'another cluster', ...missed('mixed-clusters', because) }
   }
-  const measureLag = ({ time, file }: Point) => {
+  const measureLag = ({ time, file }: Dated) => {
     // Skip this file's own original, which looks newer if only its upload time is known.
     const isOriginal = (point: Point) =>
       point.file.name === file.name && point.file.savedAt === undefined
@@ -189,7 +254,15 @@ function judgeCopy(
     const due = next === possible[0] ? Math.min(next.time, time + rpoMs) : next.time
     return Math.max(0, primary.now - due)
   }
-  const about = (point: Point) =>
+  // A daily copy has no lag just after it ran, so the earlier arrivals count too.
+  const arrivals = new Map(copy.listing.files.map(({ name, listedAt }) => [name, listedAt]))
+  for (const point of primary.counted.filter(({ time }) => time > primary.now - periodMs)) {
+    const lagMs = (arrivals.get(point.file.name) ?? 0) - point.file.listedAt
+    if (lagMs <= limitMs || predatesLocation(point, copy.listing)) continue
+    const because = `${point.file.name} reached the copy ${location} after ${formatMs(lagMs)}: check the replication`
+    return { ...citeSnapshot(lagMs, point), ...missed('stalled-copy', because) }
+  }
+  const about = (point: Dated) =>
     citeSnapshot(measureLag(point), point, 'the newest copied snapshot is ')
   if (copy.newest && measureLag(copy.newest) <= limitMs)
     return { result: 'met', ...about(copy.newest) }

@@ -17,6 +17,8 @@ import {
 export type Point = {
   readonly file: ListedFile
   readonly time: number
+  /** When the file reached the location. Until then, it protected nothing. */
+  readonly arrival: number
   /**
    * - `counted`: a recovery point; no other status closes a gap
    * - `unproven`: possibly a snapshot of that time
@@ -28,6 +30,8 @@ export type Point = {
   readonly defect?: { readonly reason: Reason; readonly is: string }
 }
 
+export type Dated = Pick<Point, 'file' | 'time'>
+
 /** The recovery points of one location at the time of the check. */
 export type Points = {
   readonly listing: Listing
@@ -36,7 +40,7 @@ export type Points = {
   readonly all: readonly Point[]
   readonly counted: readonly Point[]
   /** The newest snapshot that was read in full and is valid. */
-  readonly newest: Point | undefined
+  readonly newest: Dated | undefined
 }
 
 /** Classifies the files of a location. Returns `undefined` if the location was not listed. */
@@ -55,7 +59,7 @@ export function findRecoveryPoints(
   const originals = mapDuplicates(files)
   const before = listLastOpened(files)
   const after = listLastOpened(files.toReversed()).toReversed()
-  const toRecoveryPoint = (file: ListedFile, i: number): Point => {
+  const toRecoveryPoint = (file: ListedFile, i: number): Omit<Point, 'arrival'> => {
     const time = getFileTime(file)
     const defect = findFileDefect(file, now, newestFile)
     if (defect !== undefined) return { file, time, status: 'bad', defect }
@@ -70,10 +74,26 @@ export function findRecoveryPoints(
     const is = `the same snapshot as ${original.name}, uploaded again`
     return { file, time: file.listedAt, status: 'bad', defect: { reason: 'repeated-upload', is } }
   }
-  const all = files.map(toRecoveryPoint).sort((a, b) => a.time - b.time)
+  const all = files
+    .map(toRecoveryPoint)
+    .map((point) => ({ ...point, arrival: findArrival(point, listing) }))
+    .sort((a, b) => a.time - b.time)
   const counted = all.filter(({ status }) => status === 'counted')
   const newest = newestFile && { file: newestFile, time: getFileTime(newestFile) }
-  return { listing, now, all, counted, newest: newest && { ...newest, status: 'counted' } }
+  return { listing, now, all, counted, newest }
+}
+
+/**
+ * Whether a snapshot is older than the location's first upload, as after a bulk copy. Its own upload
+ * time then says nothing about the job.
+ */
+export const predatesLocation = ({ time }: Dated, { files }: Listing): boolean =>
+  time < (files[0]?.listedAt ?? 0) - TOLERANCE_MS
+
+/** Rounds the upload time down to seconds, as the time in an archive is. */
+function findArrival(point: Dated, listing: Listing): number {
+  if (predatesLocation(point, listing)) return point.time
+  return Math.max(point.time, Math.floor(point.file.listedAt / 1000) * 1000)
 }
 
 const REASONS: Partial<Record<ListedFile['content'] & string, Reason>> = {
@@ -99,7 +119,10 @@ function findFileDefect(
     return { reason: 'future-file', is }
   }
   if (newest === undefined || !isFromOtherCluster(file, newest)) return undefined
-  return { reason: 'mixed-clusters', is: `a snapshot of another cluster than ${newest.name}` }
+  return {
+    reason: 'mixed-clusters',
+    is: `a snapshot of another cluster than ${newest.name}; give each cluster its own location`,
+  }
 }
 
 /** Whether both snapshots were read in full, and have no mount in common. */
@@ -159,16 +182,25 @@ export function listGapBoundaries(points: Points, since: number): readonly Point
   return bad && possible[0] && bad.time < possible[0].time ? [bad, ...possible] : possible
 }
 
-/** Lists the intervals between points that end after `since`. The last interval ends `now`. */
-export const listGaps = (points: readonly Point[], since: number, now: number): readonly Span[] =>
-  points
-    .map(({ time }, i) => ({ from: time, to: points[i + 1]?.time ?? Math.max(now, time) }))
-    .filter(({ to }) => to > since)
+/**
+ * Lists the gaps that end after `since`. A gap lasts from the time of the location's newest snapshot
+ * until a newer one arrives, or until `now`. So gaps overlap if uploads are late.
+ */
+export function listGaps(points: readonly Point[], since: number, now: number): readonly Span[] {
+  const gaps: Span[] = []
+  let to = Math.max(now, points.at(-1)?.arrival ?? 0)
+  for (const { time, arrival } of points.toReversed()) {
+    if (gaps.at(-1)?.to === to) gaps.pop()
+    gaps.push({ from: time, to })
+    to = Math.min(to, arrival)
+  }
+  return gaps.filter((gap) => gap.to > since).reverse()
+}
 
 /** Returns a text such as `2026-10-05 02:00 UTC`. */
 export const formatUtcMinute = (time: number): string =>
   `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 
 /** Names the source of a point's time. */
-export const describeTimeSource = ({ file, time }: Point): string =>
+export const describeTimeSource = ({ file, time }: Dated): string =>
   time === file.savedAt ? 'the archive' : 'the listing'

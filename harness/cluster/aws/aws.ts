@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { minutes } from '../../lib/time.ts'
 import { BACKUP_KEY, type ClusterOptions, type SiteNames } from '../../verdict/record/plan.ts'
 import type { ScriptRunner } from '../shell.ts'
@@ -33,14 +34,14 @@ const makeDisposable = <Client extends { destroy(): void }>(client: Client): Cli
 
 /** Creates a KMS client for the URL `endpoint`. The SDK is imported lazily: that takes 0.2 s. */
 export async function createKmsClient(endpoint: string, region = REGION) {
-  const { KMSClient } = await import('@aws-sdk/client-kms')
-  return makeDisposable(new KMSClient(settings(endpoint, region)))
+  const { KMS } = await import('@aws-sdk/client-kms')
+  return makeDisposable(new KMS(settings(endpoint, region)))
 }
 
 export async function createS3Client(endpoint: string, region = REGION) {
-  const { S3Client } = await import('@aws-sdk/client-s3')
+  const { S3 } = await import('@aws-sdk/client-s3')
   return makeDisposable(
-    new S3Client({
+    new S3({
       ...settings(endpoint, region),
       forcePathStyle: true,
       // LocalStack responds only after it has stored the whole backup, which may be gigabytes.
@@ -52,8 +53,8 @@ export async function createS3Client(endpoint: string, region = REGION) {
 }
 
 export async function createSecretsClient(endpoint: string, region = REGION) {
-  const { SecretsManagerClient } = await import('@aws-sdk/client-secrets-manager')
-  return makeDisposable(new SecretsManagerClient(settings(endpoint, region)))
+  const { SecretsManager } = await import('@aws-sdk/client-secrets-manager')
+  return makeDisposable(new SecretsManager(settings(endpoint, region)))
 }
 
 /**
@@ -65,13 +66,12 @@ export async function prepareAccount(
   names: SiteNames,
   hasSecondRegion = false,
 ): Promise<string> {
-  const { CreateKeyCommand, ReplicateKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await createKmsClient(endpoint)
-  const { KeyMetadata } = await kms.send(new CreateKeyCommand({ MultiRegion: hasSecondRegion }))
+  const { KeyMetadata } = await kms.createKey({ MultiRegion: hasSecondRegion })
   const KeyId = KeyMetadata?.KeyId ?? ''
   const regions = [prepareRegion(endpoint, REGION, names, KeyId)]
   if (hasSecondRegion) {
-    await kms.send(new ReplicateKeyCommand({ KeyId, ReplicaRegion: REPLICA_REGION }))
+    await kms.replicateKey({ KeyId, ReplicaRegion: REPLICA_REGION })
     const replica = { ...names, bucket: nameReplicaBucket(names.bucket) }
     regions.push(prepareRegion(endpoint, REPLICA_REGION, replica, KeyId))
   }
@@ -85,55 +85,49 @@ async function prepareRegion(
   { kmsAlias, bucket: Bucket }: SiteNames,
   sealKey: string,
 ) {
-  const { CreateAliasCommand, CreateKeyCommand } = await import('@aws-sdk/client-kms')
-  const { CreateBucketCommand, PutBucketVersioningCommand } = await import('@aws-sdk/client-s3')
   using kms = await createKmsClient(endpoint, region)
   using s3 = await createS3Client(endpoint, region)
-  const { KeyMetadata } = await kms.send(new CreateKeyCommand({}))
-  await kms.send(new CreateAliasCommand({ AliasName: kmsAlias, TargetKeyId: sealKey }))
-  await kms.send(new CreateAliasCommand({ AliasName: BACKUP_KEY, TargetKeyId: KeyMetadata?.KeyId }))
+  const { KeyMetadata } = await kms.createKey({})
+  await kms.createAlias({ AliasName: kmsAlias, TargetKeyId: sealKey })
+  await kms.createAlias({ AliasName: BACKUP_KEY, TargetKeyId: KeyMetadata?.KeyId })
   // S3 rejects us-east-1 as a location constraint.
   const LocationConstraint = region === REGION ? undefined : (region as 'us-west-2')
-  await s3.send(
-    new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { LocationConstraint } }),
-  )
+  await s3.createBucket({ Bucket, CreateBucketConfiguration: { LocationConstraint } })
   const VersioningConfiguration = { Status: 'Enabled' } as const
-  await s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration }))
+  await s3.putBucketVersioning({ Bucket, VersioningConfiguration })
 }
 
 /** Deletes all versions of all objects. */
 export async function emptyBucket(endpoint: string, bucket: string): Promise<void> {
-  const { DeleteObjectCommand, ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
   using s3 = await createS3Client(endpoint)
   const at = { Bucket: bucket }
-  const { Versions = [], DeleteMarkers = [] } = await s3.send(new ListObjectVersionsCommand(at))
+  const { Versions = [], DeleteMarkers = [] } = await s3.listObjectVersions(at)
   for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
-    if (Key && VersionId) await s3.send(new DeleteObjectCommand({ ...at, Key, VersionId }))
+    if (Key && VersionId) await s3.deleteObject({ ...at, Key, VersionId })
   }
 }
 
 /**
- * Copies the backups stored before `until` to the second region, as S3 replication does. LocalStack
+ * Copies the backups stored before `untilMs` to the second region, as S3 replication does. LocalStack
  * accepts a replication configuration but copies nothing.
  */
-export async function copyBackups(endpoint: string, bucket: string, until: Date): Promise<void> {
-  const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
-  const { CopyObjectCommand, ListObjectsV2Command } = await import('@aws-sdk/client-s3')
+export async function copyBackups(endpoint: string, bucket: string, untilMs: number) {
   using kms = await createKmsClient(endpoint, REPLICA_REGION)
   using s3 = await createS3Client(endpoint, REPLICA_REGION)
-  const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId: BACKUP_KEY }))
-  const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: bucket }))
-  for (const { Key, LastModified } of Contents) {
-    if (LastModified === undefined || LastModified > until) continue
-    await s3.send(
-      new CopyObjectCommand({
-        Bucket: nameReplicaBucket(bucket),
-        Key,
-        CopySource: `${bucket}/${Key}`,
-        ServerSideEncryption: 'aws:kms',
-        SSEKMSKeyId: KeyMetadata?.Arn,
-      }),
-    )
+  const { KeyMetadata } = await kms.describeKey({ KeyId: BACKUP_KEY })
+  const { Contents = [] } = await s3.listObjectsV2({ Bucket: bucket })
+  const stored = Contents.map(({ Key = '', LastModified }) => ({ Key, at: Number(LastModified) }))
+  const copied = stored.filter(({ at }) => at <= untilMs).sort((a, b) => a.at - b.at)
+  for (const [i, { Key, at }] of copied.entries()) {
+    // Replicas keep their order of modification, and S3's times have a resolution of one second.
+    if (at > (copied[i - 1]?.at ?? at)) await sleep(1000)
+    await s3.copyObject({
+      Bucket: nameReplicaBucket(bucket),
+      Key,
+      CopySource: `${bucket}/${encodeURIComponent(Key)}`,
+      ServerSideEncryption: 'aws:kms',
+      SSEKMSKeyId: KeyMetadata?.Arn,
+    })
   }
 }
 

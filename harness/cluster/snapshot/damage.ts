@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, open, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
-import type { S3Client } from '@aws-sdk/client-s3'
+import type { S3 } from '@aws-sdk/client-s3'
 import { inNewFolder } from './unpack.ts'
 
 /** Corrupts a file in place. `bytes` is the size of the file. */
@@ -15,15 +15,14 @@ export type Damage = (file: FileHandle, bytes: number) => Promise<unknown>
  * as if the job had uploaded a bad file
  */
 export const damageObject = (
-  s3: S3Client,
+  s3: S3,
   at: { readonly Bucket: string; readonly Key: string },
   damage: Damage,
   checksum: 'kept' | 'updated',
 ): Promise<string | undefined> =>
   inNewFolder(async (folder) => {
-    const { GetObjectCommand, PutObjectCommand } = await import('@aws-sdk/client-s3')
     const path = join(folder, 'copy')
-    const old = await s3.send(new GetObjectCommand(at))
+    const old = await s3.getObject(at)
     await writeFile(path, old.Body as Readable)
     const oldSum = await computeFileSha256(path)
     await using file = await open(path, 'r+')
@@ -31,7 +30,7 @@ export const damageObject = (
     const sum = checksum === 'updated' ? await computeFileSha256(path) : oldSum
     const Metadata = JSON.parse(JSON.stringify(old.Metadata ?? {}).replaceAll(oldSum, sum))
     const content = { Body: createReadStream(path), ContentLength: (await file.stat()).size }
-    return (await s3.send(new PutObjectCommand({ ...at, ...content, Metadata }))).VersionId
+    return (await s3.putObject({ ...at, ...content, Metadata })).VersionId
   })
 
 async function computeFileSha256(path: string): Promise<string> {

@@ -1,5 +1,6 @@
 import { createReadStream, createWriteStream } from 'node:fs'
 import { join } from 'node:path'
+import type { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import type { HttpClient } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
@@ -18,14 +19,18 @@ export const fetchSnapshot = (
   inNewFolder(async (folder) => {
     const path = join(folder, 'snapshot')
     const into = createWriteStream(path)
-    const sent = http.send({
-      method: 'GET',
-      path: '/v1/sys/storage/raft/snapshot',
-      headers: { 'X-Vault-Token': token.reveal() },
-      withinMs: minutes(5),
-      into,
-    })
+    const sent = requestSnapshot(http, token, { into })
     const [{ status }] = await Promise.all([sent, finished(into)]).finally(() => into.destroy())
     const snapshot = await readSnapshot(createReadStream(path))
     return { status, bytes: into.bytesWritten, snapshot }
+  })
+
+/** Sends the request for a snapshot. Without `into`, the response holds it in memory. */
+export const requestSnapshot = (http: HttpClient, token: Secret, target?: { into: Writable }) =>
+  http.send({
+    method: 'GET',
+    path: '/v1/sys/storage/raft/snapshot',
+    headers: { 'X-Vault-Token': token.reveal() },
+    withinMs: minutes(5),
+    ...target,
   })

@@ -80,10 +80,9 @@ const KEY_PENDING_DELETION: FaultKind = {
   // Look the key up, because a procedure may have rotated the cluster's original key.
   prepare: async (cluster) => ({ key: (await describeKmsKey(cluster))?.KeyId ?? '' }),
   async inject(cluster, { found }) {
-    const { ScheduleKeyDeletionCommand } = await import('@aws-sdk/client-kms')
     using kms = await createKmsClient(cluster.data.awsUrl)
     const KeyId = String(found.key)
-    await kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }))
+    await kms.scheduleKeyDeletion({ KeyId, PendingWindowInDays: 7 })
   },
   witness: (cluster) => [
     async () => {
@@ -94,19 +93,17 @@ const KEY_PENDING_DELETION: FaultKind = {
     },
   ],
   async heal(cluster, { found }) {
-    const { CancelKeyDeletionCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
     using kms = await createKmsClient(cluster.data.awsUrl)
     const KeyId = String(found.key)
-    await kms.send(new CancelKeyDeletionCommand({ KeyId })).catch(() => {}) // it was not pending
-    await kms.send(new EnableKeyCommand({ KeyId }))
+    await kms.cancelKeyDeletion({ KeyId }).catch(() => {}) // it was not pending
+    await kms.enableKey({ KeyId })
   },
 }
 
 /** Returns the metadata of a KMS key. @param KeyId an alias, or an ARN in any region */
 export async function describeKmsKey({ data, names }: Cluster, KeyId = names.kmsAlias) {
-  const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await createKmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(KeyId)?.[1])
-  return (await kms.send(new DescribeKeyCommand({ KeyId }))).KeyMetadata
+  return (await kms.describeKey({ KeyId })).KeyMetadata
 }
 
 export const AWS_FAULTS = [UNREACHABLE, ERROR, KEY_PENDING_DELETION]

@@ -223,10 +223,9 @@ const BACKUP_DAMAGED: FaultKind = {
     return newest
   },
   async inject(cluster, { found: { key }, settings: { how } }) {
-    const { DeleteObjectCommand } = await import('@aws-sdk/client-s3')
     using s3 = await createS3Client(cluster.data.awsUrl)
     const at = { Bucket: cluster.names.bucket, Key: String(key) }
-    if (how === 'deleted') await s3.send(new DeleteObjectCommand(at))
+    if (how === 'deleted') await s3.deleteObject(at)
     else await damageObject(s3, at, DAMAGES[String(how)] as Damage, 'kept')
   },
   witness: (cluster, { found: { key, etag } }) => [
@@ -239,9 +238,8 @@ const BACKUP_DAMAGED: FaultKind = {
 }
 
 async function findNewestObject({ data, names }: Cluster) {
-  const { ListObjectsV2Command } = await import('@aws-sdk/client-s3')
   using s3 = await createS3Client(data.awsUrl)
-  const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: names.bucket }))
+  const { Contents = [] } = await s3.listObjectsV2({ Bucket: names.bucket })
   const [newest] = Contents.toSorted((a, b) => Number(b.LastModified) - Number(a.LastModified))
   return newest && { key: newest.Key ?? '', etag: newest.ETag ?? '' }
 }

@@ -25,18 +25,16 @@ export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
       description: 'replication lag of backups to the second region, in milliseconds',
     },
   },
-  // The injection copies the backups, to simulate S3 replication.
+  // The fault copies the backups, to simulate S3 replication.
   changes: ({ names }) => [`adds backups ${nameReplicaBucket(names.bucket)}/*`],
   async prepare(cluster, fault) {
     const until = Date.now() - Number(fault.settings.lagMs)
-    await HOSTS.prepare?.(cluster, fault)
-    return { until }
-  },
-  async inject(cluster, fault) {
     // Nothing reads the second bucket while the primary region is up, so it is filled only now.
     const { awsUrl, options } = cluster.data
-    const until = new Date(Number(fault.found.until))
     if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)
+    await HOSTS.prepare?.(cluster, fault)
+  },
+  async inject(cluster, fault) {
     await Promise.all([
       HOSTS.inject(cluster, fault),
       cluster.can.awsLink.block('operator', 'timeout', fault.id),

@@ -1,4 +1,4 @@
-import { test } from 'vitest'
+import { expect, test } from 'vitest'
 import { NO_CLIENTS } from '../../../tests/records/no-clients.ts'
 import {
   BUSY,
@@ -86,6 +86,34 @@ test.each<[string, string, readonly Event[], number, Outcome]>([
 ])('the RPO with a backup every second, when %s', (_, writes, events, withinMs, outcome) => {
   const objective = { id: 'rpo', kind: 'rpo', withinMs, backupEveryMs: 1000 } as const
   expectJudgement(judgeWrites(objective, smallFacts({ events, history: journal(writes) })), outcome)
+})
+
+const aged = (from: number, byMs: number): Event => ({ type: 'backups-aged', at: from, from, byMs })
+
+test.each<[string, readonly Event[], number, string]>([
+  ['the newest backup', [aged(2000, 60_000), aged(5000, 1000), ...USUAL], 1000, 'met'],
+  ['the previous backup', [aged(2000, 60_000), aged(7000, 1000), ...USUAL], 2000, 'met'],
+  ['the oldest backup', [aged(5700, 60_000), aged(7000, 1000), ...USUAL], 62_000, 'missed'],
+  [
+    'an unknown file with the oldest data',
+    [aged(7000, 60_000), ...USUAL.slice(1)],
+    61_000,
+    'missed',
+  ],
+  ['a backup that aged only afterwards', [...USUAL, aged(9500, 60_000)], 1000, 'met'],
+])('the RPO has a measured and an assumed part for %s', (_, events, assumedMs, result) => {
+  const objective = { id: 'rpo', kind: 'rpo', withinMs: 9000, backupEveryMs: 1000 } as const
+  const judged = judgeWrites(objective, smallFacts({ events, history: journal('.....xxx..') }))
+  expect(judged).toMatchObject({ result, assumedMs, value: assumedMs + 3500 })
+})
+
+test('a looser RPO never gives a worse result, or another measurement', () => {
+  const facts = smallFacts({ events: USUAL, history: journal('.....xxx..') })
+  const judged = [1000, 3000, 5000, 13_000, 14_000].map((withinMs) =>
+    judgeWrites({ id: 'rpo', kind: 'rpo', withinMs, backupEveryMs: 10_000 }, facts),
+  )
+  expect(judged.map(({ result }) => result).join(' ')).toBe('missed missed missed inconclusive met')
+  expect(new Set(judged.map(({ value }) => value))).toEqual(new Set([13_500]))
 })
 
 const burst = (perSecond: number) => ({ clients: { ...NO_CLIENTS, burst: perSecond } })

@@ -12,7 +12,7 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import type { Timeline } from '../../verdict/record/verdict.ts'
+import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'
 import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { type DataLoss, findOlderBackup } from './timeline.ts'
@@ -40,11 +40,8 @@ export function judgeWrites(
     const because = `${count} had been acknowledged and are lost, such as ${lost[0].key}`
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
-  let judged: Judgement = { result: 'met', ...about }
-  if (objective.kind === 'rpo') {
-    if (lost.length > 0) judged = judgeWindow(objective.withinMs, facts)
-    judged = addSchedule(objective, judged, facts)
-  }
+  const kept: Judgement = { result: 'met', ...about }
+  const judged = mayLose ? judgeLosses(objective, kept, facts) : kept
   if (judged.result !== 'met') return judged
   if (unread.length > 0) {
     const because = `${unread.length} of ${formatItemCount(acknowledged, 'acknowledged write')} could not be read back`
@@ -76,35 +73,11 @@ const formatItemCount = ({ length }: readonly unknown[], what: string): string =
   `${length} ${what}${length === 1 ? '' : 's'}`
 
 /**
- * Adds the project's backup interval to the measured loss. The drill's backup was fresh, but a real
- * disaster can strike just before the next backup.
+ * Judges each data loss by the writes since the previous loss, and returns the worst result.
+ * @param noLoss the judgement of a rollback that has lost no write
  */
-function addSchedule(
-  { withinMs, backupEveryMs }: ObjectiveOf<'rpo'>,
-  judged: Judgement,
-  { dataLosses, events }: Facts,
-): Judgement {
-  const isRestored = dataLosses.some(({ needsBackup }) => needsBackup)
-  if (backupEveryMs === undefined || !isRestored || judged.result !== 'met') return judged
-  // A backup from before the run has a realistic age, so the backup interval is not added to it.
-  // The interval itself must still be within the RPO.
-  const wasScheduled = dataLosses.every(({ sha256 }) => findOlderBackup(events, sha256))
-  if (wasScheduled && backupEveryMs <= withinMs) return judged
-  const ofRun: Partial<Judgement> = wasScheduled ? {} : judged
-  const value = backupEveryMs + (ofRun.value ?? 0)
-  const about = {
-    ...duration(value, backupEveryMs + (ofRun.low ?? 0)),
-    measured: `${formatMs(value)} assumed`,
-    detail: `with a backup every ${formatMs(backupEveryMs)}; ${describeMeasuredLoss(judged)}`,
-  }
-  if (value <= withinMs) return { ...judged, ...about }
-  const because = `with a backup every ${formatMs(backupEveryMs)}, a disaster just before the next one loses up to ${formatMs(value)}; the target is ${formatMs(withinMs)}`
-  return { result: 'missed', reason: 'old-loss', ...about, because }
-}
-
-/** Judges each data loss by the writes since the previous loss. */
-function judgeWindow(withinMs: number, facts: Facts): Judgement {
-  const { timeline, writes, dataLosses } = facts
+function judgeLosses(objective: ObjectiveOf<'rpo'>, noLoss: Judgement, facts: Facts): Judgement {
+  const { timeline, writes, dataLosses, events } = facts
   const isKept = new Set(writes.acknowledged)
   for (const write of [...writes.lost, ...writes.unread]) isKept.delete(write)
   const judged = dataLosses.map((loss, i): Judgement => {
@@ -112,22 +85,61 @@ function judgeWindow(withinMs: number, facts: Facts): Judgement {
     const until = dataLosses[i + 1] === undefined ? Number.POSITIVE_INFINITY : loss.to
     const isOwn = ({ call }: Operation) => call > since && call <= until
     const own = { kept: [...isKept].filter(isOwn), lost: writes.lost.filter(isOwn) }
-    if (own.lost.length === 0)
-      return { result: 'met', measured: countLost(writes), unit: 'count', value: 0 }
     const faults = timeline.faults.filter(({ issued }) => issued > since && issued <= loss.from)
-    return judgeLoss(withinMs, own, faults, loss, facts)
+    const measured = own.lost.length > 0 ? measureLoss(own, faults, loss, facts) : noLoss
+    if (measured.result !== 'met') return measured
+    // The first lost write dates even a snapshot whose file is unknown.
+    const saved = ofType(events, 'snapshot').filter(({ sha256 }) => sha256 === loss.sha256)
+    const savedBy = findMin([...saved.map(({ to }) => to), ...own.lost.map(getEndTime)])
+    const olderMs = ofType(events, 'backups-aged')
+      .filter(({ from }) => savedBy <= from && from < loss.from)
+      .reduce((sum, { byMs }) => sum + byMs, 0)
+    const everyMs = loss.needsBackup ? (objective.backupEveryMs ?? 0) : 0
+    return compareLoss(objective.withinMs, measured, { everyMs, olderMs, isReal: savedBy <= 0 })
   })
-  return pickWorst(judged) as Judgement
+  const ofData = judged.find(({ reason }) => reason !== undefined && isAboutData(reason))
+  return ofData ?? (pickWorst(judged) as Judgement)
+}
+
+/** `olderMs` is how much older than the newest backup the restored one is. */
+type Schedule = { everyMs: number; olderMs: number; isReal: boolean }
+
+/**
+ * Compares the worst case of a loss with the RPO: a disaster just before the next backup. The age of
+ * a real backup, from before the run, already contains a part of that interval.
+ */
+function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule): Judgement {
+  const { everyMs, olderMs, isReal } = schedule
+  const { low = 0, value = 0 } = measured.unit === 'ms' ? measured : {}
+  const assumedMs = isReal ? Math.max(0, everyMs - value) : everyMs + olderMs
+  const [least, most] = [low + assumedMs, value + assumedMs]
+  const compare = (loss: string) => {
+    const because = `${loss}; the target is ${formatMs(withinMs)}`
+    return compareWithLimit([least, most], withinMs, { reason: 'old-loss', because })
+  }
+  const lost = `writes of the last ${formatMs(value)} before the fault are lost`
+  if (assumedMs === 0) return { ...measured, ...compare(lost) }
+  const assumptions = [
+    olderMs > 0 && `after restoring a backup that is ${formatMs(olderMs)} older than the newest`,
+    everyMs > 0 && `with a backup every ${formatMs(everyMs)}`,
+  ]
+  const assumed = assumptions.filter(Boolean).join(', and ')
+  return {
+    ...duration(most, least),
+    assumedMs,
+    measured: `${formatMs(most)} assumed`,
+    detail: `${assumed}; ${describeMeasuredLoss(measured)}`,
+    ...compare(`${assumed}, a disaster just before the next one loses up to ${formatMs(most)}`),
+  }
 }
 
 /**
- * Judges one data loss. A snapshot holds the data of one instant during its save. After a restore,
+ * Measures one data loss. A snapshot holds the data of one instant during its save. After a restore,
  * writes acknowledged before that instant must exist, and writes sent after it must not. If only
  * disks were lost, only the first rule applies.
  * @param faults the faults between the previous loss and this one
  */
-function judgeLoss(
-  withinMs: number,
+function measureLoss(
   { kept, lost }: { readonly kept: readonly Operation[]; readonly lost: readonly Operation[] },
   faults: Timeline['faults'],
   { from, ...loss }: DataLoss,
@@ -166,9 +178,7 @@ function judgeLoss(
   }
   const low = Math.max(0, findMin([from, ...faults.map(({ issued }) => issued)]) - firstLost)
   const high = Math.max(0, effective - lastKept)
-  const lossMs = { ...duration(high, low), detail: count }
-  const because = `writes of the last ${formatMs(high)} before the fault are lost; the target is ${formatMs(withinMs)}`
-  return { ...lossMs, ...compareWithLimit([low, high], withinMs, { reason: 'old-loss', because }) }
+  return { result: 'met', ...duration(high, low), detail: count }
 }
 
 /**

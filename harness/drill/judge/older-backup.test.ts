@@ -42,8 +42,10 @@ test.for([
   const judged = judgeWrites(RPO, restore(minutes(age)))
   expect(judged.result).toBe(result)
   expect(formatValue(judged)).toMatchSnapshot()
-  expect(judged.low).toBeCloseTo(minutes(age) - 1506, -1)
-  expect(judged.value).toBeCloseTo(minutes(age) + 5481, -1)
+  const { low = 0, value = 0, assumedMs = 0 } = judged
+  expect(value).toBeGreaterThanOrEqual(RPO.backupEveryMs)
+  expect(low - assumedMs).toBeCloseTo(minutes(age) - 1506, -1)
+  expect(value - assumedMs).toBeCloseTo(minutes(age) + 5481, -1)
 })
 
 test('the verdict does not call a measured RPO assumed', () => {

@@ -93,7 +93,6 @@ function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSign
 /** Stores the nodes' seal token and the operator's credentials in each region's Secrets Manager. */
 export async function storeTransitSecrets({ awsUrl, transit, options }: StackData): Promise<void> {
   if (transit === undefined) return
-  const { CreateSecretCommand } = await import('@aws-sdk/client-secrets-manager')
   const shares = transit.keys.map((key) => key.reveal())
   const secrets = {
     [TOKEN_SECRET]: transit.token.reveal(),
@@ -102,16 +101,15 @@ export async function storeTransitSecrets({ awsUrl, transit, options }: StackDat
   for (const { name } of listRegions(options.secondRegion)) {
     using aws = await createSecretsClient(awsUrl, name)
     for (const [Name, SecretString] of Object.entries(secrets)) {
-      await aws.send(new CreateSecretCommand({ Name, SecretString }))
+      await aws.createSecret({ Name, SecretString })
     }
   }
 }
 
 /** Reads the seal token for a new host from Secrets Manager. A procedure may have rotated it. */
 export async function readStoredToken(awsUrl: string, region = REGION): Promise<Secret> {
-  const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
   using aws = await createSecretsClient(awsUrl, region)
-  const { SecretString } = await aws.send(new GetSecretValueCommand({ SecretId: TOKEN_SECRET }))
+  const { SecretString } = await aws.getSecretValue({ SecretId: TOKEN_SECRET })
   return new Secret(SecretString?.trim() ?? '')
 }
 

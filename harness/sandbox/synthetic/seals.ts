@@ -32,10 +32,9 @@ export const withShares =
 const withKms =
   (awsUrl: string): Unwrap =>
   async (blob) => {
-    const { DecryptCommand } = await import('@aws-sdk/client-kms')
     using kms = await createKmsClient(awsUrl)
     const CiphertextBlob = readBytesField(readBytesField(blob, BLOB.keyInfo), BLOB.wrappedKey)
-    const { Plaintext = new Uint8Array() } = await kms.send(new DecryptCommand({ CiphertextBlob }))
+    const { Plaintext = new Uint8Array() } = await kms.decrypt({ CiphertextBlob })
     const encrypted = [readBytesField(blob, BLOB.nonce), readBytesField(blob, BLOB.ciphertext)]
     return decrypt(Plaintext, Buffer.concat(encrypted))
   }

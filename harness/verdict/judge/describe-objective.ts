@@ -32,6 +32,7 @@ const MEASURES = {
   files: 'Backup files',
   age: 'Newest snapshot',
   gap: 'Longest gap',
+  interval: 'Usual interval',
   'copy-lag': 'Copy lag',
   retention: 'Retention',
 }

@@ -143,6 +143,7 @@ const EVENTS: EventRules<CommonEvent> = {
   unresponsive: { node: 'name', dump: 'omit' },
   snapshot: names('sha256'),
   restore: names('sha256'),
+  'backups-aged': {},
   'cron-jobs': { jobs: names('namespace', 'name', 'schedule') },
   provisioned: names('nodes'),
   dns: names('region', 'nodes'),

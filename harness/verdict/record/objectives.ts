@@ -81,7 +81,7 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('expected-data', {}),
   /** One property of a backup location, such as its retention, that `snapshot rpo` measures. */
   kind('location', {
-    measure: z.enum(['files', 'age', 'gap', 'copy-lag', 'retention']),
+    measure: z.enum(['files', 'age', 'gap', 'interval', 'copy-lag', 'retention']),
     /** A minimum for `retention`, the RPO for `files`, and a maximum for the other measures. */
     limitMs: Limit,
     /** The length of the period that is searched for gaps and bad files. */

@@ -237,6 +237,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
    */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
+  /** The backups that were saved before `from` count as `byMs` older: a drill waits for no schedule. */
+  event('backups-aged', { from: Ms, byMs: Ms }),
   /** These CronJobs existed after a procedure. They may store a backup at any time. */
   event('cron-jobs', {
     jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),

@@ -48,11 +48,13 @@ export const LOCATION_REASONS = [
   'empty-file',
   'future-file',
   'job-stopped',
+  'late-upload',
   'mixed-clusters',
   'no-snapshot',
   'not-a-snapshot',
   'repeated-upload',
   'short-retention',
+  'slow-schedule',
   'stalled-copy',
   'truncated-file',
 ] as const
@@ -138,6 +140,8 @@ const StoredObjective = z.strictObject({
   /** The measurement. For an interval, this is the upper bound, and `low` the lower bound. */
   value: z.number().optional(),
   low: z.number().optional(),
+  /** The part of `value` and `low` that was assumed. The rest was measured. */
+  assumedMs: z.number().optional(),
   /** False if the measured time had not ended, so that `value` is only a lower bound. */
   hasEnded: z.boolean().optional(),
   /** The objective's limit: milliseconds, or a fraction for the error rate. */

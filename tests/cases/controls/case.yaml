@@ -218,6 +218,14 @@ runs:
     fails-with:
       - { check: postcondition:damage-noticed }
 
+  - name: oldest-backup-restored
+    edits:
+      - [runbook/restore-cluster.md, list_backups | tail -n 1, list_backups | sed -n 1p]
+    command: run full-restore --product vault
+    result: failed
+    fails-with:
+      - { objective: rpo, reason: old-loss }
+
   - name: old-leader-not-restarted
     edits:
       - [runbook/rolling-restart.md, "restart_node $old && sleep 10 && ", ""]

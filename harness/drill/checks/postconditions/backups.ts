@@ -1,40 +1,30 @@
-import type { Readable } from 'node:stream'
-import { createS3Client, nameReplicaBucket } from '../../../cluster/aws/aws.ts'
+import { getBucket, listStored } from '../../../cluster/backup-store.ts'
 import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
-import { SECOND_REGION } from '../../../cluster/regions.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
-import { type Damage, damageObject } from '../../../cluster/snapshot/damage.ts'
 import { readSnapshot, type Snapshot } from '../../../cluster/snapshot/snapshot.ts'
 import { inNewFolder, unpack } from '../../../cluster/snapshot/unpack.ts'
-import { shellQuote } from '../../../lib/quoted.ts'
-import { minutes } from '../../../lib/time.ts'
 import { StepFailed } from '../../../runbook/operator.ts'
+import { ofType } from '../../../verdict/judge/timeline.ts'
 import { describeKmsKey } from '../../faults/aws.ts'
 import * as decide from './backups.decide.ts'
 import type { Condition, ProcedureRun } from './condition.ts'
 import { observe } from './service.ts'
 
-/** An object in the bucket, or a file in the project's backup folder. */
-type Stored = BackupFile & {
-  /** Overwrites the middle of the file with zeros, and returns a function that undoes this. */
-  readonly damage: () => Promise<() => Promise<unknown>>
-}
-
-const DAMAGED_BYTES = 512
-const findMiddle = (bytes: number): number => Math.floor(bytes / 2)
-
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
   worksWithoutAdmin: true,
-  prepare({ cluster, origin }) {
+  prepare({ cluster, events, origin }) {
     const isOwnLocation = cluster.backups !== undefined
     const prefix = decide.getRequiredPrefix({ origin, isOwnLocation }, cluster.names.backupPrefix)
-    // The timestamps of archives and S3 objects have a resolution of one second.
-    const begunSeconds = Math.floor(cluster.now() / 1000)
+    const [begun, begunUtcMs] = [events.clock.now(), cluster.now()]
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
+        // The older backups of the sandbox's history do not count as new.
+        const from = Math.max(begun, ofType(events.all, 'backups-aged').at(-1)?.from ?? 0)
+        // The timestamps of archives and S3 objects have a resolution of one second.
+        const begunSeconds = Math.floor((begunUtcMs + from - begun) / 1000)
         const where = { place: describeLocation(serving), bucket: getBucket(serving), prefix }
         const added = decide.listAddedSince(begunSeconds, await listAll(serving), where)
         const source = await observe(serving, signal, () => identify(serving))
@@ -122,9 +112,6 @@ async function rerun({ events, procedure, runAgain }: ProcedureRun, how: string)
   }
 }
 
-const getBucket = ({ can, names }: Cluster): string =>
-  can.regions?.own === SECOND_REGION ? nameReplicaBucket(names.bucket) : names.bucket
-
 const describeLocation = (cluster: Cluster): string =>
   cluster.backups?.location ??
   [`s3://${getBucket(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
@@ -135,78 +122,3 @@ export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile
 
 const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
   cluster.backups?.listNew() ?? listStored(cluster)
-
-const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
-  [...(await listObjects(cluster)), ...(await listFiles(cluster))].sort(
-    (a, b) => a.atSeconds - b.atSeconds,
-  )
-
-async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
-  const sdk = await import('@aws-sdk/client-s3')
-  const region = cluster.can.regions?.own.name
-  const connect = () => createS3Client(cluster.data.awsUrl, region)
-  const Bucket = getBucket(cluster)
-  const open = async (Key: string) => {
-    const s3 = await connect()
-    try {
-      const { Body } = await s3.send(new sdk.GetObjectCommand({ Bucket, Key }))
-      return (Body as Readable).once('close', () => s3.destroy())
-    } catch (error) {
-      s3.destroy()
-      throw error
-    }
-  }
-  const damage = async (Key: string) => {
-    const zeros: Damage = (file, bytes) =>
-      file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, findMiddle(bytes))
-    using s3 = await connect()
-    const VersionId = await damageObject(s3, { Bucket, Key }, zeros, 'updated')
-    return async () => {
-      using again = await connect()
-      await again.send(new sdk.DeleteObjectCommand({ Bucket, Key, VersionId }))
-    }
-  }
-  using client = await connect()
-  const pages = await Array.fromAsync(sdk.paginateListObjectsV2({ client }, { Bucket }))
-  return pages
-    .flatMap(({ Contents = [] }) => Contents)
-    .map(({ Key = '', LastModified, Size = 0 }) => ({
-      name: `s3://${Bucket}/${Key}`,
-      atSeconds: Number(LastModified) / 1000,
-      bytes: Size,
-      open: () => open(Key),
-      damage: () => damage(Key),
-    }))
-}
-
-/** Lists the backup folder on the operator's host and on each node. */
-async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
-  const folder = cluster.names.backupFolder
-  if (folder === undefined) return []
-  const hosts = ['operator', ...cluster.nodes].map(async (host) => {
-    const shell = await (host === 'operator'
-      ? cluster.operator()
-      : cluster.need('rootShell').open(host))
-    const find = ['find', folder, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
-    const { output } = await shell.exec(find, { withinMs: 15_000 })
-    const lines = [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)]
-    return lines.map(([, at, bytes, path = '']): Stored => {
-      const [file, intact] = [shellQuote(path), '/var/tmp/.intact-backup']
-      // Edits the file in place, and keeps its owner and modification time.
-      const change = (script: string) =>
-        shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
-      return {
-        name: `${host}:${path}`,
-        atSeconds: Number(at),
-        bytes: Number(bytes),
-        open: () => shell.openFile(path),
-        async damage() {
-          const where = `bs=1 seek=${findMiddle(Number(bytes))} count=${DAMAGED_BYTES}`
-          await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
-          return () => change(`cat ${intact} > ${file} && rm ${intact}`)
-        },
-      }
-    })
-  })
-  return (await Promise.all(hosts)).flat()
-}

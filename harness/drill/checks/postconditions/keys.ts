@@ -51,11 +51,8 @@ export const SHARES_ROTATED: Condition = {
 }
 
 async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
-  const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
   using aws = await createSecretsClient(cluster.data.awsUrl)
-  const { SecretString = '' } = await aws.send(
-    new GetSecretValueCommand({ SecretId: KEY_SHARES_SECRET }),
-  )
+  const { SecretString = '' } = await aws.getSecretValue({ SecretId: KEY_SHARES_SECRET })
   const shares = decide.parseShares(SecretString)
   cluster.secrets.push(...shares)
   return shares
@@ -108,13 +105,12 @@ async function restartOneNode({ cluster, events }: ProcedureRun, signal: AbortSi
 
 /** Disables the KMS keys while `act` runs, and then restores their state. */
 async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: () => Promise<T>) {
-  const { DisableKeyCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await createKmsClient(cluster.data.awsUrl)
   await using undo = new AsyncDisposableStack()
   for (const KeyId of keys) {
     if ((await describeKmsKey(cluster, KeyId))?.KeyState !== 'Enabled') continue
-    undo.defer(async () => void (await kms.send(new EnableKeyCommand({ KeyId }))))
-    await kms.send(new DisableKeyCommand({ KeyId }))
+    undo.defer(async () => void (await kms.enableKey({ KeyId })))
+    await kms.disableKey({ KeyId })
   }
   return await act()
 }

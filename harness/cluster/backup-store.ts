@@ -1,0 +1,134 @@
+import { dirname } from 'node:path/posix'
+import type { Readable } from 'node:stream'
+import { shellQuote } from '../lib/quoted.ts'
+import { minutes } from '../lib/time.ts'
+import { createS3Client, nameReplicaBucket } from './aws/aws.ts'
+import type { BackupFile } from './backups.ts'
+import type { Cluster } from './cluster.ts'
+import { SECOND_REGION } from './regions.ts'
+import { type Damage, damageObject } from './snapshot/damage.ts'
+
+/** An object in a sandbox's bucket, or a file on one of its hosts. */
+export type StoredFile = BackupFile & {
+  /** The object's key, or the file's absolute path. */
+  readonly path: string
+  /** Overwrites the middle of the file with zeros, and returns a function that undoes this. */
+  readonly damage: () => Promise<() => Promise<unknown>>
+  readonly replaceWith: (copies: readonly Copy[]) => Promise<unknown>
+}
+
+/** A copy of a file, optionally with other content. S3 cannot backdate it by `ageMs`. */
+export type Copy = { path: string; ageMs: number; content: Buffer | undefined }
+
+const DAMAGED_BYTES = 512
+const findMiddle = (bytes: number): number => Math.floor(bytes / 2)
+
+/** Returns the backup bucket of the cluster's region. */
+export const getBucket = ({ can, names }: Cluster): string =>
+  can.regions?.own === SECOND_REGION ? nameReplicaBucket(names.bucket) : names.bucket
+
+/** Lists the bucket, and the project's backup folder on each host. The newest file is last. */
+export async function listStored(cluster: Cluster): Promise<readonly StoredFile[]> {
+  const folder = cluster.names.backupFolder
+  const onHosts = ['operator', ...cluster.nodes].map((host) =>
+    folder === undefined ? [] : findFiles(cluster, host, [folder]),
+  )
+  const all = await Promise.all([listObjects(cluster), ...onHosts])
+  return all.flat().sort((a, b) => a.atSeconds - b.atSeconds)
+}
+
+async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
+  const { paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
+  const connect = () => createS3Client(cluster.data.awsUrl, cluster.can.regions?.own.name)
+  const Bucket = getBucket(cluster)
+  using client = await connect()
+  const pages = await Array.fromAsync(paginateListObjectsV2({ client }, { Bucket }))
+  const objects = pages.flatMap(({ Contents = [] }) => Contents)
+  return objects.map(({ Key = '', LastModified, Size = 0 }) => ({
+    name: `s3://${Bucket}/${Key}`,
+    path: Key,
+    atSeconds: Number(LastModified) / 1000,
+    bytes: Size,
+    async open() {
+      const s3 = await connect()
+      try {
+        const { Body } = await s3.getObject({ Bucket, Key })
+        return (Body as Readable).once('close', () => s3.destroy())
+      } catch (error) {
+        s3.destroy()
+        throw error
+      }
+    },
+    async damage() {
+      const zeros: Damage = (file, bytes) =>
+        file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, findMiddle(bytes))
+      using s3 = await connect()
+      const VersionId = await damageObject(s3, { Bucket, Key }, zeros, 'updated')
+      return async () => {
+        using again = await connect()
+        await again.deleteObject({ Bucket, Key, VersionId })
+      }
+    },
+    async replaceWith(copies) {
+      using s3 = await connect()
+      const CopySource = `${Bucket}/${encodeURIComponent(Key)}`
+      for (const { path, content } of copies) {
+        if (content) await s3.putObject({ Bucket, Key: path, Body: content })
+        else await s3.copyObject({ Bucket, Key: path, CopySource })
+      }
+      await s3.deleteObject({ Bucket, Key })
+    },
+  }))
+}
+
+/** Lists files on a node or on the `operator` host. @param where the first arguments of `find` */
+export async function findFiles(cluster: Cluster, host: string, where: readonly string[]) {
+  const opened = host === 'operator' ? cluster.operator() : cluster.need('rootShell').open(host)
+  const shell = await opened
+  const find = ['find', ...where, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
+  const { output } = await shell.exec(find, { withinMs: minutes(1) })
+  const lines = [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)]
+  return lines.map(([, at, bytes, path = '']): StoredFile => {
+    const [file, intact] = [shellQuote(path), '/var/tmp/.intact-backup']
+    // Edits the file in place, and keeps its owner and modification time.
+    const change = (script: string) =>
+      shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
+    return {
+      name: `${host}:${path}`,
+      path,
+      atSeconds: Number(at),
+      bytes: Number(bytes),
+      open: () => shell.openFile(path),
+      async damage() {
+        const where = `bs=1 seek=${findMiddle(Number(bytes))} count=${DAMAGED_BYTES}`
+        await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
+        return () => change(`cat ${intact} > ${file} && rm ${intact}`)
+      },
+      replaceWith: (copies) => shell.script(buildMoveScript(path, Number(at), copies), minutes(5)),
+    }
+  })
+}
+
+/** Returns a script that replaces a file with backdated copies, and removes its emptied folders. */
+export function buildMoveScript(from: string, atSeconds: number, copies: readonly Copy[]): string {
+  const file = shellQuote(from)
+  const lines = copies.flatMap(({ path, ageMs, content }) => {
+    const [copy, folders] = [shellQuote(path), listOwnFolders(path, from)]
+    return [
+      ...folders.map((folder) => `install -d -o "$(stat -c %u ${file})" ${folder}`),
+      `cp -p ${file} ${copy}`,
+      content ? `echo ${content.toString('base64')} | base64 -d > ${copy}` : '',
+      `touch -d @${atSeconds - ageMs / 1000} ${copy} ${folders.join(' ')}`,
+    ]
+  })
+  const left = listOwnFolders(from, copies[0]?.path ?? from).toReversed()
+  const removals = left.map((folder) => `rmdir --ignore-fail-on-non-empty ${folder}`)
+  return ['set -e', ...lines, `rm ${file}`, ...removals].join('\n')
+}
+
+/** Lists the quoted folders above `path` that do not contain `other`, the outermost first. */
+function listOwnFolders(path: string, other: string): readonly string[] {
+  const folder = dirname(path)
+  if (folder === dirname(other)) return []
+  return [...listOwnFolders(folder, dirname(other)), shellQuote(folder)]
+}

@@ -1,0 +1,114 @@
+import { hash } from 'node:crypto'
+import { basename } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { createS3Client } from '../cluster/aws/aws.ts'
+import { findFiles, listStored, type StoredFile } from '../cluster/backup-store.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { requestSnapshot } from '../cluster/snapshot/from-server.ts'
+import { formatBytes } from '../lib/bytes.ts'
+import { formatMs, hours, seconds } from '../lib/time.ts'
+import { pause } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { StepFailed } from '../runbook/operator.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
+import { backdate, planHistory } from './backup-history.decide.ts'
+import { mayBeSnapshot } from './checks/postconditions/backups.decide.ts'
+import { listBackups } from './checks/postconditions/backups.ts'
+import type { ProcedureRun } from './checks/postconditions/condition.ts'
+
+const CHOICE = 'the choice among several backups'
+/** With more data, a history would take minutes and gigabytes. */
+const MAX_BYTES = 100e6
+/** A job may keep local copies anywhere on the operator's host, except in the system's folders. */
+const ANYWHERE = ['/', '-regex', String.raw`/\(dev\|proc\|sys\|usr\)`, '-prune', '-o']
+
+type BackupRun = ProcedureRun & {
+  readonly objectives: readonly Objective[]
+  readonly isFirst: boolean
+  /** The scenario acts during the newest backup, so no earlier one can stand in for it. */
+  readonly needsNewest: boolean
+  readonly signal: AbortSignal
+}
+
+/**
+ * Takes a backup in a sandbox, after older ones, so that a restore has to choose. The user's
+ * procedure stores the older ones too, so they have its names, sidecars and encryption.
+ * @throws {WrongInput} if the procedure works only once
+ */
+export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promise<void>) {
+  const { cluster, events } = run
+  const { everyMs, generations } = planHistory(run.objectives, cluster.now())
+  const takeAfter = async (byMs: number, take: () => Promise<void>) => {
+    const from = events.clock.now()
+    await take()
+    events.add({ type: 'backups-aged', from, byMs })
+  }
+  // A backup that has not reached the second region costs the measured lag, not a whole interval.
+  if (!run.isFirst) return cluster.can.regions ? takeNewest() : takeAfter(everyMs, takeNewest)
+  if ((cluster.data.options.synthetic?.bytes ?? 0) > MAX_BYTES) {
+    events.notChecked(CHOICE, `with more than ${formatBytes(MAX_BYTES)}, a drill takes one backup`)
+    return takeNewest()
+  }
+  const takeOlder = run.origin === 'user' ? run.runAgain : () => storeSnapshot(cluster)
+  let since = cluster.now()
+  let isDated = false
+  await takeOlder()
+  try {
+    for (const [i, { ageMs, copiesMs }] of generations.entries()) {
+      events.add({ type: 'note', text: `a backup is backdated by ${formatMs(ageMs)}` })
+      if (await backdateFiles(run, since, copiesMs)) isDated = true
+      // Names and modification times have a resolution of one second.
+      await pause(seconds(1), run.signal)
+      since = cluster.now()
+      const next = generations[i + 1]
+      await takeAfter(ageMs - (next?.ageMs ?? 0), next ? takeOlder : takeNewest)
+    }
+  } catch (error) {
+    if (!(error instanceof StepFailed) || run.origin !== 'user' || run.signal.aborted) throw error
+    const message = `the backup failed when it ran again to give the location a history; make this step repeatable: ${error.message}`
+    if (!isDated && !run.needsNewest) return events.notChecked(CHOICE, message.replace(/\n.*/s, ''))
+    events.add({ type: 'error', blame: 'input', kind: 'other', message })
+    throw new WrongInput(message, { cause: error })
+  }
+  const [name = '', other] = new Set((await listBackups(cluster)).map(({ name }) => basename(name)))
+  if (isDated || other || !/\d|day|(mon|tue|wed|thu|fri|sat|sun)\b/i.test(name)) return
+  events.notChecked(CHOICE, `each backup was named ${name}, which has no complete date`)
+}
+
+/** Stores a backup as runbook/backup.md does, which would take 15 s. */
+async function storeSnapshot(cluster: Cluster): Promise<void> {
+  const { http } = cluster.vault(await cluster.waitForLeader())
+  const { body: Body } = await requestSnapshot(http, cluster.need('admin').rootToken)
+  const time = new Date(cluster.now()).toISOString().replace(/[-:]|\..*/g, '')
+  const Key = `vault-snapshot-${time.replace('T', '-')}.snap`
+  const Metadata = { sha256: hash('sha256', Body) }
+  using s3 = await createS3Client(cluster.data.awsUrl)
+  await s3.putObject({ Bucket: cluster.names.bucket, Key, Body, Metadata })
+}
+
+/** Moves the new files that have a date in their path into the past. Returns whether any has. */
+async function backdateFiles(run: ProcedureRun, sinceMs: number, agesMs: readonly number[]) {
+  const { cluster, origin } = run
+  const local = origin === 'user' ? await findFiles(cluster, 'operator', ANYWHERE) : []
+  const files = new Map([...(await listStored(cluster)), ...local].map((file) => [file.name, file]))
+  const dated = [...files.values()]
+    .filter(({ atSeconds }) => atSeconds >= Math.floor(sinceMs / 1000))
+    .filter(({ path }) => backdate(path, sinceMs, hours(24)) !== path)
+  for (const file of dated) await backdateFile(file, sinceMs, agesMs)
+  if (origin === 'user' && cluster.can.workloads) {
+    // A finished Job would block the next one of its name.
+    const host = await cluster.operator()
+    await host.script('kubectl delete jobs -A --field-selector status.successful=1', seconds(60))
+  }
+  return dated.length > 0
+}
+
+async function backdateFile(file: StoredFile, nowMs: number, agesMs: readonly number[]) {
+  // A checksum file or a manifest names its snapshot.
+  const text = mayBeSnapshot(file) ? '' : (await buffer(await file.open())).toString('latin1')
+  const copies = agesMs.map((ageMs) => {
+    const content = text ? Buffer.from(backdate(text, nowMs, ageMs), 'latin1') : undefined
+    return { path: backdate(file.path, nowMs, ageMs), ageMs, content }
+  })
+  await file.replaceWith(copies.filter(({ path }) => path !== file.path))
+}
