@@ -3,6 +3,7 @@ import { compareVersions } from '../cluster/vault/products.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { readHcl } from '../lib/hcl.ts'
 import type { Secret } from '../lib/secret.ts'
+import { allowsGenerateRoot } from '../project/user-config.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
 import { findStartupError } from '../sandbox/images/check-input.ts'
 import {
@@ -43,10 +44,7 @@ export async function checkConfig({ engine, old, newer, events }: Upgrade, userC
     events.notChecked('your unchanged configuration', markForeign(stop))
   }
   if (!asksForToken(old, newer)) return
-  const isSet = readHcl(userConfig).some(
-    ({ name, value }) =>
-      name === 'enable_unauthenticated_access' && JSON.stringify(value).includes('generate-root'),
-  )
+  const isSet = allowsGenerateRoot(readHcl(userConfig))
   const title = 'key holders can generate a root token without a token'
   events.check(title, ROOT_SETTING, isSet ? undefined : 'no such setting in your configuration')
 }

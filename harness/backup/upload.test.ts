@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { readUserConfig } from '../cluster/vault/user-config.ts'
+import { readUserConfig } from '../project/user-config.ts'
 import { describeLimits, findCause, readListenerLimits } from './upload.ts'
 
 const listener = (settings = '') => `listener "tcp" { ${settings} }`

@@ -1,14 +1,15 @@
 import { createReadStream, statSync } from 'node:fs'
 import parseDuration from 'parse-duration'
-import { findSettings, findSettingValue } from '../cluster/vault/user-config.ts'
 import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
 import { markForeign } from '../lib/foreign-text.ts'
+import type { ConfigSetting } from '../lib/hcl.ts'
 import { type HttpClient, RequestFailed } from '../lib/http.ts'
 import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { ConfigSetting, UserConfig } from '../verdict/record/plan.ts'
+import { findSettings, findSettingValue } from '../project/user-config.ts'
+import type { UserConfig } from '../verdict/record/plan.ts'
 
 /** The limits of the listener that receives a snapshot. */
 export type Limits = {

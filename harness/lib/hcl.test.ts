@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { HclSyntaxError, listScalars, readHcl, writeValue } from './hcl.ts'
+import { HclError, readHcl } from './hcl.ts'
 
 /** `FUZZ_RUNS=3000` searches longer, with a new seed. */
 const { FUZZ_RUNS } = process.env
@@ -21,11 +21,9 @@ test('any text gives settings, or a short error with its line', () => {
   const property = fc.property(start, fc.array(repeated), (first, rest) => {
     const text = first + rest.join('')
     try {
-      const settings = readHcl(text)
-      listScalars(settings)
-      writeValue({ settings })
+      readHcl(text)
     } catch (error) {
-      if (!(error instanceof HclSyntaxError)) throw error
+      if (!(error instanceof HclError)) throw error
       expect(error.line).toBeLessThanOrEqual(text.split('\n').length)
       expect(error.message.length).toBeLessThan(200)
     }
@@ -33,7 +31,7 @@ test('any text gives settings, or a short error with its line', () => {
   return fc.assert(property, SEARCH)
 })
 
-test('a configuration in JSON keeps its values when it is written as HCL and read again', () => {
+test('a configuration in JSON keeps its values', () => {
   const name = fc.stringMatching(/^[a-z_]{1,8}$/)
   const scalar = fc.oneof(fc.integer(), fc.boolean(), fc.stringMatching(/^[a-z"\\{}#/* ]*$/))
   const config = fc.dictionary(name, fc.oneof(scalar, fc.dictionary(name, scalar)))
@@ -41,8 +39,8 @@ test('a configuration in JSON keeps its values when it is written as HCL and rea
     const values = Object.values(json).flatMap((each) =>
       typeof each === 'object' ? Object.values(each) : each,
     )
-    const again = readHcl(writeValue({ settings: readHcl(JSON.stringify(json)) }))
-    expect(listScalars(again).map(({ value }) => JSON.parse(String(value)))).toEqual(values)
+    const read = readHcl(JSON.stringify(json)).settings.flatMap((each) => each.settings ?? each)
+    expect(read.map(({ value }) => JSON.parse(String(value)))).toEqual(values)
   })
   return fc.assert(property, SEARCH)
 })
@@ -58,9 +56,9 @@ test.each([
 })
 
 test.each([`"${OPEN}env("A")}"`, `"a${OPEN}b"`, `"${OPEN}a}"`])('%s is one string', (value) => {
-  expect(readHcl(`a = ${value}`)).toEqual([{ name: 'a', value, line: 1 }])
+  expect(readHcl(`a = ${value}`).settings).toEqual([{ name: 'a', labels: [], value, line: 1 }])
 })
 
 test('a list of 200,000 blocks is read', () => {
-  expect(readHcl(`a = [${'{},\n'.repeat(200_000)}] b = 1`).at(-1)?.line).toBe(200_001)
+  expect(readHcl(`a = [${'{},\n'.repeat(200_000)}] b = 1`).settings.at(-1)?.line).toBe(200_001)
 })

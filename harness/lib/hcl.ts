@@ -1,17 +1,28 @@
+import { WrongInput } from './wrong-input.ts'
+
 /**
  * Parses server configurations: HCL 1, or its JSON form. The JavaScript libraries parse HCL 2, or
  * lose the line numbers that error messages need.
  */
-export type Setting = {
+export type ConfigSetting = {
   readonly name: string
-  readonly value: Value
-  /** The line number, from 1. */
+  readonly labels: readonly string[]
+  /** The line number from 1, or 0 if the setting is not from a file. */
   readonly line: number
+  /** An attribute's value in HCL syntax, with its quotes. A plan omits the value of a secret. */
+  readonly value?: string | undefined
+  /** The content of a block. */
+  readonly settings?: readonly ConfigSetting[] | undefined
 }
 
-/** A string, number or boolean as written, with its quotes; a list; or a block. */
-export type Value = string | readonly Value[] | Block
-export type Block = { readonly settings: readonly Setting[] }
+type Value = Pick<ConfigSetting, 'value' | 'settings'>
+
+/** The number of labels by block type. The labels of other blocks are nested blocks, as in JSON. */
+const LABELS: readonly (readonly [RegExp, number])[] = [
+  [/^(audit|plugin)$/, 2],
+  [/^(backend|entropy|ha_storage|initialize|kms_library|listener|seal|storage)$/, 1],
+  [/^(service_registration|user_lockout)$/, 1],
+]
 
 /** These limits prevent a stack overflow in the parser. No real configuration comes near them. */
 const MAX_LENGTH = 1e6
@@ -28,19 +39,13 @@ const TOKEN =
 
 const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0x[\da-f]+)$/i
 
-/**
- * Parses a configuration into settings. Block labels become nested blocks, as in the JSON form:
- * `listener "tcp" {}` is a block `listener` that contains a block `tcp`.
- * @throws {HclSyntaxError} with the line of the syntax error
- */
-export function readHcl(text: string): readonly Setting[] {
-  if (text.length > MAX_LENGTH) throw new HclSyntaxError(1, 'the file is larger than 1 MB')
+/** Parses a configuration. @throws {HclError} with the line of a syntax error */
+export function readHcl(text: string): { readonly settings: readonly ConfigSetting[] } {
+  if (text.length > MAX_LENGTH) throw new HclError(1, 'the file is larger than 1 MB')
   const tokens = new Tokens(text)
-  if (!tokens.skip('{')) return readSettings(tokens, '', 0)
-  const settings = readSettings(tokens, '}', 0)
-  if (!tokens.is(''))
-    throw new HclSyntaxError(tokens.line, 'unexpected text after the closing brace')
-  return settings
+  const settings = readSettings(tokens, tokens.skip('{') ? '}' : '', 0)
+  if (!tokens.is('')) throw new HclError(tokens.line, 'unexpected text after the closing brace')
+  return { settings }
 }
 
 /** A tokenizer with one token of lookahead. `line` is the line of that token. */
@@ -73,7 +78,7 @@ class Tokens {
     this.#at += space.length
     this.line += `${last}${space}`.split('\n').length - 1
     const token = this.#match(TOKEN)
-    if (token === undefined) throw new HclSyntaxError(this.line, 'expected a setting')
+    if (token === undefined) throw new HclError(this.line, 'expected a setting')
     this.#at += token.length
     this.#token = token
     return last
@@ -85,21 +90,18 @@ class Tokens {
   }
 }
 
-function readSettings(tokens: Tokens, end: '}' | '', depth: number): readonly Setting[] {
+function readSettings(tokens: Tokens, end: '}' | '', depth: number): ConfigSetting[] {
   const from = tokens.line
-  const settings: Setting[] = []
+  const settings: ConfigSetting[] = []
   while (!tokens.skip(end)) {
-    if (tokens.is('')) throw new HclSyntaxError(from, 'the block that begins here is not closed')
-    const { value, ...rest } = readSetting(tokens, depth)
-    // The JSON form writes repeated blocks as a list.
-    const isList = Array.isArray(value) && value.length > 0 && value.every(isBlock)
-    for (const each of isList ? value : [value]) settings.push({ ...rest, value: each })
+    if (tokens.is('')) throw new HclError(from, 'the block that begins here is not closed')
+    for (const each of readSetting(tokens, depth).flatMap(liftLabels)) settings.push(each)
     tokens.skip(',')
   }
   return settings
 }
 
-function readSetting(tokens: Tokens, depth: number): Setting {
+function readSetting(tokens: Tokens, depth: number): ConfigSetting[] {
   const { line } = tokens
   const names: string[] = []
   let isQuoted = false
@@ -108,69 +110,58 @@ function readSetting(tokens: Tokens, depth: number): Setting {
     names.push(unquoteHcl(tokens.next()))
   }
   const [name, ...labels] = names
-  if (name === undefined) throw new HclSyntaxError(line, 'expected a setting')
+  if (name === undefined) throw new HclError(line, 'expected a setting')
   const shortName = name.slice(0, 100)
   if (tokens.is('=') || (isQuoted && tokens.is(':'))) tokens.next()
-  else if (!tokens.is('{')) throw new HclSyntaxError(line, `"=" is missing after ${shortName}`)
-  const value = labels.reduceRight<Value>(
-    (inner, label) => ({ settings: [{ name: label, value: inner, line }] }),
-    readValue(tokens, shortName, depth + labels.length),
-  )
-  return { name, value, line }
+  else if (!tokens.is('{')) throw new HclError(line, `"=" is missing after ${shortName}`)
+  const nest = (inner: Value, label: string) => ({
+    settings: [{ name: label, labels: [], line, ...inner }],
+  })
+  const values = readValues(tokens, shortName, depth + labels.length)
+  return values.map((value) => ({ name, labels: [], line, ...labels.reduceRight(nest, value) }))
 }
 
-function readValue(tokens: Tokens, name: string, depth: number): Value {
+/** Turns the names of nested blocks into labels: `listener { tcp {} }` is `listener "tcp" {}`. */
+function liftLabels(block: ConfigSetting): ConfigSetting[] {
+  const { name, labels, settings = [] } = block
+  const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []
+  const hasLabel = settings.length > 0 && settings.every((each) => each.settings)
+  if (labels.length >= count || !hasLabel) return [block]
+  return settings.flatMap((each) => liftLabels({ ...each, name, labels: [...labels, each.name] }))
+}
+
+/** Reads one value, or several for a list of blocks, which is how JSON repeats a block. */
+function readValues(tokens: Tokens, name: string, depth: number): Value[] {
   if (depth > MAX_DEPTH) {
-    throw new HclSyntaxError(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
+    throw new HclError(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
   }
-  if (tokens.skip('{')) return { settings: readSettings(tokens, '}', depth + 1) }
+  if (tokens.skip('{')) return [{ settings: readSettings(tokens, '}', depth + 1) }]
   if (!tokens.skip('[')) {
-    if (tokens.is(SCALAR)) return tokens.next()
+    if (tokens.is(SCALAR)) return [{ value: tokens.next() }]
     const problem = `the value of ${name} must be a number or a quoted string`
-    throw new HclSyntaxError(tokens.line, problem)
+    throw new HclError(tokens.line, problem)
   }
   const list: Value[] = []
   while (!tokens.skip(']')) {
-    list.push(readValue(tokens, name, depth + 1))
+    for (const each of readValues(tokens, name, depth + 1)) list.push(each)
     tokens.skip(',')
   }
-  return list
+  if (list.some(({ settings }) => settings)) return list
+  return [{ value: `[${list.map(({ value }) => value).join(', ')}]` }]
 }
 
 /** Unquotes and unescapes a string value. Other values are returned unchanged. */
 export const unquoteHcl = (value: string): string =>
   value.startsWith('"') ? value.slice(1, -1).replaceAll(/\\(.)/g, '$1') : value
 
-export const isBlock = (value: Value): value is Block =>
-  typeof value === 'object' && 'settings' in value
-
-/** Lists all settings that are not blocks, including those inside nested blocks. */
-export const listScalars = (settings: readonly Setting[]): readonly Setting[] =>
-  settings.flatMap((each) => (isBlock(each.value) ? listScalars(each.value.settings) : [each]))
-
-/** Serializes a value as HCL, on one line unless it is a heredoc. */
-export function writeValue(value: Value): string {
-  if (typeof value === 'string') return value
-  if (!isBlock(value)) return `[${value.map(writeValue).join(', ')}]`
-  const settings = value.settings.map((each) => `"${each.name}" = ${writeValue(each.value)}`)
-  return `{ ${settings.join(', ')} }`
-}
-
-export class HclSyntaxError extends Error {
-  override readonly name = 'HclSyntaxError'
+/** Why a line of a configuration cannot be used. */
+export class HclError extends WrongInput {
   readonly line: number
-  constructor(line: number, problem: string) {
-    super(problem)
-    this.line = line
-  }
-}
+  readonly problem: string
 
-/** Parses like {@link readHcl}, but returns no settings if the text has a syntax error. */
-export function readHclOrNothing(text: string): readonly Setting[] {
-  try {
-    return readHcl(text)
-  } catch (error) {
-    if (error instanceof HclSyntaxError) return []
-    throw error
+  constructor(line: number, problem: string) {
+    super(`line ${line}: ${problem}`)
+    this.line = line
+    this.problem = problem
   }
 }

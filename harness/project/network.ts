@@ -1,9 +1,8 @@
-import { isBlock, readHclOrNothing, type Setting, unquoteHcl, type Value } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type NetworkNames, type NodeCount } from '../verdict/record/plan.ts'
-import { parseAddressPort, rankListeners } from './listeners.ts'
 import type { ProjectFile } from './schema.ts'
-import { readText, type YamlFile } from './yaml-file.ts'
+import { findSettings, listListeners, type Parent } from './user-config.ts'
+import type { YamlFile } from './yaml-file.ts'
 
 type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'citeKey'>
 
@@ -12,9 +11,9 @@ type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'cit
  * listener of `server.config`, then the defaults.
  * @throws {WrongInput} with file and line, if two settings contradict each other
  */
-export function resolveNetwork(project: Parts): NetworkNames {
+export function resolveNetwork(project: Parts, config: Parent): NetworkNames {
   const { site, server, citeKey } = project
-  const listener = server.config === undefined ? undefined : readListener(server.config)
+  const listener = readListener(config)
   const choose = <Key extends 'port' | 'cluster-port' | 'tls'>(key: Key) => {
     const [wanted, found] = [site[key], listener?.[key]]
     if (wanted !== undefined && found !== undefined && wanted !== found.value) {
@@ -138,44 +137,17 @@ const stripDomain = (host: string): string => host.replace(/\..*/, '')
  * Reads the client listener's settings from a server configuration, keyed like `site`. Omitted
  * settings get the server's defaults, and a templated value is `undefined`.
  */
-function readListener(file: string) {
-  const listener = findClientListener(readHclOrNothing(readText(file)))
+function readListener(config: Parent) {
+  const [listener] = listListeners(config)
   if (listener === undefined) return undefined
-  const read = <T>(name: string, usual: T | undefined, parse: (text: string) => T | undefined) => {
-    const setting = findBlockSetting(listener.value, name)
-    const value = setting === undefined ? usual : parse(unquoteHcl(String(setting.value)))
-    return value === undefined ? undefined : { value, line: (setting ?? listener).line }
+  const locate = <T>(value: T, name: string, literal: RegExp) => {
+    const { line, value: text } = findSettings(listener.block, name).at(-1) ?? listener.block
+    return text === undefined || literal.test(text) ? { value, line } : undefined
   }
-  const port = read('address', DEFAULT_NAMES.port, parseAddressPort)
+  const port = locate(listener.port, 'address', /:\d+"$/)
   return {
     port,
-    'cluster-port': read('cluster_address', port && port.value + 1, parseAddressPort),
-    tls: read('tls_disable', true, (text) => TLS_BY_DISABLE[text.toLowerCase()]),
+    'cluster-port': port && locate(listener.clusterPort, 'cluster_address', /:\d+"$/),
+    tls: locate(listener.hasTls, 'tls_disable', /^"?(true|false|[tf01])"?$/i),
   }
 }
-
-const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
-  true: false,
-  t: false,
-  1: false,
-  false: true,
-  f: true,
-  0: true,
-}
-
-/** Returns the `tcp` block of the listener that clients use. */
-function findClientListener(config: readonly Setting[]): Setting | undefined {
-  const readSettingText = (block: Value, name: string) => {
-    const setting = findBlockSetting(block, name)
-    return setting && unquoteHcl(String(setting.value))
-  }
-  const blocks = config
-    .filter(({ name }) => name === 'listener')
-    .flatMap(({ value }) => (isBlock(value) ? value.settings : []))
-    .filter(({ name }) => name === 'tcp')
-  const apiAddress = readSettingText({ settings: config }, 'api_addr')
-  return rankListeners(blocks, apiAddress, ({ value }, name) => readSettingText(value, name))[0]
-}
-
-const findBlockSetting = (block: Value, wanted: string): Setting | undefined =>
-  isBlock(block) ? block.settings.find(({ name }) => name === wanted) : undefined

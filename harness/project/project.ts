@@ -1,5 +1,6 @@
 import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { HclError, readHcl } from '../lib/hcl.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -14,7 +15,7 @@ import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'
 import { ProjectFile } from './schema.ts'
 import { resolveSitePaths } from './site-paths.ts'
-import { type KeyPath, readYamlFile } from './yaml-file.ts'
+import { type KeyPath, readText, readYamlFile } from './yaml-file.ts'
 
 export const PROJECT_FILE = 'vault-drill.yaml'
 
@@ -162,7 +163,7 @@ export function describeMissingStore({ backups, citeKey }: Project): string | un
 
 /** Returns the site's hosts, ports, users and paths, for `ClusterOptions.names`. */
 export const resolveSiteNames = (project: Project): SiteNames => ({
-  ...resolveNetwork(project),
+  ...resolveNetwork(project, peekConfig(project)),
   unit: project.site.unit,
   service: resolveServicePolicy(project),
   otherUnits: project.site['other-units'],
@@ -172,9 +173,19 @@ export const resolveSiteNames = (project: Project): SiteNames => ({
   ...resolveBackupNames(project),
   user: project.site.user,
   login: project.site.login,
-  paths: resolveSitePaths(project),
+  paths: resolveSitePaths(project, peekConfig(project)),
   ...(project.site.environment && { environment: project.site.environment }),
 })
+
+/** Parses `server.config`. A syntax error is reported only by the commands that need the file. */
+function peekConfig({ server }: Project) {
+  try {
+    return readHcl(server.config ? readText(server.config) : '')
+  } catch (error) {
+    if (error instanceof HclError) return undefined
+    throw error
+  }
+}
 
 function resolveServicePolicy({ site: { service, container } }: Project): ServicePolicy {
   const burst = container === undefined ? OFFICIAL_SERVICE.startLimitBurst : 0

@@ -1,8 +1,9 @@
-import { isBlock, listScalars, readHclOrNothing, unquoteHcl } from '../lib/hcl.ts'
+import { unquoteHcl } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PATHS, type SitePaths } from '../verdict/record/plan.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
-import { readText, type YamlFile } from './yaml-file.ts'
+import { findSettings, flattenSettings, type Parent } from './user-config.ts'
+import type { YamlFile } from './yaml-file.ts'
 
 type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'citeKey'>
 
@@ -18,14 +19,11 @@ const IN_CONFIG = [
  * Resolves the paths on a node. `site.paths` takes precedence, then `server.config`, then defaults.
  * @throws {WrongInput} with both lines, if the two files contradict each other
  */
-export function resolveSitePaths({ site, server, citeKey }: Parts): SitePaths {
-  const settings = server.config === undefined ? [] : readHclOrNothing(readText(server.config))
+export function resolveSitePaths({ site, server, citeKey }: Parts, config: Parent): SitePaths {
   const found: Partial<Record<keyof SitePaths, string>> = {}
   for (const [name, block, setting] of IN_CONFIG) {
-    const written = settings
-      .flatMap((each) =>
-        each.name === block && isBlock(each.value) ? listScalars(each.value.settings) : [],
-      )
+    const written = findSettings(config, block)
+      .flatMap(flattenSettings)
       .filter((each) => each.name === setting)
       .flatMap(({ value, line }) => {
         // Ignore relative and templated paths, because their location on the node is unknown.

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { type Block, readHcl, writeValue } from '../lib/hcl.ts'
+import { readHcl } from '../lib/hcl.ts'
 import { RUNBOOK } from './built-in.ts'
 
 const rules = readHcl(readFileSync(join(RUNBOOK, 'oncall-policy.hcl'), 'utf8'))
-  .flatMap(({ value }) => (value as Block).settings)
-  .map(({ name, value }) => ({ path: name, text: writeValue(value) }))
+  .settings.flatMap(({ settings = [] }) => settings)
+  .map(({ name, settings }) => ({ path: name, text: String(settings?.map(({ value }) => value)) }))
 const writable = rules.filter(({ text }) => /"(create|update|patch|delete)"/.test(text))
 
 /** Before you add a path, check that no write to it yields a token, a policy, a login or old data. */

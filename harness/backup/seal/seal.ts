@@ -1,10 +1,11 @@
 import { homedir } from 'node:os'
 import { describeKeys, type StoredSeal } from '../../cluster/snapshot/snapshot.ts'
-import { listScalars, unquoteHcl } from '../../lib/hcl.ts'
+import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
+import { findSettings, flattenSettings } from '../../project/user-config.ts'
 import type { SealAccess } from '../isolated-server.ts'
 import { checkRoute, parseRoute } from './relay.ts'
-import { listSealStanzas, type SealConnection, Stanza } from './stanza.ts'
+import { type SealConnection, Stanza } from './stanza.ts'
 import { connectTransit } from './transit.ts'
 
 type SealType = {
@@ -203,9 +204,9 @@ function connectOci(stanza: Stanza): SealConnection {
  * so that the text may be written to disk.
  */
 export function withoutSealSecrets(config: string): string {
-  const secrets = listSealStanzas(config).flatMap((seal) =>
-    listScalars([seal])
-      .filter(({ name }) => SEALS[seal.name]?.secrets.includes(name))
+  const secrets = findSettings(readHcl(config), 'seal').flatMap((seal) =>
+    flattenSettings(seal)
+      .filter(({ name }) => SEALS[String(seal.labels)]?.secrets.includes(name))
       .map(({ value }) => String(value))
       .filter((value) => !/^(env|file):\/\/|^\/.*\.\w+$/.test(unquoteHcl(value))),
   )

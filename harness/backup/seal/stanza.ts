@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { isTrue } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { isBlock, readHcl, type Setting, unquoteHcl, type Value } from '../../lib/hcl.ts'
+import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { getErrorMessage } from '../../lib/until.ts'
+import { findSettings, findSettingValue, isTrue } from '../../project/user-config.ts'
 import type { Route } from './relay.ts'
 
 /** The folder for the seal's files, on the isolated server's tmpfs. */
@@ -23,16 +23,10 @@ export class Stanza {
    */
   constructor(type: string, config: string) {
     this.type = type
-    const all = listSealStanzas(config).filter(({ name }) => name === type)
+    const all = findSettings(readHcl(config), 'seal').filter(({ labels }) => labels[0] === type)
     // During a seal migration, the old seal is still there as a disabled one.
-    const isEnabled = ({ value }: Setting) =>
-      !listBlockSettings(value).some(
-        (each) => each.name === 'disabled' && isTrue(plain(each.value)),
-      )
-    const chosen = all.find(isEnabled) ?? all[0]
-    for (const { name, value } of chosen ? listBlockSettings(chosen.value) : []) {
-      this.settings.set(name, plain(value))
-    }
+    const chosen = all.find((each) => !isTrue(findSettingValue(each, 'disabled'))) ?? all[0]
+    for (const { name, value } of chosen?.settings ?? []) this.settings.set(name, plain(value))
     if (isTrue(this.settings.get('disabled')))
       this.remove('disabled', 'the snapshot needs this seal')
   }
@@ -95,18 +89,9 @@ export class Stanza {
   }
 }
 
-/** Returns the `seal` stanzas of a configuration. The name of each is its type. */
-export const listSealStanzas = (config: string): readonly Setting[] =>
-  readHcl(config)
-    .filter(({ name }) => name === 'seal')
-    .flatMap(({ value }) => listBlockSettings(value))
-
-const listBlockSettings = (value: Value): readonly Setting[] =>
-  isBlock(value) ? value.settings : []
-
 /** Converts a seal setting to a string, as the server does. */
-function plain(value: Value): string {
-  if (typeof value !== 'string') return isBlock(value) ? '' : value.map(plain).join(',')
+function plain(value = ''): string {
+  if (value.startsWith('[')) return value.slice(1, -1).split(', ').map(plain).join(',')
   return /^<<.*\n([\s\S]*\n).*$/.exec(value)?.[1] ?? unquoteHcl(value)
 }
 

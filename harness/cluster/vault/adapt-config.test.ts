@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import type { ConfigSetting } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
-import type { ConfigSetting } from '../../verdict/record/plan.ts'
+import { formatSettingTitle, readUserConfig } from '../../project/user-config.ts'
 import { adaptConfig, type NodeOverrides } from './adapt-config.ts'
-import { formatSettingTitle, readUserConfig } from './user-config.ts'
 
 const SANDBOX: NodeOverrides = {
   product: 'vault',

@@ -1,10 +1,6 @@
-import { unquoteHcl } from '../../lib/hcl.ts'
+import { type ConfigSetting, unquoteHcl } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { LOOPBACK } from '../../project/listeners.ts'
 import { chooseScheme } from '../../project/network.ts'
-import type { ConfigSetting, Replacement, UserConfig } from '../../verdict/record/plan.ts'
-import { compareVersions, products, type Release } from './products.ts'
-import { buildTransitSettings, type TransitSeal } from './transit.ts'
 import {
   findAutoUnseal,
   findSettings,
@@ -16,12 +12,16 @@ import {
   IS_TEMPLATE,
   isOpaque,
   type Listener,
+  LOOPBACK,
   listListeners,
   needsIpSans,
   parseJoinAddress,
   splitAddress,
   TEMPLATE,
-} from './user-config.ts'
+} from '../../project/user-config.ts'
+import type { Replacement, UserConfig } from '../../verdict/record/plan.ts'
+import { compareVersions, products, type Release } from './products.ts'
+import { buildTransitSettings, type TransitSeal } from './transit.ts'
 
 /**
  * Adapts the user's server configuration to the sandbox. Only `RULES` and `listAdditions` change

@@ -1,7 +1,12 @@
 import { unquoteHcl } from '../../lib/hcl.ts'
 import type { ImpliedSetting } from '../../project/init.ts'
+import {
+  findAutoUnseal,
+  findSettings,
+  findSettingValue,
+  findStorageBlock,
+} from '../../project/user-config.ts'
 import type { UserConfig } from '../../verdict/record/plan.ts'
-import { findAutoUnseal, findSettings, findSettingValue, findStorageBlock } from './user-config.ts'
 
 /** Extracts the seal, size, public address and KMS key, without validating them. */
 export function detectConfigSettings(config: UserConfig): readonly ImpliedSetting[] {

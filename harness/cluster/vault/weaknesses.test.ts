@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readUserConfig } from './user-config.ts'
+import { readUserConfig } from '../../project/user-config.ts'
 import { listWeaknesses } from './weaknesses.ts'
 
 const JOIN = 'retry_join { leader_api_addr = "https://b:8200" leader_ca_cert_file = "/ca" }'

@@ -1,9 +1,24 @@
 import { parse } from 'yaml'
-import { LOOPBACK } from '../../project/listeners.ts'
+import type { ConfigSetting } from '../../lib/hcl.ts'
 import { chooseScheme } from '../../project/network.ts'
-import type { ClusterOptions, ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
+import {
+  allowsGenerateRoot,
+  findSettings,
+  findSettingValue,
+  findStorageBlock,
+  flattenSettings,
+  hasIpSans,
+  hasWrongKind,
+  hidesMetrics,
+  isTrue,
+  LOOPBACK,
+  listListeners,
+  needsIpSans,
+  parseJoinAddress,
+  TEMPLATE,
+} from '../../project/user-config.ts'
+import type { ClusterOptions, UserConfig } from '../../verdict/record/plan.ts'
 import { compareVersions, type Release } from './products.ts'
-import * as hcl from './user-config.ts'
 
 /** Without a product or a version, the newest Vault is assumed. `values` are Helm values. */
 type Servers = ClusterOptions & { readonly [Key in keyof Release | 'values']?: string | undefined }
@@ -31,36 +46,35 @@ const WEAKNESSES = {
   ],
   'node-replacement:standby': inConfig(findJoinMistakes),
   'monitoring:sealed': inConfig((config) => {
-    const retention = hcl.findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? ''
+    const retention = findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? ''
     return [
-      hcl.hidesMetrics(config) &&
+      hidesMetrics(config) &&
         'your servers show no metrics while they are sealed: write telemetry { unauthenticated_metrics_access = true } into the listener',
       /^\d+s$/.test(retention) &&
         `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
-      !hcl.isTrue(hcl.findSettingValue(config, 'telemetry', 'disable_hostname')) &&
+      !isTrue(findSettingValue(config, 'telemetry', 'disable_hostname')) &&
         'without disable_hostname = true in telemetry, the names of gauges contain the host name',
     ]
   }),
   'runbook:generate-root-token': inConfig((config, { product, version }) => {
     const isFrom = (first: string) => compareVersions(version ?? first, first) >= 0
     const problem = 'if every token is lost, the key holders cannot generate a root token'
-    const isDisabled = hcl.findSettingValue(
+    const isDisabled = findSettingValue(
       config,
       'listener',
       'disable_unauthed_generate_root_endpoints',
     )
-    const allowed = hcl.findSettingValue(config, 'enable_unauthenticated_access') ?? ''
     return [
       product === 'openbao'
-        ? hcl.isTrue(isDisabled ?? `${isFrom('2.5.3')}`) &&
+        ? isTrue(isDisabled ?? `${isFrom('2.5.3')}`) &&
           `${problem}: write disable_unauthed_generate_root_endpoints = false into the listener`
         : isFrom('2') &&
-          !allowed.includes('generate-root') &&
+          !allowsGenerateRoot(config) &&
           `${problem}: write enable_unauthenticated_access = ["generate-root"]`,
     ]
   }),
   'full-restore --data bytes=15MB --bandwidth 3Mbit/s': inConfig((config) => [
-    !hcl.findSettingValue(config, 'listener', 'http_read_timeout') &&
+    !findSettingValue(config, 'listener', 'http_read_timeout') &&
       'a server ends the upload of a snapshot after 30 s: write http_read_timeout = "1h" into the listener',
   ]),
   'network:leader-isolated': inValues(({ service, readinessProbe: probe }) => [
@@ -100,25 +114,23 @@ export function explainNoJoin(healths: ReadonlyMap<string, unknown>, servers: Se
 /** Finds the reasons why a node with an empty disk does not join by itself. */
 function findJoinMistakes(config: UserConfig, { names }: Servers): ReturnType<Find> {
   const cite = ({ name, line }: ConfigSetting) => `${name} in line ${line} of ${config.file}`
-  const storage = hcl.findStorageBlock(config)
-  const joins = hcl.findSettings(storage, 'retry_join')
+  const storage = findStorageBlock(config)
+  const joins = findSettings(storage, 'retry_join')
   if (joins.length === 0) {
     const where = `the block storage "raft" in line ${storage?.line}`
-    const misplaced = hcl.flattenSettings(config).find(({ name }) => name === 'retry_join')
+    const misplaced = flattenSettings(config).find(({ name }) => name === 'retry_join')
     return [
       misplaced === undefined
         ? `${config.file} has no retry_join, so no node joins by itself: add one for each node to ${where}`
         : `the server ignores ${cite(misplaced)}, so no node joins by itself: move it into ${where}`,
     ]
   }
-  const served = hcl
-    .listListeners(config)
-    .map((it) => `${chooseScheme(it.hasTls)}://HOST:${it.port}`)
-  const wrongKind = hcl.flattenSettings(storage).find(hcl.hasWrongKind)
-  const byIp = !hcl.hasIpSans(config) && joins.find(hcl.needsIpSans)
+  const served = listListeners(config).map((it) => `${chooseScheme(it.hasTls)}://HOST:${it.port}`)
+  const wrongKind = flattenSettings(storage).find(hasWrongKind)
+  const byIp = !hasIpSans(config) && joins.find(needsIpSans)
   const astray = joins.find((join) => {
-    const { scheme, host, port } = hcl.parseJoinAddress(join)
-    if (host === names?.hostname || hcl.TEMPLATE.test(host)) return false
+    const { scheme, host, port } = parseJoinAddress(join)
+    if (host === names?.hostname || TEMPLATE.test(host)) return false
     return LOOPBACK.test(host) || !served.includes(`${scheme}HOST${port || ':443'}`)
   })
   return [

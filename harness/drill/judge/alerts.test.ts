@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { BUSY, fault, type Parts, smallFacts } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
-import { readUserConfig } from '../../cluster/vault/user-config.ts'
+import { readUserConfig } from '../../project/user-config.ts'
 import type { Event, EventOf } from '../../verdict/record/record.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
 

@@ -2,9 +2,13 @@ import type { SandboxTarget } from '../../cluster/target.ts'
 import { adaptConfig, type NodeOverrides } from '../../cluster/vault/adapt-config.ts'
 import { describeKmsPlugin } from '../../cluster/vault/config.ts'
 import type { Release } from '../../cluster/vault/products.ts'
-import { findSettings, findSettingValue, listListeners } from '../../cluster/vault/user-config.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { LOOPBACK } from '../../project/listeners.ts'
+import {
+  findSettings,
+  findSettingValue,
+  LOOPBACK,
+  listListeners,
+} from '../../project/user-config.ts'
 import { needsKmsPlugin } from '../../sandbox/images/programs.ts'
 import { getTarget } from '../../sandbox/targets.ts'
 import type { ClusterOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'

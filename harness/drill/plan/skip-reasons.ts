@@ -1,7 +1,7 @@
 /** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
 
-import { disablesStandbyReads, hasMetrics } from '../../cluster/vault/user-config.ts'
 import { whyNoTls } from '../../project/network.ts'
+import { disablesStandbyReads, hasMetrics } from '../../project/user-config.ts'
 import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import type { Product, Seal } from '../../verdict/record/plan.ts'

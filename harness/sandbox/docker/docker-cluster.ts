@@ -6,10 +6,11 @@ import { getDataDisk } from '../../cluster/disks.ts'
 import { waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
 import { listRegions, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
-import { listScalars, readHcl, unquoteHcl } from '../../lib/hcl.ts'
+import { readHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import { seconds } from '../../lib/time.ts'
 import { formatPublicAddress } from '../../project/network.ts'
+import { findSettingValue } from '../../project/user-config.ts'
 import { ignore } from '../engine/containers.ts'
 import { findServingRegion, serveZone } from './dns.ts'
 import { buildDockerAwsLink, buildShaping } from './link-faults.ts'
@@ -142,10 +143,9 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
 
 async function readSealToken({ server, paths }: DockerStack, node: string): Promise<Secret> {
   const settings = readHcl(String(await server(node).read(paths.config)))
-  const seals = settings.filter(({ name }) => name === 'seal')
-  const token = listScalars(seals).find(({ name }) => name === 'token')
+  const token = findSettingValue(settings, 'seal', 'token')
   if (token === undefined) throw new Error(`the seal of ${node} has no token in ${paths.config}`)
-  return new Secret(unquoteHcl(String(token.value)))
+  return new Secret(token)
 }
 
 function buildDisk(cluster: DockerStack): Capabilities['disk'] {

@@ -6,11 +6,11 @@ import {
   queryPrometheus,
   reportSuccess,
 } from '../../cluster/monitoring.ts'
-import { findMetricsListener, hidesMetrics } from '../../cluster/vault/user-config.ts'
 import { type File, HOME } from '../../lib/files.ts'
 import { parseMs } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { chooseScheme } from '../../project/network.ts'
+import { findMetricsListener, hidesMetrics } from '../../project/user-config.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
 import type { Engine } from '../engine/engine.ts'
 import { requireImage, type StackSpec } from '../stack.ts'

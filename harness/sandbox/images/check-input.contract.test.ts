@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest'
-import { readUserConfig } from '../../cluster/vault/user-config.ts'
+import { readUserConfig } from '../../project/user-config.ts'
 import { connectEngine, type Engine } from '../engine/engine.ts'
 import { checkServerInput } from './check-input.ts'
 import { type Image, resolveImages } from './images.ts'

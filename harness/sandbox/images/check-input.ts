@@ -1,10 +1,10 @@
 import { dirname } from 'node:path'
 import { buildServerConfig, buildSiteOverrides } from '../../cluster/vault/config.ts'
-import { listListeners } from '../../cluster/vault/user-config.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
-import { listScalars, readHcl, unquoteHcl } from '../../lib/hcl.ts'
+import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
+import { flattenSettings, listListeners } from '../../project/user-config.ts'
 import { type ClusterOptions, DEFAULT_NAMES, type Product } from '../../verdict/record/plan.ts'
 import { type Container, createContainer } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -104,7 +104,7 @@ async function createServer(
 async function generateReferencedFiles(config: string): Promise<readonly File[]> {
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, { names: ['localhost'], ips: [] })
-  return listScalars(readHcl(config)).flatMap(({ name, value }) => {
+  return flattenSettings(readHcl(config)).flatMap(({ name, value }) => {
     const path = unquoteHcl(String(value))
     if (!path.startsWith('/')) return []
     if (name.endsWith('key_file')) return [{ path, content: key.reveal() }]

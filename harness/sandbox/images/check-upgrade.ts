@@ -1,6 +1,6 @@
 import { products } from '../../cluster/vault/products.ts'
-import { readUserConfig } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
+import { readUserConfig } from '../../project/user-config.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import type { Engine } from '../engine/engine.ts'
 import { checkServerInput, findStartupError } from './check-input.ts'

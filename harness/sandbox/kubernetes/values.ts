@@ -1,16 +1,16 @@
 import { hash } from 'node:crypto'
 import { Document, stringify } from 'yaml'
 import { block, scalar } from '../../cluster/vault/adapt-config.ts'
+import { HclError } from '../../lib/hcl.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
 import {
-  BadConfig,
   findAutoUnseal,
   findSettings,
   findSettingValue,
   findStorageBlock,
   listListeners,
   readUserConfig,
-} from '../../cluster/vault/user-config.ts'
-import { WrongInput } from '../../lib/wrong-input.ts'
+} from '../../project/user-config.ts'
 import {
   type KubernetesOptions,
   NodeCount,
@@ -83,7 +83,7 @@ const ADDED = ['injector', 'server.dataStorage', 'server.resources.requests', 's
 
 /** Helm values whose replacement cannot change how the servers recover. All others can. */
 const HARMLESS =
-  /^(csi|injector|ui|serverTelemetry|global\.(namespace|serverTelemetry)|(fulln|n)ameOverride)$|^server\.(image|log|volume|extraVolumes|extraPorts|dataStorage|resources\.requests|serviceAccount\.name|service\.(type|\w*[nN]odePort))|^server(\.statefulSet)?\.annotations|Labels$/
+  /^(csi|injector|ui|serverTelemetry|global\.serverTelemetry)$|^server\.(image|log|volume|extraVolumes|extraPorts|dataStorage|resources\.requests|serviceAccount\.name|service\.(type|\w*[nN]odePort))|^server(\.statefulSet)?\.annotations|Labels$/
 
 /** The pods' variables for which the sandbox has its own values. */
 const OWN_VARIABLES = /^(AWS_|(VAULT|BAO)_(ADDR|CACERT|TLS|TOKEN|LOG|SEAL_TYPE|AWSKMS))/
@@ -203,14 +203,8 @@ export function adaptValues(
   if (typeof hcl === 'string') written.push([CONFIG, hashConfig(hcl)])
   // Add service registration if it is missing, which is allowed only for a standalone server.
   const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
-  const additions = added.map(
-    ({ name }): Difference => ({
-      setting: name,
-      used: `${REGISTRATION} {}`,
-      reason: 'sandbox',
-      untested: 'standalone mode',
-    }),
-  )
+  const registration = { setting: 'service_registration', used: `${REGISTRATION} {}` }
+  if (isAlone) differences.push({ ...registration, reason: 'sandbox', untested: 'standalone mode' })
   return {
     kubernetes: {
       ...stated,
@@ -220,7 +214,7 @@ export function adaptValues(
     },
     config: { ...config, settings: [...config.settings, ...added] },
     nodes,
-    replacements: [...differences, ...additions].map((each) => ({ file, ...each })),
+    replacements: differences.map((each) => ({ file, ...each })),
   }
 }
 
@@ -417,7 +411,7 @@ function parseServerConfig(
     const name = offset === undefined ? `${place} in ${file}` : file
     config = readUserConfig('\n'.repeat(offset ?? 0) + plain, name)
   } catch (error) {
-    if (error instanceof BadConfig) return refuse(error.line, error.problem)
+    if (error instanceof HclError) return refuse(error.line, error.problem)
     if (error instanceof WrongInput) return refuse(undefined, error.message)
     throw error
   }
@@ -435,11 +429,8 @@ function parseServerConfig(
   const [path] = findSettings(findStorageBlock(config), 'path')
   const claim = server.dataStorage?.mountPath ?? ['/vault/data', '/openbao/data']
   const disks = listMountPoints(server).concat(claim)
-  if (
-    path &&
-    raft !== DEFAULT_CONFIG &&
-    !disks.some((disk) => path.value?.includes(disk.replace(/\/$/, '')))
-  ) {
+  const isKept = disks.some((disk) => path?.value?.includes(disk.replace(/\/$/, '')))
+  if (path && !isKept && raft !== DEFAULT_CONFIG) {
     refuse(
       path.line,
       'this path is on no volume, so a restarted pod loses its data; write the path of server.dataStorage.mountPath',

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import type { ConfigSetting } from '../../lib/hcl.ts'
 import { Amounts } from './amounts.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
@@ -40,27 +41,16 @@ const KubernetesOptions = z.strictObject({
 })
 export type KubernetesOptions = z.infer<typeof KubernetesOptions>
 
-/** An HCL attribute or block. A secret has neither `value` nor `settings`. */
-export type ConfigSetting = {
-  readonly name: string
-  readonly labels: readonly string[]
-  /** The 1-based line number, or 0 if the setting is not from the file. */
-  readonly line: number
-  /** The value in HCL syntax, including quotes. */
-  readonly value?: string | undefined
-  readonly settings?: readonly ConfigSetting[] | undefined
-}
-
-const ConfigSetting: z.ZodType<ConfigSetting> = z.strictObject({
+const Setting: z.ZodType<ConfigSetting> = z.strictObject({
   name: z.string(),
   labels: Texts,
   line: z.int(),
   value: z.string().optional(),
-  settings: z.lazy(() => list(ConfigSetting)).optional(),
+  settings: z.lazy(() => list(Setting)).optional(),
 })
 
 /** The user's server configuration as they wrote it, without secrets. */
-const UserConfig = z.strictObject({ file: z.string(), settings: list(ConfigSetting) })
+const UserConfig = z.strictObject({ file: z.string(), settings: list(Setting) })
 export type UserConfig = z.infer<typeof UserConfig>
 
 /** Why the sandbox differs from a user's file. */

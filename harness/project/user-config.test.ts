@@ -11,7 +11,7 @@ import {
 } from './user-config.ts'
 
 const fixture = (name: string): string =>
-  readFileSync(join(import.meta.dirname, '../../../fixtures/configs', name), 'utf8')
+  readFileSync(join(import.meta.dirname, '../../fixtures/configs', name), 'utf8')
 
 const RAFT = 'storage "raft" {}\n'
 const LISTENER = '\nlistener "tcp" { address = ":8200" }'

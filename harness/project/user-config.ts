@@ -1,20 +1,7 @@
-import {
-  HclSyntaxError,
-  isBlock,
-  readHcl,
-  type Setting,
-  unquoteHcl,
-  writeValue,
-} from '../../lib/hcl.ts'
-import { hasCredential, isSecretName } from '../../lib/secret.ts'
-import { WrongInput } from '../../lib/wrong-input.ts'
-import {
-  DEFAULT_ADDRESS,
-  LOOPBACK,
-  parseAddressPort,
-  rankListeners,
-} from '../../project/listeners.ts'
-import type { ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
+import { type ConfigSetting, HclError, readHcl, unquoteHcl } from '../lib/hcl.ts'
+import { hasCredential, isSecretName } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { UserConfig } from '../verdict/record/plan.ts'
 
 /** Parses and queries the user's server configuration. `adapt-config.ts` makes all changes. */
 
@@ -22,11 +9,11 @@ import type { ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
  * Parses a server configuration. Secret values are dropped, because plans store the result.
  * @param text HCL or JSON, as the server reads it
  * @param file the file name to show in messages
- * @throws {BadConfig} for a mistake in a specific line
+ * @throws {HclError} for a mistake in a specific line
  * @throws {WrongInput} if the text is no configuration, or lacks storage or a TCP listener
  */
 export function readUserConfig(text: string, file: string): UserConfig {
-  const config = { file, settings: read(text).flatMap((each) => convertSetting(each)) }
+  const config = { file, settings: read(text).map(dropSecrets) }
   checkStorage(config)
   readRaftMultiplier(config)
   if (listListeners(config).length === 0) {
@@ -37,45 +24,20 @@ export function readUserConfig(text: string, file: string): UserConfig {
   return config
 }
 
-/** The number of labels by block type. Other blocks have no labels. */
-const LABELS: readonly (readonly [RegExp, number])[] = [
-  [/^(audit|plugin)$/, 2],
-  [/^(backend|entropy|ha_storage|initialize|kms_library|listener|seal|storage)$/, 1],
-  [/^(service_registration|user_lockout)$/, 1],
-]
-
 /** Matches blocks for external services. Their content is dropped, because it may hold secrets. */
 const OPAQUE =
   /^(cloud|entropy|ha_storage|hcp|initialize|kms_library|replication|audit "(?!file")|plugin "(?!kms" "awskms")|seal "(?!awskms"|shamir")|service_registration "(?!kubernetes"))/
 
 const HAS_SECRET = /:\/\/[^/\s]*@|PRIVATE KEY|(key|token|secret|password)=/i
 
-function convertSetting(
-  { name, value, line }: Setting,
-  labels: readonly string[] = [],
-): readonly ConfigSetting[] {
-  if (!isBlock(value)) {
-    const text = writeValue(value)
-    const isKeyPath = name === 'leader_client_key' && /^"[\w./-]*\/[\w-]+\.\w+"$/.test(text)
-    // In `auto_join`, `tag_key=` is the name of a tag, not a secret.
-    const isSecret =
-      (isSecretName(name) && !isKeyPath) ||
-      hasCredential(text) ||
-      HAS_SECRET.test(text.replaceAll('tag_key=', ''))
-    return [{ name, labels, line, ...(!isSecret && { value: text }) }]
-  }
-  const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []
-  const hasLabel = value.settings.length > 0 && value.settings.every((each) => isBlock(each.value))
-  if (labels.length < count && hasLabel) {
-    return value.settings.flatMap((each) =>
-      convertSetting({ ...each, name }, [...labels, each.name]),
-    )
-  }
-  const block = { name, labels, line }
-  const isRead = (each: Setting) => !isOpaque(block) || /^disable(d|_renewal)$/.test(each.name)
-  return [
-    { ...block, settings: value.settings.filter(isRead).flatMap((each) => convertSetting(each)) },
-  ]
+function dropSecrets(setting: ConfigSetting): ConfigSetting {
+  const { name, labels, line, value = '', settings } = setting
+  const isRead = (it: ConfigSetting) => !isOpaque(setting) || /^disable(d|_renewal)$/.test(it.name)
+  if (settings) return { ...setting, settings: settings.filter(isRead).map(dropSecrets) }
+  const isKeyPath = name === 'leader_client_key' && /^"[\w./-]*\/[\w-]+\.\w+"$/.test(value)
+  // In `auto_join`, `tag_key=` is the name of a tag, not a secret.
+  const hasSecret = hasCredential(value) || HAS_SECRET.test(value.replaceAll('tag_key=', ''))
+  return hasSecret || (isSecretName(name) && !isKeyPath) ? { name, labels, line } : setting
 }
 
 /** Whether a block's content is omitted from the record, because it may hold secrets. */
@@ -86,7 +48,7 @@ export const isOpaque = (block: ConfigSetting): boolean =>
 export const formatSettingTitle = ({ name, labels }: ConfigSetting): string =>
   [/^[a-z_]\w*$/i.test(name) ? name : `"${name}"`, ...labels.map((each) => `"${each}"`)].join(' ')
 
-type Parent = { readonly settings?: readonly ConfigSetting[] | undefined } | undefined
+export type Parent = { readonly settings?: readonly ConfigSetting[] | undefined } | undefined
 
 /** Returns the settings at a path of names, such as `telemetry`, `disable_hostname`. */
 export const findSettings = (parent: Parent, ...[name, ...rest]: string[]): ConfigSetting[] =>
@@ -119,9 +81,9 @@ const JOIN = 'if yours is split into several files, join them: cat /etc/vault.d/
 function checkStorage(config: UserConfig): void {
   const [storage, second] = listStorageBlocks(config)
   if (storage === undefined) throw new WrongInput(`the configuration has no storage block; ${JOIN}`)
-  if (second !== undefined) throw new BadConfig(second.line, 'a second storage block')
+  if (second !== undefined) throw new HclError(second.line, 'a second storage block')
   if (storage.labels[0] !== 'raft') {
-    throw new BadConfig(
+    throw new HclError(
       storage.line,
       `the storage backend is "${storage.labels[0]}", and vault-drill supports only integrated storage. To test the other settings, write here: storage "raft" { path = "/opt/vault/data" }`,
     )
@@ -132,46 +94,53 @@ function checkStorage(config: UserConfig): void {
 export function readRaftMultiplier(config: UserConfig | undefined): number {
   const [setting] = findSettings(findStorageBlock(config), 'performance_multiplier')
   if (setting === undefined) return 5
-  if (TEMPLATE.test(setting.value ?? '')) throw new BadConfig(setting.line, IS_TEMPLATE)
+  if (TEMPLATE.test(setting.value ?? '')) throw new HclError(setting.line, IS_TEMPLATE)
   const multiplier = Number(unquoteHcl(setting.value ?? ''))
   if (Number.isInteger(multiplier) && multiplier >= 1 && multiplier <= 10) return multiplier
-  throw new BadConfig(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
+  throw new HclError(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
 }
+
+/** Whether Vault 2 lets key holders generate a root token without a token. */
+export const allowsGenerateRoot = (config: Parent): boolean =>
+  /generate-root/.test(findSettingValue(config, 'enable_unauthenticated_access') ?? '')
 
 /** Whether `disable_standby_reads` is set. Only OpenBao has this setting. */
 export const disablesStandbyReads = (config: UserConfig): boolean =>
   isTrue(findSettingValue(config, 'disable_standby_reads'))
 
-export type Listener = {
-  readonly block: ConfigSetting
-  readonly port: number
-  readonly clusterPort: number
-  readonly hasTls: boolean
-  readonly isLoopback: boolean
-  /** Whether the listener serves metrics without a token, which also works while sealed. */
-  readonly showsMetrics: boolean
+export type Listener = ReturnType<typeof readListener>
+
+/**
+ * Lists the TCP listeners, beginning with the one that clients use. In order of importance, that
+ * listener is not for metrics, is not on loopback, and has the port of `api_addr`.
+ */
+export function listListeners(config: Parent): readonly Listener[] {
+  const apiPort = parsePort(findSettingValue(config, 'api_addr')) ?? 8200
+  const rank = ({ role, isLoopback, port }: Listener) =>
+    (role?.includes('metrics') ? 4 : 0) + (isLoopback ? 2 : 0) + (port === apiPort ? 0 : 1)
+  const blocks = findSettings(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
+  return blocks.map(readListener).sort((a, b) => rank(a) - rank(b))
 }
 
-/** Lists the TCP listeners, beginning with the listener that clients use. */
-export function listListeners(config: UserConfig): readonly Listener[] {
-  const blocks = findSettings(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
-  return rankListeners(blocks, findSettingValue(config, 'api_addr'), findSettingValue).map(
-    (block) => {
-      const address = findSettingValue(block, 'address') ?? DEFAULT_ADDRESS
-      const port = parseAddressPort(address) ?? 8200
-      return {
-        block,
-        port,
-        clusterPort: parseAddressPort(findSettingValue(block, 'cluster_address')) ?? port + 1,
-        hasTls: !isTrue(findSettingValue(block, 'tls_disable')),
-        isLoopback: LOOPBACK.test(address),
-        showsMetrics: isTrue(
-          findSettingValue(block, 'telemetry', 'unauthenticated_metrics_access'),
-        ),
-      }
-    },
-  )
+function readListener(block: ConfigSetting) {
+  const address = findSettingValue(block, 'address') ?? '127.0.0.1:8200'
+  const port = parsePort(address) ?? 8200
+  return {
+    block,
+    port,
+    clusterPort: parsePort(findSettingValue(block, 'cluster_address')) ?? port + 1,
+    role: findSettingValue(block, 'role') ?? findSettingValue(block, 'purpose'),
+    hasTls: !isTrue(findSettingValue(block, 'tls_disable')),
+    isLoopback: LOOPBACK.test(address),
+    /** Whether the listener serves metrics without a token, which also works while sealed. */
+    showsMetrics: isTrue(findSettingValue(block, 'telemetry', 'unauthenticated_metrics_access')),
+  }
 }
+
+const parsePort = (address?: string) => Number(splitAddress(address).port.slice(1)) || undefined
+
+/** An address or a URL on the loopback interface. */
+export const LOOPBACK = /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/
 
 /** Finds a listener from which another host can scrape metrics without a token. */
 export const findMetricsListener = (config: UserConfig | undefined): Listener | undefined =>
@@ -243,16 +212,16 @@ export const findMentionedSetting = (
 
 export const TEMPLATE = /\$\{|%\{|\{\{|\{%|<%/
 
-function read(text: string): readonly Setting[] {
+function read(text: string): readonly ConfigSetting[] {
   try {
-    const settings = readHcl(text)
+    const { settings } = readHcl(text)
     if (settings.length === 0) throw new WrongInput('the configuration has no settings')
     return settings
   } catch (error) {
-    if (!(error instanceof HclSyntaxError)) throw error
+    if (!(error instanceof HclError)) throw error
     const lines = text.split('\n')
     const line = lines[error.line - 1] ?? ''
-    if (TEMPLATE.test(line)) throw new BadConfig(error.line, IS_TEMPLATE)
+    if (TEMPLATE.test(line)) throw new HclError(error.line, IS_TEMPLATE)
     if (text.startsWith('#!')) throw new WrongInput(`this is a script; ${RENDERED}`)
     if (/^\s*(---|(- )?[\w.-]+:(\s|$))/.test(line)) {
       const inside = lines.findIndex((each) => /^\s*(storage|listener) +"/.test(each))
@@ -261,24 +230,12 @@ function read(text: string): readonly Setting[] {
         above < 0
           ? 'name the file that the server reads, such as /vault/config/local.json in a container'
           : `save the text below line ${above + 1} as a separate file`
-      throw new BadConfig(error.line, `this is YAML, and no server reads it; ${hint}`)
+      throw new HclError(error.line, `this is YAML, and no server reads it; ${hint}`)
     }
-    throw new BadConfig(error.line, `${error.message}: ${line.trim().slice(0, 60)}`)
+    throw new HclError(error.line, `${error.problem}: ${line.trim().slice(0, 60)}`)
   }
 }
 
 const RENDERED =
   "use the text that was rendered from it: /etc/vault.d/vault.hcl on a server, or in Kubernetes: kubectl -n vault get configmap vault-config -o jsonpath='{.data.*}' > vault.hcl"
 export const IS_TEMPLATE = `this is a template; ${RENDERED}`
-
-/** Why a line of a configuration cannot be used, and how to fix it. */
-export class BadConfig extends WrongInput {
-  readonly line: number
-  readonly problem: string
-
-  constructor(line: number, problem: string) {
-    super(`line ${line}: ${problem}`)
-    this.line = line
-    this.problem = problem
-  }
-}
