@@ -1,7 +1,8 @@
-import { writeFileSync } from 'node:fs'
-import { dirname, join, relative, resolve } from 'node:path'
+import { existsSync, realpathSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
+import { isArchive, verifyArchive, writeArchive } from '../evidence/archive.ts'
 import {
   type Audit,
   buildAudit,
@@ -11,25 +12,36 @@ import {
   summarizeAudit,
 } from '../evidence/audit.ts'
 import { renderAuditPage } from '../evidence/audit-page.ts'
-import { readDrills } from '../evidence/drills.ts'
+import { countsAsEvidence, readDrills } from '../evidence/drills.ts'
 import { describeOrigin } from '../evidence/page.ts'
 import { readPolicy } from '../evidence/policy.ts'
 import { REVIEW } from '../evidence/review.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
+import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
-import { describePerson, hashChecksumFile, type Role } from '../verdict/record/signature.ts'
+import {
+  describePerson,
+  hashChecksumFile,
+  hashFile,
+  type Role,
+} from '../verdict/record/signature.ts'
 import { buildSinceOption, buildUntilOption, checkPeriod, FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { PROJECT } from './run-options.ts'
 
 const signers = () =>
-  new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen')
+  new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen').argParser(
+    (path) => {
+      if (existsSync(path)) return path
+      throw new WrongInput(`there is no list of signers ${path}`)
+    },
+  )
 
 export function evidenceCommand(): Command {
   const evidence = new Command('evidence').description(
@@ -49,8 +61,8 @@ export function evidenceCommand(): Command {
     .action(sign)
   evidence
     .command('verify')
-    .description('check the signatures of a run, and derive its verdicts again')
-    .argument('<folder>', 'a signed run')
+    .description('check the signatures of a run or an archive, and derive its results again')
+    .argument('<path>', 'a signed run, or an archive of "evidence report"')
     .addOption(signers().makeOptionMandatory())
     .action(verify)
   const addAuditCommand = (name: string) =>
@@ -64,6 +76,7 @@ export function evidenceCommand(): Command {
   addAuditCommand('report')
     .description('write the audit report of a period; exit with 1 unless each row is met')
     .option('--out <file>', 'where to write the report', 'audit-report.html')
+    .addOption(new Option('--archive <file>', 'write a .tar.gz with its runs').conflicts('out'))
     .action(report)
   addAuditCommand('status')
     .description('print the table of the audit report; exit with 1 unless each row is met')
@@ -93,6 +106,10 @@ const describeUnverified = (file: string): string =>
   `${chalk.yellow('?')} ${file} is not verified: it differs from what this version derives, and claims that another version wrote it`
 
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
+  if (existsSync(folder) && realpathSync(signers).startsWith(`${realpathSync(folder)}/`)) {
+    throw new WrongInput(`${signers} is part of the evidence; get the keys from the signers`)
+  }
+  if (isArchive(folder)) return await printArchive(folder, signers)
   const { run, review, isSigned, notCompared } = await verifyRun(folder, KINDS, { signers })
   if (!isSigned) throw new WrongInput(`${folder} is not signed`)
   for (const { text } of run.problems) print(`${chalk.red('✗')} ${text}`)
@@ -120,25 +137,45 @@ async function verify(folder: string, { signers }: { readonly signers: string })
   if (notCompared.length > 0) process.exitCode = 2
 }
 
+async function printArchive(path: string, signers: string): Promise<void> {
+  const { audit, problems } = await verifyArchive(path, KINDS, signers)
+  if (problems.length > 0) {
+    print(...problems.map((text) => `${chalk.red('✗')} ${text}`))
+    process.exitCode = 1
+    return
+  }
+  const unverified = audit.drills.flatMap(({ run, notCompared }) =>
+    notCompared.map((file) => describeUnverified(`${run.file.id}: ${file}`)),
+  )
+  const signed = count(audit.drills.filter(countsAsEvidence).length, 'signed run')
+  printAudit(audit)
+  print('', `${chalk.green('✓')} the report follows from ${signed}`, ...unverified)
+  print('· the requirements and the choice of runs are not signed')
+  process.exitCode = unverified.length > 0 ? 2 : 0
+}
+
 type Runs = Period & { readonly project?: string; readonly from: string; readonly signers?: string }
 
-async function report(options: Runs & { readonly out: string }): Promise<void> {
-  const { signers, out } = options
+async function report(options: Runs & Readonly<{ out: string; archive?: string }>): Promise<void> {
+  const { out, archive } = options
+  const hasSigners = options.signers !== undefined
   const audit = await readAudit(options)
   const locate = ({ folder }: Run) => relative(dirname(resolve(out)), folder)
-  writeFileSync(out, renderAuditPage(audit, { locate, signers }))
+  if (archive) await writeArchive(archive, audit, hasSigners)
+  else writeFileSync(out, renderAuditPage(audit, { locate, hasSigners }))
   printAudit(audit)
-  print(`report ${out}`)
+  print(archive ? `archive ${archive}, SHA-256 ${hashFile(archive)}` : `report ${out}`)
 }
 
 async function readAudit({ from, project, signers, since, until }: Runs, scenario?: string) {
   const today = new Date().toISOString().slice(0, 10)
   if (since > today) throw new WrongInput(`--since ${since} is in the future`)
   checkPeriod({ since, until })
-  const drills = await readDrills(from, KINDS, { signers })
+  const { drills, unreadable } = await readDrills(from, KINDS, { signers })
+  for (const { why } of unreadable) say(`skipped: ${why}`)
   const policy = await readPolicy(loadProject(project), scenario)
   if (signers === undefined) say('The signers are not verified: any key counts without --signers.')
-  return buildAudit(drills, policy, { since, until: until < today ? until : today })
+  return buildAudit(drills, policy, { since, until: until < today ? until : today }, unreadable)
 }
 
 /** Prints the table, and sets the exit code. */
@@ -146,7 +183,7 @@ function printAudit(audit: Audit): void {
   for (const { title, demand, status, sentences, evidence } of audit.rows) {
     const duty = demand && [demand.target, describeDuty(demand, evidence[0])].filter(Boolean)
     const origins = evidence.map(({ drill, scenario }) =>
-      chalk.dim(`${getDay(drill)}  ${describeOrigin(scenario)}  ${drill.run.folder}`),
+      chalk.dim(`${getDay(drill)}  ${describeOrigin(scenario)}  ${basename(drill.run.folder)}`),
     )
     print(
       `${status === 'met' ? chalk.green('✓') : chalk.red('✗')} ${title}: ${status}${duty ? `  (${duty.join('; ')})` : ''}`,

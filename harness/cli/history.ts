@@ -8,9 +8,7 @@ import {
   buildTrends,
   COMPARED,
   getMedian,
-  listRunFolders,
-  readPastResults,
-  sortPastResults,
+  readHistory,
   type Trend,
 } from '../report/history.ts'
 import { print, printJson } from './print.ts'
@@ -53,7 +51,7 @@ type Options = Period & { readonly from: string; readonly json?: true }
 function history(scenario: string | undefined, { from, json, ...period }: Options): void {
   checkPeriod(period)
   const isInPeriod = (day: string) => day >= period.since && day <= period.until
-  const past = sortPastResults(listRunFolders(from).flatMap(readPastResults)).filter(
+  const past = readHistory(from).filter(
     (each) =>
       (scenario ?? each.scenario) === each.scenario && isInPeriod(each.started.slice(0, 10)),
   )

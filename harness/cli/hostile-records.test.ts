@@ -195,7 +195,7 @@ test.for<[string, string, (path: string) => unknown, string]>([
     (path) => symlinkSync('/', path),
     'is a link',
   ],
-  ['a pipe', '../before.json', (path) => execFileSync('mkfifo', [path]), 'is a link'],
+  ['a pipe', '../pages.json', (path) => execFileSync('mkfifo', [path]), 'is a link'],
   [
     'a folder outside',
     '../run.json',

@@ -8,7 +8,7 @@ import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
-import { readResultsBefore, readRun } from '../report/read-run.ts'
+import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
 import { getTarget, TARGETS } from '../sandbox/targets.ts'
@@ -100,7 +100,7 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
   const hasTotals = asked.length > 1 || run.file.notApplicable !== undefined
   print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
   // Only the merged report sends a notification, not each shard.
-  if (missing === undefined) await announce({ ...run, before: readResultsBefore(path) }, address)
+  if (missing === undefined) await announce(run, address)
   if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
     print(`to continue: ./drill run --resume ${path}`)
   }

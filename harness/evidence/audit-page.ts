@@ -33,21 +33,25 @@ import type { VerifiedRun } from './verify.ts'
 type Options = {
   /** Returns the folder of a run, relative to the page. */
   readonly locate: (run: Run) => string
-  /** Path of the list of allowed signers with which the runs were verified. */
-  readonly signers?: string | undefined
+  /** Whether the runs were verified with a list of allowed signers. */
+  readonly hasSigners: boolean
+  /** The version of vault-drill that writes the page. */
+  readonly code?: Run['file']['code']
 }
 
 type Link = (drill: VerifiedRun) => Html
 
 /** Renders the audit report: the table, and then the details that support it. */
-export function renderAuditPage(audit: Audit, { locate, signers }: Options): string {
+export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Options): string {
   const { rows, runs, findings, period, policy } = audit
   const { title, sentence } = summarizeAudit(audit)
   const when = `${formatDay(period.since)} to ${formatDay(period.until)}`
-  const link: Link = (drill) =>
-    countsAsEvidence(drill)
-      ? html`<a href="${encodeLink(locate(drill.run))}/evidence.html">${formatDay(getDay(drill))}</a>`
-      : html`${formatDay(getDay(drill))} (not counted as signed)`
+  const link: Link = (drill) => {
+    const day = formatDay(getDay(drill))
+    if (!countsAsEvidence(drill)) return html`${day} (not counted as signed)`
+    if (drill.notCompared.length > 0) return html`${day} (only its raw files are verified)`
+    return html`<a href="${encodeLink(locate(drill.run))}/evidence.html">${day}</a>`
+  }
   const signed = runs.filter(countsAsEvidence)
   const listed = runs.filter((each) => each.isSigned || buildOverview(each.run).result !== 'passed')
   const systems = [...new Set(signed.flatMap(({ review }) => review.system || []))]
@@ -60,7 +64,7 @@ export function renderAuditPage(audit: Audit, { locate, signers }: Options): str
       'All results come from a sandbox, and none from the real cluster or its backups.',
     clauses.length > 0 &&
       `There is evidence for ${clauses.filter(({ row }) => row).length} of ${count(clauses.length, 'clause')} of the chosen standards.`,
-    signers === undefined && 'The signers are not verified.',
+    !hasSigners && 'The signers are not verified.',
   ]
   const standards = clauses.map(({ name, requires, shown, row }) => [
     name,
@@ -85,12 +89,12 @@ ${clauses.length > 0 && html`<p>${ABOUT_STANDARDS}</p>`}
 ${renderPart(
   'Runs',
   ['Date', 'Run', 'Result', 'Operator', 'Approver'],
-  listed.map((each) => tabulateRun(each, link, signers !== undefined)),
+  listed.map((each) => tabulateRun(each, link, hasSigners)),
 )}
 ${listed.length < runs.length && html`<p>Not listed: ${count(runs.length - listed.length, 'unsigned run')} that passed.</p>`}
 ${cited.length > 0 && html`<h2>What was tested and assumed</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
 ${renderLimitations(signed.map(({ run }) => run))}
-<footer>This report was written by ${describeCode(readCodeVersion())}. The report itself is not signed.</footer>`
+<footer>This report was written by ${describeCode(code ?? readCodeVersion())}. The report itself is not signed.</footer>`
   return renderPage(`Audit report, ${when}`, AUDIT_HEAD, body)
 }
 

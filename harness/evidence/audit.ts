@@ -9,7 +9,7 @@ import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { type Finding, listFindings } from './corrective-actions.ts'
-import { countsAsEvidence } from './drills.ts'
+import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
 import { getPart, isRunOf, listChanges, type Proof, prefer } from './proofs.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
@@ -37,7 +37,12 @@ export type Audit = ReturnType<typeof buildAudit>
  * Judges each demand of a policy as of the last day of the period.
  * @param all every run on disk, from oldest to newest
  */
-export function buildAudit(all: readonly VerifiedRun[], policy: Policy, period: Period) {
+export function buildAudit(
+  all: readonly VerifiedRun[],
+  policy: Policy,
+  period: Period,
+  unreadable: readonly Unreadable[] = [],
+) {
   const { proofs, demands } = policy
   // An invalid run is included whatever its date, because the date may be forged.
   const drills = all.filter((drill) => isInvalid(drill) || getDay(drill) <= period.until)
@@ -55,7 +60,7 @@ export function buildAudit(all: readonly VerifiedRun[], policy: Policy, period: 
   const rows = [
     ...demands.map((demand) => judgeDemand(demand, samples, policy, period)),
     judgeFindings(findings, period),
-    judgeRecords(drills),
+    judgeRecords(drills, unreadable, period),
   ]
   const cited = [...rows.flatMap(({ evidence }) => evidence), ...findings].map(({ drill }) => drill)
   const runs = drills.filter((drill) => getDay(drill) >= period.since || cited.includes(drill))
@@ -65,6 +70,8 @@ export function buildAudit(all: readonly VerifiedRun[], policy: Policy, period: 
     rows,
     findings,
     runs,
+    drills,
+    unreadable,
     isMet: rows.every(({ status }) => status === 'met'),
   }
 }
@@ -246,15 +253,25 @@ function judgeFindings(findings: readonly Finding[], { until }: Period): Row {
 }
 
 /** An incomplete run may hide a failure, until a later run counts. */
-function judgeRecords(drills: readonly VerifiedRun[]): Row {
+function judgeRecords(
+  drills: readonly VerifiedRun[],
+  unreadable: readonly Unreadable[],
+  { since }: Period,
+): Row {
   const newest = drills.findLastIndex(countsAsEvidence)
   const problems = drills
     .filter((drill, i) => isInvalid(drill) || (i > newest && drill.run.problems.length > 0))
     .map(({ run }) => `The run ${run.file.id} does not count: ${run.problems[0]?.text}`)
+  const hidden = unreadable
+    .filter(({ mattersUntil }) => mattersUntil >= since)
+    .map(({ name, why }) => `The signed run ${name} cannot be read: ${why}`)
+  const skipped = unreadable[0]
+    ? ` Skipped: ${count(unreadable.length, 'unsigned or earlier run')} that cannot be read, such as ${unreadable[0].name}.`
+    : ''
   return buildRow(
     'Records are intact',
-    problems,
-    'No run contradicts its raw files or its signatures.',
+    [...problems, ...hidden],
+    `No run contradicts its raw files or its signatures.${skipped}`,
   )
 }
 

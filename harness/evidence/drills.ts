@@ -1,22 +1,40 @@
+import { basename, join } from 'node:path'
+import { WrongInput } from '../lib/wrong-input.ts'
 import { listRunFolders } from '../report/history.ts'
 import type { RunKind } from '../report/run-kind.ts'
-import { isSigned } from '../verdict/record/signature.ts'
+import { readText } from '../verdict/record/files.ts'
+import { findChanges, isSigned } from '../verdict/record/signature.ts'
 import { isInvalid, type VerifiedRun, verifyRun } from './verify.ts'
+
+/** A run folder that this version cannot read. */
+export type Unreadable = {
+  readonly name: string
+  readonly why: string
+  /** The folder may hide evidence of a period that begins no later than this day. */
+  readonly mattersUntil: string
+}
 
 /**
  * Verifies all runs in a folder, and returns them from oldest to newest. Skips duplicates, and
  * shards whose merged run is present.
  * @param options `signers` is the path of an allowed signers file; without it, any key counts
- * @throws {WrongInput} for a malformed or foreign file
  */
 export async function readDrills(
   reports: string,
   kinds: readonly RunKind[],
   { signers, onlySigned }: { signers?: string | undefined; onlySigned?: boolean } = {},
-): Promise<readonly VerifiedRun[]> {
+): Promise<{ drills: readonly VerifiedRun[]; unreadable: readonly Unreadable[] }> {
+  const unreadable: Unreadable[] = []
   const all: VerifiedRun[] = []
   for (const folder of listRunFolders(reports)) {
-    if (!onlySigned || isSigned(folder)) all.push(await verifyRun(folder, kinds, { signers }))
+    try {
+      if (!onlySigned || isSigned(folder)) all.push(await verifyRun(folder, kinds, { signers }))
+    } catch (error) {
+      if (!(error instanceof WrongInput)) throw error
+      const name = basename(folder)
+      const [why = ''] = error.message.replace(folder, name).split('\n')
+      unreadable.push({ name, why, mattersUntil: isSigned(folder) ? readSignedDay(folder) : '' })
+    }
   }
   const bestFirst = all.toSorted(
     (a, b) =>
@@ -26,9 +44,21 @@ export async function readDrills(
   const isRepeated = (drill: VerifiedRun, i: number) =>
     !isInvalid(drill) &&
     bestFirst.slice(0, i).some((other) => !isInvalid(other) && contains(other, drill))
-  return bestFirst
+  const drills = bestFirst
     .filter((drill, i) => !isRepeated(drill, i))
     .sort((a, b) => a.run.file.started.localeCompare(b.run.file.started))
+  return { drills, unreadable }
+}
+
+/** Returns the day of a signed run in any format, or the last of all days if that is not certain. */
+function readSignedDay(folder: string): string {
+  const unknown = '9999-12-31'
+  try {
+    const [, day] = /"started": ?"([\d-]{10})/.exec(readText(join(folder, 'run.json'))) ?? []
+    return day !== undefined && findChanges(folder).length === 0 ? day : unknown
+  } catch {
+    return unknown
+  }
 }
 
 /** Whether `merged` makes `shard` redundant. If `shard` is signed, only an exact duplicate does. */

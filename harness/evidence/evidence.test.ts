@@ -272,7 +272,6 @@ describe('says of a signature', () => {
 describe('does not verify', () => {
   test.for<[what: string, folder: () => string, list: string, message: string]>([
     ['a folder that is not a run', () => home, signers, `${home} is not a run`],
-    ['without a list of signers', () => original, '/none', 'there is no list of signers /none'],
   ])('%s', async ([, folder, list, message]) => {
     await expect(verify(folder(), list)).rejects.toThrow(message)
   })
@@ -540,14 +539,17 @@ test('accepts a verdict to which another version has added a caveat, and says so
   })
 })
 
-test('does not call pages good that it cannot compare', async () => {
+test('a forged page stays invalid when pages.json names another version', async () => {
   const folder = copyOf(original)
   const { commit } = readCodeVersion()
   for (const file of ['evidence.html', 'pages.json']) edit(folder, file, commit, '0ddba11')
   edit(folder, 'report.html', 'Failed', 'Passed')
   signList(folder, 'operator', keyOf('ada'))
   signList(folder, 'approver', keyOf('grace'))
-  expect(await verify(folder, signers)).toEqual({ problems: [], notCompared: ['report.html'] })
+  expect(await verify(folder, signers)).toEqual({
+    problems: [expect.stringContaining('report.html does not match')],
+    notCompared: [],
+  })
 })
 
 test('a name is verified only by the key of its address', async () => {

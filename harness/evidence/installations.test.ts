@@ -11,10 +11,11 @@ import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { readCodeVersion } from '../lib/code-version.ts'
+import { writePages } from '../report/report.ts'
 import { listRegularFiles, signList } from '../verdict/record/signature.ts'
 import { toStoredVerdict } from '../verdict/record/verdict.ts'
-import { signRun } from './sign.ts'
-import { verifyRun } from './verify.ts'
+import { prepareEvidence, signRun } from './sign.ts'
+import { renderPages, verifyRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'installations-'))
 const key = join(home, 'key')
@@ -43,6 +44,17 @@ function signEdited(files: readonly string[], from: string, to: string): string 
   return copy
 }
 
+/** Returns a run that another commit has made and signed. */
+async function signAsOtherVersion(): Promise<string> {
+  const record = startedAt('2026-01-18T02:00:00.000Z', readKeptRun('full-restore'))
+  const folder = writeRun(mkdtempSync(join(home, 'other-')), [record])
+  await prepareEvidence(folder, [DRILL], 'Ada <ada@example.com>')
+  const { run } = await verifyRun(folder, [DRILL])
+  writePages(folder, await renderPages(run, run.file.code))
+  signList(folder, 'operator', key)
+  return folder
+}
+
 test('a record from the package, whose command has another name, is verified in full', async () => {
   const pages = listRegularFiles(signed).filter((file) =>
     readFileSync(join(signed, file), 'utf8').includes('./drill '),
@@ -58,15 +70,14 @@ test('code with other wording accepts a record, and names the pages that it cann
     const objectives = verdict.objectives.map((each) => ({ ...each, label: 'a', measured: 'b' }))
     return { ...verdict, objectives, because: 'Reworded.' }
   }
-  // The same commit, with other changes in the work tree.
-  const copy = signEdited(['pages.json'], '}\n', ',"sha256":"other"}\n')
+  const copy = await signAsOtherVersion()
   const { run, notCompared } = await verifyRun(copy, [{ ...DRILL, judge }])
   expect(run).toMatchObject({ problems: [], scenarios: [{ verdict: { because: 'Reworded.' } }] })
   expect(notCompared).toEqual(['evidence.html', 'report.html', 'report.md', 'junit.xml'])
 })
 
 test('the approver is warned of a page that claims another writer, and was not verified', async () => {
-  const copy = signEdited(['pages.json'], '}\n', ',"sha256":"other"}\n')
+  const copy = await signAsOtherVersion()
   // The page names no approver, so it differs from the records now.
   writeFileSync(join(copy, 'review.md'), '- Operator: ada@example.com\n- Approver: bo@example.com')
   signList(copy, 'operator', key)

@@ -21,7 +21,7 @@ export async function prepareReview(run: Run, kinds: readonly RunKind[], operato
   if (operator !== undefined) requireEmail(operator)
   const signed = existsSync(join(run.folder, REVIEW))
     ? []
-    : await readDrills(dirname(resolve(run.folder)), kinds, { onlySigned: true })
+    : (await readDrills(dirname(resolve(run.folder)), kinds, { onlySigned: true })).drills
   const earlier = signed.filter(
     (each) => countsAsEvidence(each) && each.run.file.started < run.file.started,
   )
@@ -99,7 +99,10 @@ export async function signRun(
 }
 
 /** Lists files with secrets: those that the run reported, and any that match a token pattern. */
-const findLeaks = async ({ folder, file: { leaks = [] } }: Run): Promise<readonly string[]> =>
+export const findLeaks = async ({
+  folder,
+  file: { leaks = [] },
+}: Run): Promise<readonly string[]> =>
   [...new Set([...leaks, ...(await findTokens(folder))])].map(
     (file) => `there is a secret in ${file}`,
   )

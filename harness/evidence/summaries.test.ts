@@ -540,7 +540,6 @@ describe.each<[string, (reports: string) => void, RegExp]>([
   test('gets an error with file and field from each command', async () => {
     for (const command of [
       ['history', '--from', reports],
-      ['evidence', 'status', '--from', reports],
       ['report', folder],
       ['evidence', 'sign', folder],
       ['evidence', 'verify', folder, '--signers', signers],

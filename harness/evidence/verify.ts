@@ -3,17 +3,11 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { fingerprint, readCodeVersion } from '../lib/code-version.ts'
+import { readCodeVersion } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import {
-  buildRun,
-  listAdmittedProblems,
-  type Run,
-  type RunProblem,
-  readResultsBefore,
-} from '../report/read-run.ts'
+import { buildRun, listAdmittedProblems, type Run, type RunProblem } from '../report/read-run.ts'
 import { renderReports } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
@@ -73,17 +67,14 @@ type Demands = {
  * - If the run is signed, no file was changed, operator and approver have signed, and the pages
  *   match the raw files.
  *
- * @throws {WrongInput} when the folder is not a run, a file is malformed, or there is no such list of
- *   signers. The exit code is 1 when a signed file was changed.
+ * @throws {WrongInput} when the folder is not a run, or a file is malformed.
+ *   The exit code is 1 when a signed file was changed.
  */
 export async function verifyRun(
   folder: string,
   kinds: readonly RunKind[],
   { signers, suites = [] }: Demands = {},
 ): Promise<VerifiedRun> {
-  if (signers !== undefined && !existsSync(signers)) {
-    throw new WrongInput(`there is no list of signers ${signers}`)
-  }
   const changes = isSigned(folder) ? findChanges(folder) : []
   const { stored, attempts } = readStored(folder, kinds, changes)
   const judged: Judged[] = []
@@ -120,7 +111,6 @@ const incomplete = (text: string): RunProblem => ({ kind: 'incomplete', text })
 function readStored(folder: string, kinds: readonly RunKind[], changes: readonly string[]) {
   try {
     const stored = readRunFile(folder)
-    readResultsBefore(folder) // throws for a malformed file
     return { stored, attempts: readAttempts(folder, kinds) }
   } catch (error) {
     if (!(error instanceof WrongInput) || changes.length === 0) throw error
@@ -152,7 +142,7 @@ async function judgeAgain(runFolder: string, attempt: Attempt<RunKind>): Promise
     const judged = { kind, folder, plan, outcome: verdict }
     if (isDeepStrictEqual(toStoredVerdict(verdict), stored)) return judged
     const { commit } = plan.run.code
-    const isThisVersion = commit === identifyWriter().code.commit
+    const isThisVersion = commit === getOwnCode().commit
     if (!isThisVersion && listStableFacts(stored).isSubsetOf(listStableFacts(verdict))) {
       return { ...judged, notCompared: `part of ${folder}/verdict.json` }
     }
@@ -280,42 +270,51 @@ export const FIRST_PAGE = 'evidence.html'
 
 /** Records which version of vault-drill wrote the pages, since wording differs between versions. */
 const WRITER = 'pages.json'
-const Writer = z.strictObject({ format: Format, code: Code, sha256: z.string().optional() })
-type Writer = z.infer<typeof Writer>
+const Writer = z.strictObject({ format: Format, code: Code })
 
-/** Caches the result of `identifyWriter`, because calling Git is slow. */
-let thisWriter: Writer | undefined
+/** Caches this version of vault-drill, because calling Git is slow. */
+let ownCode: RunFile['code'] | undefined
 
-/** Identifies the running version of vault-drill, including any uncommitted changes. */
-function identifyWriter(): Writer {
-  const code = thisWriter?.code ?? readCodeVersion()
-  thisWriter ??= { format: FORMAT, code, ...(code.isChanged && { sha256: fingerprint() }) }
-  return thisWriter
+function getOwnCode(): RunFile['code'] {
+  ownCode ??= readCodeVersion()
+  return ownCode
 }
 
 /** Renders all pages about a run, keyed by file name. */
-export const renderPages = async (run: Run, writer = identifyWriter()) => ({
-  [FIRST_PAGE]: await renderRunPage({ run, review: readReview(run) }, writer.code),
-  [WRITER]: `${JSON.stringify(writer)}\n`,
+export const renderPages = async (run: Run, code = getOwnCode()) => ({
+  [FIRST_PAGE]: await renderRunPage({ run, review: readReview(run) }, code),
+  [WRITER]: `${JSON.stringify({ format: FORMAT, code })}\n`,
   ...(await renderReports(run)),
 })
 
-/** Renders all pages again, and compares them with the stored pages. */
+/**
+ * Renders all pages again, and compares them with the stored pages. The signer can edit
+ * `pages.json`, so it excuses a difference only if the raw files name the same other version.
+ */
 async function comparePages(run: Run) {
   const path = (name: string) => join(run.folder, name)
-  const writer = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer) : undefined
-  const pages = Object.entries(await renderPages(run, writer))
-  const missing = pages.filter(([name]) => !existsSync(path(name)))
+  const code = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer).code : getOwnCode()
+  const different = listDifferentPages(run.folder, await renderPages(run, code))
+  const missing = different.filter((name) => !existsSync(path(name)))
   if (missing.length > 0) {
-    return { problems: missing.map(([name]) => `the run has no ${name}`), notCompared: [] }
+    return { problems: missing.map((name) => `the run has no ${name}`), notCompared: [] }
   }
-  const different = pages
-    .filter(([name, page]) => normalizePage(readText(path(name))) !== normalizePage(page))
-    .map(([name]) => name)
-  if (!isDeepStrictEqual(writer, identifyWriter())) return { problems: [], notCompared: different }
-  const problems = different.map((name) => `${name} does not match the records of the run`)
+  const hint = suggestCommit(code)
+  if (hint && code.commit === run.file.code.commit) return { problems: [], notCompared: different }
+  const problems = different.map((name) => `${name} does not match the records of the run${hint}`)
   return { problems, notCompared: [] }
 }
+
+/** Returns the end of a message about a file that names another writer, or else an empty string. */
+export const suggestCommit = ({ commit }: RunFile['code']): string =>
+  commit === getOwnCode().commit ? '' : `; if commit ${commit} wrote it, verify with that commit`
+
+/** Lists the pages that are missing in a folder, or have another text there. */
+export const listDifferentPages = (folder: string, pages: Readonly<Record<string, string>>) =>
+  Object.entries(pages).flatMap(([name, page]) => {
+    const path = join(folder, name)
+    return existsSync(path) && normalizePage(readText(path)) === normalizePage(page) ? [] : name
+  })
 
 /**
  * Removes what differs between installations of one version: compression, the name of the command,

@@ -3,6 +3,7 @@ import { escapeControls } from '../lib/escape.ts'
 import { say } from '../lib/say.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { addEarlierResults } from './news.ts'
 import { buildOverview } from './overview.ts'
 import type { Run } from './read-run.ts'
 
@@ -22,7 +23,9 @@ export function readNotifyAddress(): string {
  * problem and for each scenario that did not pass.
  */
 export async function announce(run: Run, address: string | undefined): Promise<void> {
-  const { title, sentence, counts, about, rows } = buildOverview(run)
+  const { title, sentence, counts, about, rows } = buildOverview(
+    address ? addEarlierResults(run) : run,
+  )
   const { env } = process
   if (env.GITHUB_ACTIONS === 'true') {
     const annotations = [

@@ -1,40 +1,20 @@
-import { dirname, join, resolve } from 'node:path'
-import { writeJson } from '../lib/replace-file.ts'
-import { say } from '../lib/say.ts'
+import { dirname, resolve } from 'node:path'
 import { formatDate, formatMs, hours } from '../lib/time.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
-import {
-  buildTrends,
-  COMPARED,
-  listRunFolders,
-  type PastResult,
-  readPastResults,
-  sortPastResults,
-  toPastResult,
-} from './history.ts'
-import { BEFORE, type Run } from './read-run.ts'
+import { buildTrends, COMPARED, type PastResult, readHistory, toPastResult } from './history.ts'
+import type { Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 
-/** Stores and returns earlier results of the same scenarios, from the sibling run folders. */
-export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {
-  const all = sortPastResults(listRunFolders(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
+/**
+ * Adds the earlier results of the same scenarios, from the sibling run folders. Nobody can verify
+ * them from the run alone, so signed pages do not use them.
+ */
+export function addEarlierResults(run: Run): Run {
+  const { folder, file } = run
+  const all = readHistory(dirname(resolve(folder))).filter(
     ({ started, scenario }) => started < file.started && file.asked.includes(scenario),
   )
-  const runs = [...new Set(all.map(({ run }) => run))].slice(-COMPARED)
-  const last = all.filter(({ run }) => runs.includes(run))
-  writeJson(join(folder, BEFORE), last)
-  return last
-}
-
-/** Skips a malformed sibling folder, so that the report is still written. */
-function readOrSkip(folder: string): readonly PastResult[] {
-  try {
-    return readPastResults(folder)
-  } catch (error) {
-    if (!(error instanceof WrongInput)) throw error
-    say(`not compared with ${folder}: ${error.message.split('\n')[0]}`)
-    return []
-  }
+  const runs = [...new Set(all.map((each) => each.run))].slice(-COMPARED)
+  return { ...run, before: all.filter((each) => runs.includes(each.run)) }
 }
 
 /** How a scenario's result differs from its earlier results. */

@@ -7,6 +7,7 @@ import { readRun } from '../../harness/report/read-run.ts'
 import type { ScenarioRun } from '../../harness/report/run-kind.ts'
 import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
 import { openPage, startBrowser } from '../support/browser.ts'
+import { CHECKOUT } from '../support/checkout.ts'
 import { installPackage } from '../support/install-package.ts'
 import { runShell, shell } from '../support/run-shell.ts'
 
@@ -44,6 +45,9 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
     ${verify}`,
     home,
   )
+  // A failover alone meets neither the RTO nor the RPO, so the report exits with 1.
+  await runShell(`${DRILL} evidence report --archive audit.tar.gz`, home)
+  await shell(`./drill evidence verify ${home}/audit.tar.gz --signers ${home}/signers`, CHECKOUT)
   appendFileSync(join(folder, 'plan.json'), '\n')
   expect(await runShell(verify, home)).toEqual({
     status: 1,

@@ -89,7 +89,7 @@ function hashFiles(folder: string): ReadonlyMap<string, string> {
 }
 
 /** Hashes a file in chunks, because a history can be gigabytes long. */
-function hashFile(path: string): string {
+export function hashFile(path: string): string {
   const sum = createHash('sha256')
   const chunk = Buffer.allocUnsafe(HASH_CHUNK_BYTES)
   const file = openSync(path, 'r')

@@ -1,0 +1,109 @@
+import { execSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { writeQuarter } from '../../tests/support/write-quarter.ts'
+import { startedAt, writeRun } from '../../tests/support/write-run.ts'
+import { signList } from '../verdict/record/signature.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'archive-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+const [archive, signers] = [join(home, 'q3.tar.gz'), join(home, 'allowed_signers')]
+const UNPACKED = 'audit-2026-07-01-to-2026-09-30'
+const sh = (command: string, cwd: string) =>
+  execSync(command, {
+    cwd,
+    encoding: 'utf8',
+    stdio: 'pipe',
+    env: { ...process.env, SIGNERS: signers },
+  })
+const verify = (path: string, list = signers) =>
+  callDrill(['evidence', 'verify', path, '--signers', list])
+
+function copy(name: string): string {
+  const folder = mkdtempSync(join(home, 'copy-'))
+  cpSync(join(home, name), folder, { recursive: true, verbatimSymlinks: true })
+  return folder
+}
+
+const options = await writeQuarter(home, {
+  project: {},
+  runs: [
+    ['failed restore', '08-11'],
+    ['restore', '08-18'],
+  ],
+})
+writeRun(join(home, 'reports'), [
+  startedAt('2026-09-01T02:00:00.000Z', readKeptRun('standby-loss')),
+])
+const written = await callDrill(['evidence', 'report', ...options, '--archive', archive])
+sh(`tar -xzf ${archive}`, home)
+
+describe('an archive', { timeout: 60_000 }, () => {
+  test('has the signed runs, and is verified packed and unpacked', async () => {
+    expect(written.status).toBe(0)
+    expect(readdirSync(join(home, UNPACKED, 'runs'))).toHaveLength(2)
+    for (const path of [archive, copy(UNPACKED)]) {
+      expect(await verify(path)).toMatchObject({
+        status: 0,
+        stdout: expect.stringContaining('RPO: met'),
+      })
+    }
+  })
+
+  test.each([
+    ['sed -i.bak s/Failed/Passed/ audit-report.html', 'audit-report.html differs'],
+    [`sed -i.bak 's/"commit":"/&0/' audit.json`, 'audit-report.html differs'],
+    ['rm -r runs/$(ls runs | head -1)', 'audit-report.html differs'],
+    ['echo Trust us >> README.md', 'README.md differs'],
+    ['cp "$SIGNERS" .', 'allowed_signers was added'],
+    ['cd runs/$(ls runs | head -1) && echo >> review.md', 'review.md was changed'],
+    ['cd runs/$(ls runs | head -1) && echo > run.json', 'run.json was changed'],
+  ])('fails after %s', async (command, says) => {
+    const folder = copy(UNPACKED)
+    sh(command, folder)
+    expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
+  })
+
+  test("is trusted only with the auditor's own list of signers", async () => {
+    const folder = copy(UNPACKED)
+    sh('cp "$SIGNERS" . && grep ^ada "$SIGNERS" > ../only-ada', folder)
+    expect((await verify(folder, join(folder, 'allowed_signers'))).status).toBe(64)
+    expect((await verify(archive, '/none')).stderr).toContain('there is no list of signers')
+    expect((await verify(archive, join(home, 'only-ada'))).stdout).toContain('approver is not in')
+  })
+
+  test('is verified by the commands of its README', () => {
+    const folder = copy(UNPACKED)
+    const [, script = ''] =
+      /```sh\n([^`]*)/.exec(readFileSync(join(folder, 'README.md'), 'utf8')) ?? []
+    expect(sh(script, folder).match(/^(Good|NOT)/gm)).toEqual(Array(4).fill('Good'))
+    sh('cd runs/$(ls runs | head -1) && echo >> SHA256SUMS && echo >> review.md', folder)
+    expect(sh(script, folder)).toMatch(/CHANGED.*NOT VERIFIED/s)
+  })
+})
+
+test.each([
+  ['unsigned', '2026-08-01', 0],
+  ['signed', '2026-01-01', 0],
+  ['signed', '2026-08-01', 1],
+  ['changed', '2026-01-01', 1],
+])(
+  'a run of an older format that is %s and from %s is named, and the status is %i',
+  async (state, day, status) => {
+    const reports = copy('reports')
+    sh(`mkdir old && echo '{ "format": 1, "started": "${day}T09:00:00Z" }' > old/run.json`, reports)
+    if (state !== 'unsigned') signList(join(reports, 'old'), 'operator', join(home, 'ada'))
+    if (state === 'changed') sh('echo >> old/run.json', reports)
+    expect(await callDrill(['evidence', 'status', ...options.with(1, reports)])).toMatchObject({
+      status,
+      stdout: expect.stringMatching(/(run|as) old\b/),
+    })
+    expect((await callDrill(['history', '--from', reports])).status).toBe(0)
+  },
+  60_000,
+)
