@@ -9,13 +9,7 @@ import {
   SNAPSHOT_NAME,
 } from '../cluster/snapshot/file-kinds.ts'
 import { describeNonSnapshot, readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
-import {
-  type BackupSource,
-  isIoError,
-  save,
-  type UnpackedItem,
-  unpack,
-} from '../cluster/snapshot/unpack.ts'
+import { type BackupSource, isIoError, save, unpackSource } from '../cluster/snapshot/unpack.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -125,19 +119,6 @@ const reportTruncated =
     if (bytes === undefined || isIoError(error)) throw error
     return { snapshot: describeNonSnapshot(`truncated or damaged: ${error.message}`) }
   }
-
-/** Unpacks a backup file, and yields each snapshot or other file in it. */
-export async function* unpackSource(
-  source: BackupSource,
-  folder: string,
-): AsyncGenerator<UnpackedItem> {
-  const content = await source.open()
-  try {
-    yield* unpack(source.name, content, folder, source.keys)
-  } finally {
-    content.destroy()
-  }
-}
 
 async function readFile(path: string): Promise<Pick<Backup, 'snapshot' | 'file'>> {
   const hash = createHash('sha256')

@@ -8,9 +8,10 @@ import {
   identifyPacking,
   type Packing,
   readSavedAt,
+  unpackSource,
 } from '../cluster/snapshot/unpack.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
-import { isNamedLike, unpackSource } from './find-backup.ts'
+import { isNamedLike } from './find-backup.ts'
 import {
   getFileTime,
   getNamePattern,

@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { isNamedLike, unpackSource } from '../backup/find-backup.ts'
+import { isNamedLike } from '../backup/find-backup.ts'
 import { listLocation } from '../backup/locations/locations.ts'
 import {
   describeKeys,
@@ -8,7 +8,7 @@ import {
   readSnapshot,
   type Snapshot,
 } from '../cluster/snapshot/snapshot.ts'
-import { type BackupSource, inNewFolder } from '../cluster/snapshot/unpack.ts'
+import { type BackupSource, inNewFolder, unpackSource } from '../cluster/snapshot/unpack.ts'
 import { products } from '../cluster/vault/products.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { count } from '../lib/count.ts'

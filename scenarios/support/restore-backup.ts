@@ -9,9 +9,9 @@ import { restore } from '../../harness/backup/restore.ts'
 import { resolveSealAccess } from '../../harness/backup/seal/seal.ts'
 import { CREDENTIALS, REGION } from '../../harness/cluster/aws/aws.ts'
 import { readSnapshot } from '../../harness/cluster/snapshot/snapshot.ts'
-import { inNewFolder, save } from '../../harness/cluster/snapshot/unpack.ts'
+import { inNewFolder, save, unpackSource } from '../../harness/cluster/snapshot/unpack.ts'
 import { buildTransitSettings } from '../../harness/cluster/vault/transit.ts'
-import { listBackups, unpackBackup } from '../../harness/drill/checks/postconditions/backups.ts'
+import { listBackups } from '../../harness/drill/checks/postconditions/backups.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
@@ -33,7 +33,7 @@ export const checkRestore = (drill: Drill): Promise<void> =>
 
 async function findNewest(cluster: Drill['cluster'], folder: string): Promise<string | undefined> {
   for (const file of (await listBackups(cluster)).toReversed()) {
-    for await (const { content } of unpackBackup(file, folder)) {
+    for await (const { content } of unpackSource(file, folder)) {
       if (content !== undefined) return await save(content, folder)
     }
   }

@@ -1,11 +1,5 @@
 import { Readable } from 'node:stream'
-import {
-  GetObjectCommand,
-  HeadObjectCommand,
-  paginateListObjectsV2,
-  S3Client,
-  type _Object as S3Object,
-} from '@aws-sdk/client-s3'
+import { paginateListObjectsV2, S3, type _Object as S3Object } from '@aws-sdk/client-s3'
 import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
@@ -25,8 +19,8 @@ export async function listS3Files(
   const [, Bucket, path = '', VersionId] =
     /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/.exec(url) ?? []
   const common = readAwsSettings()
-  const region = await new S3Client(common).config.region().catch(() => 'us-east-1')
-  const client = new S3Client({
+  const region = await new S3(common).config.region().catch(() => 'us-east-1')
+  const client = new S3({
     ...common,
     ...(endpoint && { endpoint }),
     region,
@@ -42,7 +36,7 @@ export async function listS3Files(
   }
   const download = async function* (Key: string, Range: string | undefined) {
     try {
-      const { Body } = await client.send(new GetObjectCommand({ Bucket, Key, VersionId, Range }))
+      const { Body } = await client.getObject({ Bucket, Key, VersionId, Range })
       yield* Body as Readable
     } catch (cause) {
       throw failure('cp', `s3://${Bucket}/${Key}`, cause)
@@ -61,8 +55,7 @@ export async function listS3Files(
   })
   try {
     if (path !== '' && !path.endsWith('/')) {
-      const head = new HeadObjectCommand({ Bucket, Key: path, VersionId })
-      const found = await client.send(head).catch((error) => {
+      const found = await client.headObject({ Bucket, Key: path, VersionId }).catch((error) => {
         if (![403, 404].includes(error.$metadata?.httpStatusCode)) throw error
       })
       if (found) return [source(path, { ...found, Size: found.ContentLength })]

@@ -75,6 +75,19 @@ export async function* unpack(
   }
 }
 
+/** Opens and unpacks a backup file, and closes the download when the iteration ends. */
+export async function* unpackSource(
+  source: Pick<BackupSource, 'name' | 'open' | 'keys'>,
+  folder: string,
+): AsyncGenerator<UnpackedItem> {
+  const content = await source.open()
+  try {
+    yield* unpack(source.name, content, folder, source.keys)
+  } finally {
+    content.destroy()
+  }
+}
+
 /** How much any file may unpack to, whatever its size. Logs and sparse files compress very well. */
 const FREE_BYTES = 64 * 2 ** 20
 /** The bytes charged to the unpacking budget for each program start, to limit their number. */

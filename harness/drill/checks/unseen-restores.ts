@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto'
 import type { BackupFile, Backups } from '../../cluster/backups.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
-import { type Content, inNewFolder } from '../../cluster/snapshot/unpack.ts'
+import { type Content, inNewFolder, unpackSource } from '../../cluster/snapshot/unpack.ts'
 import { seconds } from '../../lib/time.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { Event, EventOf } from '../../verdict/record/record.ts'
-import { listBackups, unpackBackup } from './postconditions/backups.ts'
+import { listBackups } from './postconditions/backups.ts'
 
 /**
  * Only the CLI and `curl` on the operator's host report a save or a restore. This file finds the
@@ -193,7 +193,7 @@ const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapsh
   inNewFolder(async (folder) => {
     const found: StoredSnapshot[] = []
     for (const file of files) {
-      for await (const { content } of unpackBackup(file, folder)) {
+      for await (const { content } of unpackSource(file, folder)) {
         if (content === undefined) continue
         const { problem, savedAt = '', size, index, sha256 } = await readAndHash(content)
         if (problem !== undefined) continue

@@ -3,7 +3,7 @@ import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { readSnapshot, type Snapshot } from '../../../cluster/snapshot/snapshot.ts'
-import { inNewFolder, unpack } from '../../../cluster/snapshot/unpack.ts'
+import { inNewFolder, unpackSource } from '../../../cluster/snapshot/unpack.ts'
 import { StepFailed } from '../../../runbook/operator.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { describeKmsKey } from '../../faults/aws.ts'
@@ -50,21 +50,11 @@ export const BACKUP_SCHEDULED: Condition = {
 
 const examine = (file: BackupFile, explain: (snapshot: Snapshot) => Promise<string | undefined>) =>
   inNewFolder((folder) =>
-    Array.fromAsync(unpackBackup(file, folder), async (item) => {
+    Array.fromAsync(unpackSource(file, folder), async (item) => {
       if (!item.content) return decide.describeUnreadable(item, file)
       return { name: item.name, is: await explain(await readSnapshot(item.content)) }
     }),
   )
-
-/** Yields the snapshots in a backup file, and closes the download when the iteration ends. */
-export async function* unpackBackup(file: BackupFile, folder: string) {
-  const content = await file.open()
-  try {
-    yield* unpack(file.name, content, folder)
-  } finally {
-    content.destroy()
-  }
-}
 
 /** Identifies the cluster by a mount's UUID, because snapshots encrypt the cluster ID. */
 async function identify(cluster: Cluster): Promise<decide.SourceCluster> {

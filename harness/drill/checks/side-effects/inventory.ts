@@ -119,9 +119,9 @@ async function readEntries(api: VaultApi): Promise<Items> {
 
 /** Lists all objects as `BUCKET/KEY`. An object whose current version is deleted is absent. */
 async function readBackups({ data }: Cluster): Promise<Items> {
-  const { ListBucketsCommand, paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
+  const { paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
   using client = await createS3Client(data.awsUrl)
-  const { Buckets = [] } = await client.send(new ListBucketsCommand({}))
+  const { Buckets = [] } = await client.listBuckets({})
   const objects: Items = {}
   for (const { Name: Bucket } of Buckets) {
     for await (const { Contents = [] } of paginateListObjectsV2({ client }, { Bucket })) {
@@ -133,11 +133,10 @@ async function readBackups({ data }: Cluster): Promise<Items> {
 }
 
 async function readBuckets({ data }: Cluster): Promise<Items> {
-  const { GetBucketVersioningCommand, ListBucketsCommand } = await import('@aws-sdk/client-s3')
   using s3 = await createS3Client(data.awsUrl)
-  const { Buckets = [] } = await s3.send(new ListBucketsCommand({}))
+  const { Buckets = [] } = await s3.listBuckets({})
   const buckets = Buckets.map(async ({ Name: Bucket = '' }) => {
-    const { Status } = await s3.send(new GetBucketVersioningCommand({ Bucket }))
+    const { Status } = await s3.getBucketVersioning({ Bucket })
     return [Bucket, { versioning: Status }] as const
   })
   return Object.fromEntries(await Promise.all(buckets))
@@ -158,24 +157,21 @@ async function inEachRegion({ data }: Cluster, read: (kms: Kms) => Promise<Items
 }
 
 async function readKeys(kms: Kms): Promise<Items> {
-  const { DescribeKeyCommand, ListKeysCommand } = await import('@aws-sdk/client-kms')
-  const { Keys = [] } = await kms.send(new ListKeysCommand({}))
+  const { Keys = [] } = await kms.listKeys({})
   const keys = Keys.map(async ({ KeyId = '' }) => {
-    const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId }))
+    const { KeyMetadata } = await kms.describeKey({ KeyId })
     return { ...KeyMetadata, KeyId }
   })
   return decide.kmsKeys(await Promise.all(keys))
 }
 
 async function readAliases(kms: Kms): Promise<Items> {
-  const { ListAliasesCommand } = await import('@aws-sdk/client-kms')
-  const { Aliases = [] } = await kms.send(new ListAliasesCommand({}))
+  const { Aliases = [] } = await kms.listAliases({})
   return decide.kmsAliases(Aliases)
 }
 
 async function readKeyShares({ data }: Cluster): Promise<Items> {
-  const { ListSecretsCommand } = await import('@aws-sdk/client-secrets-manager')
   using aws = await createSecretsClient(data.awsUrl)
-  const { SecretList = [] } = await aws.send(new ListSecretsCommand({}))
+  const { SecretList = [] } = await aws.listSecrets({})
   return decide.keyShares(SecretList)
 }
