@@ -70,10 +70,8 @@ const CAVEATS = {
     ({ multiplier, autopilotMs }) =>
       `the servers have the built-in configuration, with performance_multiplier = ${multiplier} (the default${multiplier === 5 ? '' : ' is 5'})${autopilotMs ? ` and autopilot intervals of ${formatMs(autopilotMs)}` : ''}. To test yours, set server.config or targets.kubernetes.values`,
   ),
-  'setting-assumed': gap<{ setting: string }>(
-    ({ setting }) => `${setting} assumed`,
-    ({ setting }) => `the built-in configuration has ${setting}, which your servers may lack`,
-  ),
+  'built-in-telemetry': gap(() => 'metrics without a token or host names are assumed'),
+  'built-in-generate-root': gap(() => 'access to generate-root without a token is assumed'),
   chart: routine<{ chart: string }>(({ chart }) => `your chart: the drill installed ${chart}`),
   'postcondition-not-checked': important<{ procedure: string; title: string; why: string }>(
     ({ procedure, title, why }) =>

@@ -19,6 +19,7 @@ import {
   splitAddress,
   TEMPLATE,
 } from '../../project/user-config.ts'
+import { dedupeCaveats } from '../../verdict/caveats.ts'
 import type { Replacement, UserConfig } from '../../verdict/record/plan.ts'
 import { compareVersions, products, type Release } from './products.ts'
 import { buildTransitSettings, type TransitSeal } from './transit.ts'
@@ -86,13 +87,14 @@ export function adaptConfig(
     const path = `${above}${setting.name === 'backend' ? 'storage' : setting.name}`
     const inside = (block: ConfigSetting) =>
       block.settings && { settings: block.settings.flatMap((it) => adapt(it, `${path}.`, block)) }
-    for (const [pattern, reason, replace, nameUntested] of RULES) {
+    for (const [pattern, reason, replace, loss] of RULES) {
       const used = pattern.test(path) ? replace(setting, { ...context, parent }) : undefined
       if (used === undefined) continue
       if (formatHcl(used) === formatHcl([setting])) break
       const { line } = setting
-      const values = { written: show([setting]), ...(used.length > 0 && { used: showFirst(used) }) }
-      const untested = nameUntested?.(setting, { ...context, parent })
+      const more = used.length > 1 ? `, and ${used.length - 1} more` : ''
+      const values = { written: show([setting]), used: show(used.slice(0, 1)) + more || undefined }
+      const untested = typeof loss === 'function' ? loss(setting, context) : loss
       const place = { file, ...(line > 0 && { line }), setting: path }
       replacements.push({ ...place, ...values, reason, ...(untested && { untested }) })
       // Expanded `retry_join` blocks still name the user's certificates, so adapt their content.
@@ -111,8 +113,7 @@ export function adaptConfig(
   if (listJoins(config).some(needsSystemCa)) replacements.push({ file, ...TRUSTED_CA })
   const template = flattenSettings({ settings }).find(({ value = '' }) => TEMPLATE.test(value))
   if (template) throw new WrongInput(`${file}: line ${template.line}: ${IS_TEMPLATE}`)
-  const distinct = new Map(replacements.map((each) => [JSON.stringify(each), each]))
-  return { text: formatHcl(settings), replacements: [...distinct.values()] }
+  return { text: formatHcl(settings), replacements: dedupeCaveats(replacements) }
 }
 
 type Context = {
@@ -143,76 +144,53 @@ const to =
     return text === undefined || isMistake ? undefined : [scalar(setting.name, text)]
   }
 
-/** Returns the behaviour that a replacement removes, if any. */
-type NameUntested = (...args: Parameters<Replace>) => string | false
+/** Names the behaviour that a replacement removes, if any. */
+type Loss = string | ((setting: ConfigSetting, context: Context) => string | false | undefined)
 
-const byTitle: NameUntested = ({ name, labels }) => [name, ...labels].join(' ')
+const byTitle: Loss = ({ name, labels }) => [name, ...labels].join(' ')
+const ifAutoJoin: Loss = (join) => parseJoinAddress(join).isAuto && 'discovery by auto_join'
+const ifPodAudit: Loss = (_, { sandbox }) => sandbox.isPod && 'audit file'
 
 /** Each row has a pattern for the path of a setting. The first row that applies wins. */
-const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, NameUntested?])[] = [
+const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, Loss?])[] = [
   [/^(api|cluster)_addr$/, 'address', adaptOwnAddress, nameIndirectAddress],
   [/^listener$/, 'address', leaveOutIf(isUnusable), byTitle],
   [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
-  [/^storage\.retry_join$/, 'address', expandRetryJoin, nameDiscovery],
+  [/^storage\.retry_join$/, 'address', expandRetryJoin, ifAutoJoin],
   [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress],
   [/^storage\.node_id$/, 'node-id', to((it) => it.nodeId)],
   [/^storage\.path$/, 'path', to((it) => it.files.data)],
   [/^(log_file|log_rotate_\w+|pid_file)$/, 'path', leaveOut],
-  [
-    /^audit\.options\.file_path$/,
-    'path',
-    adaptAuditFile,
-    (_, it) => !!it.sandbox.isPod && 'audit file',
-  ],
+  [/^audit\.options\.file_path$/, 'path', adaptAuditFile, ifPodAudit],
 
   [/\.(tls|leader_client)_cert_file$/, 'certificate', to((it) => it.files.cert)],
   [/\.(tls|leader_client)_key_file$/, 'certificate', to((it) => it.files.key)],
   [/\.(tls_client_ca|leader_ca_cert)_file$/, 'certificate', to((it) => it.files.ca)],
   [/\.leader_ca_cert$/, 'certificate', to((it) => it.caPem ?? '<PEM text>')],
   [/\.leader_tls_servername$/, 'certificate', adaptServerName],
-  [
-    /\.leader_client_(cert|key)$/,
-    'certificate',
-    leaveOutIf((it) => !hasWrongKind(it)),
-    () => 'mutual TLS',
-  ],
-  [/\.tls_require_and_verify_client_cert$/, 'certificate', leaveOutIf(isOn), () => 'mutual TLS'],
-  [/^listener\.tls_acme_/, 'certificate', leaveOutIf(isOn), () => 'ACME'],
+  [/\.leader_client_(cert|key)$/, 'certificate', leaveOutIf((it) => !hasWrongKind(it))],
+  [/\.tls_require_and_verify_client_cert$/, 'certificate', leaveOutIf(isOn), 'mutual TLS'],
+  [/^listener\.tls_acme_/, 'certificate', leaveOutIf(isOn), 'ACME'],
 
-  [/^seal$/, 'seal', seal, ({ labels: [type] }) => type !== 'transit' && `seal ${type}`],
+  [/^seal$/, 'seal', seal, byTitle],
   [/^seal\.region$/, 'address', to((it) => asKmsSeal(it.seal)?.region)],
   [/^seal\.kms_key_id$/, 'address', to((it) => asKmsSeal(it.seal)?.keyId)],
-  [
-    /^seal\.(endpoint|role_\w+|shared_creds_\w+|web_identity_\w+)$/,
-    'seal',
-    leaveOut,
-    () => 'KMS access',
-  ],
+  [/^seal\.(endpoint|role_|shared_creds_|web_identity_)/, 'seal', leaveOut, 'KMS access'],
   [/^plugin_directory$/, 'path', to((it) => it.plugin?.folder)],
   [/^plugin$/, 'path', adaptKmsPlugin],
 
-  [/^plugin\w*$/, 'outside-service', leaveOut, () => 'plugins'],
-  [/^(license_\w+|reporting|sentinel)$/, 'outside-service', leaveOut, () => 'Vault Enterprise'],
+  [/^plugin\w*$/, 'outside-service', leaveOut, 'plugins'],
+  [/^(license_\w+|reporting|sentinel)$/, 'outside-service', leaveOut, 'Vault Enterprise'],
   // A server does not start if it cannot resolve the name of a sink.
-  [
-    /^telemetry\.(circonus|dogstatsd|stackdriver|statsd|statsite)_/,
-    'outside-service',
-    leaveOut,
-    () => 'metric sinks',
-  ],
-  [
-    /^listener\.(proxy_protocol|x_forwarded_for)_/,
-    'outside-service',
-    leaveOut,
-    () => 'proxy headers',
-  ],
+  [/^telemetry\.(circonus|stackdriver|(dog)?stats)/, 'outside-service', leaveOut, 'metric sinks'],
+  [/^listener\.(proxy_protocol|x_forwarded_for)_/, 'outside-service', leaveOut, 'proxy headers'],
   [/^service_registration$/, 'outside-service', leaveOutIf((_, it) => !it.sandbox.isPod), byTitle],
   [/^service_registration\.(namespace|pod_name)$/, 'outside-service', leaveOut, byTitle],
   [/^\w+$/, 'outside-service', leaveOutIf(isOpaque), byTitle],
 
   [/\.(chroot_namespace|redact_\w+|require_request_header)$/, 'clients', leaveOutIf(isOn), byTitle],
   [/^log_level$/, 'logs', adaptLogLevel],
-  [/^disable_mlock$/, 'mlock', mlock, () => 'mlock'],
+  [/^disable_mlock$/, 'mlock', mlock, 'mlock'],
   [/./, 'secret', leaveOutIf(({ value, settings }) => (value ?? settings) === undefined), byTitle],
 ]
 
@@ -262,13 +240,12 @@ function adaptOwnAddress(...[setting, context]: Parameters<Replace>) {
   const written = splitAddress(unquoteHcl(setting.value ?? ''))
   const isDirect = written.scheme !== '' && !nameIndirectAddress(setting, context)
   const scheme = isDirect ? written.scheme : `${chooseScheme(hasTls)}://`
-  return [
-    scalar('api_addr', `${scheme}${LOOPBACK.test(written.host) ? written.host : host}:${port}`),
-  ]
+  const ownHost = LOOPBACK.test(written.host) ? written.host : host
+  return [scalar('api_addr', `${scheme}${ownHost}:${port}`)]
 }
 
 /** Names an advertised address that leads to a load balancer, or to another port than the node's. */
-function nameIndirectAddress(...[{ name, value = '' }, { sandbox, client }]: Parameters<Replace>) {
+function nameIndirectAddress({ name, value = '' }: ConfigSetting, { sandbox, client }: Context) {
   const { host, port } = splitAddress(unquoteHcl(value))
   const ownPort = name === 'api_addr' ? client.port : client.clusterPort
   return (host === sandbox.publicHost || port !== `:${ownPort}`) && name
@@ -282,9 +259,8 @@ function isUnusable(...[setting, { config, sandbox, client }]: Parameters<Replac
   return setting !== client.block && [other.port, other.clusterPort].some((n) => taken.includes(n))
 }
 
-function adaptListenerAddress(
-  ...[{ name }, { config, sandbox, client, parent }]: Parameters<Replace>
-) {
+function adaptListenerAddress(...[{ name }, context]: Parameters<Replace>) {
+  const { config, sandbox, client, parent } = context
   const own = listListeners(config).find(({ block }) => block === parent)
   if (own === undefined || own.isLoopback) return undefined
   const { port, clusterPort } = parent === client.block ? sandbox : own
@@ -305,10 +281,6 @@ function expandRetryJoin(...[join, context]: Parameters<Replace>) {
   return (ips ?? sandbox.peers).map((peer) =>
     block('retry_join', [], [scalar('leader_api_addr', `${scheme}${peer}${port}`), ...others]),
   )
-}
-
-function nameDiscovery(join: ConfigSetting) {
-  return parseJoinAddress(join).isAuto && 'discovery by auto_join'
 }
 
 /** Points `leader_api_addr` to a sandbox node. A wrong scheme or port is deliberately kept. */
@@ -343,9 +315,9 @@ function adaptAuditFile(...[setting, { config, sandbox }]: Parameters<Replace>) 
   return [scalar(setting.name, i === 0 || usual === 'stdout' ? usual : `${usual}.${i + 1}`)]
 }
 
-/** Replaces a DNS name with one that every sandbox certificate has. Other values are kept. */
-function adaptServerName({ name, value = '' }: ConfigSetting) {
-  return /^"[\d.]*"$|:[/\d]/.test(value) ? undefined : [scalar(name, 'localhost')]
+/** Replaces the user's server name with one of every sandbox certificate. A URL or port is kept. */
+function adaptServerName({ name, value = '', line }: ConfigSetting) {
+  return line === 0 || /^""$|:[/\d]/.test(value) ? undefined : [scalar(name, 'localhost')]
 }
 
 /** Replaces the user's auto-unseal with the sandbox's. A Shamir seal is kept. */
@@ -408,9 +380,6 @@ export const formatHcl = (settings: readonly ConfigSetting[], indent = ''): stri
         : `${indent}${formatSettingTitle(each)} {\n${formatHcl(each.settings, `${indent}  `)}${indent}}\n`,
     )
     .join('')
-
-const showFirst = (all: readonly ConfigSetting[]): string =>
-  `${show(all.slice(0, 1))}${all.length > 1 ? `, and ${all.length - 1} more` : ''}`
 
 /** Formats settings on one line. Secrets and multi-line values are shown as `…`. */
 const show = (settings: readonly ConfigSetting[]): string =>

@@ -102,7 +102,7 @@ test.each<[string, Parts, string]>([
     'accept app, ops',
   ],
   ['tuned Raft', { plan: { cluster: { raftMultiplier: 1 } } }, '= 1 (the default is 5)'],
-  ['built-in telemetry', { plan: { cluster: { alerts, monitoring: 'quick' } } }, 'may lack'],
+  ['built-in telemetry', { plan: { cluster: { alerts, monitoring: 'quick' } } }, 'are assumed'],
   [
     'a replaced setting',
     {

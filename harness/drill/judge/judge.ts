@@ -28,7 +28,7 @@ import { judgeNoOutage } from './no-outage.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
 import { findOlderBackup } from './timeline.ts'
-import { describeData, listAssumedSettings, listInputCaveats } from './user-inputs.ts'
+import { describeData, listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
 export function judgeDrill(record: DrillRecord): Verdict {
@@ -149,7 +149,7 @@ function mayPassAlone({ result, reasons }: Verdict, ending: Ending | undefined, 
 
 /** Lists what a drill installed and assumed. */
 function listDrillCaveats({ plan, events, environment }: Facts): readonly Caveat[] {
-  const caveats = [...listInputCaveats(plan), ...listAssumedSettings({ plan, events })]
+  const caveats = listInputCaveats(plan, events)
   // The plan has only the chart's address, which may serve a newer version tomorrow.
   for (const { chart } of ofType(events, 'cluster')) {
     if (chart !== undefined) caveats.push({ code: 'chart', chart })

@@ -7,8 +7,11 @@ import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import type { DrillRecord, Plan } from '../record/plan.ts'
 
-/** Lists the parts of the user's files that a run does not test. */
-export function listInputCaveats(plan: Pick<Plan, 'cluster' | 'runbook'>): Caveat[] {
+/** Lists the parts of the user's files that a run does not test, and what stands in for them. */
+export function listInputCaveats(
+  plan: Pick<Plan, 'cluster' | 'runbook'>,
+  events: DrillRecord['events'] = [],
+): Caveat[] {
   const { cluster, runbook } = plan
   const { config, live, bandwidth, raftMultiplier: multiplier, autopilotMs } = cluster
   const names = Object.keys(cluster.policies ?? {})
@@ -19,23 +22,17 @@ export function listInputCaveats(plan: Pick<Plan, 'cluster' | 'runbook'>): Cavea
   for (const text of cluster.caveats ?? []) caveats.push({ code: 'target', text })
   if (bandwidth !== undefined && runbook) caveats.push({ code: 'ssh-not-throttled' })
   if (names.length > 0) caveats.push({ code: 'policies-unused', names })
-  if (multiplier && !config && !live)
-    caveats.push({ code: 'built-in-config', multiplier, autopilotMs })
+  if (config || live) return caveats
+  if (multiplier) caveats.push({ code: 'built-in-config', multiplier, autopilotMs })
+  if (cluster.monitoring) caveats.push({ code: 'built-in-telemetry' })
+  const commands = ofType(events, 'step').flatMap(({ procedure, executed }) => [
+    procedure,
+    executed,
+  ])
+  if (commands.join().includes('generate-root') && !cluster.settings?.generateRootNeedsToken) {
+    caveats.push({ code: 'built-in-generate-root' })
+  }
   return caveats
-}
-
-/** Lists the settings of the built-in configuration that are no defaults, if a run relied on them. */
-export function listAssumedSettings({
-  plan,
-  events,
-}: Pick<DrillRecord, 'plan' | 'events'>): Caveat[] {
-  const { config, live, settings, monitoring } = plan.cluster
-  if (config || live || settings) return []
-  const steps = ofType(events, 'step').flatMap(({ procedure, executed }) => [procedure, executed])
-  return [
-    steps.join().includes('generate-root') && 'generate-root without a token',
-    monitoring && 'telemetry without a token or host names',
-  ].flatMap((setting) => (setting ? { code: 'setting-assumed', setting } : []))
 }
 
 /** Describes how much data the sandbox held when the times were measured. */

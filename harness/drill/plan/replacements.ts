@@ -1,14 +1,9 @@
-import type { SandboxTarget } from '../../cluster/target.ts'
 import { adaptConfig, type NodeOverrides } from '../../cluster/vault/adapt-config.ts'
 import { describeKmsPlugin } from '../../cluster/vault/config.ts'
 import type { Release } from '../../cluster/vault/products.ts'
+import { unquoteHcl } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import {
-  findSettings,
-  findSettingValue,
-  LOOPBACK,
-  listListeners,
-} from '../../project/user-config.ts'
+import { findSettings, type Listener, LOOPBACK, listListeners } from '../../project/user-config.ts'
 import { needsKmsPlugin } from '../../sandbox/images/programs.ts'
 import { getTarget } from '../../sandbox/targets.ts'
 import type { ClusterOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
@@ -24,33 +19,37 @@ export function planReplacements(
   { replacements }: Pick<System, 'replacements'>,
 ): readonly Replacement[] {
   const { config, alerts } = cluster
-  if (config !== undefined) refuseLoopback(config, getTarget(cluster.target))
   return [
     ...(replacements?.values ?? []),
-    ...(config ? adaptConfig(config, buildPlaceholderNode(cluster, release)).replacements : []),
+    ...(config ? adaptToPlaceholder(config, cluster, release) : []),
     ...((alerts && replacements?.alerts) ?? []),
   ]
 }
 
-/** Describes a sandbox node before it exists, with placeholders for its name and address. */
-function buildPlaceholderNode(cluster: ClusterOptions, release: Release): NodeOverrides {
+/** Adapts a configuration to a node that has placeholders for its name and address. */
+function adaptToPlaceholder(config: UserConfig, cluster: ClusterOptions, release: Release) {
   const node = getTarget(cluster.target).buildOverrides(release, cluster)
+  refuseLoopback(config, node)
   const plugin = { ...describeKmsPlugin(''), sha256: '<checksum>' }
-  return needsKmsPlugin(release.product, release.version) ? { ...node, plugin } : node
+  const hasPlugin = needsKmsPlugin(release.product, release.version)
+  return adaptConfig(config, hasPlugin ? { ...node, plugin } : node).replacements
 }
 
 /** Refuses a configuration whose nodes could not reach each other. */
-function refuseLoopback(config: UserConfig, target: SandboxTarget): void {
-  const locate = (line?: number) => `${config.file}${line ? `: line ${line}` : ''}`
-  const [listener] = listListeners(config)
-  if (listener?.isLoopback) {
+function refuseLoopback(config: UserConfig, { isPod, peers }: NodeOverrides): void {
+  const { block, isLoopback, port } = listListeners(config)[0] as Listener
+  if (isLoopback) {
     throw new WrongInput(
-      `${locate(listener.block.line)}: the server listens only on loopback, so no other host reaches it; write address = "0.0.0.0:${listener.port}"`,
+      `${config.file}: line ${block.line}: the server listens only on loopback, so no other host reaches it; write address = "0.0.0.0:${port}"`,
     )
   }
-  if (!target.completesConfig && LOOPBACK.test(findSettingValue(config, 'cluster_addr') ?? '')) {
+  const advertised = isPod ? [] : findSettings(config, 'cluster_addr')
+  for (const { name, line, value = '' } of advertised.concat(
+    findSettings(block, 'cluster_address'),
+  )) {
+    if (peers.length === 1 || !LOOPBACK.test(unquoteHcl(value))) continue
     throw new WrongInput(
-      `${locate(findSettings(config, 'cluster_addr')[0]?.line)}: cluster_addr is on loopback, so no other node reaches this one; write the address of its host`,
+      `${config.file}: line ${line}: ${name} is on loopback, so no other node reaches this one; write the address of its host`,
     )
   }
 }

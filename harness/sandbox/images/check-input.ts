@@ -19,8 +19,6 @@ type ServerInput = Pick<ClusterOptions, 'config' | 'policies'> & {
   readonly isComplete?: boolean
 }
 
-const USUAL_LISTENER = { port: 8200, clusterPort: 8201, hasTls: true }
-
 /** Settings that a service often has in its environment instead of its configuration file. */
 const ENVIRONMENT = {
   VAULT_API_ADDR: 'https://127.0.0.1:8200',
@@ -39,7 +37,7 @@ export async function checkServerInput(
   { config, policies = {}, isComplete = true }: ServerInput,
   signal?: AbortSignal,
 ): Promise<Refusal | undefined> {
-  const { port, clusterPort, hasTls: tls } = (config && listListeners(config)[0]) ?? USUAL_LISTENER
+  const { port = 8200, clusterPort = 8201, hasTls: tls = true } = listListeners(config)[0] ?? {}
   const site = buildSiteOverrides('localhost', { ...DEFAULT_NAMES, port, clusterPort, tls })
   const node = { ...site, product, version: image.version, ip: '127.0.0.1', audit: {} }
   const content = buildServerConfig({ ...node, caPem: (await createAuthority()).ca }, { config })

@@ -24,11 +24,7 @@ export type PodObject = {
   }
 }
 
-type Probe = {
-  readonly httpGet?: object
-  readonly initialDelaySeconds?: number
-  readonly periodSeconds?: number
-}
+type Probe = { readonly initialDelaySeconds?: number; readonly periodSeconds?: number }
 
 export type PodEvent = {
   readonly reason: string

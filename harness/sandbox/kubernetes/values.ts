@@ -11,12 +11,7 @@ import {
   listListeners,
   readUserConfig,
 } from '../../project/user-config.ts'
-import {
-  type KubernetesOptions,
-  NodeCount,
-  type Replacement,
-  type UserConfig,
-} from '../../verdict/record/plan.ts'
+import { NodeCount, type Replacement, type UserConfig } from '../../verdict/record/plan.ts'
 import {
   ALL_VALUES_HINT,
   type HelmRelease,
@@ -169,16 +164,7 @@ const setValue = (values: Document, path: string, value: unknown): void =>
  * @throws {WrongInput} for invalid YAML, for a Vault without integrated storage, and for HA without
  * service registration
  */
-export function adaptValues(
-  text: string,
-  file: string,
-  chart?: string,
-): {
-  readonly kubernetes: KubernetesOptions
-  readonly config: UserConfig
-  readonly nodes: NodeCount
-  readonly replacements: readonly Replacement[]
-} {
+export function adaptValues(text: string, file: string, chart?: string) {
   const release = readRelease(text)
   const { values: user, product: _, ...stated } = release
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
