@@ -1,7 +1,7 @@
 import { clearLine, createInterface, cursorTo } from 'node:readline'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
-import { describeRealCluster } from '../drill/plan/setup.ts'
+import { describeWatch } from '../drill/plan/setup.ts'
 import { formatMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { WATCH } from '../live/kinds.ts'
@@ -76,7 +76,7 @@ async function run(name: string, options: Options): Promise<void> {
     ...request,
     name,
     watched,
-    setup: describeRealCluster(name, project),
+    setup: describeWatch(name, project, options.expect),
     options: process.argv.slice(2),
     end: AbortSignal.any([createStopSignal(afterwards), screen.ended]),
     onStart: screen.readNotes,

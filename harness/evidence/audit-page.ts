@@ -150,7 +150,7 @@ function renderConditions({ drill, scenario }: Sample, link: Link, rows: readonl
   const tested = scenario.kind.describeSubject ? [] : (scenario.plan.setup ?? [])
   const setup = tested.flatMap(({ part, value }) => {
     if (!value.startsWith('sha256:')) return `${part}: ${value}`
-    return /^(TLS|restart)/.test(part) ? [] : `${part}: the team's own`
+    return /^(host|restart)/.test(part) ? [] : `${part}: the team's own`
   })
   const facts = [title, [...setup, ...(data ? [`data: ${data.text}`] : [])].join('; ')]
   return html`<div class="conditions"><h3>${name}, ${link(drill)}</h3>

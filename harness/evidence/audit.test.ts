@@ -118,6 +118,7 @@ describe('after a restore', async () => {
     ['server configuration has changed', edit('vault.hcl', 'ui = true', 'disable_cache = true')],
     ['multiplier was 5 and is now 1', { server: { raft: { 'performance-multiplier': 1 } } }],
     ['sandbox was Docker and is now Kubernetes', helm],
+    ['host layout has changed', { site: { unit: 'bao' } }],
     ['restart policy has changed', { site: { service: { restart: 'no' } } }],
     ['restore-cluster has changed', edit('DR.md', 'BUCKET', 'BUCKET --oldest')],
     ['restore-cluster has changed', edit('common.sh', 'one', 'two')],
@@ -147,21 +148,20 @@ describe('after a restore', async () => {
 test('each objective has its own result when an application never recovers', async () => {
   const shop = { command: 'node shop.js', url: 'http://localhost:$PORT/' }
   const team = { objectives: { ...OBJECTIVES, application: '5s' }, applications: { shop } }
-  const broken = await drill('restore', '08-18', team, ({ healthChecks = [], ...record }) => {
-    const fault = record.events.find(({ type }) => type === 'fault')?.at ?? 0
-    return {
-      ...record,
-      healthChecks: healthChecks.map((each) =>
-        each.to < fault ? each : { ...each, isHealthy: false },
-      ),
-    }
-  })
-  expect(await audit([broken], team)).toMatchObject({
+  const recover = (isHealthy: boolean) =>
+    drill('restore', '08-18', team, ({ healthChecks = [], ...record }) => {
+      const fault = record.events.find(({ type }) => type === 'fault')?.at ?? 0
+      const checks = healthChecks.map((each) =>
+        each.to < fault || !each.isHealthy ? each : { ...each, isHealthy, servedAt: each.from },
+      )
+      return { ...record, healthChecks: checks }
+    })
+  expect(await audit([await recover(false)], team)).toMatchObject({
     RTO: expect.stringMatching(MET),
     RPO: expect.stringMatching(MET),
     Recovery: expect.stringMatching(/^not met: The application shop/),
   })
-  expect((await audit([await drill('restore', '08-18', team)], team)).Recovery).toMatch(MET)
+  expect((await audit([await recover(true)], team)).Recovery).toMatch(MET)
   expect((await audit([restored], team)).Recovery).toMatch(/^system changed/)
 })
 
@@ -186,10 +186,15 @@ describe('a failed restore', async () => {
   const unsigned = (run: VerifiedRun) => ({ ...run, isSigned: false })
   const shamir = { server: { seal: 'shamir' } }
   const other = await drill('restore', '08-18', shamir)
+  const openbao = await drill('restore', '08-18', {}, (record) => ({
+    ...record,
+    plan: { ...record.plan, product: 'openbao' },
+  }))
   test.each<[string, VerifiedRun[], RegExp, Settings?]>([
     ['is closed by a later pass', [early, restored], MET],
     ['is closed by a pass of the changed system', [early, other], MET, shamir],
     ['stays after a pass of another system', [early, other], /^not met/],
+    ['stays after a pass on another product', [early, openbao], /^not met/],
     ['stays after an unsigned pass', [early, unsigned(restored)], /^not met/],
     ['replaces an earlier pass', [restored, late], /^not met/],
     ['is not hidden by leaving it unsigned', [restored, unsigned(late)], /^not met/],

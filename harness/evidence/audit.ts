@@ -47,8 +47,11 @@ export function buildAudit(
   // An invalid run is included whatever its date, because the date may be forged.
   const drills = all.filter((drill) => isInvalid(drill) || getDay(drill) <= period.until)
   const valid = drills.filter((drill) => !isInvalid(drill))
-  const isCurrent = (run: ScenarioRun) =>
-    proofs.some((proof) => isRunOf(proof, run) && listChanges(run, proof).length === 0)
+  // If the project names no product, a pass on one does not correct a failure on the other.
+  const isCurrent = (run: ScenarioRun, { plan: { product } }: ScenarioRun) =>
+    proofs
+      .filter((proof) => isRunOf(proof, run))
+      .some((proof) => !listChanges(run, { ...proof, product: proof.product ?? product })[0])
   const findings = listFindings(valid, isCurrent).filter(
     ({ closedBy }) => closedBy === undefined || getDay(closedBy) >= period.since,
   )
@@ -87,13 +90,12 @@ function judgeDemand(
   period: Period,
 ): Row {
   const { title, every, proofs } = demand
-  const location = getPart(
-    policy.proofs.flatMap(({ setup }) => setup),
-    'backup location',
-  )
+  const measurement = policy.proofs.find(({ name }) => name === 'snapshot-rpo')
   const gaps = samples
     .filter(({ drill, scenario }) => isRecent(drill, every, period) && findGap(scenario))
-    .findLast(({ scenario }) => getPart(scenario.plan.setup ?? [], 'backup location') === location)
+    .findLast(
+      ({ scenario }) => getLocation(scenario.plan.setup) === getLocation(measurement?.setup),
+    )
   const all = samples.flatMap((sample) => {
     const [closest] = proofs
       .filter((proof) => isRunOf(proof, sample.scenario))
@@ -103,10 +105,11 @@ function judgeDemand(
   })
   const current = prefer(all, ({ changes }) => changes.length === 0)
   const conclusive = prefer(current, ({ status }) => status !== 'not measured')
-  // Only a later run of the same proof replaces a miss.
-  const latest = conclusive.filter(
-    ({ proof, drill }) => conclusive.findLast((each) => each.proof === proof)?.drill === drill,
-  )
+  // Only a later run of the same proof and product replaces a miss.
+  const getSeries = ({ proof, scenario }: (typeof all)[number]) =>
+    `${proofs.indexOf(proof)} ${scenario.plan.product}`
+  const newest = new Map(conclusive.map((each) => [getSeries(each), each.drill]))
+  const latest = conclusive.filter((each) => newest.get(getSeries(each)) === each.drill)
   const found = prefer(latest, ({ status }) => status === 'not met').at(-1)
   const build = (status: Row['status'], ...sentences: readonly string[]): Row => {
     return { title, demand, status, sentences, evidence: found?.evidence ?? [] }
@@ -175,6 +178,8 @@ const qualifyRto = ({ verdict: { caveats, timeline, data } }: ScenarioRun): read
     data && `Data: ${data.text}`,
   ].filter((text) => typeof text === 'string')
 
+const getLocation = (setup: Proof['setup'] = []) => getPart(setup, 'backup location')
+
 const findGap = ({ verdict }: ScenarioRun): ObjectiveResult | undefined =>
   verdict.objectives.find(({ kind, id, value }) => kind === 'location' && id === 'gap' && value)
 
@@ -187,21 +192,24 @@ function applyBackupGap(
 ): ObjectiveResult {
   const planned = plan.objectives.find(({ id }) => id === rpo.id)
   if (planned?.kind !== 'rpo' || rpo.result !== 'met' || rpo.unit !== 'ms') return rpo
-  const { backupEveryMs: assumedMs, withinMs } = planned
+  const { backupEveryMs: everyMs, withinMs } = planned
   const gap = gaps && findGap(gaps.scenario)
-  if (gap === undefined && assumedMs !== undefined) return rpo
+  if (gap === undefined && everyMs !== undefined) return rpo
   const gapMs = gap?.value ?? backupEveryMs
   if (gapMs === undefined) {
     return { ...rpo, result: 'inconclusive', because: 'the time between two backups is unknown' }
   }
-  // A drill restores a new backup, so its loss adds to the gap. A watch restores one of any age.
-  const lostMs = Math.max(0, (rpo.value ?? 0) - (assumedMs ?? 0))
-  const value = assumedMs === undefined ? Math.max(gapMs, lostMs) : gapMs + lostMs
+  // A watch assumes no interval, and the restore of an older backup assumes several.
+  const { assumedMs = 0 } = rpo
+  const lostMs = (rpo.value ?? 0) - assumedMs
+  const intervals = assumedMs / (everyMs ?? 1)
+  const value = Math.max(gapMs, lostMs + intervals * gapMs)
+  const times = intervals > 1 ? `${Number(intervals.toFixed(1))} × ` : ''
   const periodMs = gaps?.scenario.plan.objectives.find((each) => each.kind === 'location')?.periodMs
   const between = periodMs
     ? `measured as the longest gap between the real backups of ${formatMs(periodMs)}`
     : 'assumed between backups'
-  const detail = `${formatMs(gapMs)} ${between}; ${formatMs(lostMs)} lost in the restore`
+  const detail = `${times}${formatMs(gapMs)} ${between}; ${formatMs(lostMs)} lost in the restore`
   const result = gap?.result === 'inconclusive' ? gap.result : value > withinMs ? 'missed' : 'met'
   return { ...rpo, result, measured: formatMs(value), detail }
 }

@@ -134,7 +134,7 @@ function isSameTest(a: ScenarioRun, b: ScenarioRun): boolean {
  */
 export function listFindings(
   drills: readonly VerifiedRun[],
-  isCurrent: (run: ScenarioRun) => boolean = () => false,
+  isCurrent: (run: ScenarioRun, failed: ScenarioRun) => boolean = () => false,
 ): readonly Finding[] {
   const findings: Finding[] = []
   const signed = new Set<ScenarioRun>()
@@ -144,7 +144,7 @@ export function listFindings(
     const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
     const isCorrected = (old: ScenarioRun) =>
       (counts || !signed.has(old)) &&
-      passed.some((each) => corrects(each, old) || (isSameTest(each, old) && isCurrent(each)))
+      passed.some((each) => corrects(each, old) || (isSameTest(each, old) && isCurrent(each, old)))
     for (const finding of findings.filter(({ closedBy, failed }) => !closedBy && failed[0])) {
       finding.failed = finding.failed.filter((old) => !isCorrected(old))
       if (finding.failed.length === 0)

@@ -129,7 +129,8 @@ function listObjectives(project: Project, all: readonly Proof[]): readonly Deman
           .filter(({ setup }) => !target || getPart(setup, 'sandbox')?.toLowerCase() === target)
         const sample = proofs[0]?.objectives.find((each) => getKey(each) === key)
         if (sample === undefined || (key in objectives && name === covered?.[0])) return []
-        return build(key, `${title ?? describeObjective(sample).label} in ${name}`, proofs)
+        const place = target ? `${name} on ${target}` : name
+        return build(key, `${title ?? describeObjective(sample).label} in ${place}`, proofs)
       })
     }),
   )

@@ -4,7 +4,7 @@ import { readCatalogue } from '../drill/plan/catalogue.ts'
 import { findUnmetNeed } from '../drill/plan/needs.ts'
 import { planObjectives } from '../drill/plan/plan-objectives.ts'
 import { planCluster } from '../drill/plan/resolve-plan.ts'
-import { describeRealCluster, describeSetup } from '../drill/plan/setup.ts'
+import { describeSetup, describeWatch } from '../drill/plan/setup.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
@@ -88,7 +88,7 @@ export async function listProofs(project: Project): Promise<readonly Proof[]> {
       cluster,
       product,
       objectives: listWatchObjectives(cluster, project, expects),
-      setup: describeRealCluster(cluster, project),
+      setup: describeWatch(cluster, project, expects),
     })),
   )
   const maxAgeMs = resolveBackupRpo(project).limit

@@ -14,9 +14,14 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { getClusterEntry } from '../../project/clusters.ts'
 import type { Project } from '../../project/project.ts'
 import { readUserConfig } from '../../project/user-config.ts'
-import { findProcedure, getProcedureOrigin } from '../../runbook/find-procedure.ts'
+import {
+  type FindOptions,
+  findProcedure,
+  getProcedureOrigin,
+} from '../../runbook/find-procedure.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import { resolveScriptPath } from '../../runbook/unchecked.ts'
+import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES, type Setup } from '../../verdict/record/plan.ts'
 import type { Scenario } from '../scenario.ts'
@@ -34,12 +39,7 @@ export function describeSetup(
   const { project, runbook, target } = system
   const procedures = Object.entries(collectProcedures(scenario)).map(([procedure, values]) => {
     const options = { runbook, values, operator: target.operator, seal: cluster.seal }
-    const read = () => [
-      reduceProcedure(findProcedure(procedure, options), target.operator.platform),
-      project.runbook['side-effects']?.[procedure],
-    ]
-    const isBuiltIn = getProcedureOrigin(procedure, runbook) === 'built-in'
-    return { part: `procedure ${procedure}`, value: isBuiltIn ? 'built-in' : digest(read) }
+    return describeProcedure(procedure, project, options)
   })
   const { applications = [] } = chooseApplications(name, scenario, project)
   const clients = (scenario.applications ? [] : applications).map((each) => {
@@ -54,13 +54,14 @@ export function describeSetup(
 
 function describeSandbox({ target, files }: System, cluster: ClusterOptions): Setup {
   const { seal = 'awskms', keyShares = DEFAULT_KEY_SHARES, alerts, names } = cluster
+  const { tls, publicTls, port, unit, container, user, paths } = names ?? {}
   return toSetup({
     sandbox: target.title,
     seal: seal === 'shamir' ? `shamir (${keyShares.threshold} of ${keyShares.shares})` : seal,
     'number of nodes': cluster.nodes ?? 3,
     'Raft multiplier': cluster.raftMultiplier,
     'Autopilot interval': cluster.autopilotMs && `${cluster.autopilotMs} ms`,
-    'TLS setting': digest(() => [names?.tls, names?.publicTls]),
+    'host layout': digest(() => [tls, publicTls, port, unit, container, user, paths]),
     'restart policy': digest(() => names?.service),
     'alert configuration': alerts && digest(() => [readYaml(files.alerts), files.labels]),
     ...describeFiles(files),
@@ -77,6 +78,23 @@ export function describeRealCluster(name: string, project: Project, seal = proje
     'Raft multiplier': project.server.raft?.['performance-multiplier'],
     ...describeFiles(Object.assign({}, ...TARGETS.map((each) => each.listServerFiles(project)))),
   })
+}
+
+/** Describes a watched cluster. In a restore, people follow the project's procedure. */
+export function describeWatch(name: string, project: Project, expects?: string): Setup {
+  const cluster = describeRealCluster(name, project)
+  if (expects !== 'restore') return cluster
+  const options = { runbook: resolveRunbook(project), operator: TARGETS[0].operator }
+  return [...cluster, describeProcedure('restore-cluster', project, options)]
+}
+
+function describeProcedure(name: string, project: Project, options: FindOptions) {
+  const read = () => [
+    reduceProcedure(findProcedure(name, options), options.operator?.platform ?? ''),
+    project.runbook['side-effects']?.[name],
+  ]
+  const isBuiltIn = getProcedureOrigin(name, options.runbook) === 'built-in'
+  return { part: `procedure ${name}`, value: isBuiltIn ? 'built-in' : digest(read) }
 }
 
 const toSetup = (parts: Readonly<Record<string, string | number | undefined>>): Setup =>
