@@ -111,7 +111,7 @@ const tabulateRow = ({ title, demand, status, sentences, evidence }: Row, link: 
   ),
 ]
 
-function tabulateFinding(finding: Finding, link: Link) {
+function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
   const { drill, closedBy, wasRepeated } = finding
   const how = wasRepeated ? 'by a run that passed' : 'in a review, without a new run,'
   const status = closedBy

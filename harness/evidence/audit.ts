@@ -207,7 +207,7 @@ function applyBackupGap(
   const times = intervals > 1 ? `${Number(intervals.toFixed(1))} × ` : ''
   const periodMs = gaps?.scenario.plan.objectives.find((each) => each.kind === 'location')?.periodMs
   const between = periodMs
-    ? `measured as the longest gap between the real backups of ${formatMs(periodMs)}`
+    ? `as the longest gap between the real backups, in a period of ${formatMs(periodMs)}`
     : 'assumed between backups'
   const detail = `${times}${formatMs(gapMs)} ${between}; ${formatMs(lostMs)} lost in the restore`
   const result = gap?.result === 'inconclusive' ? gap.result : value > withinMs ? 'missed' : 'met'
@@ -244,7 +244,7 @@ function listSkipped(days: readonly string[], every: Demand['every'], { since, u
 }
 
 /** A failure must be closed. Any other finding may stay open until its due date. */
-function judgeFindings(findings: readonly Finding[], { until }: Period): Row {
+function judgeFindings(findings: readonly Finding<VerifiedRun>[], { until }: Period): Row {
   const open = findings.filter(({ closedBy }) => closedBy === undefined)
   const problems = open.flatMap(({ failed, failure, due }) => {
     if (failed.some(({ entry }) => entry.result === 'failed')) return `Not corrected: ${failure}`

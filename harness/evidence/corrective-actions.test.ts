@@ -25,9 +25,9 @@ async function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Prom
 }
 
 const listOpenActions = (drills: readonly Reviewed[]) =>
-  listFindings(
-    drills.map((each) => ({ ...each, isSigned: true, notCompared: [], contents: new Set() })),
-  ).filter(({ closedBy }) => closedBy === undefined)
+  listFindings(drills.map((each) => ({ ...each, isSigned: true }))).filter(
+    ({ closedBy }) => closedBy === undefined,
+  )
 
 const withRows = (drill: Reviewed, actions: readonly CorrectiveAction[]): Reviewed => ({
   ...drill,

@@ -4,7 +4,6 @@ import { compareVersions } from '../cluster/vault/products.ts'
 import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatObjectiveName } from '../verdict/judge/describe-objective.ts'
-import type { VerifiedRun } from './verify.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -18,12 +17,12 @@ export type CorrectiveAction = {
 }
 
 /** A corrective action, and what became of it. */
-export type Finding = CorrectiveAction & {
+export type Finding<Drill> = CorrectiveAction & {
   /** The run that found it first. */
-  readonly drill: VerifiedRun
+  readonly drill: Drill
   /** The failures that no later run has corrected. */
   failed: readonly ScenarioRun[]
-  closedBy?: VerifiedRun
+  closedBy?: Drill
   /** A pass closed the finding, not a statement in a review. */
   wasRepeated?: boolean
 }
@@ -125,6 +124,12 @@ function isSameTest(a: ScenarioRun, b: ScenarioRun): boolean {
   return b.verdict.numbers.requests > 0 && isDeepStrictEqual(identify(a), identify(b))
 }
 
+type SignedReview = {
+  run: Run
+  isSigned: boolean
+  review: { actions: readonly CorrectiveAction[] }
+}
+
 /**
  * Lists all findings. A finding closes when a later run corrects its failure, or a later review marks
  * it as `done`. An unsigned run adds only its failures, and closes only those of unsigned runs.
@@ -132,11 +137,11 @@ function isSameTest(a: ScenarioRun, b: ScenarioRun): boolean {
  * @param isCurrent whether a run tested today's system. Its pass closes the failure of an earlier
  *   system, because changing the system may be the correction.
  */
-export function listFindings(
-  drills: readonly VerifiedRun[],
+export function listFindings<Drill extends SignedReview>(
+  drills: readonly Drill[],
   isCurrent: (run: ScenarioRun, failed: ScenarioRun) => boolean = () => false,
-): readonly Finding[] {
-  const findings: Finding[] = []
+): readonly Finding<Drill>[] {
+  const findings: Finding<Drill>[] = []
   const signed = new Set<ScenarioRun>()
   for (const drill of drills) {
     const { run, review } = drill

@@ -25,8 +25,7 @@ export async function prepareReview(run: Run, kinds: readonly RunKind[], operato
   const earlier = signed.filter(
     (each) => countsAsEvidence(each) && each.run.file.started < run.file.started,
   )
-  const review = { ...readReview(run), actions: [] }
-  const own = { run, review, isSigned: true, notCompared: [], contents: new Set<string>() }
+  const own = { run, review: { actions: [] }, isSigned: true }
   const open = listFindings([...earlier, own]).filter(({ closedBy }) => !closedBy)
   writeReview(run, open, operator)
 }

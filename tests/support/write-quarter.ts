@@ -81,7 +81,9 @@ export async function writeQuarter(home: string, quarter: Quarter): Promise<read
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, name)])
     appendFileSync(signers, `${name}@example.com ${readFileSync(join(home, `${name}.pub`))}`)
   }
-  const project = writeProject(home, quarter.project)
+  // The records were made with this timing.
+  const settings = { server: { raft: { 'performance-multiplier': 1 } }, ...quarter.project }
+  const project = writeProject(home, settings)
   for (const [what, day, finding = ''] of quarter.runs) {
     const folder = writeRun(reports, [await replay(what, `2026-${day}T09:00Z`, project)])
     await prepareEvidence(folder, KINDS, 'Ada Lovelace <ada@example.com>')
@@ -94,7 +96,7 @@ export async function writeQuarter(home: string, quarter: Quarter): Promise<read
     await signRun(folder, KINDS, { key: join(home, 'ada'), role: 'operator' })
     await signRun(folder, KINDS, { key: join(home, 'grace'), role: 'approver' })
   }
-  const today = writeProject(home, { ...quarter.project, ...quarter.later })
+  const today = writeProject(home, { ...settings, ...quarter.later })
   const period = ['--since', '2026-07-01', '--until', '2026-09-30']
   return ['--from', reports, '--project', today, '--signers', signers, ...period]
 }
