@@ -69,7 +69,7 @@ export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Opti
   const standards = clauses.map(({ name, requires, shown, row }) => [
     name,
     requires,
-    html`${row ? row.title : html`<b>No evidence</b>`}<small>${row ? 'Shown' : 'Needed'}: ${shown}</small>`,
+    html`${row ? row.title : html`<b>No evidence</b>`}<small>${row ? 'Shown' : 'Needed in a met row'}: ${shown}</small>`,
   ])
   const body = html`<p class="about">Disaster recovery audit report · ${when} · System in scope: ${systems.join('; ') || 'not stated'}</p>
 <h1><span class="result ${audit.isMet ? 'passed' : 'failed'}">${title}</span> <span>${notes.filter(Boolean).join(' ')}</span></h1>

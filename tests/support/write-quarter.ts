@@ -55,6 +55,7 @@ export async function replay(what: Replayed, time: string, project: string): Pro
   const [plan, events] = JSON.parse(JSON.stringify([kept.plan, kept.events]), shift)
   if (plan.kind === 'drill') {
     Object.assign(plan, { name, objectives, site: { provisioningMs } })
+    if (name === 'full-restore') plan.title = 'All nodes are lost with their disks'
     if (!objectives.some(({ kind }) => kind === 'application')) plan.applications = undefined
   } else {
     plan.objectives = kept.plan.objectives.map((old) => ({
