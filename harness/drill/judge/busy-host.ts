@@ -79,6 +79,8 @@ export const overlap = (a: Span, b: Span): number =>
  * three other clusters, recovery took at most 25 % longer.
  */
 export const SATURATED_MS = 500
+/** A host with a smaller share of idle CPU time is saturated. */
+const MIN_IDLE = 0.1
 
 /**
  * Returns how many milliseconds of a sample a busy host may have cost. One Vault write needs about
@@ -88,7 +90,7 @@ export const estimateSampleDelay = ({ delayMs, idle, diskMs, steal = 0 }: HostSa
   Math.max(
     Math.min(1000, 2 * 1000 * steal), // all steal time may have hit the leader's core
     delayMs > 25 ? delayMs : 0,
-    idle < 0.1 ? SATURATED_MS : 0,
+    idle < MIN_IDLE ? SATURATED_MS : 0,
     diskMs > 50 ? Math.min(1000, 10 * diskMs) : 0,
   )
 
@@ -104,22 +106,23 @@ export function wasBusy(record: DrillRecord, span: Span): boolean {
 /** Lack of CPU has made requests time out for up to 2.6 s in a row. A longer outage may be a hang. */
 const STARVED_MS = 4000
 
+const isBriefTimeout = ({ hasErrors, from, to }: Outage) => !hasErrors && to - from <= STARVED_MS
+
 /**
  * Returns how many milliseconds of an outage a busy host may have caused. CPU starvation explains a
  * few seconds of timeouts, but only a stall explains error responses.
  */
 export function estimateOutageDelay(record: DrillRecord, outage: Outage): number {
-  const lengthMs = outage.to - outage.from
-  const isTimeout = !outage.hasErrors && lengthMs <= STARVED_MS
-  const isStarved = isTimeout && (wasBusy(record, outage) || haveClientsStalled(record, outage))
-  return isStarved ? lengthMs : estimateHostDelay(record, outage)
+  const isStarved =
+    isBriefTimeout(outage) && (wasBusy(record, outage) || haveClientsStalled(record, outage))
+  return isStarved ? outage.to - outage.from : estimateHostDelay(record, outage)
 }
 
 /**
  * Returns the milliseconds to subtract from an outage for its best case. On an overloaded host,
  * each timeout costs a new TLS handshake, and the load balancer's health checks time out too. That
- * can go on until the load ends. A hang looks similar, so this may lower a bound, but must never
- * dismiss an outage.
+ * can go on until the load ends, and can cost the leader its lease. A hang looks similar, so this
+ * may lower a bound, but must never dismiss an outage.
  */
 export function estimateBestCaseDelay(
   record: DrillRecord,
@@ -129,9 +132,13 @@ export function estimateBestCaseDelay(
   const hasHung = ofType(record.events, 'unresponsive').some(
     ({ from, at }) => overlap({ from, to: at }, outage) > 0,
   )
+  const onsets = [outage, ...timeline.outages].filter((each) => {
+    return !each.isHole && isDuring([each], outage.from)
+  })
+  const isSlow = onsets.some((each) => beganWithSlowLeader(record, each))
   const isStarved =
-    wasOverloaded(record, outage) &&
-    (wasLeaderOnlySlow(record, outage) || hasFailedUntouched(record, timeline))
+    (isBriefTimeout(outage) && average(record, outage, ({ idle }) => 1 - idle) > 1 - MIN_IDLE) ||
+    (wasOverloaded(record, outage) && (isSlow || hasFailedUntouched(record, timeline)))
   return isStarved && !hasHung && !outage.isOpen
     ? outage.to - outage.from
     : estimateOutageDelay(record, outage)
@@ -148,19 +155,18 @@ function hasFailedUntouched(record: DrillRecord, timeline: Timeline): boolean {
 }
 
 /** Whether tasks waited for a CPU all the time, and not only because of the cluster's own load. */
-function wasOverloaded({ host }: DrillRecord, span: Span): boolean {
-  const computeAverage = (read: (sample: HostSample) => number) =>
-    sum(host.map((each) => read(each) * overlap(getSampledSpan(each), span))) /
-    (span.to - span.from)
-  return (
-    computeAverage(({ pressure = 0 }) => pressure) >= 0.9 &&
-    computeAverage(({ foreign = 0, steal = 0 }) => foreign + steal) > 0.1
-  )
-}
+const wasOverloaded = (record: DrillRecord, span: Span): boolean =>
+  average(record, span, ({ pressure = 0 }) => pressure) >= 0.9 &&
+  average(record, span, ({ foreign = 0, steal = 0 }) => foreign + steal) > 0.1
 
-/** Whether one node stayed the leader, and no server returned an error. */
-function wasLeaderOnlySlow({ history }: DrillRecord, outage: Outage): boolean {
-  const during = history.filter(({ call }) => isDuring([outage], call))
+/** Averages a value of the host's samples over a span. Time without a sample counts as zero. */
+const average = ({ host }: DrillRecord, span: Span, read: (sample: HostSample) => number) =>
+  sum(host.map((each) => read(each) * overlap(getSampledSpan(each), span))) / (span.to - span.from)
+
+/** Whether one node stayed the leader, and no server returned an error, while an outage began. */
+function beganWithSlowLeader({ history }: DrillRecord, outage: Outage): boolean {
+  const onset = { from: outage.from, to: Math.min(outage.to, outage.from + 2 * CLIENT_TIMEOUT_MS) }
+  const during = history.filter(({ call }) => isDuring([onset], call))
   const probes = during.filter(({ lane, call, end = call }) => {
     return lane === 'health' && end - call < HEALTH_CHECK_MS
   })

@@ -37,9 +37,10 @@ describe('on a host without idle CPU time', () => {
   const closed = operations(({ error, call }) =>
     error === 'timeout' ? { error: 'socket hang up', end: call + 5 } : undefined,
   )
-  const noLeader = operations(({ value }, after) =>
-    value === 'leader' && after > 2000 && after < 3000 ? { value: 'standby' } : undefined,
-  )
+  const noLeader = (from: number) =>
+    operations(({ value }, after) =>
+      value === 'leader' && after > from && after < from + 1000 ? { value: 'standby' } : undefined,
+    )
   const early = bad(-1700, -1300)
   const hang = event(5000, { type: 'unresponsive', node: 'vault-1', from: faultOf(calm) + 500 })
 
@@ -49,7 +50,17 @@ describe('on a host without idle CPU time', () => {
     ['long timeouts fail while tasks wait less', [slow, withPressure(0.85)], 'outage'],
     ["they fail if the load is the cluster's own", [slow, withPressure(0.97, 0)], 'outage'],
     ['they fail if a server hangs', [slow, hang, overloaded], 'outage'],
-    ['they fail if the leader steps down', [slow, noLeader, overloaded], 'outage'],
+    [
+      'they fail if the leader steps down as they begin',
+      [slow, noLeader(2000), overloaded],
+      'outage',
+    ],
+    ['a later step-down may follow from them', [slow, noLeader(4000), overloaded], 'busy-host'],
+    [
+      'a later step-down fails without overload',
+      [slow, noLeader(4000), withPressure(0.85)],
+      'outage',
+    ],
     ['they fail if they do not end', [timeouts(Infinity), overloaded], 'outage'],
     ['error responses fail', [bad(500, 5500), overloaded], 'outage'],
     [
