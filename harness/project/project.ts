@@ -164,6 +164,7 @@ export function describeMissingStore({ backups, citeKey }: Project): string | un
 /** Returns the site's hosts, ports, users and paths, for `ClusterOptions.names`. */
 export const resolveSiteNames = (project: Project): SiteNames => ({
   ...resolveNetwork(project, peekConfig(project)),
+  ipSans: project.site['ip-sans'],
   unit: project.site.unit,
   service: resolveServicePolicy(project),
   otherUnits: project.site['other-units'],

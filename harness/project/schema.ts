@@ -476,6 +476,10 @@ export const ProjectFile = z.strictObject({
         )
         .optional()
         .describe('The nodes, short or fully qualified. Default: `vault-1`, `vault-2` and so on.'),
+      'ip-sans': z
+        .boolean()
+        .optional()
+        .describe("Whether the nodes' certificates have IP addresses. Default: as `api_addr`."),
       'node-ids': z
         .array(NodeId)
         .optional()

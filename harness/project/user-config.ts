@@ -1,7 +1,7 @@
 import { type ConfigSetting, HclError, readHcl, unquoteHcl } from '../lib/hcl.ts'
 import { hasCredential, isSecretName } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { UserConfig } from '../verdict/record/plan.ts'
+import type { ClusterOptions, UserConfig } from '../verdict/record/plan.ts'
 
 /** Parses and queries the user's server configuration. `adapt-config.ts` makes all changes. */
 
@@ -185,10 +185,14 @@ export function needsIpSans(join: ConfigSetting): boolean {
   return isIp && scheme === 'https://' && !findSettingValue(join, 'leader_tls_servername')
 }
 
-/** Whether `api_addr` shows that the certificates have IP addresses. Otherwise they lack them. */
-export function hasIpSans(config: UserConfig | undefined): boolean {
+/** Matches a URL that leads no other host to a node: loopback, or the unspecified address. */
+export const UNREACHABLE = /^(\w+:\/\/)?(127\.|localhost\b|0\.0\.0\.0|\[::1?\])/
+
+/** Whether the certificates have IP addresses: as `site.ip-sans` says, or as `api_addr` implies. */
+export function hasIpSans({ config, names }: ClusterOptions): boolean {
   const { host, isIp } = splitAddress(findSettingValue(config, 'api_addr'))
-  return (isIp && !LOOPBACK.test(host)) || /Get\w+IP|POD_IP/.test(host)
+  const isIpTemplate = host === 'POD_IP' || (TEMPLATE.test(host) && /ip(v[46])?(\b|_)/i.test(host))
+  return names?.ipSans ?? ((isIp && !UNREACHABLE.test(host)) || isIpTemplate)
 }
 
 /** Whether a certificate setting has a path instead of PEM text, or PEM text instead of a path. */

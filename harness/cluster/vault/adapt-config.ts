@@ -7,7 +7,6 @@ import {
   findStorageBlock,
   flattenSettings,
   formatSettingTitle,
-  hasIpSans,
   hasWrongKind,
   IS_TEMPLATE,
   isOpaque,
@@ -18,6 +17,7 @@ import {
   parseJoinAddress,
   splitAddress,
   TEMPLATE,
+  UNREACHABLE,
 } from '../../project/user-config.ts'
 import { dedupeCaveats } from '../../verdict/caveats.ts'
 import type { Replacement, UserConfig } from '../../verdict/record/plan.ts'
@@ -56,6 +56,8 @@ export type NodeOverrides = Release & {
   readonly peers: readonly string[]
   /** The IP addresses of `peers`. Pods have no fixed ones. */
   readonly peerIps?: readonly string[]
+  /** Whether the certificates of the user's pods have IP addresses. */
+  readonly hasIpSans?: boolean
   /** The CA certificate, as PEM text. */
   readonly caPem?: string | undefined
   /** The load balancer's name. */
@@ -149,6 +151,8 @@ type Loss = string | ((setting: ConfigSetting, context: Context) => string | fal
 
 const byTitle: Loss = ({ name, labels }) => [name, ...labels].join(' ')
 const ifAutoJoin: Loss = (join) => parseJoinAddress(join).isAuto && 'discovery by auto_join'
+const ifPodIp: Loss = ({ value = '' }, { sandbox }) =>
+  sandbox.isPod && splitAddress(unquoteHcl(value)).isIp && 'retry_join by IP address'
 const ifPodAudit: Loss = (_, { sandbox }) => sandbox.isPod && 'audit file'
 
 /** Each row has a pattern for the path of a setting. The first row that applies wins. */
@@ -157,7 +161,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, Loss?])
   [/^listener$/, 'address', leaveOutIf(isUnusable), byTitle],
   [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
   [/^storage\.retry_join$/, 'address', expandRetryJoin, ifAutoJoin],
-  [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress],
+  [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress, ifPodIp],
   [/^storage\.node_id$/, 'node-id', to((it) => it.nodeId)],
   [/^storage\.path$/, 'path', to((it) => it.files.data)],
   [/^(log_file|log_rotate_\w+|pid_file)$/, 'path', leaveOut],
@@ -167,7 +171,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, Loss?])
   [/\.(tls|leader_client)_key_file$/, 'certificate', to((it) => it.files.key)],
   [/\.(tls_client_ca|leader_ca_cert)_file$/, 'certificate', to((it) => it.files.ca)],
   [/\.leader_ca_cert$/, 'certificate', to((it) => it.caPem ?? '<PEM text>')],
-  [/\.leader_tls_servername$/, 'certificate', adaptServerName],
+  [/\.leader_tls_servername$/, 'certificate', adaptServerName, byTitle],
   [/\.leader_client_(cert|key)$/, 'certificate', leaveOutIf((it) => !hasWrongKind(it))],
   [/\.tls_require_and_verify_client_cert$/, 'certificate', leaveOutIf(isOn), 'mutual TLS'],
   [/^listener\.tls_acme_/, 'certificate', leaveOutIf(isOn), 'ACME'],
@@ -232,7 +236,7 @@ export const buildAuditBlocks = ({ product, audit }: NodeOverrides): ConfigSetti
     block('audit', ['file', name], [block('options', [], [scalar('file_path', path)])]),
   )
 
-/** Points an advertised address to the node. A wrong scheme and a loopback host are kept. */
+/** Points an advertised address to the node. A wrong scheme and an unreachable host are kept. */
 function adaptOwnAddress(...[setting, context]: Parameters<Replace>) {
   const { host, port, clusterPort, hasTls } = context.sandbox
   if (setting.name === 'cluster_addr')
@@ -240,7 +244,7 @@ function adaptOwnAddress(...[setting, context]: Parameters<Replace>) {
   const written = splitAddress(unquoteHcl(setting.value ?? ''))
   const isDirect = written.scheme !== '' && !nameIndirectAddress(setting, context)
   const scheme = isDirect ? written.scheme : `${chooseScheme(hasTls)}://`
-  const ownHost = LOOPBACK.test(written.host) ? written.host : host
+  const ownHost = UNREACHABLE.test(written.host) ? written.host : host
   return [scalar('api_addr', `${scheme}${ownHost}:${port}`)]
 }
 
@@ -269,14 +273,14 @@ function adaptListenerAddress(...[{ name }, context]: Parameters<Replace>) {
 
 /** Expands `auto_join` or a template loop to one block for each node. Drops surplus peers. */
 function expandRetryJoin(...[join, context]: Parameters<Replace>) {
-  const { config, sandbox } = context
+  const { sandbox } = context
   const { scheme, host, port, isAuto } = parseJoinAddress(join)
   const isLoop = TEMPLATE.test(host) && sandbox.findPeer?.(host) === undefined
   if (!isAuto && !isLoop) return host && mapHostToPeer(host, context) === undefined ? [] : undefined
   const others = (join.settings ?? []).filter(({ name }) => !/^(auto_join|leader_api)/.test(name))
   const ips = isAuto ? sandbox.peerIps : undefined
   // Pods are contacted by name. An IP address as the server name fails as the real join would.
-  if (!ips && needsIpSans(join) && !hasIpSans(config))
+  if (!ips && needsIpSans(join) && !sandbox.hasIpSans)
     others.push(scalar('leader_tls_servername', '192.0.2.1'))
   return (ips ?? sandbox.peers).map((peer) =>
     block('retry_join', [], [scalar('leader_api_addr', `${scheme}${peer}${port}`), ...others]),

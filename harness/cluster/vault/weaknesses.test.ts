@@ -29,6 +29,8 @@ test.each([
   ['sound files', '', '', {}],
   ['IP addresses that api_addr has too', /\/\/[ab]/g, '//10.0.0.1', {}],
   ['auto_join with a server name', 'leader_api_addr', 'leader_tls_servername = "a" auto_join', {}],
+  ['two of five pods', 'maxUnavailable: 1', 'maxUnavailable: 2', { nodes: 5 }],
+  ['declared IP SANs', 'leader_api_addr', 'auto_join', { names: { ipSans: true } }],
   ['generate-root in Vault 1', 'generate-root', '', { version: '1.21.4' }],
   ['generate-root in OpenBao 2.4', '', '', { product: 'openbao', version: '2.4.4' }],
 ])('there is no warning for %s', (_, from, to, more) => {
@@ -52,6 +54,8 @@ test.each([
   [/^network.* keeps a leader/, 'Addresses: false', 'Addresses: true'],
   [/^network.* HTTP probe/, 'path:', 'other:'],
   [/^drain.* evict the quorum/, 'maxUnavailable: 1', 'maxUnavailable: 2'],
+  [/^drain.* the quorum/, 'maxUnavailable: 1', 'maxUnavailable: 50%'],
+  [/^full-restore .* or less/, '"1h"', '"10s"'],
   [/^drain.* never ready/, '?standbyok=true', ''],
 ] as [RegExp, string, string, object?][])('one edit causes only %s', (says, from, to, more) => {
   expect(list(from, to, more)).toEqual([expect.stringMatching(says)])

@@ -34,9 +34,9 @@ const inConfig =
 
 /** Limits a rule to Kubernetes, and passes it the Helm values below `server`. */
 const inValues =
-  (find: (server: ReturnType<typeof parse>) => ReturnType<Find>): Find =>
-  ({ values }) =>
-    values ? find(parse(values)?.server ?? {}) : []
+  (find: (server: ReturnType<typeof parse>, nodes: number) => ReturnType<Find>): Find =>
+  ({ values, nodes = 3 }) =>
+    values ? find(parse(values)?.server ?? {}, nodes) : []
 
 /** The known weaknesses of a configuration, by the scenario (and its options) that shows them. */
 const WEAKNESSES = {
@@ -74,8 +74,10 @@ const WEAKNESSES = {
     ]
   }),
   'full-restore --data bytes=15MB --bandwidth 3Mbit/s': inConfig((config) => [
-    !findSettingValue(config, 'listener', 'http_read_timeout') &&
-      'a server ends the upload of a snapshot after 30 s: write http_read_timeout = "1h" into the listener',
+    /^(([12]?\d|30)s?)?$/.test(
+      findSettingValue(listListeners(config)[0]?.block, 'http_read_timeout') ?? '',
+    ) &&
+      'a server ends the upload of a snapshot after 30 s or less: write http_read_timeout = "1h" into the listener',
   ]),
   'network:leader-isolated': inValues(({ service, readinessProbe: probe }) => [
     String(service?.publishNotReadyAddresses) !== 'false' &&
@@ -83,15 +85,19 @@ const WEAKNESSES = {
     (!probe?.path || probe.enabled === false) &&
       'without an HTTP probe, a partitioned pod stays ready: set server.readinessProbe.path=/v1/sys/health?standbyok=true',
   ]),
-  'drain:your-values': inValues(({ ha, readinessProbe: probe }) => [
+  'drain:your-values': inValues(({ ha, readinessProbe: probe }, nodes) => [
     (ha?.disruptionBudget?.enabled === false ||
-      2 * ha?.disruptionBudget?.maxUnavailable > ha?.replicas) &&
+      2 * countPods(`${ha?.disruptionBudget?.maxUnavailable}`, nodes) > nodes) &&
       'a drain can evict the quorum: set server.ha.disruptionBudget.enabled=true and maxUnavailable=1',
     probe?.enabled !== false &&
       /sys\/health(?!.*[?&]standby(ok|code=2))/.test(probe?.path) &&
       'standbys are never ready, so Kubernetes drains no host: add standbyok=true to server.readinessProbe.path',
   ]),
 } satisfies Record<string, Find>
+
+/** Resolves a number or a percentage of pods. Kubernetes rounds up. */
+const countPods = (amount: string, nodes: number): number =>
+  amount.endsWith('%') ? Math.ceil((Number.parseFloat(amount) * nodes) / 100) : Number(amount)
 
 /** Lists the weaknesses of the servers' settings, each with the scenario that shows it. */
 export const listWeaknesses = (servers: Servers) =>
@@ -127,7 +133,7 @@ function findJoinMistakes(config: UserConfig, { names }: Servers): ReturnType<Fi
   }
   const served = listListeners(config).map((it) => `${chooseScheme(it.hasTls)}://HOST:${it.port}`)
   const wrongKind = flattenSettings(storage).find(hasWrongKind)
-  const byIp = !hasIpSans(config) && joins.find(needsIpSans)
+  const byIp = !hasIpSans({ config, names }) && joins.find(needsIpSans)
   const astray = joins.find((join) => {
     const { scheme, host, port } = parseJoinAddress(join)
     if (host === names?.hostname || TEMPLATE.test(host)) return false
@@ -137,7 +143,7 @@ function findJoinMistakes(config: UserConfig, { names }: Servers): ReturnType<Fi
     wrongKind &&
       `${cite(wrongKind)} cannot work: a setting that ends in _file takes a path, and the others take PEM text`,
     byIp &&
-      `${cite(byIp)} contacts IP addresses with TLS, which needs a server name or IP SANs: add leader_tls_servername. The sandbox assumes IP SANs only if api_addr has an IP address`,
+      `${cite(byIp)} contacts IP addresses with TLS, which needs a server name or IP SANs: add leader_tls_servername, or set site.ip-sans: true if your certificates have them`,
     astray && `${cite(astray)} reaches no other node: they listen at ${served[0]}`,
   ]
 }

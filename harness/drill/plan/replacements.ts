@@ -47,9 +47,10 @@ function refuseLoopback(config: UserConfig, { isPod, peers }: NodeOverrides): vo
   for (const { name, line, value = '' } of advertised.concat(
     findSettings(block, 'cluster_address'),
   )) {
-    if (peers.length === 1 || !LOOPBACK.test(unquoteHcl(value))) continue
+    const isLocal = peers.length > 1 && LOOPBACK.test(unquoteHcl(value))
+    if (!isLocal && !/\/\/(0\.0\.0\.0|\[::\])/.test(value)) continue
     throw new WrongInput(
-      `${config.file}: line ${line}: ${name} is on loopback, so no other node reaches this one; write the address of its host`,
+      `${config.file}: line ${line}: ${name} is ${isLocal ? 'on loopback' : 'unspecified'}, so no other node reaches this one; write the address of its host`,
     )
   }
 }

@@ -1,5 +1,6 @@
 import type { Health } from '../../cluster/vault/health.ts'
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
+import type { NodeCount } from '../../verdict/record/plan.ts'
 
 type OutageObservation = {
   readonly healths: ReadonlyMap<string, Health | undefined>
@@ -15,7 +16,7 @@ type OutageObservation = {
 export function explainOutage(seen: OutageObservation): string | undefined {
   const { healths, waiting, service, leadsTo } = seen
   if (waiting.length > 1) {
-    return `Kubernetes cannot schedule ${waiting.join(', ')}${quoteWeaknesses('drain:your-values', seen)}`
+    return `Kubernetes cannot schedule ${waiting.join(', ')}${quoteWeaknesses('drain:your-values', { ...seen, nodes: healths.size as NodeCount })}`
   }
   if (![...healths.values()].includes('leader')) return 'no node leads'
   // The leader labels its own pod as active. A dead or partitioned one keeps the label.

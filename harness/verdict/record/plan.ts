@@ -102,6 +102,7 @@ export type UserAlerts = z.infer<typeof UserAlerts>
 const NetworkNames = z.strictObject({
   /** The nodes' host names, short or fully qualified. */
   hosts: Texts,
+  ipSans: z.boolean().optional(),
   /** The Raft `node_id` of each host, in the order of `hosts`. The default is the host name. */
   nodeIds: Texts,
   /** The API port and the cluster port of the nodes, and whether their API has TLS. */

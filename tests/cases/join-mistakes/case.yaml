@@ -5,6 +5,11 @@ runs:
     prints:
       - &path leader_ca_cert in line 15 of vault.hcl cannot work
       - &name needs a server name or IP SANs
+  - name: unspecified-address
+    edits: [[vault.hcl, "vault-1:8201", "0.0.0.0:8201"]]
+    command: run node-replacement:standby --dry-run
+    result: refused
+    prints: ["line 2: cluster_addr is unspecified"]
   - name: path-as-pem
     edits:
       - &add-name [
@@ -25,4 +30,4 @@ runs:
     edits: [*add-name, *use-pem]
     command: run node-replacement:standby
     result: passed
-    prints: ["not tested: discovery by auto_join, seal gcpckms"]
+    prints: ["not tested: discovery by auto_join, leader_tls_servername, seal gcpckms"]

@@ -11,7 +11,7 @@ import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { type Authority, createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
-import { listListeners } from '../../../project/user-config.ts'
+import { hasIpSans, listListeners } from '../../../project/user-config.ts'
 import { type ClusterOptions, DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
 import { loadKmsPlugin } from '../../images/programs.ts'
 import { listPodNames, nameRelease } from '../nodes.ts'
@@ -146,6 +146,7 @@ export function buildPodSandbox(
     product,
     version,
     isPod: true,
+    hasIpSans: hasIpSans(options),
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
     port: 8200,
