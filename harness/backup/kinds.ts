@@ -50,6 +50,7 @@ export const SNAPSHOT_RPO: RunKind<LocationPlan> = {
     title: 'RPO measurements',
     items: [
       'No snapshot was restored. Those that were read in full have correct checksums; that does not show that their keys still exist.',
+      'In a folder, a file counts from its modification time, so a late transfer that keeps this time is not seen.',
       'The other files were judged by their header, or by their size, digest and time in the listing.',
     ],
   },

@@ -14,7 +14,8 @@ export type StoredFile = BackupFile & {
   readonly path: string
   /** Overwrites the middle of the file with zeros, and returns a function that undoes this. */
   readonly damage: () => Promise<() => Promise<unknown>>
-  readonly replaceWith: (copies: readonly Copy[]) => Promise<unknown>
+  /** Stores the copies, and removes the file unless it `isKept`. */
+  readonly moveTo: (copies: readonly Copy[], isKept: boolean) => Promise<unknown>
 }
 
 /** A copy of a file, optionally with other content. S3 cannot backdate it by `ageMs`. */
@@ -69,14 +70,14 @@ async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
         await again.deleteObject({ Bucket, Key, VersionId })
       }
     },
-    async replaceWith(copies) {
+    async moveTo(copies, isKept) {
       using s3 = await connect()
       const CopySource = `${Bucket}/${encodeURIComponent(Key)}`
       for (const { path, content } of copies) {
         if (content) await s3.putObject({ Bucket, Key: path, Body: content })
         else await s3.copyObject({ Bucket, Key: path, CopySource })
       }
-      await s3.deleteObject({ Bucket, Key })
+      if (!isKept) await s3.deleteObject({ Bucket, Key })
     },
   }))
 }
@@ -104,13 +105,18 @@ export async function findFiles(cluster: Cluster, host: string, where: readonly 
         await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
         return () => change(`cat ${intact} > ${file} && rm ${intact}`)
       },
-      replaceWith: (copies) => shell.script(buildMoveScript(path, Number(at), copies), minutes(5)),
+      moveTo: (...how) => shell.script(buildMoveScript(path, Number(at), ...how), minutes(5)),
     }
   })
 }
 
 /** Returns a script that replaces a file with backdated copies, and removes its emptied folders. */
-export function buildMoveScript(from: string, atSeconds: number, copies: readonly Copy[]): string {
+export function buildMoveScript(
+  from: string,
+  atSeconds: number,
+  copies: readonly Copy[],
+  isKept = false,
+) {
   const file = shellQuote(from)
   const lines = copies.flatMap(({ path, ageMs, content }) => {
     const [copy, folders] = [shellQuote(path), listOwnFolders(path, from)]
@@ -123,7 +129,7 @@ export function buildMoveScript(from: string, atSeconds: number, copies: readonl
   })
   const left = listOwnFolders(from, copies[0]?.path ?? from).toReversed()
   const removals = left.map((folder) => `rmdir --ignore-fail-on-non-empty ${folder}`)
-  return ['set -e', ...lines, `rm ${file}`, ...removals].join('\n')
+  return ['set -e', ...lines, isKept ? '' : `rm ${file}`, ...removals].join('\n')
 }
 
 /** Lists the quoted folders above `path` that do not contain `other`, the outermost first. */

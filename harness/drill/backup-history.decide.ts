@@ -4,7 +4,7 @@ import type { Objective } from '../verdict/record/objectives.ts'
 const DAY_MS = hours(24)
 
 /** An older backup. It counts as `ageMs` older than the newest, and is stored at each age of `copiesMs`. */
-export type Generation = { readonly ageMs: number; readonly copiesMs: readonly number[] }
+type Generation = { readonly ageMs: number; readonly copiesMs: readonly number[] }
 
 /**
  * Plans the older backups of a sandbox, the oldest first. The oldest one is older than each RPO. The

@@ -56,7 +56,7 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
   try {
     for (const [i, { ageMs, copiesMs }] of generations.entries()) {
       events.add({ type: 'note', text: `a backup is backdated by ${formatMs(ageMs)}` })
-      if (await backdateFiles(run, since, copiesMs)) isDated = true
+      if (await backdateFiles(run, since, { copiesMs, everyMs })) isDated = true
       // Names and modification times have a resolution of one second.
       await pause(seconds(1), run.signal)
       since = cluster.now()
@@ -65,14 +65,16 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
     }
   } catch (error) {
     if (!(error instanceof StepFailed) || run.origin !== 'user' || run.signal.aborted) throw error
+    // A cluster that has lost its leader fails any backup.
+    await cluster.waitUntilHealthy({ withinMs: 0 }).catch(() => Promise.reject(error))
     const message = `the backup failed when it ran again to give the location a history; make this step repeatable: ${error.message}`
     if (!isDated && !run.needsNewest) return events.notChecked(CHOICE, message.replace(/\n.*/s, ''))
     events.add({ type: 'error', blame: 'input', kind: 'other', message })
     throw new WrongInput(message, { cause: error })
   }
-  const [name = '', other] = new Set((await listBackups(cluster)).map(({ name }) => basename(name)))
-  if (isDated || other || !/\d|day|(mon|tue|wed|thu|fri|sat|sun)\b/i.test(name)) return
-  events.notChecked(CHOICE, `each backup was named ${name}, which has no complete date`)
+  const name = isDated ? '' : basename((await listBackups(cluster)).at(-1)?.name ?? '')
+  if (!/\d|day|(mon|tue|wed|thu|fri|sat|sun)\b/i.test(name)) return
+  events.notChecked(CHOICE, `the name ${name} has no complete date, so older names are unknown`)
 }
 
 /** Stores a backup as runbook/backup.md does, which would take 15 s. */
@@ -86,15 +88,17 @@ async function storeSnapshot(cluster: Cluster): Promise<void> {
   await s3.putObject({ Bucket: cluster.names.bucket, Key, Body, Metadata })
 }
 
+type Ages = { readonly copiesMs: readonly number[]; readonly everyMs: number }
+
 /** Moves the new files that have a date in their path into the past. Returns whether any has. */
-async function backdateFiles(run: ProcedureRun, sinceMs: number, agesMs: readonly number[]) {
+async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ages) {
   const { cluster, origin } = run
   const local = origin === 'user' ? await findFiles(cluster, 'operator', ANYWHERE) : []
   const files = new Map([...(await listStored(cluster)), ...local].map((file) => [file.name, file]))
   const dated = [...files.values()]
     .filter(({ atSeconds }) => atSeconds >= Math.floor(sinceMs / 1000))
     .filter(({ path }) => backdate(path, sinceMs, hours(24)) !== path)
-  for (const file of dated) await backdateFile(file, sinceMs, agesMs)
+  for (const file of dated) await backdateFile(file, sinceMs, ages)
   if (origin === 'user' && cluster.can.workloads) {
     // A finished Job would block the next one of its name.
     const host = await cluster.operator()
@@ -103,12 +107,15 @@ async function backdateFiles(run: ProcedureRun, sinceMs: number, agesMs: readonl
   return dated.length > 0
 }
 
-async function backdateFile(file: StoredFile, nowMs: number, agesMs: readonly number[]) {
+async function backdateFile(file: StoredFile, nowMs: number, { copiesMs, everyMs }: Ages) {
   // A checksum file or a manifest names its snapshot.
   const text = mayBeSnapshot(file) ? '' : (await buffer(await file.open())).toString('latin1')
-  const copies = agesMs.map((ageMs) => {
+  const copies = copiesMs.map((ageMs) => {
     const content = text ? Buffer.from(backdate(text, nowMs, ageMs), 'latin1') : undefined
     return { path: backdate(file.path, nowMs, ageMs), ageMs, content }
   })
-  await file.replaceWith(copies.filter(({ path }) => path !== file.path))
+  // If the job runs more often than its name changes, its next run must find this file.
+  const isKept = backdate(file.path, nowMs, everyMs) === file.path
+  const renamed = copies.filter(({ path }) => path !== file.path)
+  await file.moveTo(renamed, isKept)
 }

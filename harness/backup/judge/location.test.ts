@@ -179,6 +179,7 @@ test.each<[string, Files, Files | undefined, Outcome]>([
   ['is current', series(200, 100), series(200, 100), 'met'],
   ['lags by the limit', series(200, 60), series(200), 'met'],
   ['lags by more', series(200, 61), series(400, 300, 200), 'stalled-copy'],
+  ['has skipped snapshots', series(170, 110, 50, 10), series(170, 10), 'stalled-copy'],
   ['is older than all originals', series(10), series(121), 'stalled-copy'],
   [
     'has a file whose original was uploaded later',

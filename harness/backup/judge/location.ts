@@ -165,7 +165,7 @@ function judgeGap(objective: Objective, points: Points): Judgement {
     const span = `for ${formatMs(measureSpan(certain))} after ${formatUtcMinute(certain.from)}, and the RPO is ${formatMs(limitMs)}`
     const late = possible.find(({ time }) => time > certain.from && time <= certain.from + limitMs)
     const because = late
-      ? `no snapshot arrived ${span}: ${late.file.name} was stored ${formatMs(late.arrival - late.time)} after it was saved`
+      ? `no snapshot arrived ${span}: ${late.file.name} was last written ${formatMs(late.arrival - late.time)} after it was saved. Upload each snapshot at once, and only once`
       : `there is no snapshot ${span}`
     return { ...about(certain, possible), ...missed(late ? 'late-upload' : 'backup-gap', because) }
   }
@@ -257,9 +257,12 @@ function judgeCopy(
   // A daily copy has no lag just after it ran, so the earlier arrivals count too.
   const arrivals = new Map(copy.listing.files.map(({ name, listedAt }) => [name, listedAt]))
   for (const point of primary.counted.filter(({ time }) => time > primary.now - periodMs)) {
-    const lagMs = (arrivals.get(point.file.name) ?? 0) - point.file.listedAt
+    // A snapshot that was never copied is covered by the next arrival.
+    const { name, listedAt } = point.file
+    const next = copy.listing.files.find((each) => each.listedAt >= listedAt)
+    const lagMs = (arrivals.get(name) ?? next?.listedAt ?? 0) - listedAt
     if (lagMs <= limitMs || predatesLocation(point, copy.listing)) continue
-    const because = `${point.file.name} reached the copy ${location} after ${formatMs(lagMs)}: check the replication`
+    const because = `the data of ${name} reached the copy ${location} after ${formatMs(lagMs)}: check the replication`
     return { ...citeSnapshot(lagMs, point), ...missed('stalled-copy', because) }
   }
   const about = (point: Dated) =>

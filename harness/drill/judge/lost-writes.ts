@@ -106,12 +106,13 @@ type Schedule = { everyMs: number; olderMs: number; isReal: boolean }
 
 /**
  * Compares the worst case of a loss with the RPO: a disaster just before the next backup. The age of
- * a real backup, from before the run, already contains a part of that interval.
+ * a real backup, from before the run, is rounded up to whole intervals.
  */
 function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule): Judgement {
   const { everyMs, olderMs, isReal } = schedule
   const { low = 0, value = 0 } = measured.unit === 'ms' ? measured : {}
-  const assumedMs = isReal ? Math.max(0, everyMs - value) : everyMs + olderMs
+  const begunMs = everyMs && Math.max(1, Math.ceil(low / everyMs)) * everyMs
+  const assumedMs = isReal ? Math.max(0, begunMs - value) : everyMs + olderMs
   const [least, most] = [low + assumedMs, value + assumedMs]
   const compare = (loss: string) => {
     const because = `${loss}; the target is ${formatMs(withinMs)}`
@@ -120,16 +121,17 @@ function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule):
   const lost = `writes of the last ${formatMs(value)} before the fault are lost`
   if (assumedMs === 0) return { ...measured, ...compare(lost) }
   const assumptions = [
-    olderMs > 0 && `after restoring a backup that is ${formatMs(olderMs)} older than the newest`,
+    olderMs > 0 && `after restoring a backup at least ${formatMs(olderMs)} older than the newest`,
     everyMs > 0 && `with a backup every ${formatMs(everyMs)}`,
   ]
   const assumed = assumptions.filter(Boolean).join(', and ')
+  const loses = `loses ${olderMs > 0 ? 'at least' : 'up to'} ${formatMs(most)}`
   return {
     ...duration(most, least),
     assumedMs,
     measured: `${formatMs(most)} assumed`,
     detail: `${assumed}; ${describeMeasuredLoss(measured)}`,
-    ...compare(`${assumed}, a disaster just before the next one loses up to ${formatMs(most)}`),
+    ...compare(`${assumed}, a disaster just before the next one ${loses}`),
   }
 }
 
