@@ -12,31 +12,10 @@ import type { Replacement } from '../../verdict/record/plan.ts'
 import { CHECK_TIMEOUT_MS, getInheritedVariables } from './instance.ts'
 
 /** A service, with its variables interpolated. Paths are relative to the folder of its file. */
-export type AppService = {
-  readonly name: string
-  /** The prefix for error messages, such as `compose.yaml:3: services.shop`. */
-  readonly place: string
-  readonly image: string
-  readonly entrypoint: readonly string[] | undefined
-  readonly command: readonly string[] | undefined
-  readonly user: string | undefined
-  readonly workingDir: string | undefined
-  readonly restart: string
-  readonly envFiles: readonly string[]
-  readonly environment: Readonly<Record<string, string>>
-  readonly mounts: readonly AppMount[]
-  readonly dependsOn: Readonly<Record<string, z.infer<typeof Condition>>>
-  readonly check: { readonly command: readonly string[]; readonly withinMs: number } | undefined
-  readonly startPeriodMs: number
-}
+export type AppService = ReturnType<typeof readService>
 
 /** `source` is a path if `isPath` is true, and a volume name otherwise. */
-export type AppMount = {
-  readonly source: string
-  readonly isPath: boolean
-  readonly target: string
-  readonly isReadOnly: boolean
-}
+export type AppMount = ReturnType<typeof readMount>
 
 type Variables = Readonly<Record<string, string | undefined>>
 
@@ -140,7 +119,7 @@ function findLeftOut(written: WrittenService, running: readonly string[]) {
   ]
 }
 
-const readDependencies = ({ depends_on = [] }: WrittenService): AppService['dependsOn'] =>
+const readDependencies = ({ depends_on = [] }: WrittenService): Record<string, string> =>
   Object.fromEntries(
     Array.isArray(depends_on)
       ? depends_on.map((name) => [name, 'service_started'])
@@ -154,7 +133,7 @@ type Context = {
   readonly names: readonly string[]
 }
 
-function readService(name: string, written: WrittenService, context: Context): AppService {
+function readService(name: string, written: WrittenService, context: Context) {
   const { place, variables, names } = context
   const { image, user, working_dir, env_file = [], volumes = [], healthcheck = {} } = written
   if (image === undefined) {
@@ -252,7 +231,7 @@ function readMount(
   anonymous: string,
   expand: (text: string) => string,
   place: string,
-): AppMount {
+) {
   const parts =
     typeof written === 'string'
       ? expand(written).split(':')
