@@ -35,7 +35,7 @@ export const ADVICE: readonly Advice[] = [
     cause:
       'The health check of an application passed, but that does not prove that Vault serves it.',
     action:
-      'Let the check read a secret with the token of the application, or let its cache expire within objectives.application. A client with TLS certificate auth cannot be observed. See docs/applications.md.',
+      'Only a response with data counts. Let the check read a secret or lookup-self with the token of the application, or let its cache expire within objectives.application. A client with TLS certificate auth cannot be observed. See docs/applications.md.',
   },
   {
     reasons: ['no-schedule'],

@@ -107,7 +107,7 @@ export class RunningInstance {
   /** Whether Vault has served the instance after `since`, and has not refused it lately. */
   isServed(since: number): boolean {
     const { to = 0, servedAt = 0, refusedAt = -Infinity } = this.#last ?? {}
-    return servedAt >= since && to - refusedAt >= STABLE_MS
+    return servedAt >= Math.max(since, refusedAt) && to - refusedAt >= STABLE_MS
   }
 
   /** @throws {ApplicationFailed} with the last log lines, on exit or timeout */

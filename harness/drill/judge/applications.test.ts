@@ -371,6 +371,8 @@ test.each<[string, Case, Outcome]>([
   ],
   ['is refused once, and logs in again', { refused: [13_000] }, 'met'],
   ['is served, and still refused', { refused: [13_000, 58_000] }, 'check-proves-nothing'],
+  ['was refused at its start, and is still', { refused: [5000, 58_000] }, 'check-proves-nothing'],
+  ['is served, and then refused', { served: [13_000], refused: [30_000] }, 'check-proves-nothing'],
   ['is served, and refused as before the fault', { refused: [6000, 58_000] }, 'met'],
   [
     'is newer than the restored snapshot',

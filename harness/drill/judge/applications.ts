@@ -120,11 +120,17 @@ function judgeResponses(instance: InstanceOnTimeline, limits: Limits, facts: Fac
   const downtime = { from, to: servedAt ?? instance.to, isOpen: servedAt === undefined }
   const judged = judgeDowntime(instance, downtime, limits, facts)
   // Some clients try paths that they may not read. Their refusals say nothing about a recovery.
-  const isUsual = all.some(({ refusedAt = Infinity }) => refusedAt < issued)
+  // A refusal during start-up excuses only the instance that starts after the fault.
+  const isNew = instance.instance === 'in-outage'
+  const upAt = isNew ? 0 : (checks.find(({ isHealthy }) => isHealthy)?.to ?? issued)
+  const isUsual = (isNew ? all : checks).some(
+    ({ refusedAt = 0 }) => refusedAt > upAt && refusedAt < issued,
+  )
   const refusedAt = isUsual ? 0 : findMax(checks.map((each) => each.refusedAt ?? 0))
   const isRefused = refusedAt > since
   if (isRefused && judged.result !== 'met') return judged
-  if (isRefused && instance.to - refusedAt < STABLE_MS) {
+  const isServedSince = checks.some(({ servedAt = 0 }) => servedAt >= refusedAt)
+  if (isRefused && (!isServedSince || instance.to - refusedAt < STABLE_MS)) {
     return unproven('Vault still refuses some of its requests', true)
   }
   const wasRestored = ofType(events, 'restore').length > 0
