@@ -15,8 +15,12 @@ export function detectConfigSettings(config: UserConfig): readonly ImpliedSettin
   const own = parseHostname(findSettingValue(config, 'cluster_addr'))
   const address = findSettingValue(config, 'api_addr') ?? ''
   const [host, hosts] = [parseHostname(address), [...peers].map(parseHostname)]
-  // A single peer may be a load balancer, and an even number usually omits the node itself.
-  const isComplete = peers.size > 1 && peers.size % 2 === 1 && findJoins('auto_join').length === 0
+  // One or two peers may be a load balancer or seeds. An even number usually omits the node itself.
+  const isComplete = peers.size > (findJoins('auto_join').length === 0 ? 2 : 3)
+  const omitsOwn = peers.size % 2 === 0 && !hosts.some((each) => each && [own, host].includes(each))
+  const size = omitsOwn
+    ? { value: peers.size + 1, from: 'retry_join, and this node' }
+    : { value: peers.size, from: 'retry_join' }
   const isPublic = !/^[\d.]*$/.test(host) && ![own, ...hosts].includes(host)
   const seal = findAutoUnseal(config)
   const keyId = findSettingValue(seal, 'kms_key_id')
@@ -26,7 +30,7 @@ export function detectConfigSettings(config: UserConfig): readonly ImpliedSettin
       value: seal?.labels[0] ?? 'shamir',
       from: seal ? 'seal' : 'no auto-unseal',
     },
-    ...(isComplete ? [{ key: 'server.nodes', value: peers.size, from: 'retry_join' }] : []),
+    ...(isComplete ? [{ key: 'server.nodes', ...size }] : []),
     ...(isPublic ? [{ key: 'site.address', value: address, from: 'api_addr' }] : []),
     ...(keyId ? [detectKmsAlias(keyId, 'kms_key_id')] : []),
   ]

@@ -173,10 +173,20 @@ export function adaptValues(text: string, file: string, chart?: string) {
   const config = parseServerConfig(release, text, file, chart)
   const nodes = countNodes(user)
   const values = sandboxValues()
+  const lacksCa =
+    get('global.tlsDisable') === false && !/_(CACERT|CAPATH|SKIP_VERIFY)|SSL_CERT_/.test(text)
   const differences = [
     ...listReplacedSettings(get, nodes, isAlone),
     ...listDroppedSettings(user, get),
     ...copyVariables(get, values),
+    ...(lacksCa
+      ? [
+          {
+            ...difference(VARIABLES, 'certificate', undefined, 'VAULT_CACERT'),
+            untested: 'pods without VAULT_CACERT',
+          },
+        ]
+      : []),
     ...copyKept(get, values),
     ...removeProbePorts(get, values, config),
     ...adaptScheduling(get, values, stated.release),
