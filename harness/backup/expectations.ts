@@ -24,10 +24,11 @@ export const resolveBackupRpo = (
     : DEFAULT_RPO
 
 /** Describes which backups a run reads, for the audit report. A folder in the project moves with it. */
-export function describeBackups({ backups, file = '' }: Project, place = backups.location): Setup {
+export function describeBackups({ backups, file = '' }: Project, read?: Place): Setup {
   const { 'cluster-id': clusterId, mounts = [], secrets } = backups.expect ?? {}
   // Encrypted backups arrive through a pipe. The expected cluster ID shows whose they are.
-  const location = normalizeLocation(place === '-' && clusterId ? backups.location : place)
+  const isOwn = read === undefined || (read.place === '-' && clusterId)
+  const location = identifyLocation(isOwn ? { ...backups, place: backups.location } : read)
   const inside = relative(normalizeLocation(dirname(file)), location)
   const isOutside = detectStore(location) !== 'folder' || inside.startsWith('..')
   const expected = [clusterId, ...mounts.toSorted(), secrets && `${secrets} secrets`]
@@ -40,9 +41,9 @@ export function describeBackups({ backups, file = '' }: Project, place = backups
 /** The expectations for a backup, which a snapshot test records in its plan. */
 export type Expected = Awaited<ReturnType<typeof resolveExpectations>>
 
-type Options = {
-  readonly place: string
-  readonly endpoint?: string | undefined
+type Place = { readonly place: string; readonly endpoint?: string | undefined }
+
+type Options = Place & {
   readonly project: Project
   /** The folder with the records of earlier tests. */
   readonly out: string
@@ -58,7 +59,7 @@ type Options = {
  */
 export async function resolveExpectations(backup: ChosenBackup, options: Options) {
   const { snapshot, choice, source } = backup
-  const setup = describeBackups(options.project, options.place)
+  const setup = describeBackups(options.project, options)
   if (snapshot.problem !== undefined) return { objectives: [], setup, facts: {} }
   const { project, maxAge: maxAgeMs } = options
   const location = source.bytes === undefined ? PIPE : identifyLocation(options)
@@ -92,7 +93,7 @@ function readBackupKeys(project: Project) {
 }
 
 /** Returns a location's ID. It includes the endpoint, as two stores may share a bucket name. */
-const identifyLocation = ({ place, endpoint }: Options): string =>
+const identifyLocation = ({ place, endpoint }: Place): string =>
   `${normalizeLocation(place)}${endpoint && detectStore(place) !== 'folder' ? ` at ${endpoint}` : ''}`
 
 function resolveAgeLimit(choice: Choice, project: Project, maxAgeMs: number | undefined) {

@@ -85,7 +85,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     product: 'vault',
     version: '',
     objectives: buildLocationObjectives(measurement, backups, periodMs),
-    setup: describeBackups(project, location),
+    setup: describeBackups(project, { ...access, place: location }),
     location,
     ...(await resolveLocationExpectations({ ...access, place: location, project, out })),
   }

@@ -162,6 +162,8 @@ test('each objective has its own result when an application never recovers', asy
     Recovery: expect.stringMatching(/^not met: The application shop/),
   })
   expect((await audit([await recover(true)], team)).Recovery).toMatch(MET)
+  const edited = { ...team, files: { 'shop.js': 'logInOnce()' } }
+  expect((await audit([await recover(true)], edited)).Recovery).toContain('shop has changed')
   expect((await audit([restored], team)).Recovery).toMatch(/^system changed/)
 })
 
@@ -190,12 +192,14 @@ describe('a failed restore', async () => {
     ...record,
     plan: { ...record.plan, product: 'openbao' },
   }))
+  const edited = await drill('restore', '08-26', { site: { unit: 'bao' } })
   test.each<[string, VerifiedRun[], RegExp, Settings?]>([
     ['is closed by a later pass', [early, restored], MET],
     ['is closed by a pass of the changed system', [early, other], MET, shamir],
     ['stays after a pass of another system', [early, other], /^not met/],
     ['stays after a pass on another product', [early, openbao], /^not met/],
     ['stays after an unsigned pass', [early, unsigned(restored)], /^not met/],
+    ['stays after a pass with a reverted edit', [restored, unsigned(late), edited], /^not met/],
     ['replaces an earlier pass', [restored, late], /^not met/],
     ['is not hidden by leaving it unsigned', [restored, unsigned(late)], /^not met/],
   ])('%s', async (...[, drills, status, settings]) => {
@@ -226,11 +230,54 @@ test.each<[string, rpo: string, day: string, Settings, RegExp]>([
     { backups: { location: 's3://other/' } },
     /assumed/,
   ],
+  [
+    'at another endpoint is ignored',
+    '2h',
+    '09-01',
+    { backups: { endpoint: 'http://localhost:9000' } },
+    /assumed/,
+  ],
   ['of long ago is ignored', '2h', '01-01', {}, /assumed/],
 ])('the measured gap %s', async (_, rpo, day, measured, row) => {
   const team = { objectives: { ...OBJECTIVES, rpo } }
   const drills = [await drill('restore', '08-18', team), await drill('gaps', day, measured)]
   expect((await audit(drills, team)).RPO).toMatch(row)
+})
+
+test.each([
+  ['a single file does not shorten the assumed interval', 1, /30 min assumed between.*cover only/],
+  ['an empty location misses the RPO', 0, /^not met: The real backups/],
+])('%s', async (_, kept, row) => {
+  const listed = await drill('gaps', '09-02', {}, (record) => ({
+    ...record,
+    events: record.events.map((each) =>
+      each.type === 'listing'
+        ? { ...each, files: each.files.slice(each.files.length - kept) }
+        : each,
+    ),
+  }))
+  expect((await audit([restored, await drill('gaps', '09-01'), listed])).RPO).toMatch(row)
+})
+
+test("a failed measurement is closed by a pass with today's limits", async () => {
+  const failed = await drill('gaps', '09-01', { objectives: { ...OBJECTIVES, rpo: '45min' } })
+  expect((await audit([failed])).Failures).toMatch(/^not met/)
+  const passed = await drill('gaps', '09-02')
+  // The kept record is older than this objective.
+  for (const { plan } of passed.run.scenarios) {
+    plan.objectives = [...plan.objectives, { id: 'expected-data', kind: 'expected-data' }]
+  }
+  expect((await audit([failed, passed], { backups: {} })).Failures).toMatch(MET)
+})
+
+test('a cluster of unknown size proves no objective of a project that states its data', async () => {
+  const clusters = { staging: { address: 'https://secrets:8443', path: 'apps/drill' } }
+  const team = { clusters, objectives: { ...OBJECTIVES, failover: '30s' } }
+  const drills = [await drill('watch', '09-15', team)]
+  expect((await audit(drills, team)).Failover).toMatch(MET)
+  expect((await audit(drills, { ...team, data: { bytes: '1GB' } })).Failover).toMatch(
+    /^not measured/,
+  )
 })
 
 test('a snapshot test proves a requirement only with a limit on the age of the snapshot', async () => {

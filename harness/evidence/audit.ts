@@ -90,12 +90,8 @@ function judgeDemand(
   period: Period,
 ): Row {
   const { title, every, proofs } = demand
-  const measurement = policy.proofs.find(({ name }) => name === 'snapshot-rpo')
-  const gaps = samples
-    .filter(({ drill, scenario }) => isRecent(drill, every, period) && findGap(scenario))
-    .findLast(
-      ({ scenario }) => getLocation(scenario.plan.setup) === getLocation(measurement?.setup),
-    )
+  const isInTime = ({ drill }: Sample) => isRecent(drill, every, period)
+  const gaps = findMeasurement(samples.filter(isInTime), policy)
   const all = samples.flatMap((sample) => {
     const [closest] = proofs
       .filter((proof) => isRunOf(proof, sample.scenario))
@@ -110,17 +106,16 @@ function judgeDemand(
     `${proofs.indexOf(proof)} ${scenario.plan.product}`
   const newest = new Map(conclusive.map((each) => [getSeries(each), each.drill]))
   const latest = conclusive.filter((each) => newest.get(getSeries(each)) === each.drill)
-  const found = prefer(latest, ({ status }) => status === 'not met').at(-1)
+  const found = prefer(prefer(latest, isInTime), ({ status }) => status === 'not met').at(-1)
   const build = (status: Row['status'], ...sentences: readonly string[]): Row => {
     return { title, demand, status, sentences, evidence: found?.evidence ?? [] }
   }
   if (found === undefined) return build('not measured', explainAbsence(proofs[0]))
-  const { changes, status, sentences, drill } = found
+  const { changes, status, sentences } = found
   if (changes.length > 0)
     return build('system changed', `The run does not count: ${changes.join('; ')}.`)
   if (status !== 'met') return build(status, ...sentences)
-  if (!isRecent(drill, every, period))
-    return build('overdue', `The last result is more than a ${every} old.`)
+  if (!isInTime(found)) return build('overdue', `The last result is more than a ${every} old.`)
   const days = all.flatMap((each) => (each.status === 'not measured' ? [] : getDay(each.drill)))
   const skipped = listSkipped(days, every, period)
   return build(skipped.length > 0 ? 'overdue' : 'met', ...skipped, ...sentences)
@@ -178,10 +173,21 @@ const qualifyRto = ({ verdict: { caveats, timeline, data } }: ScenarioRun): read
     data && `Data: ${data.text}`,
   ].filter((text) => typeof text === 'string')
 
-const getLocation = (setup: Proof['setup'] = []) => getPart(setup, 'backup location')
+/** Finds the latest `snapshot rpo` of the project's location. A short period hides no longer one. */
+function findMeasurement(samples: readonly Sample[], { proofs }: Policy): Sample | undefined {
+  const getLocation = (setup: Proof['setup'] = []) => getPart(setup, 'backup location')
+  const location = getLocation(proofs.find(({ name }) => name === 'snapshot-rpo')?.setup)
+  const own = samples.filter(
+    (each) => getPeriodMs(each) && getLocation(each.scenario.plan.setup) === location,
+  )
+  const enoughMs = Math.min(7 * DAY_MS, Math.max(...own.map(getPeriodMs)))
+  return own.findLast(
+    (each) => getPeriodMs(each) >= enoughMs || each.scenario.entry.result === 'failed',
+  )
+}
 
-const findGap = ({ verdict }: ScenarioRun): ObjectiveResult | undefined =>
-  verdict.objectives.find(({ kind, id, value }) => kind === 'location' && id === 'gap' && value)
+const getPeriodMs = ({ scenario }: Sample): number =>
+  scenario.plan.objectives.find((each) => each.kind === 'location')?.periodMs ?? 0
 
 /** Replaces the assumed backup interval in an RPO by the longest gap between the real backups. */
 function applyBackupGap(
@@ -193,10 +199,17 @@ function applyBackupGap(
   const planned = plan.objectives.find(({ id }) => id === rpo.id)
   if (planned?.kind !== 'rpo' || rpo.result !== 'met' || rpo.unit !== 'ms') return rpo
   const { backupEveryMs: everyMs, withinMs } = planned
-  const gap = gaps && findGap(gaps.scenario)
-  if (gap === undefined && everyMs !== undefined) return rpo
-  const gapMs = gap?.value ?? backupEveryMs
-  if (gapMs === undefined) {
+  if (gaps === undefined && everyMs !== undefined) return rpo
+  const real = gaps?.scenario.verdict
+  const gap = real?.objectives.find(({ id }) => id === 'gap')
+  if (real && gap?.value === undefined) {
+    const result = real.result === 'failed' ? 'missed' : 'inconclusive'
+    return { ...rpo, result, because: `The real backups: ${real.because}` }
+  }
+  // A listing with caveats, such as a single file, cannot prove a shorter interval than the stated one.
+  const doubts = listHeadlinePhrases(real?.caveats ?? [])
+  const gapMs = Math.max(gap?.value ?? 0, gap && !doubts[0] ? 0 : (backupEveryMs ?? 0))
+  if (gapMs === 0) {
     return { ...rpo, result: 'inconclusive', because: 'the time between two backups is unknown' }
   }
   // A watch assumes no interval, and the restore of an older backup assumes several.
@@ -205,13 +218,13 @@ function applyBackupGap(
   const intervals = assumedMs / (everyMs ?? 1)
   const value = Math.max(gapMs, lostMs + intervals * gapMs)
   const times = intervals > 1 ? `${Number(intervals.toFixed(1))} × ` : ''
-  const periodMs = gaps?.scenario.plan.objectives.find((each) => each.kind === 'location')?.periodMs
-  const between = periodMs
-    ? `as the longest gap between the real backups, in a period of ${formatMs(periodMs)}`
-    : 'assumed between backups'
+  const between =
+    gaps && gapMs === gap?.value
+      ? `as the longest gap between the real backups, in a period of ${formatMs(getPeriodMs(gaps))}`
+      : 'assumed between backups'
   const detail = `${times}${formatMs(gapMs)} ${between}; ${formatMs(lostMs)} lost in the restore`
-  const result = gap?.result === 'inconclusive' ? gap.result : value > withinMs ? 'missed' : 'met'
-  return { ...rpo, result, measured: formatMs(value), detail }
+  const result = value > withinMs ? 'missed' : 'met'
+  return { ...rpo, result, measured: formatMs(value), detail: [detail, ...doubts].join('; ') }
 }
 
 const DAY_MS = hours(24)

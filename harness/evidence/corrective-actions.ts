@@ -85,7 +85,7 @@ function getRequiredSetup(scenario: ScenarioRun) {
   )
   // The built-in procedure does not correct the user's, and neither does a cluster with another seal.
   const setup = scenario.plan.setup?.filter(
-    ({ part, value }) => part === 'seal' || value === 'built-in',
+    ({ part, value }) => ['seal', 'backup location'].includes(part) || value === 'built-in',
   )
   const { cluster } = scenario.verdict
   return { name, product, cluster, isBuiltIn: isBuiltIn(scenario), settings, setup }
@@ -115,13 +115,19 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
 const getDelayLimit = ({ plan }: ScenarioRun): number =>
   plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
 
-/** Whether two drills did the same in the same place, perhaps with different systems. */
-function isSameTest(a: ScenarioRun, b: ScenarioRun): boolean {
+/** Whether a pass did the same as a failed run, perhaps with another system or other limits. */
+function isSameTest(passed: ScenarioRun, failed: ScenarioRun): boolean {
   const identify = ({ plan: { name, run }, verdict }: ScenarioRun) => {
-    const { on, expects, upgradeTo } = run?.settings ?? {}
-    return [name, verdict.cluster, on, expects, upgradeTo]
+    const { on, expects, upgradeTo, period } = run?.settings ?? {}
+    return [name, verdict.cluster, on, expects, upgradeTo, period]
   }
-  return b.verdict.numbers.requests > 0 && isDeepStrictEqual(identify(a), identify(b))
+  // The options of a snapshot test decide what it checks, for example whether it has a token.
+  const missed = 'backup' in failed.plan ? listMissedObjectives(failed) : []
+  const met = passed.verdict.objectives.flatMap(({ id, result }) => (result === 'met' ? id : []))
+  return (
+    isDeepStrictEqual(identify(passed), identify(failed)) &&
+    missed.every(({ id }) => met.includes(id))
+  )
 }
 
 type SignedReview = {
@@ -135,7 +141,7 @@ type SignedReview = {
  * it as `done`. An unsigned run adds only its failures, and closes only those of unsigned runs.
  * @param drills the valid runs, from oldest to newest
  * @param isCurrent whether a run tested today's system. Its pass closes the failure of an earlier
- *   system, because changing the system may be the correction.
+ *   system, because changing the system may be the correction. No other pass closes one of today's.
  */
 export function listFindings<Drill extends SignedReview>(
   drills: readonly Drill[],
@@ -149,7 +155,9 @@ export function listFindings<Drill extends SignedReview>(
     const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
     const isCorrected = (old: ScenarioRun) =>
       (counts || !signed.has(old)) &&
-      passed.some((each) => corrects(each, old) || (isSameTest(each, old) && isCurrent(each, old)))
+      passed.some((each) =>
+        isCurrent(each, old) ? isSameTest(each, old) : corrects(each, old) && !isCurrent(old, old),
+      )
     for (const finding of findings.filter(({ closedBy, failed }) => !closedBy && failed[0])) {
       finding.failed = finding.failed.filter((old) => !isCorrected(old))
       if (finding.failed.length === 0)

@@ -143,8 +143,9 @@ function getKey({ kind, id }: Objective): string {
   return kind === 'alert' ? kind : id
 }
 
-/** Whether `other` has as many nodes as `usual`, and no looser limit. */
+/** Whether `other` has as many nodes as `usual`, a known size if that matters, and no looser limit. */
 const canReplace = (other: Proof, usual: Proof): boolean =>
+  (other.size !== undefined || usual.size?.synthetic === undefined) &&
   getPart(other.setup, 'number of nodes') === getPart(usual.setup, 'number of nodes') &&
   other.objectives.every((each, i) => getLimit(each) <= getLimit(usual.objectives[i] ?? each))
 

@@ -62,8 +62,10 @@ function describeRestores({ run }: Reviewed, ...kinds: readonly ObjectiveResult[
   const lines = run.scenarios.flatMap(({ plan, verdict: { name, result, objectives } }) => {
     const planned = plan.objectives.map(({ kind }) => kind)
     if (!planned.includes('recovery') || !planned.includes('rpo') || result === 'error') return []
+    // If the run ended before its restore, no write was lost, but no time was measured either.
     return objectives
       .filter(({ kind, isInformational }) => kinds.includes(kind) && !isInformational)
+      .filter((each) => each.result !== 'met' || each.unit === 'ms')
       .map(
         (each) =>
           html`<div>${each.label}: ${describeMeasurement(each)}, ${each.result}<small>${name}: ${result}</small></div>`,

@@ -8,6 +8,7 @@ import { statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import type { ServerFiles } from '../../cluster/target.ts'
+import { fingerprint } from '../../lib/code-version.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -44,7 +45,15 @@ export function describeSetup(
   const { applications = [] } = chooseApplications(name, scenario, project)
   const clients = (scenario.applications ? [] : applications).map((each) => {
     const read = () => [
-      'compose' in each ? [readYaml(each.compose), each.services] : [each.command, each.url],
+      'compose' in each
+        ? [
+            each.services,
+            ...addNamedFiles(
+              [JSON.stringify(readYaml(each.compose), normalize)],
+              dirname(each.compose),
+            ),
+          ]
+        : [each.url, ...addNamedFiles([each.command], each.folder ?? '.')],
       [each.setup, each.deploy].map((path) => path && readFile(path, String)),
     ]
     return { part: `application ${each.name}`, value: digest(read) }
@@ -73,6 +82,7 @@ export function describeRealCluster(name: string, project: Project, seal = proje
   const { address, nodes } = getClusterEntry(name, project)
   return toSetup({
     address: new URL(address).origin,
+    release: project.server.version,
     seal: seal ?? 'awskms',
     'number of nodes': Object.keys(nodes).length || (project.server.nodes ?? 3),
     'Raft multiplier': project.server.raft?.['performance-multiplier'],
@@ -103,8 +113,7 @@ const toSetup = (parts: Readonly<Record<string, string | number | undefined>>): 
 const describeFiles = ({ config, values, chart }: ServerFiles) => ({
   'server configuration': config && digest(() => readFile(config, readUserConfig).settings),
   'file of Helm values': values && digest(() => readYaml(values)),
-  'Helm chart':
-    chart && (URL.canParse(chart) ? chart : digest(() => readYaml(`${chart}/Chart.yaml`))),
+  'Helm chart': chart && (URL.canParse(chart) ? chart : digest(() => fingerprint(chart))),
 })
 
 const readYaml = (path = '') =>
@@ -113,28 +122,35 @@ const readYaml = (path = '') =>
 /** Returns what a procedure executes and assumes, including the files that its commands name. */
 function reduceProcedure(procedure: Procedure, platform: string) {
   const { before, goOn, shell, secrets = [] } = procedure
-  const folder = dirname(procedure.path)
-  const scripts = new Set([...before, ...procedure.steps.flatMap(({ blocks }) => blocks)])
-  for (const script of scripts) {
-    const words = new Set(script.replaceAll('$platform', platform).match(/[\w.~/-]{1,200}/g))
-    for (const word of words
-      .values()
-      .filter((each) => !/(\.(md|log|snap)|vault-drill\.yaml)$/.test(each))) {
-      const file = [resolveScriptPath(folder, word), join(folder, basename(word))].find(isSmallFile)
-      if (file !== undefined) scripts.add(readFile(file, String))
-    }
-  }
+  const commands = [...before, ...procedure.steps.flatMap(({ blocks }) => blocks)]
+  const scripts = addNamedFiles(commands, dirname(procedure.path), platform)
   const mayFail = Object.entries(shell?.mayFail ?? {}).filter(([command]) =>
-    command.split(' ').every((word) => scripts.values().some((text) => text.includes(word))),
+    command.split(' ').every((word) => scripts.some((text) => text.includes(word))),
   )
   const steps = procedure.steps.map(
     ({ title, text, written, substitutions, timeLines, ...step }) => step,
   )
-  const parts = { ...shell, mayFail: mayFail.sort(), goOn, steps, scripts: [...scripts] }
+  const parts = { ...shell, mayFail: mayFail.sort(), goOn, steps, scripts }
   // A rotated password does not change the procedure, and its hash must not be recorded.
   return JSON.parse(JSON.stringify(parts), (_, value) =>
     typeof value === 'string' ? maskSecrets(value, secrets) : value,
   )
+}
+
+const NOT_CODE = /(\.(md|log|snap)|vault-drill\.yaml)$/
+
+/** Adds the text of each file in `folder` that a script names, and of the files that those name. */
+function addNamedFiles(texts: readonly string[], folder: string, platform = ''): readonly string[] {
+  const scripts = new Set(texts)
+  for (const script of scripts) {
+    for (const word of new Set(
+      script.replaceAll('$platform', platform).match(/[\w.~/-]{1,200}/g),
+    )) {
+      const file = [resolveScriptPath(folder, word), join(folder, basename(word))].find(isSmallFile)
+      if (file !== undefined && !NOT_CODE.test(file)) scripts.add(readFile(file, String))
+    }
+  }
+  return [...scripts]
 }
 
 function isSmallFile(path: string): boolean {
