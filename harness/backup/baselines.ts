@@ -42,7 +42,7 @@ type Search = {
   readonly accept?: string | undefined
   /** The value of `backups.expect.cluster-id`. If set, tests of other clusters are ignored. */
   readonly clusterId?: string | undefined
-  readonly snapshot?: Pick<Snapshot, 'inventory' | 'savedAt'>
+  readonly snapshot: Pick<Snapshot, 'inventory' | 'savedAt'>
   /** `--random` chose the snapshot, so the tests of its location may be of newer ones. */
   readonly isRandom?: boolean
 }
@@ -65,16 +65,19 @@ export async function findBaselines(search: Search): Promise<Expectations> {
   const acceptances = new Set([accepted, ...all.map((test) => test.accepted)])
   const isAccepted = (test?: EarlierTest) =>
     test !== undefined && acceptances.has(test.baseline.run)
-  const acceptedAt = all.findLast(isAccepted)?.savedAt
-  const about = { accepted, acceptedAt, ...(unreadable.length > 0 && { unreadable }) }
   const usable = all
     .filter((test) => test.wasExpected || isAccepted(test))
     .filter(({ baseline }) => baseline.clusterId === (clusterId ?? baseline.clusterId))
   // The location comes first, because a clone of a cluster has the same ID, and may have less data.
   const own = usable.filter(({ isOfLocation }) => isOfLocation)
-  const good = own.length > 0 ? own : usable.sort((a, b) => a.savedAt - b.savedAt)
+  const adopted = [accepted, ...own.map((test) => test.accepted)]
+  const good = own[0]
+    ? usable.filter(({ isOfLocation, baseline }) => isOfLocation || adopted.includes(baseline.run))
+    : usable.sort((a, b) => a.savedAt - b.savedAt)
+  const acceptedAt = good.findLast(isAccepted)?.savedAt
+  const about = { accepted, acceptedAt, ...(unreadable.length > 0 && { unreadable }) }
 
-  const savedAt = Date.parse(snapshot?.savedAt ?? '')
+  const savedAt = Date.parse(snapshot.savedAt ?? '')
   const next = good.find((test) => (isRandom || !test.isOfLocation) && test.savedAt > savedAt)
   const earlier = next === undefined ? good : good.slice(0, good.indexOf(next))
   const isTestedBefore = earlier.at(-1)?.savedAt === savedAt
@@ -110,7 +113,7 @@ async function readTests({ out, location, snapshot }: Search) {
     const folder = join(out, dirname(file))
     try {
       const test = await readTest(folder, location)
-      const isOfCluster = test && snapshot && isSameCluster(snapshot.inventory, test.baseline)
+      const isOfCluster = test && isSameCluster(snapshot.inventory, test.baseline)
       if (isOfCluster || test?.isOfLocation) tests.push(test)
     } catch (error) {
       if (!(error instanceof WrongInput)) throw error

@@ -278,6 +278,11 @@ test.each<[string, readonly Night[], readonly string[]]>([
     [kv(9), kv(1, { location: '/clone' }), kv(1, { location: '/clone', accept: 1 }), kv(1)],
     [OK, MISSING, OK, MISSING],
   ],
+  [
+    'a location can accept the test of a pipe',
+    [kv(9), kv(1, PIPED), kv(1, { accept: 1 }), kv(1)],
+    [OK, MISSING, OK, OK],
+  ],
   ['a slow decline fails', [kv(100), kv(88), kv(77)], [OK, OK, MISSING]],
   [
     'an accepted change stays',

@@ -7,6 +7,7 @@ import type { Setup } from '../verdict/record/plan.ts'
 import { findBaselines, PIPE } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { Choice } from './record/expectations.ts'
+import { getFileTime, type ListedFile } from './record/listing.ts'
 
 /** Allows for a daily backup whose job takes up to an hour. */
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
@@ -78,14 +79,18 @@ export async function resolveExpectations(backup: ChosenBackup, options: Options
 }
 
 /** Resolves what is expected of the newest snapshot of a location, as far as its file can show it. */
-export async function resolveLocationExpectations(options: Options) {
-  const { backupKeys, stated } = readBackupKeys(options.project)
-  const location = identifyLocation(options)
-  const earlier = await findBaselines({ ...options, ...stated, location })
-  return { backupKeys, expected: { secrets: stated.secrets, ...earlier } }
+export async function resolveLocationExpectations(options: Options, files: readonly ListedFile[]) {
+  const { stated } = readBackupKeys(options.project)
+  const read = files.filter(({ inventory }) => inventory)
+  const { inventory, savedAt = 0 } = read.sort((a, b) => getFileTime(b) - getFileTime(a))[0] ?? {}
+  if (inventory === undefined) return undefined
+  const snapshot = { inventory, savedAt: new Date(savedAt).toISOString() }
+  const search = { ...options, ...stated, snapshot, location: identifyLocation(options) }
+  return { secrets: stated.secrets, ...(await findBaselines(search)) }
 }
 
-function readBackupKeys(project: Project) {
+/** Returns the keys below `backups` that the user has set, and the values of `backups.expect`. */
+export function readBackupKeys(project: Project) {
   const { expect = {}, ...others } = isUserProject(project) ? project.backups : {}
   const { 'cluster-id': clusterId, mounts, secrets } = expect
   const backupKeys = [...Object.keys(others), ...Object.keys(expect).map((key) => `expect.${key}`)]

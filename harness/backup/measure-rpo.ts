@@ -9,7 +9,12 @@ import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
-import { describeBackups, resolveBackupRpo, resolveLocationExpectations } from './expectations.ts'
+import {
+  describeBackups,
+  readBackupKeys,
+  resolveBackupRpo,
+  resolveLocationExpectations,
+} from './expectations.ts'
 import { SNAPSHOT_RPO } from './kinds.ts'
 import { type LocationOptions, listLocation } from './locations/locations.ts'
 import type { Listing } from './record/listing.ts'
@@ -35,7 +40,7 @@ type Measurement = {
  * @throws {WrongInput} when the location does not exist, is a pipe, or is its own copy
  */
 export async function measureRpo(measurement: Measurement): Promise<string> {
-  const { location, access, project, out, options, signal } = measurement
+  const { location, access, project, options } = measurement
   // `backups.copy` and `backups.retention` apply only to the project's own location.
   const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
@@ -57,7 +62,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     throw new WrongInput('a pipe has no history; name a folder or a bucket')
   }
 
-  const tasks: Task<unknown>[] = [
+  const tasks: Task<Measurement>[] = [
     {
       title: 'survey the location',
       phase: 'body',
@@ -87,14 +92,14 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     objectives: buildLocationObjectives(measurement, backups, periodMs),
     setup: describeBackups(project, { ...access, place: location }),
     location,
-    ...(await resolveLocationExpectations({ ...access, place: location, project, out })),
+    backupKeys: readBackupKeys(project).backupKeys,
   }
-  const run = { kind: SNAPSHOT_RPO, plan, header, servers: [], secrets: [], out, signal }
+  const run = { kind: SNAPSHOT_RPO, plan, header, servers: [], secrets: [], ...measurement }
   return (await recordRun(tasks, run)).folder
 }
 
 async function recordListing(
-  { events, signal }: TaskRun,
+  { events, signal, access, project, out }: TaskRun & Measurement,
   role: Listing['role'],
   place: string,
   listed: readonly BackupSource[] | Error,
@@ -105,7 +110,9 @@ async function recordListing(
     return events.add({ type: 'doubt', kind: 'not-tested', text })
   }
   const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
-  events.add({ type: 'listing', role, ...found })
+  const files = role === 'primary' ? found.files : []
+  const expected = await resolveLocationExpectations({ ...access, place, project, out }, files)
+  events.add({ type: 'listing', role, ...found, expected })
 }
 
 function asValue(error: Error): Error {

@@ -6,9 +6,9 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { SecretCounts } from '../record/contents.ts'
 import type { Expectations } from '../record/expectations.ts'
-import type { LocationPlan, SnapshotPlan } from '../record/plan.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 import { countExamined } from './contents.ts'
-import { countItems, countTotals, findLosses } from './losses.ts'
+import { countItems, countTotals, findLosses, listDecreases } from './losses.ts'
 import { findRecoveryPoints } from './recovery-points.ts'
 
 type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | 'events'>
@@ -31,18 +31,17 @@ export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recor
   const canAccept = !stated.some(isMiss) && choice?.kind !== 'random'
   const hint = canAccept ? `. If this is intended, test again with --accept ${run?.id}` : ''
   const objections = [...stated, ...compareWithTests(found, expected)]
-  return conclude(found, objections, describeComparison(expected), hint)
+  // Totals are comparable only between tests that saw the same mounts.
+  const last = expected.baselines.find(({ hasAllMounts }) => hasAllMounts === found.hasAllMounts)
+  const tolerated = last && !expected.exception && !objections[0] ? listDecreases(last, found) : []
+  return conclude(found, objections, [describeComparison(expected), ...tolerated].join('; '), hint)
 }
 
 /** Compares the newest file of a location likewise, and also with the older files that were read. */
-export function judgeNewestData(
-  _: ObjectiveOf<'expected-data'>,
-  { plan, events }: RunRecord<LocationPlan>,
-): Judgement {
-  const { expected = { baselines: [] } } = plan
-  const { newest, counted = [] } = findRecoveryPoints(events, 'primary') ?? {}
-  const found = newest?.file.inventory
-  if (found === undefined) return notTested('no snapshot was read in full')
+export function judgeNewestData(_: ObjectiveOf<'expected-data'>, { events }: RunRecord): Judgement {
+  const { newest, listing, counted = [] } = findRecoveryPoints(events, 'primary') ?? {}
+  const [found, expected] = [newest?.file.inventory, listing?.expected]
+  if (!found || !expected) return notTested('no snapshot was read in full')
   const older = counted.flatMap(({ file: { name, inventory, savedAt = 0 } }) => {
     const isBaseline = inventory && inventory !== found && savedAt >= (expected.acceptedAt ?? 0)
     return isBaseline ? [describeLosses(name, inventory, found)] : []
@@ -55,9 +54,10 @@ export function judgeNewestData(
 }
 
 /** Whether `backups.expect.secrets` depends on KV version 1, which only a restore can identify. */
-export function leavesSecretsOpen({ plan, events }: RunRecord<LocationPlan>): boolean {
-  const found = findRecoveryPoints(events, 'primary')?.newest?.file.inventory
-  return !found || !compareWithProject(found, plan.expected ?? { baselines: [] }).every(isMiss)
+export function leavesSecretsOpen({ events }: RunRecord): boolean {
+  const { newest, listing } = findRecoveryPoints(events, 'primary') ?? {}
+  const [found, expected] = [newest?.file.inventory, listing?.expected]
+  return !found || !expected || !compareWithProject(found, expected).every(isMiss)
 }
 
 const isMiss = ({ reason }: Objection): boolean => reason !== 'not-tested'

@@ -31,6 +31,8 @@ test.each([
   ['logical/a/config/issuer/#', 'issuers in the mount with the UUID a'],
   ['auth/a/role/#', 'roles in the mount with the UUID a'],
   ['auth/a/user/#', 'users in the mount with the UUID a'],
+  ['logical/a/checkout/#', 'entries in the mount with the UUID a'],
+  ['logical/a/archive/#', 'entries in the mount with the UUID a'],
   ['logical/a/certs/www-%', 'entries in the mount with the UUID a'],
   ['logical/a/507f1f77bcf86cd7994390%/password', 'entries in the mount with the UUID a'],
   [`${KV}/metadata/#`, 'secrets in the mount with the UUID kv'],
@@ -46,7 +48,7 @@ test.each([
   'logical/a/certs/1a-1f-9f-fe-99-09-90-20-%',
   'logical/a/revoked/1a-1f-9f-fe-99-09-90-20-%',
   'logical/a/otp/#',
-  'logical/a/wal/#',
+  'logical/a/wal/8ed70000-0000-0000-0000-0000000000%',
   'logical/a/PRMjtAPXfph2JsaW34i7QW%/note',
   'logical/a/oidc_tokens/public_keys/#',
   `${KV}/versions/4f4/#`,
@@ -54,6 +56,14 @@ test.each([
   'sys/policy/default-ceiling',
 ])('entries like %s may all disappear', async (key) => {
   expect(findLosses(await read(key, 21), await read(key, 0))).toEqual([])
+})
+
+test('a mount that was created again with new keys is a loss', () => {
+  const withKeys = (id: string) => ({
+    mounts: [{ id, path: 'transit/', items: { keys: 21 } }],
+    policies: 0,
+  })
+  expect(findLosses(withKeys('old'), withKeys('new'))).toEqual(['the mount transit/ is gone'])
 })
 
 const [SECRET, KEY, V1] = [`${KV}/metadata/#`, 'logical/a/policy/#', 'logical/a/payroll/#']

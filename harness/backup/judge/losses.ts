@@ -8,10 +8,11 @@ type Change = { readonly kind: string; readonly was: number; readonly is: number
 /** Describes the mounts that are gone, and large decreases in the number of items and policies. */
 export function findLosses(before: Inventory, after: Inventory): readonly string[] {
   const mounts = before.mounts.map((old) => {
-    // Match by UUID or by path: a moved mount keeps its UUID, and a recreated one its path.
+    // A moved mount keeps its UUID. A recreated one keeps its path, but has lost its key material.
+    const hasKeys = old.secrets === undefined && (old.items.keys || old.items.issuers)
     const now =
       after.mounts.find(({ id }) => id === old.id) ??
-      after.mounts.find(({ path }) => path !== undefined && path === old.path)
+      after.mounts.find(({ path }) => !hasKeys && path !== undefined && path === old.path)
     const name = `the mount ${now?.path ?? old.path ?? `with the UUID ${old.id}`}`
     const isGone = !now && (countItems([old]) > 0 || (old.path !== undefined && after.hasAllMounts))
     return { name, isGone, changes: compareCounts(old, now ?? { id: old.id, items: {} }) }
@@ -55,6 +56,14 @@ const describeDrops = (changes: readonly Change[], share: number, place: string)
 /** Whether a count fell by more than `share`. A drop of one is ignored unless none is left. */
 const hasDropped = ({ was, is }: Change, share: number): boolean =>
   was - is > share * was && (was - is > 1 || is === 0)
+
+/** Describes each total that fell, however little. */
+export function listDecreases(before: Inventory, after: Inventory): readonly string[] {
+  const now = countTotals(after)
+  return Object.entries(countTotals(before))
+    .filter(([kind, was]) => (now[kind] ?? 0) < was)
+    .map(([kind, was]) => `${kind} fell from ${was} to ${now[kind] ?? 0}`)
+}
 
 /** Counts the policies, and the items of all mounts by kind. Secrets known to be deleted are omitted. */
 export function countTotals({ mounts, policies }: Inventory): Readonly<Record<string, number>> {

@@ -3,7 +3,7 @@ import { type EventRules, names } from '../../verdict/record/allow-list.ts'
 import { event } from '../../verdict/record/record.ts'
 import { Contents } from './contents.ts'
 import { Listing } from './listing.ts'
-import { INVENTORY_RULES } from './plan.ts'
+import { EXPECTED_RULES, INVENTORY_RULES } from './plan.ts'
 
 const BackupEvent = z.discriminatedUnion('type', [
   /** What a snapshot test read from the restored server. `--upgrade-to` adds a second event. */
@@ -33,6 +33,7 @@ const rules: EventRules<BackupEvent> = {
     ...names('role', 'location'),
     files: { ...names('name', 'digest', 'content'), is: 'sentence', inventory: INVENTORY_RULES },
     downloads: {},
+    expected: EXPECTED_RULES,
   },
 }
 

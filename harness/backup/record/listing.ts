@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { Inventory } from '../../cluster/snapshot/inventory.ts'
 import { list } from '../../verdict/record/files.ts'
+import { Expectations } from './expectations.ts'
 
 /** Milliseconds since 1970. */
 const Instant = z.number().min(-1e15).max(1e15)
@@ -38,6 +39,8 @@ export const Listing = z.strictObject({
   location: z.string(),
   /** The files of the backup job, by `listedAt`, the oldest one first. */
   files: list(ListedFile),
+  /** What the newest snapshot is compared with. It depends on that snapshot's cluster. */
+  expected: Expectations.optional(),
   /** The number of files in the location that do not belong to the backup job. */
   ignored: z.int(),
   /** The numbers of full downloads and of partial (range) downloads. */

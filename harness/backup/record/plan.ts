@@ -47,7 +47,6 @@ export const LocationPlan = BackupPlan.extend({
   kind: z.literal('snapshot-rpo'),
   /** The backup location whose RPO is measured. */
   location: z.string(),
-  expected: Expectations.optional(),
 })
 export type LocationPlan = z.infer<typeof LocationPlan>
 
@@ -56,7 +55,7 @@ export const INVENTORY_RULES: Rules<Inventory> = {
   mounts: { ...names('id', 'path'), items: {} },
 }
 
-const expected: Rules<Expectations> = {
+export const EXPECTED_RULES: Rules<Expectations> = {
   ...names('clusterId', 'mounts', 'exception', 'accepted', 'unreadable'),
   baselines: { ...INVENTORY_RULES, run: 'name' },
 }
@@ -73,12 +72,11 @@ export const SNAPSHOT_TEST_RULES: Rules<SnapshotPlan> = {
     damaged: { name: 'name', is: 'sentence' },
     choice: names('kind'),
     inventory: INVENTORY_RULES,
-    expected,
+    expected: EXPECTED_RULES,
   },
 }
 
 export const SNAPSHOT_RPO_RULES: Rules<LocationPlan> = {
   ...PLAN_RULES,
   ...names('location', 'backupKeys'),
-  expected,
 }

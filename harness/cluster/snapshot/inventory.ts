@@ -16,11 +16,10 @@ export const isWrittenByServer = (key: string): boolean =>
 /** Keys that expire, that the server tidies, or that only accompany a counted key. */
 const UNCOUNTED = [
   /^[0-9a-f-]{36}\/versions\//, // KV version 2
-  /^archive\/[^/]+$/, // transit
-  /\/([0-9a-f]{2}[-:]){7,}[0-9a-f]{2}$|^(unified-)?(crls|delta-wal)\//, // certificates and CRLs
+  /\/([0-9a-f]{2}[-:]){7,}[0-9a-f]{2}$|^(unified-)?(crls\/([0-9a-f-]{36}|config$)|delta-wal\/)/, // PKI
   /^acme\/(accounts|account-thumbprints|validations|eab)\//,
   /^(secret_id|accessor|role_id|otp)(_local)?\/[0-9a-f]{40}/, // AppRole, and SSH passwords
-  /^(wal|checkout|whitelist\/identity|blacklist\/roletag)\//, // rotations, LDAP and AWS logins
+  /^wal\/[0-9a-f-]{36}$|^(whitelist\/identity|blacklist\/roletag)\//, // rotations, and AWS logins
 ]
 
 /**

@@ -1,3 +1,4 @@
+import { expect, test } from 'vitest'
 import { mapOf, testDecision } from '../../../../tests/support/test-decision.ts'
 import { NotYet } from '../../../lib/until.ts'
 import * as decide from './inventory.decide.ts'
@@ -80,3 +81,10 @@ testDecision(decide.keyShares, [
   ['it is deleted', [[{ ...secret, DeletedDate: new Date(0) }]], {}],
   ['there is only another one', [[{ ...secret, Name: 'other' }]], {}],
 ])
+
+test('a transit key changes when it is recreated or trimmed, but not when it is rotated', () => {
+  const before = decide.transitKey({ keys: { 1: 100 } })
+  expect(decide.transitKey({ keys: { 1: 100, 2: 200 } })).toEqual(before)
+  expect(decide.transitKey({ keys: { 1: 200 } })).not.toEqual(before)
+  expect(decide.transitKey({ keys: { 2: 200 } })).not.toEqual(before)
+})

@@ -39,6 +39,11 @@ export const secret = (data: unknown) => ({
   'hash of value': hash('sha256', `${SALT}${JSON.stringify(data)}`).slice(0, 12),
 })
 
+/** A rotation keeps a key's oldest usable version. If that changes, ciphertexts are unreadable. */
+export const transitKey = ({ keys = {} }: { keys?: object }) => ({
+  'hash of oldest version': hash('sha256', JSON.stringify([Object.entries(keys)[0]])).slice(0, 12),
+})
+
 /** Converts the autopilot configuration to one inventory item per setting. */
 export const autopilot = (settings: Record<string, unknown>): Items =>
   mapValues(settings, (value) => ({ value }))

@@ -106,13 +106,23 @@ async function readSecrets(api: VaultApi, { data }: Cluster): Promise<Items> {
   )
 }
 
+/** What else must not be lost, by mount type. */
+const OTHER_FOLDERS: Readonly<Record<string, readonly string[]>> = {
+  pki: ['issuers', 'keys'],
+  database: ['config', 'static-roles'],
+}
+
 /** Lists the keys, roles, users and groups of all mounts, such as `transit/keys/orders`. */
 async function readEntries(api: VaultApi): Promise<Items> {
   const entries: Items = {}
-  for (const { url, collection } of await listMounts(api)) {
+  for (const { url, type, collection } of await listMounts(api)) {
     if (collection === undefined) continue
-    const folder = `${url}${collection.folder}`
-    for (const name of await listKeys(api, folder)) entries[`${folder}/${name}`] = {}
+    for (const folder of [collection.folder, ...(OTHER_FOLDERS[type] ?? [])]) {
+      for (const name of await listKeys(api, `${url}${folder}`)) {
+        const path = `${url}${folder}/${name}`
+        entries[path] = type === 'transit' ? decide.transitKey(await get(api, path)) : {}
+      }
+    }
   }
   return entries
 }
