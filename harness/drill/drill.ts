@@ -366,6 +366,11 @@ export class Drill {
       const isBetweenCommands =
         step.blocks.length === 0 &&
         procedure.steps.some(({ number, blocks }) => number > step.number && blocks.length > 0)
+      // An election may still be running. Never wait on a real cluster, where it could prolong an outage.
+      if (isBetweenCommands && step.isAfterRecovery && !this.cluster.target.operator.isReal) {
+        const end = performance.now() + seconds(15) + this.cluster.electionSlackMs
+        while (clients?.isServed === false && performance.now() < end) await pause(50, this.signal)
+      }
       if (hasWaited || !isBetweenCommands || !applications || !clients?.isServed) return
       hasWaited = true
       await applications.waitForChecks(minutes(step.minutes ?? 0), this.signal)

@@ -32,11 +32,14 @@ const AGE = new RegExp(
 )
 /** Words after which a time may be a limit, a schedule, a sum, or a part of a longer time. */
 const AMBIGUOUS =
-  /\b(if|every|each|once|twice|times|per|within|last|past|expires?|valid|rto|rpo|ttl|timeout|limit|retention|since|total|least|than|half|quarters?|hundred)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d|×|\b(\d+ ?x|x ?\d+)\b|[a-z]\/(node|host|server|gb)|\d ?h \d+\b(?! ?m)/
+  /\b(if|every|each|once|twice|times|per|within|last|past|expires?|valid|rto|rpo|ttl|timeout|limit|retention|since|total|least|than|half|quarters?|hundred)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d|×|\b(\d+ ?x|x ?\d+)\b|[a-z]\/(node|host|server|gb)|\d ?(h|hrs?|hours?) \d+\b(?! ?m)|\b[45]0\ds\b/
+/** These words may multiply the time of another sentence. */
+const REPEATED = /\. (per\b|for each|on each|each\W*$)|\brepeat\b/
 
 /** Removes markup, code and ages, and writes numbers in digits. */
 const normalize = (markdown: string): string =>
   markdown
+    .replaceAll(/\b\d+ ?M\b/g, '$& each') // a size, or minutes: mark it as ambiguous
     .toLowerCase()
     .replaceAll(/`([~\d][^`]*)`|`[^`]*`|\]\([^)]*\)|https?:\S+|\*|\b_+|_+\b/g, '$1')
     .replaceAll(/(\s|&nbsp;)+/g, ' ')
@@ -59,9 +62,8 @@ export const mentionsTime = (markdown: string): boolean => TIME.test(normalize(m
  *   the text has no time or an ambiguous one
  */
 export function readDuration(markdown: string): { minutes: number | undefined; atLeast: number } {
-  const timed = normalize(markdown)
-    .split(/[.;] |\| \|/)
-    .filter((sentence) => TIME.test(sentence))
+  const plain = normalize(markdown)
+  const timed = plain.split(/[.;] |\| \|/).filter((sentence) => TIME.test(sentence))
   const clear = timed.filter(
     (sentence) => !AMBIGUOUS.test(sentence) && !TIME.test(sentence.replaceAll(DURATION, '')),
   )
@@ -69,10 +71,8 @@ export function readDuration(markdown: string): { minutes: number | undefined; a
   const atLeast = [...clear.join('; ').matchAll(DURATION)]
     .map(([, from, to]) => Math.max(toMinutes(from), toMinutes(to)))
     .reduce((sum, each) => sum + each, 0)
-  return {
-    minutes: timed.length > 0 && clear.length === timed.length ? atLeast : undefined,
-    atLeast,
-  }
+  const isClear = timed.length > 0 && clear.length === timed.length && !REPEATED.test(plain)
+  return { minutes: isClear ? atLeast : undefined, atLeast }
 }
 
 /** Words that name the whole procedure, or one of its objectives. */

@@ -64,7 +64,8 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const checked = (procedure: Procedure) => {
     checkSettings(procedure)
     if (!operator.isReal) checkStubCalls(procedure, names, operator.stubs, name)
-    const prepared = addPreparation(procedure, seal)
+    const role = /^(after-restore|repair-logins)$/.test(name) && { continuesRepair: true as const }
+    const prepared = addPreparation({ ...procedure, ...role }, seal)
     return seal === 'shamir' ? ensureKeyHolderStep(prepared, operator.platform, source) : prepared
   }
   if (source !== undefined)

@@ -29,18 +29,21 @@ export function findAddedTime({ plan, events, timeline }: Facts, { from, to }: S
 }
 
 /**
- * Lists the steps during an outage, and the rest of the procedure that was running. The drill's
+ * Lists the steps during an outage, and the rest of the repair that was running. The drill's
  * clients do not wait for a closing step such as a DNS change, but real clients do. A step that is
  * declared to follow the recovery counts only if a later command began during the outage.
  */
 function listCountedSteps(steps: Steps, { from, to }: Span): Steps {
   const during = steps.filter((step) => step.to >= from && step.from <= to)
-  const { procedure } = during.at(-1) ?? {}
   const counted = during.filter((step) => step.from >= from)
   const later = steps.filter((step) => step.from > to)
   // The numbers start again when the procedure runs again. Each new shell repeats step 0.
-  let reached = during.at(-1)?.number ?? 0
+  let { procedure, number: reached = 0 } = during.at(-1) ?? {}
   for (const step of later) {
+    if (procedure && step.procedure !== procedure && step.continuesRepair) {
+      procedure = step.procedure
+      reached = 0
+    }
     if (step.procedure !== procedure || (step.number > 0 && step.number < reached)) break
     if (step.number > 0 || reached === 0) counted.push(step)
     reached = Math.max(reached, step.number)

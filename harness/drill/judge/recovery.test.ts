@@ -589,6 +589,11 @@ describe('after an outage from 10 s to 12 s, with an RTO of 15 s,', () => {
       'slow-recovery',
       [manual(11_100, declared), step(11_200, 11_900, { number: 3 })],
     ],
+    [
+      'a step of after-restore',
+      'slow-recovery',
+      [manual(13_000, { procedure: 'b', continuesRepair: true })],
+    ],
     ['a step of the next procedure', 'met', [manual(13_000, { procedure: 'backup' })]],
     [
       'a step of the next run of the procedure',

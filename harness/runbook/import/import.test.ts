@@ -278,6 +278,7 @@ describe('a time', () => {
     [sh('if true; then\n  # wait 45 min\n  id\nfi'), [45]],
     [sh('# STEP 1: Call Ada, 45 min\n# STEP 2\nid'), [45]],
     [sh('echo "Call Ada now, 45 min"'), [45]],
+    [sh(`echo "Get $USER's approval, 45 min"`), [45]],
     [ID + sh('Wait 45 min', 'text'), [45]],
     [`## Approval\nEstimated time: 45 min\n${ID}`, [45]],
     [`${ID}Total: 45 min`, ['unclear']],

@@ -88,7 +88,7 @@ function classifyTime(piece: Piece, parts: readonly MarkdownPart[]): Piece {
 
 /** A comment, or a message to the operator. */
 const REMARK =
-  /(?<=(?:^|\s)#+ *)[^#!\s].*|(?<=^(?:echo|printf|read) [^"'\n]*["'])[^"'$\n]+ [^"'$\n]+/
+  /(?<=(?:^|\s)#+ *)[^#!\s].*|(?<=^(?:echo|printf|read) [^"'\n]*(["']))(?:(?!\1).)+ (?:(?!\1).)+/
 
 /** Returns a manual piece for each comment, message or sentence with a time in a code block. */
 function readRemarks({ part, line, text, kind, rule }: Piece): readonly Piece[] {
@@ -96,7 +96,9 @@ function readRemarks({ part, line, text, kind, rule }: Piece): readonly Piece[] 
   return text.split('\n').flatMap((each, i) => {
     // Programs print `768h`, and people write `2 hours`.
     const isSentence = kind === 'output' && /\s(min|h\b|hour|day|week)/i.test(each)
-    const key = (REMARK.exec(each)?.[0] ?? (isSentence ? each : '')).trim()
+    const key = (
+      REMARK.exec(each.replaceAll(/\$(\(.*?\)|\{?\w+\}?)/g, '…'))?.[0] ?? (isSentence ? each : '')
+    ).trim()
     if (!mentionsTime(key)) return []
     return {
       part,

@@ -86,6 +86,8 @@ export const PerformedStep = z.strictObject({
   lacksDuration: z.literal(true).optional(),
   /** A manual step that is declared to follow the recovery. */
   isAfterRecovery: z.literal(true).optional(),
+  /** The procedure is the second part of a repair, such as `after-restore`. */
+  continuesRepair: z.literal(true).optional(),
   /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
   /** Who performed the manual step. Unset if it was skipped. */
