@@ -150,7 +150,8 @@ async function printArchive(path: string, signers: string): Promise<void> {
   const signed = count(audit.drills.filter(countsAsEvidence).length, 'signed run')
   printAudit(audit)
   print('', `${chalk.green('✓')} the report follows from ${signed}`, ...unverified)
-  print('· the requirements and the choice of runs are not signed')
+  const { since, until } = audit.period
+  print(`· not signed: the period (${since} to ${until}), the requirements, the choice of runs`)
   process.exitCode = unverified.length > 0 ? 2 : 0
 }
 

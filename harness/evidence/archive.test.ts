@@ -69,6 +69,34 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
   })
 
+  test.each(['s/"shown":\\["rto"/"shown":["rpo"/', 's/"target":"30 min"/"target":"1 min"/'])(
+    'is refused if its RTO row is changed by %s',
+    async (edit) => {
+      const folder = copy(UNPACKED)
+      sh(`sed -i.bak '${edit}' audit.json`, folder)
+      expect((await verify(folder)).stderr).toContain(
+        'requirements that this version does not write',
+      )
+    },
+  )
+
+  test('has the raw files of an unsigned failure, and no page of it', async () => {
+    const reports = copy('reports')
+    sh('rm $(ls | head -1)/SHA256SUMS*', reports)
+    await callDrill([
+      'evidence',
+      'report',
+      ...options.with(1, reports),
+      '--archive',
+      `${reports}/a.tgz`,
+    ])
+    sh('tar -xzf a.tgz', reports)
+    const folder = join(reports, UNPACKED)
+    expect((await verify(folder)).status).toBe(0)
+    sh('echo Passed > runs/$(ls runs | head -1)/report.html', folder)
+    expect((await verify(folder)).stdout).toContain('report.html was added')
+  })
+
   test("is trusted only with the auditor's own list of signers", async () => {
     const folder = copy(UNPACKED)
     sh('cp "$SIGNERS" . && grep ^ada "$SIGNERS" > ../only-ada', folder)

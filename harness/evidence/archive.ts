@@ -13,7 +13,7 @@ import { listRegularFiles } from '../verdict/record/signature.ts'
 import { type Audit, buildAudit } from './audit.ts'
 import { renderAuditPage } from './audit-page.ts'
 import { readDrills } from './drills.ts'
-import type { Policy } from './policy.ts'
+import { demandsRestore, type Policy } from './policy.ts'
 import { findLeaks } from './sign.ts'
 import { isInvalid, listDifferentPages, suggestCommit, type VerifiedRun } from './verify.ts'
 
@@ -44,7 +44,8 @@ export async function writeArchive(file: string, full: Audit, hasSigners: boolea
     const [leak] = isSigned ? [] : await findLeaks(run)
     if (leak !== undefined) throw new WrongInput(`${run.folder} cannot be archived: ${leak}`)
     for (const name of listRegularFiles(run.folder)) {
-      cpSync(join(run.folder, name), join(root, locate(run), name))
+      if (isSigned || RAW_FILE.test(name))
+        cpSync(join(run.folder, name), join(root, locate(run), name))
     }
   }
   const inputs = { code: readCodeVersion(), hasSigners, period, policy, unreadable }
@@ -63,6 +64,9 @@ function dropUnneededRuns(audit: Audit): Audit {
   const summarize = ({ rows }: Audit) => rows.map((row) => [row.status, row.sentences]).join()
   return summarize(small) === summarize(audit) ? small : audit
 }
+
+/** Nothing verifies the pages of an unsigned run, so an archive has only its raw files. */
+const RAW_FILE = /\.(jsonl?|jsonl\.gz|log)$/
 
 const locate = ({ folder }: VerifiedRun['run']): string => `runs/${basename(folder)}`
 
@@ -95,7 +99,11 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
   ]
   const differs = `differs from what this version derives${suggestCommit(manifest.code)}`
   const isKnown = (name: string) =>
-    Object.hasOwn(files, name) || audit.drills.some(({ run }) => name.startsWith(`${locate(run)}/`))
+    Object.hasOwn(files, name) ||
+    audit.drills.some(
+      ({ run, isSigned }) =>
+        name.startsWith(`${locate(run)}/`) && (isSigned || RAW_FILE.test(name)),
+    )
   const changed = [
     ...listDifferentPages(root, files).map((name) => `${name} ${differs}`),
     ...found.filter((name) => !isKnown(name)).map((name) => `${name} was added`),
@@ -105,10 +113,11 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
 
 function deriveReport(drills: readonly VerifiedRun[], manifest: Manifest) {
   try {
+    if (!demandsRestore(manifest.policy)) throw new Error('the RTO or RPO row was changed')
     const audit = buildAudit(drills, manifest.policy, manifest.period, manifest.unreadable)
     return { audit, files: renderFiles(audit, manifest) }
   } catch (cause) {
-    throw new WrongInput(`${MANIFEST} has a policy that this version cannot read`, { cause })
+    throw new WrongInput(`${MANIFEST} has requirements that this version does not write`, { cause })
   }
 }
 

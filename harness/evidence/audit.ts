@@ -45,7 +45,12 @@ export function buildAudit(
 ) {
   const { proofs, demands } = policy
   // An invalid run is included whatever its date, because the date may be forged.
-  const drills = all.filter((drill) => isInvalid(drill) || getDay(drill) <= period.until)
+  // An earlier unsigned pass hides nothing, and a newer version may derive other numbers from it.
+  const isStale = (drill: VerifiedRun) =>
+    !drill.isSigned && drill.run.file.exitCode === 0 && getDay(drill) < period.since
+  const drills = all.filter((each) =>
+    isInvalid(each) ? !isStale(each) : getDay(each) <= period.until,
+  )
   const valid = drills.filter((drill) => !isInvalid(drill))
   // If the project names no product, a pass on one does not correct a failure on the other.
   const isCurrent = (run: ScenarioRun, { plan: { product } }: ScenarioRun) =>

@@ -164,10 +164,10 @@ export function listFindings<Drill extends SignedReview>(
         Object.assign(finding, { closedBy: drill, wasRepeated: true })
     }
     const drafts = draftActions(run)
-    for (const action of counts ? review.actions : drafts) {
+    for (const action of drill.isSigned ? review.actions : drafts) {
       const key = action.id || action.failure
       const now = listNotPassed(run).filter((scenario) => getFailureId(scenario) === key)
-      if (!counts && !now.some(({ entry }) => entry.result === 'failed')) continue
+      if (!drill.isSigned && !now.some(({ entry }) => entry.result === 'failed')) continue
       const isOfRun = drafts.some(({ id }) => id === key)
       let finding = findings.findLast(({ id, failure }) => (id || failure) === key)
       if (finding === undefined || (finding.closedBy && (isOfRun || !finding.wasRepeated))) {

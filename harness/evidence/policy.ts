@@ -84,6 +84,18 @@ export async function readPolicy(project: Project, only?: string): Promise<Polic
   return { ...common, demands: [...judged, ...tested], untested }
 }
 
+/** Whether the first two rows of an untrusted policy judge a restore by the RTO and RPO that they show. */
+export const demandsRestore = ({ demands }: Policy): boolean =>
+  OBJECTIVES.slice(0, 2).every(([key, title], i) => {
+    const { proofs = [], shown = [], ...row } = demands[i] ?? ({} as Partial<Demand>)
+    const ids = [...shown, ...proofs.flatMap(({ objectives }) => objectives[0]?.id ?? '')]
+    const limits = proofs[0]?.objectives.map((each) => describeObjective(each).target) ?? []
+    const isRestore = (each: Proof) =>
+      RESTORES.includes(each.name) && !each.isUserScenario && canReplace(each, proofs[0] ?? each)
+    const isNamedSo = row.title === title && row.target === limits.join(', ') && !row.isRequirement
+    return isNamedSo && ids.every((id) => id === key) && proofs.every(isRestore)
+  })
+
 export const NO_PROOF =
   'The objective is informational, or its scenario does not apply to the project.'
 
