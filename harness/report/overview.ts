@@ -200,7 +200,7 @@ function describeRunContext({ file }: Run): string {
 }
 
 /** Names each release that ran: `HashiCorp Vault 2.0.1`. */
-export const nameReleases = (file: RunFile): readonly string[] =>
+const nameReleases = (file: RunFile): readonly string[] =>
   file.products.map(({ product, version }) => `${products[product].title} ${version}`)
 
 /** Formats the start of a run: `18 January 2026 at 02:00 UTC`. */
