@@ -34,6 +34,7 @@
     - namespace-lost
     - kubernetes-lost
   controls:
+    - oldest-backup-restored
     - slow-restore-of-daily-backup
     - logins-not-repaired
     - open-services-and-no-backup-job
