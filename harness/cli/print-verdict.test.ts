@@ -24,7 +24,7 @@ const RTO: ObjectiveResult = {
 
 function linesOf(parts: Partial<Verdict>): readonly string[] {
   const verdict = { ...judgeRun(checkRecord('one')), product: 'openbao', version: '2.6.2' } as const
-  return describeVerdict('one', { ...verdict, data: undefined, ...parts }).map(
+  return describeVerdict('one', { ...verdict, data: undefined, caveats: [], ...parts }).map(
     stripVTControlCharacters,
   )
 }

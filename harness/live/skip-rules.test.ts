@@ -7,7 +7,7 @@ import { RUNBOOK } from '../runbook/built-in.ts'
 import { buildLiveSystem } from './plan.ts'
 import type { PreflightResult } from './preflight.ts'
 
-const entry = { nodes: { a: '', b: '', c: '' }, runbook: {} }
+const entry = { address: 'https://vault.example.com', nodes: { a: '', b: '', c: '' }, runbook: {} }
 const project = {
   ...DEFAULT_PROJECT,
   clusters: { staging: entry },
