@@ -177,7 +177,7 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
     ]) {
       execFileSync(process.execPath, [CLI, 'evidence', ...args])
     }
-    // It exits with 1, because other rows have no evidence.
+    // The command exits with 1, because other rows have no evidence.
     spawnSync(process.execPath, [
       CLI,
       'evidence',

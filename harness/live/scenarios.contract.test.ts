@@ -40,7 +40,7 @@ describe.each(['vault', 'openbao'] as const)('%s', (product) => {
     await staging.ada(`drill evidence sign reports/latest --key ~/.ssh/id_ed25519 --operator 'Ada <ada@example.com>'
       echo "ada@example.com $(cat ~/.ssh/id_ed25519.pub)" > ~/signers
       drill evidence verify reports/latest --signers ~/signers`)
-    // It exits with 1, because other rows have no evidence.
+    // The command exits with 1, because other rows have no evidence.
     await staging.desk('drill evidence report --from reports --out ~/audit.html')
     expect(await staging.ada('cat ~/audit.html')).toContain('Real cluster staging')
   })
