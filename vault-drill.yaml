@@ -18,7 +18,9 @@ site:
 
 backups:
   location: s3://alphapulse-vault-backups/
-  every: 30min # The daily job of RB 3.1 cannot meet the RPO; see below.
+  # The daily job of RB 3.1 cannot meet the RPO; see below. This one meets it even if the newest
+  # backup is damaged.
+  every: 20min
 
 runbook:
   reviewed: 2025-11-14
@@ -38,9 +40,6 @@ objectives:
       repair-time: { limit: 15min, source: RB 4.2 }
     - scenarios: [applications:repaired]
       application: 30s
-    - scenarios: [damaged-backup]
-      # A damaged backup doubles the loss. To survive one within the RPO, the job must run this often.
-      backup-every: 25min
     - scenarios: [load-slo:sustained]
       # HLD's load test sends no lists, and only the p99 of all its requests decides.
       latency:

@@ -115,10 +115,10 @@ tests:
       - { eval_time: 1m45s, expr: &lost 'group by (alertname) (ALERTS{alertname="VaultBackupTooOld",alertstate="firing"})' }
       - { eval_time: 2m, expr: *lost, exp_samples: [{ labels: '{alertname="VaultBackupTooOld"}', value: 1 }] }
 
-  - name: the last backup is 30 min old at the start, and the last verification almost 8 days
+  - name: the last backup is 20 min old at the start, and the last verification almost 8 days
     interval: 15s
     input_series:
-      - { series: vault_backup_success_timestamp, values: -1800x30 }
+      - { series: vault_backup_success_timestamp, values: -1200x30 }
       - { series: vault_verify_success_timestamp, values: -691140x30 }
     promql_expr_test:
       - { eval_time: 6m, expr: &backup 'group by (alertname) (ALERTS{alertname=~"VaultBackup.*",alertstate="firing"})' }

@@ -59,10 +59,10 @@ groups:
           summary: '{{ $labels.instance }} is more than 30 s behind the leader'
           runbook: standby-behind.md
 
-      # Site setting: 30 is backup_every of lib.sh, in minutes. A run may take 5 min. The sum, 2 min for
+      # Site setting: 20 is backup_every of lib.sh, in minutes. A run may take 5 min. The sum, 2 min for
       # the alert, and your time to repair the job must be less than your RPO.
       - alert: VaultBackupTooOld
-        expr: time() - vault_backup_success_timestamp > (30 + 5) * 60 or absent(vault_backup_success_timestamp)
+        expr: time() - vault_backup_success_timestamp > (20 + 5) * 60 or absent(vault_backup_success_timestamp)
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs a whole procedure, for cron: 0,30 * * * * ~/runbook/job.sh backup
+# Runs a whole procedure, for cron: 0,20,40 * * * * ~/runbook/job.sh backup
 # Prints nothing on success. If a step fails, it stops, prints the last lines, and exits with 1.
 PATH=/usr/local/bin:$PATH   # aws may be there, and it is not in cron's PATH
 log=$(mktemp) && trap 'rm $log' EXIT

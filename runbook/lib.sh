@@ -23,7 +23,7 @@ seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}   # with awskms
 transit_address=${VAULT_TRANSIT_ADDR:-https://transit.example.com:8200}
 transit_ca=/etc/vault.d/transit-ca.pem
 transit_mount=transit transit_key=vault-seal transit_role=vault-seal
-backup_every=${VAULT_BACKUP_EVERY:-30} # minutes between two backups; alerts.yml has it too
+backup_every=${VAULT_BACKUP_EVERY:-20} # minutes between two backups; alerts.yml has it too
 backup_key=alias/vault-backup-key
 terraform_dir=~/vault-infrastructure   # the Terraform configuration of the hosts
 # Terraform resources of a node. {host} is its name, and {index} its position among all nodes, from 0.

@@ -26,8 +26,8 @@ const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/lib.sh check;
 
 /** Lets a real cron run the line of the procedure once. Returns the exit status of the job. */
 async function runByCron(drill: Drill): Promise<string> {
-  // Every minute instead of every half hour. Cron has neither the PATH nor the variables of the drill.
-  const line = `grep -o '0,30 .*job.sh backup' ~/runbook/backup.md | sed 's/0,30/*/; s/$/; echo $? >> status/'`
+  // Every minute instead of every 20 min. Cron has neither the PATH nor the variables of the drill.
+  const line = `grep -o '0,20,40 .*job.sh backup' ~/runbook/backup.md | sed 's/0,20,40/*/; s/$/; echo $? >> status/'`
   const variables = `env | grep -E '^VAULT_'`
   await run(drill, `cron; (${variables}; ${line}) | crontab -`)
   const readStatus = async () => {

@@ -22,7 +22,7 @@
   scenarios: [full-restore]
   controls: [slow-restore-of-daily-backup]
 
-- title: A restore loses only the newest writes (RPO), with a backup every 30 min
+- title: A restore loses only the newest writes (RPO), with a backup every 20 min
   source: RB 1
   limit: 1h
   scenarios:

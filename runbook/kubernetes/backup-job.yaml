@@ -12,7 +12,7 @@ kind: CronJob
 metadata:
   name: vault-backup
 spec:
-  schedule: "0,30 * * * *"
+  schedule: "0,20,40 * * * *"
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:

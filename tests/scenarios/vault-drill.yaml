@@ -18,7 +18,7 @@ site:
 
 backups:
   location: s3://alphapulse-vault-backups/
-  every: 30min
+  every: 20min
 
 objectives:
   rto: { limit: 30min, source: RB 1 }
@@ -35,8 +35,6 @@ objectives:
       repair-time: { limit: 15min, source: RB 4.2 }
     - scenarios: [applications:repaired]
       application: 30s
-    - scenarios: [damaged-backup]
-      backup-every: 25min
     - scenarios: [load-slo:sustained]
       # HLD's load test sends no lists, and only the p99 of all its requests decides.
       latency:

@@ -24,7 +24,7 @@ runs:
   - name: slow-restore-of-daily-backup
     edits:
       - [runbook/restore-cluster.md, "about 2 min: the incident", "about 20 min: the incident"]
-      - [vault-drill.yaml, "  every: 30min", "  every: 24h"]
+      - [vault-drill.yaml, "  every: 20min", "  every: 24h"]
       - *no-arithmetic
     command: run full-restore --product vault
     result: failed
@@ -337,7 +337,7 @@ runs:
 
   - name: backup-alert-after-25h
     edits:
-      - [runbook/alerts.yml, (30 + 5) * 60, 25 * 3600]
+      - [runbook/alerts.yml, (20 + 5) * 60, 25 * 3600]
     command: run monitoring:backup-job-dead --product vault
     result: failed
     fails-with:
