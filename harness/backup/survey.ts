@@ -87,9 +87,10 @@ export async function survey(
 }
 
 function toSurveyedFile(source: BackupSource, location: string): File {
-  const { name, at, bytes = 0, digest, savedAt } = source
+  const { name, at, bytes = 0, digest, savedAt, createdAt } = source
   const below = name.startsWith(location) ? name.slice(location.length).replace(/^\//, '') : ''
-  const file = { source, name: below || basename(name), bytes, digest, listedAt: Math.round(at) }
+  const times = { listedAt: Math.round(at), createdAt }
+  const file = { source, name: below || basename(name), bytes, digest, ...times }
   if (bytes === 0) return { ...file, content: 'empty', is: detectFileKind(Buffer.alloc(0)).is }
   return savedAt === undefined ? file : { ...file, content: 'header', savedAt }
 }

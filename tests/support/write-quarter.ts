@@ -47,7 +47,7 @@ export async function replay(what: Replayed, time: string, project: string): Pro
     Date.parse(time) - Date.parse(kept.events.find((each) => each.type === 'clock')?.utc ?? '')
   const shift = (key: string, value: string | number) => {
     if (key === 'name') return String(value).replace(/\d{8}-\d{6}/, time.slice(0, 10))
-    if (!['utc', 'savedAt', 'listedAt'].includes(key)) return value
+    if (!['utc', 'savedAt', 'listedAt', 'createdAt'].includes(key)) return value
     return typeof value === 'number'
       ? value + shiftMs
       : new Date(Date.parse(value) + shiftMs).toISOString()

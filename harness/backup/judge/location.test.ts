@@ -146,6 +146,16 @@ test.each<[string, Files, Outcome, true?]>([
     [...series(90, 30), valid(1, { savedAt: ago(60) })],
     'met',
   ],
+  [
+    'ends with a late transfer that kept the modification time',
+    [valid(70, { createdAt: ago(70) }), valid(40, { createdAt: ago(9) })],
+    'late-upload',
+  ],
+  [
+    'lies in a folder that was moved to a new disk',
+    [valid(70, { createdAt: ago(9) }), valid(40, { createdAt: ago(8) })],
+    'met',
+  ],
   ['lasts until now', series(100, 61), 'backup-gap'],
   ['ends where the period begins', series(400, 180, 120, 60), 'met'],
   ['has an unverified file', [valid(100), suspect(50), valid(10)], 'not-tested'],

@@ -1,4 +1,5 @@
 import { isSameCluster } from '../../cluster/snapshot/inventory.ts'
+import { findMin } from '../../lib/extremes.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
@@ -74,9 +75,10 @@ export function findRecoveryPoints(
     const is = `the same snapshot as ${original.name}, uploaded again`
     return { file, time: file.listedAt, status: 'bad', defect: { reason: 'repeated-upload', is } }
   }
+  const firstCreated = findMin(files.flatMap(({ createdAt }) => createdAt ?? []))
   const all = files
     .map(toRecoveryPoint)
-    .map((point) => ({ ...point, arrival: findArrival(point, listing) }))
+    .map((point) => ({ ...point, arrival: findArrival(point, listing, firstCreated) }))
     .sort((a, b) => a.time - b.time)
   const counted = all.filter(({ status }) => status === 'counted')
   const newest = newestFile && { file: newestFile, time: getFileTime(newestFile) }
@@ -90,10 +92,16 @@ export function findRecoveryPoints(
 export const predatesLocation = ({ time }: Dated, { files }: Listing): boolean =>
   time < (files[0]?.listedAt ?? 0) - TOLERANCE_MS
 
-/** Rounds the upload time down to seconds, as the time in an archive is. */
-function findArrival(point: Dated, listing: Listing): number {
+/**
+ * Returns the upload time, rounded down to seconds as the time in an archive is. A transfer such as
+ * `rsync -a` keeps the modification time, so a much later creation time replaces it.
+ * @param firstCreated the folder's earliest creation time; older snapshots were copied in bulk
+ */
+function findArrival(point: Dated, listing: Listing, firstCreated: number): number {
   if (predatesLocation(point, listing)) return point.time
-  return Math.max(point.time, Math.floor(point.file.listedAt / 1000) * 1000)
+  const { listedAt, createdAt = listedAt } = point.file
+  const isLate = point.time > firstCreated && createdAt > listedAt + TOLERANCE_MS
+  return Math.max(point.time, Math.floor((isLate ? createdAt : listedAt) / 1000) * 1000)
 }
 
 const REASONS: Partial<Record<ListedFile['content'] & string, Reason>> = {

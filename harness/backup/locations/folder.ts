@@ -64,5 +64,6 @@ function toFileSource(path: string): readonly BackupSource[] {
   if (!stat?.isFile()) return []
   const open: BackupSource['open'] = async ({ firstBytes = Infinity } = {}) =>
     createReadStream(path, { end: firstBytes - 1 })
-  return [{ name: path, path, at: stat.mtimeMs, bytes: stat.size, open }]
+  const createdAt = Math.round(stat.birthtimeMs) || undefined
+  return [{ name: path, path, at: stat.mtimeMs, createdAt, bytes: stat.size, open }]
 }

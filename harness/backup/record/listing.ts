@@ -15,6 +15,8 @@ const ListedFile = z.strictObject({
   digest: z.string().optional(),
   /** The upload time, or the modification time in a folder. Copying the file changes it. */
   listedAt: Instant,
+  /** When the file was created in a folder, if the file system records that. */
+  createdAt: Instant.optional(),
   /** When the snapshot was taken, according to the timestamp stored in the file. */
   savedAt: Instant.optional(),
   /**

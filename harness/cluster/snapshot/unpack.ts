@@ -31,6 +31,8 @@ export type BackupSource = {
   readonly name: string
   /** When the file was written, as Unix time in milliseconds. */
   readonly at: number
+  /** When a local file was created, if its file system knows. `rsync -a` keeps only `at`. */
+  readonly createdAt?: number | undefined
   /** The size of the file; `undefined` for a pipe. */
   readonly bytes: number | undefined
   /** The ETag or MD5 from the listing of a store. Equal digests mean equal content. */
