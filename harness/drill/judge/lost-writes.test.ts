@@ -42,6 +42,13 @@ const TWICE = [
 test.each<[string, string, readonly Event[], number, Outcome]>([
   ['ten writes are kept', '..........', [], 0, 'met'],
   ['nine writes are kept', '.........', [], 0, 'few-writes'],
+  [
+    'the run ends before its fault',
+    '..........',
+    [{ type: 'error', at: 11_000, blame: 'harness', kind: 'other', message: 'no image' }],
+    0,
+    'not-tested',
+  ],
   ['a restore loses nothing', '..........', USUAL, 1000, 'met'],
   ['loss and schedule equal the limit', '.....xxx..', USUAL, 4500, 'met'],
   ['the schedule alone exceeds the limit', '..........', USUAL, 999, 'old-loss'],

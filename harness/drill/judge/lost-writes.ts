@@ -47,6 +47,10 @@ export function judgeWrites(
     const because = `${unread.length} of ${formatItemCount(acknowledged, 'acknowledged write')} could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', ...about, because }
   }
+  if (objective.kind === 'rpo' && !mayLose && ofType(facts.events, 'error').length > 0) {
+    const because = 'the run ended with an error before any restore'
+    return { result: 'inconclusive', reason: 'not-tested', ...about, because }
+  }
   const few = checkWriteCount(facts)
   if (few !== undefined) return { result: 'inconclusive', ...about, ...few }
   return objective.kind === 'rpo' ? requireSchedule(objective, judged) : judged
