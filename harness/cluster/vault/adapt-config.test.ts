@@ -230,6 +230,7 @@ test('auto_join without a server name also fails TLS in a pod', () => {
 
 test.each([
   ['api_addr = "https://x:8200" seal "awskms" { kms_key_id = "a" } pid_file = "a"', []],
+  ['cluster_addr = "https://10.0.0.1:8201"', ['advertised IP addresses']],
   ['api_addr = "https://secrets.example.com:8200"', ['api_addr']],
   ['cluster_addr = "https://x:8200"', ['cluster_addr']],
   ['seal "gcpckms" {} disable_mlock = false', ['seal gcpckms', 'mlock']],

@@ -153,11 +153,16 @@ const byTitle: Loss = ({ name, labels }) => [name, ...labels].join(' ')
 const ifAutoJoin: Loss = (join) => parseJoinAddress(join).isAuto && 'discovery by auto_join'
 const ifPodIp: Loss = ({ value = '' }, { sandbox }) =>
   sandbox.isPod && splitAddress(unquoteHcl(value)).isIp && 'retry_join by IP address'
+const ifIndirectOrIp: Loss = (setting, context) => {
+  const { host, isIp } = splitAddress(unquoteHcl(setting.value ?? ''))
+  const losesIp = isIp && !UNREACHABLE.test(host)
+  return nameIndirectAddress(setting, context) || (losesIp && 'advertised IP addresses')
+}
 const ifPodAudit: Loss = (_, { sandbox }) => sandbox.isPod && 'audit file'
 
 /** Each row has a pattern for the path of a setting. The first row that applies wins. */
 const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, Loss?])[] = [
-  [/^(api|cluster)_addr$/, 'address', adaptOwnAddress, nameIndirectAddress],
+  [/^(api|cluster)_addr$/, 'address', adaptOwnAddress, ifIndirectOrIp],
   [/^listener$/, 'address', leaveOutIf(isUnusable), byTitle],
   [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
   [/^storage\.retry_join$/, 'address', expandRetryJoin, ifAutoJoin],

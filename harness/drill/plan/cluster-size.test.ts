@@ -45,3 +45,15 @@ test.each([
   const outages = plan(name, nodes).objectives.filter(({ kind }) => kind === 'no-outage')
   expect(outages).toMatchObject([{ id, ignoreBelowMs: limit }])
 })
+
+test.each([
+  [undefined, [expect.stringContaining('assumed to have three nodes')]],
+  [3, undefined],
+] as const)(
+  'only an unknown size is a caveat: auto_join with server.nodes %s',
+  (nodes, caveats) => {
+    const project = loadProject(join(import.meta.dirname, '../../../tests/cases/join-mistakes'))
+    const { cluster } = resolveSystem({ ...project, server: { ...project.server, nodes } })
+    expect(cluster.caveats).toEqual(caveats)
+  },
+)

@@ -168,6 +168,7 @@ test('the plan lists the replacements, and has no secret of the configuration', 
     'plugin',
   ])
   expect(listInputCaveats(plan).map(describeCaveat)).toEqual([
+    'your cluster is assumed to have three nodes; set server.nodes',
     'your policies: the servers accept app, but no client of the drill uses them',
   ])
 })

@@ -96,8 +96,10 @@ export function resolveSystem(
   const rules = alerts ? readFile(alerts, (text) => readAlerts(text, alerts, labels)) : undefined
   const project = applyConfiguredSeal(config, applyTargetObjectives(target.name, written))
   const paths = Object.keys(server.secrets ?? {})
+  const isSizeUnknown = config && (options?.nodes ?? server.nodes) === undefined
   const system = buildSystem(project, target, {
     ...options,
+    ...(isSizeUnknown && { caveats: [...(options?.caveats ?? []), UNKNOWN_SIZE] }),
     ...(config && { config }),
     ...readRaftTiming(project, config),
     ...(server.policies && { policies: readPolicies(server.policies) }),
@@ -110,6 +112,8 @@ export function resolveSystem(
   const replacements = { values, alerts: rules?.replacements }
   return { ...system, overrides, product, version, files, replacements }
 }
+
+const UNKNOWN_SIZE = 'your cluster is assumed to have three nodes; set server.nodes'
 
 /** Builds a system on any target, without reading the files that describe the servers. */
 export function buildSystem<T extends Target>(
