@@ -14,7 +14,13 @@ import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { checkSelector } from '../faults/fault.ts'
 import { computeMaxLoadMs } from '../judge/set-aside.ts'
-import { FEW_CLIENTS, Plan, USUAL_CLIENTS, WITH_STANDBY_CLIENTS } from '../record/plan.ts'
+import {
+  CLIENTS_UNDER_LOAD,
+  FEW_CLIENTS,
+  Plan,
+  USUAL_CLIENTS,
+  WITH_STANDBY_CLIENTS,
+} from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 import { findRequiredProduct } from './needs.ts'
 import { checkApplications, chooseApplications } from './plan-applications.ts'
@@ -153,7 +159,8 @@ const changesCluster = ({ fault, repair, body }: Scenario): boolean =>
 
 function chooseClientRates(scenario: Scenario): Plan['clients'] {
   if (scenario.requires?.includes('standbyReads')) return WITH_STANDBY_CLIENTS
-  return scenario.load && !changesCluster(scenario) ? FEW_CLIENTS : USUAL_CLIENTS
+  if (scenario.load === undefined) return USUAL_CLIENTS
+  return changesCluster(scenario) ? CLIENTS_UNDER_LOAD : FEW_CLIENTS
 }
 
 function planStandbyReads(

@@ -39,14 +39,20 @@ export const USUAL_CLIENTS: ClientsPlan = {
 
 export const WITH_STANDBY_CLIENTS: ClientsPlan = { ...USUAL_CLIENTS, standby: 5 }
 
-/** The rates in a load test without faults: enough to detect data loss without affecting latency. */
+/** The rates beside k6. A burst of writes before a fault would decide the p99 of that phase. */
+export const CLIENTS_UNDER_LOAD: ClientsPlan = { ...USUAL_CLIENTS, burst: USUAL_CLIENTS.write }
+
+/**
+ * The rates in a load test without faults, which suffice to detect data loss. The register clients
+ * are off: they must send at the same instant, which doubled k6's p99 for the next 100 ms.
+ */
 export const FEW_CLIENTS: ClientsPlan = {
-  write: 4,
-  read: 4,
+  write: 3,
+  read: 3,
   fresh: 1,
-  register: 4,
+  register: 0,
   health: 2,
-  burst: 4,
+  burst: 3,
 }
 
 const Share = z.number().min(0).max(1)

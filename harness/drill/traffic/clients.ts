@@ -81,20 +81,20 @@ class AllClients {
   start(): void {
     const { rates, nodes } = this.#setup
     this.#start = this.#clock.now()
-    this.#every(rates.write, OFFSET_MS.write, (due) => void this.#write(due))
+    this.#every(rates.write, PHASE.write, (due) => void this.#write(due))
     for (const lane of ['read', 'fresh'] as const) {
       const clients = this.#createLane(lane)
-      this.#every(rates[lane], OFFSET_MS[lane], (due) => this.#readNewest(clients, due))
+      this.#every(rates[lane], PHASE[lane], (due) => this.#readNewest(clients, due))
     }
     const clients = this.#createLane('register')
-    this.#every(rates.register / REGISTER_CLIENTS, OFFSET_MS.register, (due, slot) => {
+    this.#every(rates.register / REGISTER_CLIENTS, PHASE.register, (due, slot) => {
       for (let free = REGISTER_CLIENTS - clients.inFlight; free > 0; free--) {
         void this.#useRegister(clients, due, slot, free)
       }
     })
     for (const [i, node] of Object.keys(nodes).entries()) {
       const clients = this.#createLane('health', node)
-      this.#every(rates.health, 10 + 10 * i, (due) => {
+      this.#every(rates.health, PHASE.health * (i + 1), (due) => {
         void clients.send({ f: 'health', key: node, due })
       })
       this.#readAtStandby(node, clients)
@@ -110,7 +110,7 @@ class AllClients {
     this.#endBurst()
     if (!isOn) return
     const { write, burst } = this.#setup.rates
-    this.#endBurst = this.#every(burst - write, OFFSET_MS.burst, (due) => {
+    this.#endBurst = this.#every(burst - write, PHASE.burst, (due) => {
       if (this.#writers.inFlight < WRITES_IN_FLIGHT) void this.#write(due)
     })
   }
@@ -123,16 +123,12 @@ class AllClients {
   }
 
   /**
-   * Calls `send` at fixed times, counted from the start plus `offsetMs`, until the returned function
+   * Calls `send` at fixed times, `phase` intervals after the start, until the returned function
    * is called. If this process was delayed, only the latest of the missed calls is made.
    */
-  #every(
-    perSecond: number,
-    offsetMs: number,
-    send: (due: number, slot: number) => void,
-  ): () => void {
+  #every(perSecond: number, phase: number, send: (due: number, slot: number) => void): () => void {
     if (perSecond <= 0) return () => {}
-    const start = this.#start + offsetMs
+    const start = this.#start + (phase * 1000) / perSecond
     const dueAt = (slot: number) => start + (slot * 1000) / perSecond
     let slot = Math.max(0, Math.ceil(((this.#clock.now() - start) * perSecond) / 1000))
     let timer: NodeJS.Timeout
@@ -179,7 +175,7 @@ class AllClients {
   #readAtStandby(node: string, health: LaneClients): void {
     const clients = this.#createLane('standby', node)
     let missed: Operation | undefined
-    this.#every(this.#setup.rates.standby ?? 0, OFFSET_MS.standby, async (due, slot) => {
+    this.#every(this.#setup.rates.standby ?? 0, PHASE.standby, async (due, slot) => {
       const wanted = slot % 2 === 0 ? this.#newest : (missed ?? this.#newest)
       if (wanted === undefined || health.status(due).state !== 'standby') return
       const { outcome, value } = await clients.send({ f: 'read', key: wanted.key, due })
@@ -263,10 +259,18 @@ const STATUS_EVERY_MS = 50
 /** A longer pause of this process counts as a stall, as it can leave a gap in the history. */
 const STALL_MS = 750
 /**
- * The offset of each lane within its interval. Writes and reads alternate, so that at the default
- * rates every outage of 50 ms hits one of them.
+ * The offset of each lane, as a share of its interval, so that requests are spread at any rate. Writes
+ * and reads alternate, so that at the default rates every outage of 50 ms hits one of them.
  */
-const OFFSET_MS = { write: 0, burst: 10, fresh: 25, read: 50, register: 75, standby: 90 }
+const PHASE = {
+  write: 0,
+  health: 0.1,
+  register: 0.15,
+  standby: 0.95,
+  read: 0.5,
+  burst: 0.5,
+  fresh: 0.45,
+}
 /** The concurrency limit of a burst. A write takes about 10 ms, so usually one or two are active. */
 const WRITES_IN_FLIGHT = 8
 const REGISTER_CLIENTS = 4
