@@ -115,7 +115,7 @@ async function restoreBare(server: IsolatedServer, container: Container, file: S
   }
   const serves = async () => {
     await api.call('PUT', 'sys/unseal', { body: { key: file.share.reveal() } })
-    await api.withToken(file.rootToken).call('GET', 'secret/metadata/s0')
+    await api.withToken(file.rootToken).call('GET', 'secret/metadata?list=true')
   }
   return await timeOf(async () => {
     expect(await container.exec(command, { env, ...WAIT })).toMatchObject({ exitCode: 0 })
