@@ -99,7 +99,8 @@ export class Applications implements Deployments {
 
   /** Implements `drill-app deploy`: reruns the `deploy` script, and replaces each instance. */
   async deploy(name: string): Promise<void> {
-    await settleAll(this.#running(name).map((instance) => instance.redeploy()))
+    // Creating all containers at once starves the servers, which share this host.
+    for (const instance of this.#running(name)) await instance.redeploy()
   }
 
   /** Implements `drill-app restart`: restarts each instance with its current files. */

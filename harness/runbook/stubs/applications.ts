@@ -28,7 +28,7 @@ export const drillApp: Stub<{ readonly verb: Verb; readonly names: readonly stri
       return failed(`drill-app: this drill has no "${unknown}", only ${known.join(', ')}`, 1)
     }
     const chosen = names.length > 0 ? [...new Set(names)] : known
-    await Promise.all(chosen.map((name) => deployments[verb](name)))
+    for (const name of chosen) await deployments[verb](name)
     return done(chosen.map((name) => `${name}: ${verb}ed\n`).join(''))
   },
 }
