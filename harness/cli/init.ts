@@ -117,7 +117,7 @@ async function writeProject({ vaultConfig, helmValues, ...options }: Options) {
 /** The facts that `init` asks for unless a file or an option states them. */
 const IF_UNSET = {
   'server.product': 'drills assume Vault',
-  'server.version': 'drills use the current release',
+  'server.version': 'drills use the pinned release',
   'server.nodes': 'drills assume three nodes',
   'server.seal': 'drills assume AWS KMS',
   'backups.every': 'the RPO of a drill is unknown, and a restore is INCONCLUSIVE',

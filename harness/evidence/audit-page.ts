@@ -59,9 +59,6 @@ export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Opti
   const clauses = listClauses(policy.standards, rows)
   const notes = [
     sentence,
-    cited.length > 0 &&
-      cited.every(({ scenario }) => !scenario.kind.describeSubject) &&
-      'All results come from a sandbox, and none from the real cluster or its backups.',
     clauses.length > 0 &&
       `There is evidence for ${clauses.filter(({ row }) => row).length} of ${count(clauses.length, 'clause')} of the chosen standards.`,
     !hasSigners && 'The signers are not verified.',

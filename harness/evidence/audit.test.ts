@@ -54,7 +54,7 @@ const restored = await drill('restore', '08-18')
 test('a killed standby measures neither the RTO nor the RPO, also on its own page', async () => {
   const killed = await drill('standby', '08-18')
   const { RTO, RPO } = await audit([killed])
-  expect([RTO, RPO]).toEqual(Array(2).fill('not measured: No signed run has tested it.'))
+  expect([RTO, RPO]).toEqual(Array(2).fill('not measured: No fully signed run has tested it.'))
   expect(await renderRunPage(killed, killed.run.file.code)).toMatch(
     /RTO.{0,20}Not measured.*RPO.{0,20}Not measured/s,
   )

@@ -129,7 +129,9 @@ function judgeDemand(
 function explainAbsence(proof: Proof | undefined): string {
   if (proof === undefined) return NO_PROOF
   const { name, notApplicable } = proof
-  return notApplicable ? `The scenario ${name} ${notApplicable}.` : 'No signed run has tested it.'
+  return notApplicable
+    ? `The scenario ${name} ${notApplicable}.`
+    : 'No fully signed run has tested it.'
 }
 
 /** Judges a demand by one run. */
@@ -319,6 +321,11 @@ export function summarizeAudit({ rows, isMet, policy }: Audit) {
   const { length } = policy.untested
   if (length > 0)
     sentences.push(`Not tested by any drill: ${count(length, 'further requirement')}.`)
+  const cited = rows.flatMap(({ evidence }) => evidence)
+  if (cited.length > 0 && cited.every(({ scenario }) => !scenario.kind.describeSubject))
+    sentences.push(
+      'All results come from a sandbox, and none from the real cluster or its backups.',
+    )
   const title = isMet
     ? `All ${rows.length} ${length > 0 ? 'tested ' : ''}requirements are met`
     : `${unmet.length} of ${rows.length} requirements ${unmet.length === 1 ? 'is' : 'are'} not met`

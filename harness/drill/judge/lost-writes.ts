@@ -184,7 +184,7 @@ function measureLoss(
   }
   const low = Math.max(0, findMin([from, ...faults.map(({ issued }) => issued)]) - firstLost)
   const high = Math.max(0, effective - lastKept)
-  return { result: 'met', ...duration(high, low), detail: count }
+  return { result: 'met', ...duration(high, low), detail: `${count} lost` }
 }
 
 /**

@@ -115,7 +115,7 @@ function judgeRollback(
   const { lost, lastKept, seenAt } = rollback
   const [first] = lost
   const lastLost = getEndTime(lost.at(-1) ?? first)
-  const detail = `${lost.length} of ${writes.acknowledged.length} writes`
+  const detail = `${lost.length} of ${writes.acknowledged.length} writes lost`
   if (lastKept !== undefined && lastKept.call > getEndTime(first)) {
     const because = `${detail} are lost, but newer ones exist: the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', measured: detail, because }
