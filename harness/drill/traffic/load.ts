@@ -74,6 +74,9 @@ export async function startLoad(
       LOAD: JSON.stringify({ ...plan, lengthMs, url, ip }),
       // Idle Go threads spin, and would take CPU time from the servers.
       GOMAXPROCS: String(Math.ceil((plan.perSecond * 2 ** doublings) / 500)),
+      // By default, k6 collects garbage for 3 % of the time, which is enough to raise the p99.
+      GOGC: '800',
+      GOMEMLIMIT: '2GiB',
       SSL_CERT_FILE: '/load/ca.pem',
       K6_NO_USAGE_REPORT: 'true',
       K6_AUTO_EXTENSION_RESOLUTION: 'false',
