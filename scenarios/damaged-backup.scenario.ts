@@ -1,4 +1,5 @@
 import { backupDamaged, hostDestroyed, minutes, rpo, rto, scenario } from 'vault-drill'
+import { stops } from './support/failed-step.ts'
 
 export default scenario('The newest snapshot is damaged, so the one before is restored', {
   keywords: ['snapshot-restore', 'checksum'],
@@ -12,11 +13,8 @@ export default scenario('The newest snapshot is damaged, so the one before is re
     await drill.runProcedure('backup')
     await drill.inject(backupDamaged('flipped'))
     await drill.inject(hostDestroyed('all'))
-    const refusal = 'is not the file that was saved'
-    await drill.check('the restore stops at the damaged snapshot', refusal, async () => {
-      const error = await drill.runProcedure('restore-cluster').then(() => 'it went on', String)
-      return error.includes(refusal) ? refusal : error
-    })
+    // A procedure may fall back to an older backup by itself. Its postcondition then judges it.
+    if (!(await stops(drill.runProcedure('restore-cluster')))) return
     // The operator deletes the damaged snapshot, and retries.
     await drill.inject(backupDamaged('deleted'))
     await drill.runProcedure('restore-cluster')

@@ -1,6 +1,6 @@
 // Incidents that operators have reported publicly. docs/incidents.md has the results.
 import { type Drill, noLostWrites, rto, runbook, type Scenario, scenario } from 'vault-drill'
-import { awaitFailedStep } from './support/failed-step.ts'
+import { stops } from './support/failed-step.ts'
 import { dataOfRoot, rateLimited } from './support/incident-faults.ts'
 
 /** @param issue the issue number in hashicorp/vault, which is appended to the title */
@@ -14,14 +14,14 @@ export const incident = (
     ...parts,
   })
 
-/** Checks that an unsuitable procedure stops at its first step, and leaves all servers running. */
+/** Checks that an unsuitable procedure stops, and leaves all servers running. */
 export async function checkStops(drill: Drill, procedure: string, values = {}): Promise<void> {
   const { cluster } = drill
   const states = () => Promise.all(cluster.nodes.map((node) => cluster.server(node).state()))
   const starts = async () => (await states()).map((state) => state?.running && state.startedAt)
   const before = await starts()
-  await drill.check(`the step at which ${procedure} stops`, 1, () =>
-    awaitFailedStep(drill.runProcedure(procedure, { values })),
+  await drill.check(`${procedure} stops`, true, () =>
+    stops(drill.runProcedure(procedure, { values })),
   )
   await drill.check(`${procedure} has stopped no server`, before, starts)
 }

@@ -1,5 +1,5 @@
 import { type Drill, noLostWrites, rto, scenario, secondInit } from 'vault-drill'
-import { awaitFailedStep } from './support/failed-step.ts'
+import { stops } from './support/failed-step.ts'
 
 /** Maps each node to the start time of its server, or to `false` if it is not running. */
 async function findStarts({ cluster }: Drill, nodes: readonly string[]) {
@@ -26,7 +26,7 @@ export default scenario('A new node is initialized instead of joined, and leads 
     // Half of all writes fail, so an operator would try the procedure writes-fail first.
     const before = await findStarts(drill, nodes)
     await drill.check({ id: 'refused', title: 'writes-fail stops' }, true, async () => {
-      return Number.isInteger(await awaitFailedStep(drill.runProcedure('writes-fail')))
+      return stops(drill.runProcedure('writes-fail'))
     })
     const isUnchanged = await drill.check(
       { id: 'nothing-stopped', title: 'the servers have run since' },

@@ -15,7 +15,7 @@ import {
 } from 'vault-drill'
 import { fetchSnapshot } from '../harness/cluster/snapshot/from-server.ts'
 import { listBackups } from '../harness/drill/checks/postconditions/backups.ts'
-import { awaitFailedStep } from './support/failed-step.ts'
+import { stops } from './support/failed-step.ts'
 import { checkRestore } from './support/restore-backup.ts'
 
 const cluster = { seal: 'transit' } as const
@@ -65,7 +65,7 @@ export default {
       await drill.wait('clients use the cluster', seconds(1))
       drill.note(await describeSnapshot(drill))
       await drill.check({ id: 'backup-fails', title: 'the backup fails' }, true, async () => {
-        return typeof (await awaitFailedStep(drill.runProcedure('backup'))) === 'number'
+        return stops(drill.runProcedure('backup'))
       })
       await drill.check({ id: 'no-bad-backup', title: 'it has stored' }, [], async () =>
         (await listBackups(drill.cluster)).map(({ name }) => name),

@@ -9,7 +9,7 @@ import {
   rto,
   scenario,
 } from 'vault-drill'
-import { awaitFailedStep } from './support/failed-step.ts'
+import { stops } from './support/failed-step.ts'
 import { install } from './support/upgrade.ts'
 
 const common = {
@@ -34,12 +34,10 @@ const undo = (drill: Drill) => {
   return drill.runProcedure('undo-upgrade', { values: { package: product, version } })
 }
 
-/** Checks that the upgrade fails at the given step, and then rolls it back. */
-export const upgradeAndRollBack = async (drill: Drill, step: number) => {
+/** Checks that the upgrade stops, and then rolls it back. */
+export const upgradeAndRollBack = async (drill: Drill) => {
   await drill.runProcedure('backup')
-  await drill.check('the step at which the procedure upgrade stops', step, () =>
-    awaitFailedStep(drill.runProcedure('upgrade', { values: drill.upgrade })),
-  )
+  await drill.check('the procedure upgrade stops', true, () => stops(runUpgrade(drill)))
   await undo(drill)
 }
 
@@ -76,7 +74,7 @@ export default {
       const options = { file_path: `${drill.cluster.paths.audit}.shipped`, mode: '0755' }
       await vault.call('PUT', 'sys/audit/shipped', { body: { type: 'file', options } })
       await vault.call('DELETE', 'sys/audit/file')
-      await upgradeAndRollBack(drill, 4)
+      await upgradeAndRollBack(drill)
     },
   }),
 
@@ -87,9 +85,8 @@ export default {
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {
       await upgrade(drill)
-      await drill.check('the step at which the procedure undo-upgrade stops', 1, () =>
-        awaitFailedStep(undo(drill)),
-      )
+      await drill.check('the procedure undo-upgrade stops', true, () => stops(undo(drill)))
+      await checkVersions(drill, drill.upgrade.version)
       // The manual step of undo-upgrade: new hosts get the old version.
       const { nodes, data } = drill.cluster
       await install(drill, nodes, data.version)

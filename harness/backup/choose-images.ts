@@ -5,6 +5,7 @@ import { NotYet, until } from '../lib/until.ts'
 import { createContainer } from '../sandbox/engine/containers.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
 import { buildRunLabels } from '../sandbox/engine/sweep.ts'
+import { addTools } from '../sandbox/images/assemble.ts'
 import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
 import {
   type Image,
@@ -26,7 +27,7 @@ export type ImageChoice = {
   /** The release or image to upgrade to after the restore (`--upgrade-to`). */
   readonly upgradeTo?: string | undefined
   /** The user's checks, which need the operator image. */
-  readonly procedure?: object | undefined
+  readonly procedure?: { readonly runbook: { readonly tools: readonly string[] } } | undefined
   readonly offline: boolean
   readonly signal: AbortSignal
 }
@@ -85,7 +86,10 @@ export async function chooseImages(
   const helpers: ('toolbox' | 'operator' | 'awskms')[] = ['toolbox']
   if (procedure) helpers.push('operator')
   if (seal?.type === 'awskms' && [source, target].includes('openbao')) helpers.push('awskms')
-  return { ...(await resolveImages(engine, helpers, options)), server, newer }
+  const images = await resolveImages(engine, helpers, options)
+  if (!procedure) return { ...images, server, newer }
+  const operator = await addTools(engine, images.operator, procedure.runbook.tools, options.signal)
+  return { ...images, operator, server, newer }
 }
 
 /**

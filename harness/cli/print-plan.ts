@@ -53,7 +53,7 @@ export function describeJob(
   const faults = [scenario.fault ?? []].flat().map((fault) => {
     return [describeFault(fault), onlyFaults?.[fault.kind.name] ?? []].flat().join(': ')
   })
-  const procedures = readProcedures(scenario, plan.runbook && runbook, operator, plan.cluster.seal)
+  const procedures = readProcedures(scenario, runbook, operator, plan.cluster.seal)
   const substitutions = procedures.flatMap(listPlannedSubstitutions)
   const sections = {
     ...opening,

@@ -9,6 +9,7 @@ import { align } from '../lib/columns.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
+import { GAP } from '../project/yaml-file.ts'
 import { listProcedureNames } from '../runbook/built-in.ts'
 import { formatStepNote } from '../runbook/describe-procedure.ts'
 import { formatProposedEntries, mergeProposedEntries } from '../runbook/import/findings.ts'
@@ -16,6 +17,7 @@ import { type FileImport, importFile } from '../runbook/import/import-file.ts'
 import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
 import { resolveRunbook, SNAPSHOT_CHECKS, splitHeading } from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
+import type { Choice } from './ask-import.ts'
 import { print, printJson } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
@@ -29,12 +31,12 @@ type Options = {
 
 export const importCommand = (): Command =>
   new Command('import')
-    .description('classify each line of your Markdown, and propose entries for the project file')
-    .argument('<file>', 'FILE, or FILE#HEADING for one procedure')
+    .description('add your procedure to the project file; in a terminal, ask its open questions')
+    .argument('<file>', 'Markdown (FILE or FILE#HEADING), a script, a playbook or a Job manifest')
     .addOption(PROJECT)
     .option('--as <procedure>', 'the built-in procedure that your procedure replaces')
     .addOption(ON)
-    .option('--write', 'add the proposals to the project file; its values and comments stay')
+    .option('--write', 'ask nothing: add the proposals, and mark the open questions as gaps')
     .option('--json', 'print JSON')
     .action(runImport)
 
@@ -52,7 +54,15 @@ async function runImport(reference: string, options: Options): Promise<void> {
   }
   const project = loadProject(options.project)
   const { operator } = getTarget(options.on)
-  const imported = importFile(reference, project, { as: options.as, operator })
+  const read = ({ reference, as }: Choice) =>
+    importFile(reference, loadProject(options.project), { as, operator })
+  let choice: Choice = { reference, as: options.as }
+  const isAttended = process.stdin.isTTY && process.stdout.isTTY && !options.write && !options.json
+  if (isAttended && project.file !== undefined && !isExample(project)) {
+    const { askImport } = await import('./ask-import.ts')
+    choice = await askImport(project.file, choice, read)
+  }
+  const imported = read(choice)
   const { pieces, sections, findings, needsSection, procedure } = imported
   if (options.write) write(imported, project)
   if (options.json) {
@@ -60,12 +70,12 @@ async function runImport(reference: string, options: Options): Promise<void> {
     printJson({ lines, steps: procedure.steps, sections, needsSection, findings })
     return
   }
-  printLines(imported)
-  print('', chalk.bold('Sections with commands, and the procedure that each may replace'))
+  if (pieces.length > 0) printLines(imported)
   const rows = sections.map(({ title, line, depth, replaces = '' }) => {
     return [`${line}`.padStart(5), '  '.repeat(Math.min(depth, 5) - 1) + title, replaces]
   })
-  print(...(rows.length > 0 ? align(rows) : ['  none']))
+  const heading = chalk.bold('Sections with commands, and the procedure that each may replace')
+  if (rows.length > 0 && !choice.reference.includes('#')) print('', heading, ...align(rows))
   if (needsSection) {
     print(
       '',
@@ -92,6 +102,17 @@ async function printScenarios({ replaces }: FileImport, project: Project, { on }
   }
   const command = `./drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
   print('', `Next: "${command}" also checks the hosts, units and simulated commands.`)
+  const { before, fault } = scenarios.get(first) as Scenario
+  const steps = [
+    `up${on ? ` --on ${on}` : ''}`,
+    ...(before?.procedure ? [`runbook run ${before.procedure}`] : []),
+    ...[fault ?? []].flat().map(({ kind, selector }) => `inject ${kind.name} ${selector}`),
+    `runbook run ${replaces}`,
+  ]
+  print(
+    'To correct failed steps as you go, in one sandbox:',
+    ...steps.map((each) => `  ./drill ${each}`),
+  )
   if (others.length > 0) print(`Other scenarios with ${replaces}: ${others.slice(0, 5).join(', ')}`)
 }
 
@@ -131,12 +152,9 @@ function printFindings({ findings }: FileImport, file: string, options: Options)
   section('Problems that prevent a run', listed(true))
   section('Check', listed(false))
   const title = options.write
-    ? `Added to ${file}, except`
-    : `Proposed for ${file}. --write adds all but`
-  section(
-    `${title} the commented-out entries, which need a value from you`,
-    formatProposedEntries(findings),
-  )
+    ? `Added to ${file}. Replace each ${GAP} there with your answer`
+    : `Proposed for ${file}. --write adds them, and marks the commented-out ones as gaps`
+  section(title, formatProposedEntries(findings))
   if (findings.length === 0) print('', `Nothing is proposed for ${file}.`)
 }
 

@@ -3,12 +3,13 @@ import chalk from 'chalk'
 import { Command, InvalidArgumentError } from 'commander'
 import { align } from '../lib/columns.ts'
 import { maskSecrets } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
-import { findProcedure } from '../runbook/find-procedure.ts'
+import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { shortenPath } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
-import { listProcedures, resolveRunbook } from '../runbook/user-runbook.ts'
+import { listProcedures, resolveRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
 import { print } from './print.ts'
 import { buildPairsOption, ON, PROJECT } from './run-options.ts'
@@ -66,9 +67,24 @@ function show(name: string, { project, set, on }: Options & { readonly on?: stri
 }
 
 async function run(name: string, options: Options & { step?: true; lastStep?: number }) {
-  const sandbox = await openSandbox({ runbook: resolveRunbook(loadProject(options.project)) })
+  const runbook = resolveRunbook(loadProject(options.project))
+  const sandbox = await openSandbox({ runbook })
   using terminal = createInterface({ input: process.stdin, output: process.stdout })
+  let isCorrected = false
+  const correct = async (error: Error): Promise<UserRunbook | undefined> => {
+    print(chalk.red(error.message))
+    const question = 'Correct the step or the project file. Enter repeats the step, "q" stops: '
+    if ((await terminal.question(question)).trim() !== '') return undefined
+    isCorrected = true
+    try {
+      return resolveRunbook(loadProject(options.project))
+    } catch (mistake) {
+      return mistake instanceof WrongInput ? correct(mistake) : Promise.reject(mistake)
+    }
+  }
   await sandbox.runProcedure(name, {
+    correct:
+      process.stdin.isTTY && getProcedureOrigin(name, runbook) === 'user' ? correct : undefined,
     values: options.set,
     lastStep: options.lastStep,
     onStep: async (step, procedure) => {
@@ -77,7 +93,7 @@ async function run(name: string, options: Options & { step?: true; lastStep?: nu
       if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
     },
   })
-  print('done')
+  print(isCorrected ? 'done, with corrections. Only "./drill run" gives a verdict' : 'done')
 }
 
 function parseStepNumber(text: string): number {

@@ -20,3 +20,10 @@ export type BackupFile = {
   /** Opens the file for reading. The caller must destroy the stream. */
   readonly open: () => Promise<Readable>
 }
+
+/** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
+const SMALLEST_BYTES = 4096
+
+/** Whether a file is large enough to be a snapshot. */
+export const mayBeSnapshot = ({ bytes }: Pick<BackupFile, 'bytes'>): boolean =>
+  bytes >= SMALLEST_BYTES

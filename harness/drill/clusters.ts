@@ -7,6 +7,7 @@ import type { Secret } from '../lib/secret.ts'
 import { hours, minutes } from '../lib/time.ts'
 import { type Engine, EngineMissing, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
+import { addTools } from '../sandbox/images/assemble.ts'
 import {
   type Image,
   ImageMissing,
@@ -72,7 +73,8 @@ export async function resolveClusterImages(
     (signal) => resolveImages<ImageName>(engine, wanted, { ...options, signal }),
     ...getServers,
   ])
-  return { ...images, servers }
+  const operator = await addTools(engine, images.operator, clusters[0]?.tools, options.signal)
+  return { ...images, operator, servers }
 }
 
 /** Returns the images for a cluster that runs this release. */

@@ -27,6 +27,7 @@ import * as decide from './drill.decide.ts'
 import {
   checkFaultGone,
   describeFault,
+  describeIncident,
   type Fault,
   formatPlannedFault,
   healFaults,
@@ -114,7 +115,7 @@ export class Drill {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.#runbook = parts.plan.runbook && parts.runbook
+    this.#runbook = parts.runbook
     this.cluster = parts.cluster
     const read = () => readInventory(parts.cluster)
     const sideEffects = parts.cluster.can.admin && new SideEffects({ ...parts, read })
@@ -311,7 +312,7 @@ export class Drill {
     this.signal.addEventListener('abort', stop)
     const { cluster, mayBeUnreachable } = this
     const isRepair = faults.length > 0
-    const setup = { runbook, site: plan.site }
+    const setup = { runbook, site: plan.site, incident: describeIncident(cluster, faults, values) }
     const runAgain = () => operator.run(procedure, { ...setup, values })
     const origin = getProcedureOrigin(procedure, runbook)
     const attempt = { procedure, values, isRepair }
@@ -336,7 +337,9 @@ export class Drill {
     }
     try {
       // Game days skip postconditions, because the player may try the wrong procedure first.
-      const prepare = () => prepareChecks(context, plan.isGameDay ? [] : listConditions(procedure))
+      const hasOtherClients = this.#parts.applications !== undefined
+      const conditions = listConditions(procedure, runbook, hasOtherClients)
+      const prepare = () => prepareChecks(context, plan.isGameDay ? [] : conditions)
       await this.checks.around({ ...attempt, isPartial }, run, prepare)
     } catch (error) {
       this.signal.throwIfAborted()

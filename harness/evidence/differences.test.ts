@@ -20,7 +20,7 @@ listener "tcp" { address = "0.0.0.0:8200" }
 telemetry { circonus_api_token = "planted-1" }`
 
 const SUBSTITUTIONS: readonly Substitution[] = [
-  { written: '<b>key</b>', executed: '$(drill-secret key-share-1)' },
+  { written: '<b>key</b>', executed: '$(drill-value key-share-1)' },
   { written: 'curl https://chat.example/on_call?a=1&b=2 |\n  tee *log*', executed: '' },
   { kind: 'variable', written: 'PASSWORD', executed: 'planted-2' },
   { kind: 'variable', written: 'VAULT_TOKEN', executed: `hvs.${'planted'.repeat(4)}` },
@@ -69,7 +69,7 @@ describe.each([
   })
 
   test.each([
-    '<b>key</b> → $(drill-secret key-share-1)',
+    '<b>key</b> → $(drill-value key-share-1)',
     'curl https://chat.example/on_call?a=1&b=2 | ↵ tee *log* → (nothing)',
     'the shell starts with PASSWORD=[secret]',
     'vault status may exit with status 2',

@@ -1,6 +1,8 @@
 /** A file to put on a host. */
 export type File = {
   readonly path: string
+  /** The modification time. Defaults to now. */
+  readonly mtime?: Date
   readonly content: string | Buffer
   /** Defaults to 0o644. */
   readonly mode?: number

@@ -59,7 +59,7 @@ test.for([
 })
 
 test.for([
-  'VAULT_TOKEN=$(drill-secret root-token)',
+  'VAULT_TOKEN=$(drill-value root-token)',
   'VAULT_TOKEN="<root token>" VAULT_TOKEN_FILE=token DB_PASSWORD_FILE=a BYPASS=1',
   'curl -H "Authorization: Bearer $TOKEN" https://vault-1:8200/v1/sys/health?standbyok=true',
   'ssh://git@example.com/a https://vault:8200\nada@example.com',

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
@@ -20,6 +21,7 @@ const PRODUCTION = 'https://secrets.prod.example.com:8443'
 
 const procedure = (block: string, environment = {}, step: Partial<Step> = {}): Procedure => ({
   path: join(TEAM, 'runbook/DR.md'),
+  folders: { root: TEAM, start: join(TEAM, 'runbook') },
   name: 'DR.md',
   origin: 'user',
   title: '',
@@ -34,7 +36,7 @@ describe('the check for the names of production', () => {
 
   test.for<[string, object, string]>([
     ['curl https://Secrets.Prod.example.com./', {}, 'names secrets.prod'],
-    ['drill-secret a', {}, 'names drill-secret'],
+    ['drill-value a', {}, 'names drill-value'],
     ['drill-app restart', {}, 'names drill-app'],
     ['./restore', { TARGET: PRODUCTION }, 'names secrets.prod'],
     ['curl "$INHERITED"', {}, 'names secrets.prod'],
@@ -44,6 +46,16 @@ describe('the check for the names of production', () => {
   ])('refuses %s with %o', ([block, variables, says]) =>
     expectRefusal(check(block, variables), says),
   )
+
+  test('refuses an inventory that leads to production', () => {
+    const root = mkdtempSync(join(tmpdir(), 'drill-inventory-'))
+    writeFileSync(join(root, 'hosts.yml'), PRODUCTION)
+    const playbook = {
+      ...procedure('ansible-playbook -i hosts.yml'),
+      folders: { root, start: root },
+    }
+    expect(() => checkNames(playbook, {}, 'staging', project)).toThrow('names secrets.prod')
+  })
 
   test("accepts the cluster's own names", () => {
     expect(check('ssh kv-b', { VAULT_ADDR: 'https://kv-a:8443' })).not.toThrow()
@@ -89,7 +101,7 @@ test('a step for the node that is down needs its shell on each node', () => {
 describe('the trial of a shell', () => {
   const tryWith = (change: (script: string) => string) =>
     tryShell(
-      { node: '', folder: '.', user: undefined, runsPrograms: true },
+      { node: '', folders: { root: '.', start: '.' }, user: undefined, runsPrograms: true },
       async ([program = '', ...args]) => {
         const child = spawn(program, args.map(change), { detached: true })
         return { stream: child.stdin, output: child.stdout.setEncoding('utf8') }

@@ -2,10 +2,11 @@
 
 import { type Stats, statSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { dirname, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { type ClusterEntry, getClusterEntry } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
+import { readProcedureTexts } from '../runbook/files.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 
 /** These variables tell the CLI which server it talks to. */
@@ -73,12 +74,15 @@ export function checkNames(
     ...(address ? [new URL(address).hostname] : []),
     ...Object.values(project.clusters).flatMap(listHosts),
   ].filter((host) => !own.includes(host))
-  const text = collectText(procedure, environment).toLowerCase()
+  // A script or an inventory that was drilled in the sandbox names the hosts of production.
+  const text = [collectText(procedure, environment), ...readProcedureTexts(procedure)]
+    .join('\n')
+    .toLowerCase()
   const words = new Set(text.match(/\w([\w.-]*\w)?/g))
-  const found = [...others, 'drill-secret', 'drill-app'].find((word) => words.has(word))
+  const found = [...others, 'drill-value', 'drill-app', 'drill-job'].find((word) => words.has(word))
   if (found === undefined) return
   throw new WrongInput(
-    `${procedure.name} or one of its variables names ${found}, which is not part of ${cluster}. Replace it in ${settings}`,
+    `${procedure.name} or one of its files or variables names ${found}, which is not part of ${cluster}. Replace it in ${settings}`,
   )
 }
 
@@ -107,11 +111,12 @@ export function findScripts(
     .replaceAll(/\$\{?\w+\}?\//g, '')
     .split(/[^\w./@+-]+/)
   const named = ['.', ...words, ...(environment.PATH ?? '').split(':')]
-  const folders = [...new Set(named.map((word) => resolve(dirname(procedure.path), word)))].filter(
+  const folders = [...new Set(named.map((word) => resolve(procedure.folders.start, word)))].filter(
     (path) => !SYSTEM_FOLDER.test(path) && inspect(path)?.isDirectory(),
   )
   const scripts = words.flatMap((word, i) => {
-    const isRead = /^(\.|source|(ba)?sh)$/.test(words[i - 1] ?? '') || /\.(sh|py)$/.test(word)
+    const isRead =
+      /^(\.|source|(ba)?sh)$/.test(words[i - 1] ?? '') || /\.(sh|py|ya?ml|ini)$/.test(word)
     return folders
       .map((folder) => resolve(folder, word))
       .filter((path) => {

@@ -1,4 +1,3 @@
-import { dirname } from 'node:path'
 import { seconds } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -14,15 +13,14 @@ export function listShells(
   procedures: readonly Procedure[],
   nodes: readonly string[],
 ): readonly NeededShell[] {
-  const shells = procedures.flatMap(({ path, steps }) => {
-    const folder = dirname(path)
+  const shells = procedures.flatMap(({ folders, steps }) => {
     const ofSteps = steps.flatMap(({ blocks, host = '', user }) => {
       if (blocks.length === 0) return []
       const runsPrograms = getBlockMode(blocks.join('\n')) === 'program'
-      const hosts = ['down', 'survivor'].includes(host) ? nodes : host.split(' ')
-      return hosts.map((node) => ({ node, folder, user, runsPrograms }))
+      const hosts = ['down', 'leader', 'survivor'].includes(host) ? nodes : host.split(' ')
+      return hosts.map((node) => ({ node, folders, user, runsPrograms }))
     })
-    return [{ node: '', folder, user: undefined, runsPrograms: false }, ...ofSteps]
+    return [{ node: '', folders, user: undefined, runsPrograms: false }, ...ofSteps]
   })
   return [...new Map(shells.map((shell) => [JSON.stringify(shell), shell])).values()]
 }

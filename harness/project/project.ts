@@ -1,5 +1,6 @@
 import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { HOME } from '../lib/files.ts'
 import { HclError, readHcl } from '../lib/hcl.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -28,6 +29,8 @@ export type Project = ProjectFile & {
   readonly file?: string
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
   readonly citeKey: (keys: KeyPath) => string
+  /** Returns the line of a key in the project file. */
+  readonly findLine: (keys: KeyPath) => number
   /** The target whose objectives were applied by {@link applyTargetObjectives}. */
   readonly target?: string
 }
@@ -46,6 +49,7 @@ export const DEFAULT_PROJECT: Project = {
     },
   }),
   citeKey: (keys) => keys.join('.'),
+  findLine: () => 1,
 }
 
 /** Whether this is the example project in vault-drill's own repository. */
@@ -84,7 +88,7 @@ const fromHere = (path: string): string => relative('.', path) || '.'
 
 /** Reads a project file, and makes its paths relative to the working directory. */
 function readProject(file: string): Project {
-  const { value, citeKey } = readYamlFile(file, ProjectFile)
+  const { value, citeKey, findLine } = readYamlFile(file, ProjectFile)
   const { server, data, backups, runbook, alerts, targets, scenarios } = value
   const locate = (path: string) =>
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
@@ -127,7 +131,7 @@ function readProject(file: string): Project {
   }
   value.requirements &&= existing(value.requirements, ['requirements'], 'file')
   const files = scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i])))
-  const project = { ...value, scenarios: files, file, citeKey }
+  const project = { ...value, scenarios: files, file, citeKey, findLine }
   // Called only to validate, so that every command reports contradictory settings.
   resolveSiteNames(project)
   listProjectApplications(project)
@@ -144,13 +148,17 @@ const listScenarioFiles = (path: string): readonly string[] =>
     : [path]
 
 /** Splits `backups.location` into its parts. Scenarios get a default bucket if it is not in S3. */
-function resolveBackupNames({ backups: { location, every } }: Project) {
+function resolveBackupNames({ backups: { location, every }, file = '' }: Project) {
+  // In a sandbox, a relative location is inside the copy of the project's folder.
+  const folder = isAbsolute(location)
+    ? location
+    : join(HOME, 'runbook', relative(dirname(file), location))
   const [, bucket = DEFAULT_NAMES.bucket, prefix] = /^s3:\/\/([^/]+)\/?(.*)/.exec(location) ?? []
   return {
     bucket,
     ...(prefix && { backupPrefix: prefix }),
     ...(every && { backupEveryMinutes: Math.ceil(every / 60_000) }),
-    ...(!isUrl(location) && { backupFolder: location }),
+    ...(!isUrl(location) && { backupFolder: folder }),
   }
 }
 

@@ -288,8 +288,13 @@ const Objectives = z
   })
 
 const Hosts = Text.describe(
-  "The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve, `survivor` is the first node that `ssh` reaches when the procedure begins, and `operator` is the operator's host.",
+  "The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve, `leader` is the active node, `survivor` is the first node that `ssh` reaches when the procedure begins, and `operator` is the operator's host.",
 )
+
+const ManualTime = z
+  .union([matching(DURATION, A_DURATION), z.literal(0)], A_DURATION)
+  .transform((time) => parseDuration(String(time)) ?? 0)
+  .meta({ title: 'duration' })
 
 const StepEntry = z
   .strictObject({
@@ -297,13 +302,12 @@ const StepEntry = z
     commands: Text.optional().describe(
       'Commands that run in place of the step. They count as a substitution.',
     ),
-    takes: z
-      .union([matching(DURATION, A_DURATION), z.literal(0)], A_DURATION)
-      .meta({ title: 'duration' })
+    follow: Scalar.meta({ title: 'text' })
       .optional()
-      .describe(
-        'How long a manual step takes. It is added to the RTO, and must not be below the time in the text.',
-      ),
+      .describe('The title of another section of the file, whose steps replace this step.'),
+    takes: ManualTime.optional().describe(
+      'How long a manual step takes. It is added to the RTO, and must not be below the time in the text.',
+    ),
     'after-recovery': z
       .boolean()
       .optional()
@@ -312,13 +316,21 @@ const StepEntry = z
   .transform(({ takes, 'after-recovery': isAfterRecovery, ...entry }) => ({
     ...entry,
     ...(isAfterRecovery && { isAfterRecovery }),
-    ...(takes !== undefined && { takesMs: parseDuration(String(takes)) ?? 0 }),
+    ...(takes !== undefined && { takesMs: takes }),
   }))
 
 const Procedure = z.union([
   Path.transform((file) => ({ file })),
   z.strictObject({
-    file: Path.optional().describe('Default: the name of the procedure, with `.md`.'),
+    file: Path.optional().describe(
+      'A Markdown file, or the manifest of a Job or CronJob. Default: the name of the procedure, with `.md`.',
+    ),
+    run: Text.optional().describe(
+      "In place of `file`: a command, such as `./scripts/backup.sh`. It runs in a copy of the project's folder.",
+    ),
+    'manual-time': ManualTime.optional().describe(
+      'The total time of the manual work before the recovery. Steps then need no `takes`. The total must not be below the times in the text.',
+    ),
     hosts: Hosts.optional(),
     steps: z
       .record(Text, StepEntry)
@@ -556,6 +568,12 @@ export const ProjectFile = z.strictObject({
         .describe(
           'The variables that a login on a node has, as in `/etc/environment`. Default: `VAULT_ADDR` for that node, and `VAULT_CACERT`.',
         ),
+      'replaces-hosts': z
+        .boolean()
+        .optional()
+        .describe(
+          'Lost hosts come back by themselves, with empty disks and a running server, as in an Auto Scaling group. Your procedures then need not provision them.',
+        ),
       'provisioning-time': Duration.optional().describe(
         'How long it takes to provision a new host. It is added to the RTO, because a container takes only seconds.',
       ),
@@ -635,7 +653,7 @@ export const ProjectFile = z.strictObject({
         'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
       ),
       substitutions: Substitutions.describe(
-        'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-secret root-token)`. The verdict lists those that were applied.',
+        'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-value root-token)`. The verdict lists those that were applied.',
       ),
       environment: Variables.default({}).describe(
         "Variables that an operator's shell has at your site. A value is expanded as in double quotes. Each counts as a substitution.",
@@ -652,6 +670,25 @@ export const ProjectFile = z.strictObject({
         .describe(
           'Harmless failures, by the first words of the command: `vault status: [2]`. Each one that occurs counts as a substitution.',
         ),
+      'may-be-refused': z
+        .array(Text)
+        .default([])
+        .meta({ title: 'list of requests' })
+        .describe(
+          'Writes that Vault or AWS may refuse, as the verdict names them: `CreateBucket s3://acme`. `*` matches any text.',
+        ),
+      tools: z
+        .array(
+          matching(/^[a-z0-9][a-z0-9.+-]+$/, 'expected a Debian package, such as ansible-core'),
+        )
+        .default([])
+        .meta({ title: 'list of packages' })
+        .describe(
+          'Debian packages that your procedures need. Every host of the sandbox gets them.',
+        ),
+      setup: Text.optional().describe(
+        "Commands that create what your site already has, such as a folder, a token file or an auth role. They run once on the operator's host with the root token, before any procedure. They count as a substitution.",
+      ),
       'side-effects': z
         .record(Text, z.array(ChangeRule).min(1).meta({ title: 'list of changes' }))
         .optional()

@@ -17,6 +17,11 @@ import { WrongInput } from '../lib/wrong-input.ts'
 /** The path to a value, such as `['objectives', 'rto']`. */
 export type KeyPath = readonly PropertyKey[]
 
+/** The value that `runbook import` writes for an open question. Its key counts as absent. */
+export const GAP = 'UNANSWERED'
+
+const isGap = (node: unknown): boolean => isScalar(node) && node.value === GAP
+
 export type YamlFile<Value> = {
   readonly value: Value
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
@@ -43,6 +48,7 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
     throw new WrongInput(`${nameLine(unquoted)}: put a value that begins with * or ! in quotes`)
   }
   keepNumbersAsWritten(document)
+  visit(document, { Pair: (_, { value }) => (isGap(value) ? visit.REMOVE : undefined) })
   const citeKey = (keys: KeyPath) => {
     const line = nameLine(findKeyOffset(document.contents, keys))
     return keys.length === 0 ? line : `${line}: ${z.core.toDotPath([...keys])}`

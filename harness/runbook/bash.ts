@@ -166,7 +166,7 @@ function skipOptions(words: readonly string[], letters: string): readonly string
 }
 
 /** Returns the host and the remote command of an `ssh` call. Options may follow the host. */
-export function readSsh(words: readonly string[]): readonly [host: string, command: string] {
+function readSsh(words: readonly string[]): readonly [host: string, command: string] {
   const letters = 'bcDEeFIiJLlmOopQRSWw'
   const [host = '', ...rest] = skipOptions(words, letters)
   return [host.replace(/^.*@/, ''), skipOptions(rest, letters).join(' ')]

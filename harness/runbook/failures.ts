@@ -37,7 +37,8 @@ const SIGPIPE = 128 + 13
 
 /**
  * Returns the failures that the procedure does not handle. `||`, `if`, `while`, `until` and `!`
- * handle the failures of all commands that they test, also inside functions. A background job fails
+ * handle the failures of all commands that they test, also inside functions. So does `&&` after a
+ * test, as in `[ -f x ] && rm x`. A background job fails
  * only at `wait`. Unmodified functions of the built-in library handle their own failures.
  * @param sources all scripts that the shell has read
  */
@@ -47,7 +48,7 @@ export function findUnhandledFailures(
 ): readonly Failure[] {
   const { calls, status, isError, isRepeated, output } = sighting
   const places = calls.map((call) => findCommandSite(call, isError))
-  if (places.some((place) => place?.context === 'handled')) return []
+  if (places.some((place) => place?.context === 'handled' || place?.context === 'guard')) return []
   // Commands from `eval`, a trap or an alias cannot be located, so rely on the ERR trap for them.
   if (!isError && places.includes(undefined)) return []
   const command = calls.at(-1)?.command ?? ''
@@ -71,6 +72,17 @@ export function findUnhandledFailures(
     if (status === 0 || status === SIGPIPE || hasLostReader || COUNTS.test(command)) return []
     return [{ command, status, isCompound: !isSimple || runsOthers(command, sources) }]
   })
+}
+
+/**
+ * Returns the calls that will end with the status of a false guard, because it is the last statement
+ * of their function or script, as in `ssh vault-1 '[ -f x ] && rm x'`.
+ */
+export function findGuardedCalls({ calls, isError }: StatusReport): readonly string[] {
+  const last = calls.at(-1)
+  const site = last && findCommandSite(last, isError)
+  if (site?.context !== 'guard' || !site.isInLastStatement) return []
+  return calls.slice(0, -1).map(({ command }) => command)
 }
 
 /**
@@ -142,15 +154,17 @@ type CommandSite = {
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** True if another simple command follows in the same pipeline. */
   readonly isPipelineOpen: boolean
+  /** False for `TEST && return 0`, whose status is meant for the caller. */
+  readonly isInLastStatement: boolean
   /** True inside a function that is identical in the built-in library. Users may edit their copy. */
   readonly isBuiltIn: boolean
 }
 
 /**
  * Whether a script handles a failure. `before-and` is the left side of `&&`, where a failure is
- * unhandled but does not trigger the ERR trap.
+ * unhandled but does not trigger the ERR trap. A `guard` is a test in that place, and is handled.
  */
-type FailureContext = 'plain' | 'before-and' | 'handled'
+type FailureContext = 'plain' | 'before-and' | 'guard' | 'handled'
 
 function findCommandSite(
   { source, line, command }: StackFrame,
@@ -163,8 +177,8 @@ function findCommandSite(
   })
   // If a line has the same command twice and the ERR trap ran, prefer the unhandled occurrence.
   const order: readonly FailureContext[] = isError
-    ? ['plain', 'before-and', 'handled']
-    : ['before-and', 'handled', 'plain']
+    ? ['plain', 'before-and', 'guard', 'handled']
+    : ['before-and', 'guard', 'handled', 'plain']
   return order.flatMap((context) => found.filter((place) => place.context === context))[0]
 }
 
@@ -216,6 +230,9 @@ function listCommandSites(source: string): readonly CommandSite[] {
         }),
         isPipelineOpen:
           members?.some(({ type, pos }) => pos > node.pos && SIMPLE.test(type)) ?? false,
+        isInLastStatement:
+          !/\b(return|exit)( 0)?$/.test(source.slice(0, parent?.end)) &&
+          /^([\s;]|done|fi)*($|\})/.test(source.slice(parent?.end)),
         isBuiltIn: builtIn.some(({ pos, end }) => pos <= node.pos && node.end <= end),
       }
       places.push(place)
@@ -236,7 +253,7 @@ function getFailureContext(
   outer: FailureContext,
 ): FailureContext {
   if (parent.type === 'Function') return 'plain' // the call site decides
-  if (outer === 'handled') return outer
+  if (outer === 'handled' || outer === 'guard') return 'handled'
   if ('clause' in parent && child === parent.clause) return 'handled'
   if (parent.type === 'Statement' && parent.background) return 'handled'
   if (parent.type === 'Coproc') return 'handled'
@@ -248,5 +265,23 @@ function getFailureContext(
     parent.commands.findIndex(({ pos }) => pos === child.pos),
   )
   if (following.includes('||')) return 'handled'
+  // In `[ a ] && [ b ]` and `[ a ] && echo OK`, no action depends on the test: it is an assertion.
+  if (
+    isTest(child) &&
+    following.length > 0 &&
+    parent.commands.slice(-following.length).some(isAction)
+  )
+    return 'guard'
   return following.length > 0 ? 'before-and' : outer
+}
+
+function isTest(node: SyntaxNode): boolean {
+  if (node.type !== 'Command')
+    return node.type === 'TestCommand' || node.type === 'ArithmeticCommand'
+  return /^(\[ |test |command -v$)/.test(`${node.name?.value} ${node.args[0]?.text}`)
+}
+
+function isAction(node: SyntaxNode): boolean {
+  const prints = node.type === 'Command' && /^(echo|printf)$/.test(node.name?.value ?? '')
+  return prints ? node.redirects.length > 0 : !isTest(node)
 }

@@ -1,7 +1,4 @@
-import { globSync, readFileSync, statSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
 import type { OperatorHost } from '../cluster/target.ts'
-import { type File, HOME } from '../lib/files.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
@@ -15,12 +12,14 @@ import {
 } from '../verdict/record/plan.ts'
 import { findBuiltInPath, listProcedureNames } from './built-in.ts'
 import { findEndless } from './endless.ts'
+import { readProcedureTexts } from './files.ts'
 import {
   checkBuiltInFormat,
   importProcedure,
   refuseToRun,
   requireSection,
 } from './import/import.ts'
+import { listPrograms } from './import/program.ts'
 import { ensureKeyHolderStep } from './key-holders.ts'
 import { findOtherPlatformProgram, lintProcedure } from './lint.ts'
 import {
@@ -34,8 +33,7 @@ import {
 import { DEFAULT_HOST } from './programs.ts'
 import { checkSettings } from './settings.ts'
 import { checkStubCalls } from './stubs/check.ts'
-import { applySubstitutions, type Values } from './substitutions.ts'
-import { findUnchecked } from './unchecked.ts'
+import { applySubstitutions, exposeNamedValues, type Values } from './substitutions.ts'
 import { resolveRunbook, splitHeading, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
@@ -153,17 +151,17 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
 
 /**
  * Applies the project's substitutions and shell settings to a user's procedure. Also lists the
- * nested scripts in which a failure would go unnoticed.
+ * programs that are judged from outside.
  * @throws {WrongInput} for a command that never ends
  */
 function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Procedure {
   const declared = runbook.substitutions
   const substituteBlock = (block: string) => {
     const { executed, applied } = applySubstitutions(block, declared)
-    const unchecked = findUnchecked(executed, dirname(procedure.path)).map((written) => {
-      return { kind: 'unchecked' as const, written, executed: written }
+    const programs = listPrograms(executed).map((written) => {
+      return { kind: 'program' as const, written, executed: '' }
     })
-    return { executed, applied: [...applied, ...unchecked] }
+    return { executed: exposeNamedValues(executed), applied: [...applied, ...programs] }
   }
   const substitute = (step: Step): Step => {
     if (step.blocks.length === 0) return step
@@ -186,9 +184,22 @@ function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Proced
   const executedMayFail = Object.entries(mayFail).map(([command, statuses]) => {
     return [applySubstitutions(command, declared).executed, statuses]
   })
+  // A snapshot or a failed node does not exist yet when the backup runs.
+  const environment = Object.entries(runbook.shell.environment).filter(([name, value]) => {
+    const isOfIncident = /drill-value (snapshot|leader|failed|deleted)/.test(value)
+    return (
+      !isOfIncident ||
+      /^(VAULT|BAO)_ADDR$/.test(name) ||
+      readProcedureTexts(procedure).join().includes(name)
+    )
+  })
   return {
     ...procedure,
-    shell: { ...runbook.shell, mayFail: { ...Object.fromEntries(executedMayFail), ...mayFail } },
+    shell: {
+      ...runbook.shell,
+      environment: Object.fromEntries(environment),
+      mayFail: { ...Object.fromEntries(executedMayFail), ...mayFail },
+    },
     before: opening.map(({ executed }) => executed),
     openingSubstitutions: opening.flatMap(({ applied }) => applied),
     steps: procedure.steps.map(substitute),
@@ -226,23 +237,4 @@ function readMasked(read: () => Procedure, runbook: UserRunbook | undefined): Pr
     if (!(error instanceof WrongInput) || secrets.length === 0) throw error
     throw new WrongInput(maskSecrets(error.message, secrets))
   }
-}
-
-/** The size limit for files copied to a host. It excludes snapshots in a procedure's folder. */
-const LARGEST_FILE_BYTES = 10 * 2 ** 20
-/** Files that are not copied to a host. The runbook's folder may be the project's root. */
-const NOT_COPIED = /^(\..+|node_modules|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
-
-/** Reads a procedure's folder recursively, as files to copy to `~/runbook` on a host. */
-export function readRunbookFiles(folder: string): readonly File[] {
-  const isLeftOut = (name: string) => NOT_COPIED.test(basename(name))
-  return globSync('**', { cwd: folder, exclude: isLeftOut })
-    .filter((name) => !isLeftOut(name))
-    .map((name) => ({ name, stats: statSync(join(folder, name)) }))
-    .filter(({ stats }) => stats.isFile() && stats.size <= LARGEST_FILE_BYTES)
-    .map(({ name, stats }) => ({
-      path: `${HOME}/runbook/${name}`,
-      content: readFileSync(join(folder, name)),
-      mode: stats.mode & 0o777,
-    }))
 }

@@ -8,7 +8,7 @@ import { type Procedure, type Step, shortenPath } from './procedure.ts'
 export const KEY_HOLDERS = 'Assemble the key holders'
 
 /** Matches a use of the original cluster's key shares. Newly printed shares need no key holders. */
-const FROM_SAFE = /drill-secret\s+["']?(next-)?key-share/
+const FROM_SAFE = /drill-value\s+["']?(next-)?key-share/
 
 /**
  * Ensures that a timed manual step precedes the first use of key shares, because assembling the key
@@ -28,7 +28,7 @@ export function ensureKeyHolderStep(
     isFreeForm
       ? /holder|custodian/i.test(title + text) || source?.steps?.[title]?.takesMs
       : /key holders/i.test(title)
-  const isCovered = use === undefined || timed.some(assembles)
+  const isCovered = use === undefined || Boolean(source?.manualMs) || timed.some(assembles)
   const takesMs = source?.steps?.[KEY_HOLDERS]?.takesMs
   const isStated = takesMs !== undefined && !timed.some(({ title }) => title === KEY_HOLDERS)
   if (isCovered && !isStated) return procedure
@@ -43,7 +43,7 @@ export function ensureKeyHolderStep(
   return { ...procedure, steps: [holders, ...steps] }
 }
 
-/** Finds the first step that gets key shares from the library, `drill-secret` or a variable. */
+/** Finds the first step that gets key shares from the library, `drill-value` or a variable. */
 function findFirstUse(procedure: Procedure, platform: string): Step | undefined {
   const steps = procedure.steps.filter(({ blocks }) => blocks.length > 0)
   if (procedure.before.some((block) => FROM_SAFE.test(block))) return steps[0]

@@ -13,8 +13,11 @@ import { type File, HOME } from '../lib/files.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
+import type { EventLog } from '../verdict/record/event-log.ts'
 import { RUNBOOK } from './built-in.ts'
 import type { UserRunbook } from './user-runbook.ts'
+
+const LOCAL_BACKUPS = '/var/vault/backups'
 
 /**
  * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
@@ -37,13 +40,31 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
   const seeding = seedSecrets(cluster, isSameProject ? runbook?.seeded : undefined)
   const [all] = await Promise.all([Promise.all(files), seeding, ...shares])
   await until('the backup job has a role', () => createBackupRole(cluster), wait)
-  const { backupFolder } = cluster.names
-  if (backupFolder) await shell.script(`mkdir -p ${shellQuote(backupFolder)}`, 60_000)
+  const { backupFolder = LOCAL_BACKUPS } = cluster.names
+  await shell.script(`mkdir -p ${LOCAL_BACKUPS} ${shellQuote(backupFolder)}`, 60_000)
   await shell.put([
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
     { path: `${HOME}/.bashrc`, content: `PATH=${PATH}\n` }, // for interactive shells
   ])
+}
+
+/**
+ * Provisions an empty host for each lost one, as an Auto Scaling group does, and waits until its
+ * server responds. Returns whether any host was lost.
+ */
+export async function replaceLostHosts(cluster: Cluster, events: EventLog): Promise<boolean> {
+  if (cluster.restartsServers) return false
+  const machine = cluster.need('machine')
+  const exists = await Promise.all(cluster.nodes.map(machine.exists))
+  const nodes = cluster.nodes.filter((_, i) => !exists[i])
+  if (nodes.length === 0) return false
+  await Promise.all(nodes.map(machine.provide))
+  events.add({ type: 'provisioned', nodes })
+  const ask = () =>
+    Promise.all(nodes.map((node) => cluster.vault(node).call('GET', 'sys/seal-status')))
+  await until('the servers of the new hosts respond', ask, { withinMs: 60_000 })
+  return true
 }
 
 async function makeToken(cluster: Cluster, name: string): Promise<Secret> {

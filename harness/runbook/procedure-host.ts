@@ -1,8 +1,10 @@
+import { isDeepStrictEqual } from 'node:util'
 import { HostUnreachable, loginAsRoot, type Shell, STEP_LIMIT_MS } from '../cluster/shell.ts'
 import type { OperatorHost } from '../cluster/target.ts'
+import type { File } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Seal, SiteNames } from '../verdict/record/plan.ts'
-import { readRunbookFiles } from './find-procedure.ts'
+import { readRunbookFiles } from './files.ts'
 import type { Procedure } from './procedure.ts'
 import type { Stubs } from './stubs/stubs.ts'
 import { openProcess, Terminal } from './terminal.ts'
@@ -30,13 +32,15 @@ type Setting = {
   readonly names?: SiteNames
   readonly seal?: Seal | undefined
   readonly stubs?: Stubs
+  readonly findLeader?: () => Promise<string>
+  /** Provisions an empty host for each lost one, and returns whether any was lost. */
+  readonly replaceLostHosts?: () => Promise<boolean>
 }
 
 export type ShellPlace = {
   /** The node on which the shell runs, or an empty string for the operator's host. */
   readonly node: string
-  /** The folder of the procedure on this host. */
-  readonly folder: string
+  readonly folders: Procedure['folders']
   /** Defaults to the login user. */
   readonly user: string | undefined
 }
@@ -48,15 +52,22 @@ done`
 /** Returns a host whose shells are in containers. Nodes can be reached only through `stubs`. */
 export function createContainerHost(open: () => Promise<Shell>, setting: Setting): ProcedureHost {
   const { names, stubs } = setting
+  // A file is copied again only if its source differs, so that the edits of earlier steps remain.
+  const copied = new Map<string, File>()
   return {
     ...setting,
     isReal: false,
     beginProcedure: async ({ isFreeForm }) =>
       isFreeForm ? hideOnCallToken(await open()) : undefined,
-    async openTerminal({ node, folder, user }) {
+    async openTerminal({ node, folders, user }) {
       const login = node === '' ? loginAsRoot(await open()) : await stubs?.logIn(node, user)
       if (login === undefined) throw new HostUnreachable(`there is no node ${node} here`)
-      await login.put(readRunbookFiles(folder))
+      const home = `${await login.shell.bootId()} ${login.enter.at(-1)}`
+      const files = readRunbookFiles(folders.root)
+      await login.put(
+        files.filter((file) => !isDeepStrictEqual(file, copied.get(home + file.path))),
+      )
+      for (const file of files) copied.set(home + file.path, file)
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
     },
     async findDown(terminal) {

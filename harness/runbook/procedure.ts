@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { basename, extname, relative } from 'node:path'
+import { basename, dirname, extname, relative } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -14,6 +14,8 @@ import type { Substitution, Values } from './substitutions.ts'
  */
 export type Procedure = {
   readonly path: string
+  /** `root` is copied to `~/runbook` on each host. The shell begins in `start`, at or below it. */
+  readonly folders: { readonly root: string; readonly start: string }
   /** A name such as `restore-cluster`, or the path of a user's procedure. */
   readonly name: string
   readonly origin: 'built-in' | 'user'
@@ -55,7 +57,7 @@ export type Step = {
   readonly written?: string | undefined
   /** The differences between the file and what runs, including skipped lines. */
   readonly substitutions?: readonly Substitution[] | undefined
-  /** Where the step runs: node names, `down` or `survivor`. Defaults to the operator's host. */
+  /** Where the step runs: node names, `down`, `leader` or `survivor`. Defaults to the operator's host. */
   readonly host?: string | undefined
   /** The first sentence after "Expected:", which `findDifference` checks. */
   readonly expected?: string | undefined
@@ -122,6 +124,7 @@ export function readProcedure(path: string, markdown = readMarkdown(path)): Proc
   }
   return {
     path,
+    folders: { root: dirname(path), start: dirname(path) },
     name: basename(path, extname(path)),
     origin: 'built-in',
     title,

@@ -8,7 +8,7 @@ const PLATFORM_PROGRAMS: Readonly<Record<Platform, readonly string[]>> = {
     ...['ssh', 'scp', 'rsync', 'terraform', 'systemctl', 'journalctl', 'service'],
     ...['docker', 'docker-compose', 'podman'],
   ],
-  kubernetes: ['kubectl', 'helm'],
+  kubernetes: ['kubectl', 'helm', 'drill-job'],
 }
 
 /** The operator's host that is assumed if no target is given. */
@@ -27,6 +27,6 @@ export const hasLogins = (host: OperatorHost): boolean =>
 /** All programs on the operator's host, including bash's builtins and keywords. */
 export const PROGRAMS: ReadonlySet<string> = new Set([
   ...readFileSync(join(import.meta.dirname, 'programs.txt'), 'utf8').split(/\s+/),
-  ...['vault', 'bao', 'aws', 'sudo', 'drill-app', 'drill-secret'],
+  ...['vault', 'bao', 'aws', 'sudo', 'drill-app', 'drill-value'],
   ...Object.values(PLATFORM_PROGRAMS).flat(),
 ])

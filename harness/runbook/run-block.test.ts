@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest'
-import { findFailureAdvice } from './run-block.ts'
+import { adviseMayFail, findFailureAdvice } from './run-block.ts'
 
 const DENIED = 'Code: 403. Errors:\n\n* permission denied'
 
 test.each([
-  ['drill-secret new-root-token', '', 'would not have this secret'],
+  ['drill-value new-root-token', '', 'would not have this secret'],
   ['vault login hvs.old', DENIED, 'refused the login'],
   ['vault login -method=ldap username=ada password=x', 'Code: 400. Errors:', 'refused the login'],
-  ['vault login', 'file descriptor 0 is not a terminal', 'prompts for input'],
   ['docker exec vault vault token lookup', DENIED, '-e VAULT_TOKEN'],
   ['docker compose exec vault vault token lookup', DENIED, '-e VAULT_TOKEN'],
   ['vault token lookup', DENIED, 'logged-in: true'],
@@ -16,6 +15,14 @@ test.each([
   expect(findFailureAdvice(command, output)).toContain(advice)
 })
 
-test('any other failure may be harmless', () => {
-  expect(findFailureAdvice('vault status', 'Sealed true')).toBeUndefined()
+test.each([
+  ['vault status', 2, true],
+  ['ssh vault-1 sudo systemctl is-active vault', 3, true],
+  ['ssh vault-1 sudo systemctl is-active vault', 255, false],
+  ['scp a.snap vault-1:', 1, false],
+  ['vault operator raft snapshot restore a.snap', 2, false],
+  ['./backup.sh', 1, false],
+  ['exit 1', 1, false],
+])('whether may-fail is advised for `%s` with status %i is %s', (command, status, isAdvised) => {
+  expect(adviseMayFail({ command, status, isCompound: false }) !== '').toBe(isAdvised)
 })

@@ -54,8 +54,8 @@ export async function runBlock(
       const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
       const advice =
         findFailureAdvice(failure.command, ran.output) ??
-        `If this failure is harmless, add to runbook.may-fail in the project file: ${formatMayFailEntry({ ...failure, command: masked })}`
-      return result(ran, `\`${command}\` ${ending}\n${advice}`, `a command ${ending}`)
+        adviseMayFail({ ...failure, command: masked })
+      return result(ran, `\`${command}\` ${ending}\n${advice}`.trimEnd(), `a command ${ending}`)
     }
     const status = ran.exitCode || (exitCode ?? 0)
     const difference = findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode)
@@ -66,7 +66,19 @@ export async function runBlock(
   }
 }
 
-/** Returns advice for a well-known failure, or `undefined` if the failure may be harmless. */
+/** Commands that only look, or whose failure can mean that nothing was left to do. */
+const MAY_BE_HARMLESS =
+  /^"\[|^"(test|(vault|bao) status|systemctl (status|is-\w+)|service \S+ status|[ep]?grep|pkill|pidof|ping|nc|ls|diff|rm|rmdir|mkdir)\b/
+
+/** Proposes a `may-fail` entry if that can be right, and otherwise returns an empty string. */
+export function adviseMayFail(failure: Failure): string {
+  const entry = formatMayFailEntry(failure)
+  // Higher statuses come from the shell, from a signal or from ssh.
+  if (failure.status > 125 || !MAY_BE_HARMLESS.test(entry)) return ''
+  return `If this failure is harmless, add to runbook.may-fail in the project file: ${entry}`
+}
+
+/** Returns advice for a well-known failure, if there is any. */
 export const findFailureAdvice = (failed: string, printed: string): string | undefined =>
   ADVICE.find(({ command = /^/, output = /^/ }) => {
     return command.test(failed) && output.test(printed.slice(-1000))
@@ -78,17 +90,13 @@ const REFUSED = /Code: 403(?!.*\s+\* preflight)|missing client token/
 /** Advice for failures, matched by command and output. The first match wins. */
 const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
   {
-    command: /^drill-secret /,
+    command: /^drill-value /,
     says: 'An operator would not have this secret at this step. Let an earlier step print it, or name another secret in the project file',
-  },
-  {
-    output: /is not a terminal|inappropriate ioctl|not a tty|terminal is required/i,
-    says: 'The command prompts for input. Supply the answer with a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
   },
   {
     command: /\b(vault|bao) login\b/,
     output: /Code: 40\d/,
-    says: 'The server has refused the login. After "init", only the new root token works; after a restore, only the old one. The sandbox has none of your auth methods: if yours would work here, substitute "vault login $(drill-secret root-token)"',
+    says: 'The server has refused the login. After "init", only the new root token works; after a restore, only the old one. The sandbox has none of your auth methods: if yours would work here, substitute "vault login $(drill-value root-token)"',
   },
   {
     command: /\b(docker|podman)\b.* exec /,
@@ -97,11 +105,15 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
   },
   {
     output: REFUSED,
-    says: 'The server has refused the token. A shell starts without one. If your operators log in before this procedure, add "logged-in: true" below "runbook" in the project file. On a node, add "VAULT_TOKEN: $(drill-secret root-token)" below runbook.environment',
+    says: 'The server has refused the token. A shell starts without one, and VAULT_TOKEN counts only with "export". If your operators log in before this procedure, add "logged-in: true" below "runbook" in the project file. On a node, add "VAULT_TOKEN: $(drill-value root-token)" below runbook.environment',
+  },
+  {
+    output: /\.(pem|crt)\W*: no such file/i,
+    says: 'If this certificate has that path at your site, declare it in site.paths of the project file',
   },
   {
     command: /^cd /,
-    says: 'The sandbox has none of your folders. If this one exists at your site, replace its path under runbook.substitutions in the project file',
+    says: 'The sandbox has none of your folders. If this one exists at your site, create it in runbook.setup, or replace its path in runbook.substitutions of the project file',
   },
 ]
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Secret } from '../lib/secret.ts'
 import { findEndless } from './endless.ts'
-import { Keyring } from './stubs/keys.ts'
+import { Keyring } from './stubs/values.ts'
 import { applySubstitutions } from './substitutions.ts'
 
 test.each([
@@ -33,7 +33,7 @@ test.each([
     B,
   ],
   ['new-key-share-1', `${'a'.repeat(64)}  backup.snap\n`, undefined],
-])('drill-secret %s after the output %j gives %s', (name, screen, value) => {
+])('drill-value %s after the output %j gives %s', (name, screen, value) => {
   expect(new Keyring(safe, () => screen).find(name)).toBe(value)
 })
 

@@ -1,3 +1,4 @@
+import { forEachChild, parse, type SyntaxNode } from 'unbash'
 import { maskSecrets, maskVariable, type Secret } from '../lib/secret.ts'
 import type { Substitution } from '../verdict/record/record.ts'
 
@@ -47,8 +48,15 @@ export const maskSubstitution = (
   ),
 })
 
-/** What `drill-secret NAME` prints on every host. `N` counts from 1. */
-export const DRILL_SECRETS = {
+/** What `drill-value NAME` prints on every host. `N` counts from 1. */
+export const NAMED_VALUES = {
+  snapshot: 'the URL or path of the newest backup',
+  'snapshot-name': 'the file name of the newest backup',
+  'snapshot-file': 'the path of a copy of the newest backup, on the host of the step',
+  leader: 'the host name of the active node',
+  'failed-node': 'the host name of the node that the fault has hit',
+  'failed-node-id': 'the Raft ID of that node',
+  'deleted-secret': 'the path of the deleted secret, below the mount secret/',
   'root-token': 'the root token of the original cluster',
   'key-share-N': 'an unseal or recovery key of the original cluster',
   'next-key-share': 'the next key of the original cluster at each call, for a prompt in a loop',
@@ -57,3 +65,34 @@ export const DRILL_SECRETS = {
   'next-new-key-share': 'the next of the newly printed keys at each call',
   'printed LABEL': 'the last value that the procedure has printed after a label, such as Nonce',
 } as const
+
+const NAMED_VALUE = /\$\(drill-value [\w -]+\)/g
+
+/**
+ * Makes the step's shell expand each `$(drill-value NAME)` in single quotes or in a quoted
+ * here-document, so that the value reaches a pod, a manifest or a JSON body. A script for another
+ * shell on a host is left alone, because that shell knows the values at the right moment.
+ */
+export function exposeNamedValues(block: string): string {
+  const edits: { readonly pos: number; readonly end: number; readonly text: string }[] = []
+  const visit = (node: SyntaxNode): void => {
+    const text = block.slice(node.pos, node.end)
+    if (node.type === 'Command' && HOST_SHELL.test(text) && !text.includes('kubectl')) return
+    if (node.type === 'SingleQuoted') {
+      edits.push({ ...node, text: text.replaceAll(NAMED_VALUE, `'"$&"'`) })
+    }
+    if (node.type === 'HereDoc' && node.delimiter?.quoted && node.body.text.match(NAMED_VALUE)) {
+      const { delimiter, body } = node
+      const escaped = body.text.replaceAll(/[\\`]|\$(?!\(drill-value )/g, '\\$&')
+      edits.push({ pos: delimiter.pos, end: delimiter.end, text: delimiter.value })
+      edits.push({ pos: body.pos, end: body.end, text: escaped })
+    }
+    forEachChild(node, visit)
+  }
+  if (block.match(NAMED_VALUE)) visit(parse(block))
+  return edits
+    .toSorted((a, b) => b.pos - a.pos)
+    .reduce((all, { pos, end, text }) => all.slice(0, pos) + text + all.slice(end), block)
+}
+
+const HOST_SHELL = /^[^'"]*(?<![\w./-])(ssh|su|bash|sh|eval|trap) /

@@ -10,6 +10,7 @@ import { listLibraryFiles, RUNBOOK } from './built-in.ts'
 import { findDeclared, type MayFail } from './failures.ts'
 import { findProcedure } from './find-procedure.ts'
 import { runBlock } from './run-block.ts'
+import { exposeNamedValues } from './substitutions.ts'
 import { type FailureRules, Terminal } from './terminal.ts'
 
 /** The strict shell, with the bash of this host. */
@@ -33,14 +34,22 @@ test.each([
   ['false', 'false'],
   ['ls /none | cat', 'ls /none'],
   ['true | false | cat', 'false'],
-  ['test -f /none && echo yes', 'test -f /none'],
+  ['test -f /none && echo OK', 'test -f /none'],
+  ['f() { [ -f /none ] && return 0; }; f', 'f'],
+  ['cd /none && echo yes', 'cd /none'],
+  ['test -f /none && test -d /', 'test -f /none'],
+  ['[ -d / ] && false', 'false'],
+  ['[ -d / ] && cd /none && true', 'cd /none'],
+  ['[ -f /none ] && true; [ -f /other ]', '[ -f /other ]'],
+  ['f() { [ -f /none ] && return; return 1; }; f', expect.stringMatching(/^(f|return 1)$/)],
+  ["bash -c '[ -f /none ] && true; exit 1'", expect.stringContaining('exit 1')],
   ['true && false && true', 'false'],
   ['false || false && true', 'false'],
   ['false || ls /none && true', 'ls /none'],
   ['true &&\n  ls \\\n /none >/dev/null 2>&1 &&\n  true', 'ls /none > /dev/null 2>&1'],
-  ['[[ -f /none ]] && true', '[[ -f /none ]]'],
-  ['[[ $none ]] && true', '[[ -n $none ]]'],
-  ['(( 1 > 2 )) && true', '(( 1 > 2 ))'],
+  ['[[ -f /none ]] && [[ a ]]', '[[ -f /none ]]'],
+  ['[[ $none ]] && [[ a ]]', '[[ -n $none ]]'],
+  ['(( 1 > 2 )) && (( 1 ))', '(( 1 > 2 ))'],
   ['f() { false; echo later; }; f', 'false'],
   ['f() { false; echo later; }; f && true', 'false'],
   ['f() { false | true; }; f', 'false'],
@@ -83,7 +92,7 @@ test.each([
   ['python3 -c "exit(1)" | head -1', 'python3 -c "exit(1)"'],
 ])('%j ends its step at %j', async (block, command) => {
   const { failure, output } = await run(`${block}\necho later`)
-  expect(failure?.command).toBe(command)
+  expect(failure?.command).toEqual(command)
   expect(output).not.toContain('later')
 })
 
@@ -104,6 +113,13 @@ test.each([
 
 test.each([
   ['test -e /none && echo locked || echo no lock', 'no lock'],
+  ['[ -f /none ] && rm /none; echo a', 'a'],
+  ['echo a; [[ -f /none ]] && rm /none', 'a'],
+  ['[ -d / ] && test -f /none && rm /none; echo a', 'a'],
+  ['command -v no-such-program && false; echo a', 'a'],
+  ['for i in 1 2; do (( i > 2 )) && false; done; echo a', 'a'],
+  ['f() { [ -f /none ] && rm /none; }; f; echo a', 'a'],
+  ["bash -c '[ -f /none ] && rm /none'; echo a", 'a'],
   ['false || true | cat; echo a', 'a'],
   ['false || for i in 1; do echo a; done', 'a'],
   ['false || x=$(echo a); echo $x', 'a'],
@@ -289,4 +305,27 @@ test('no file keeps the text of a failed step', async () => {
   const { output } = await run('echo "$_drill_folder"; false')
   expect(output).toMatch(/^\/tmp\/drill-/)
   expect(globSync(`${output.trim()}/{step-*,message.*}`)).toEqual([])
+})
+
+test('a new shell can take over the variables, functions and folder of another', async () => {
+  const first = await open()
+  await first.run(`HOME=/none; a=$'1\\n2'; b=(3 4); f() {\n echo 5\n}; cd /usr`, strict(), 20_000)
+  const second = await open()
+  await second.run(await first.saveState(), { tolerate: () => true }, 20_000)
+  const { output, failure } = await second.run(
+    `echo $a \${b[1]} $(f) $PWD; false`,
+    strict(),
+    20_000,
+  )
+  expect([output.trim(), failure?.command]).toEqual(['1 2 4 5 /usr', 'false'])
+})
+
+test.each([
+  [`echo '{"key":"$(drill-value a)","b":"$b"}'`, '{"key":"A","b":"$b"}'],
+  [`kubectl exec pod -- sh -c 'login $(drill-value a)'`, 'exec pod -- sh -c login A'],
+  ["cat <<'END'\n$(drill-value a) $b `c` \\d\nEND", 'A $b `c` \\d'],
+  [`ssh node 'init; login $(drill-value a)'`, 'node init; login $(drill-value a)'],
+])('the named value in %j gives %j', async (block, printed) => {
+  const programs = 'drill-value() { echo A; }; kubectl() { echo "$@"; }; ssh() { echo "$@"; }'
+  expect((await run(`${programs}\n${exposeNamedValues(block)}`)).output.trim()).toBe(printed)
 })

@@ -4,7 +4,8 @@ import { basename, dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from './describe-procedure.ts'
-import { findProcedure, readRunbookFiles } from './find-procedure.ts'
+import { readRunbookFiles } from './files.ts'
+import { findProcedure } from './find-procedure.ts'
 import { listProcedures, planRunbook, resolveRunbook } from './user-runbook.ts'
 
 const DR = `# Disaster recovery
@@ -36,7 +37,7 @@ function runbookWith(yaml: string, files: Readonly<Record<string, string>> = {},
 test.each([
   ['start-node: DR.md', /:4: runbook.procedures\["start-node"\]: unknown .* mean "start-nodes"/],
   ['backup: dr.mb', /:4: runbook.procedures.backup: there is no file .* mean "DR.md"/],
-  ['backup: { hosts: down }', /:4: .* there is no file .*backup.md; there are: DR.md$/],
+  ['backup: { hosts: down }', /:4: .* there is no backup.md; give "file" or "run"/],
   ['backup: DR.md#Restart a nod3', /:4: .* has no heading .* mean "Restart a node"/],
 ])('the procedure %j is refused with its line', (entry, message) => {
   expect(() => runbookWith(`procedures:\n${entry.replaceAll(/^/gm, '  ')}`)).toThrow(message)
@@ -45,7 +46,7 @@ test.each([
 test('hosts are refused for a file in the built-in format', () => {
   const files = { 'backup.md': '# A\n## Before you start\n## Procedure\n1. Decide, 1 min.' }
   expect(() => runbookWith('procedures: { backup: { hosts: down } }', files)).toThrow(
-    'takes no hosts or steps',
+    'takes no hosts, steps',
   )
 })
 

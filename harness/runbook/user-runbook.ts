@@ -7,6 +7,7 @@ import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project
 import type { RunbookPlan, SiteNames, UserProcedure } from '../verdict/record/plan.ts'
 import { listBuiltInPaths, listProcedureNames } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
+import { proposeCommand, readProgram } from './import/program.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
@@ -20,6 +21,11 @@ export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
   readonly names: SiteNames
   /** `server.secrets`, by path. */
   readonly seeded: NonNullable<Project['server']['secrets']>
+  readonly mayBeRefused: readonly string[]
+  readonly tools: readonly string[]
+  /** `runbook.setup`, as a program. */
+  readonly setup: UserProcedure | undefined
+  readonly replacesHosts: boolean
   readonly citeKey: Project['citeKey']
 }
 
@@ -32,7 +38,12 @@ export const SNAPSHOT_CHECKS = 'check-backup'
  * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file or heading
  */
 export function resolveRunbook(project: Project): UserRunbook {
-  const { folder, procedures, substitutions, environment } = project.runbook
+  const { folder, procedures, substitutions, environment, tools, setup } = project.runbook
+  const toProgram = (command: string, ...keys: readonly string[]): UserProcedure => {
+    // A command of several lines begins below its key.
+    const line = project.findLine(['runbook', ...keys]) + (command.includes('\n') ? 1 : 0)
+    return { path: project.file ?? PROJECT_FILE, run: { command: command.trimEnd(), line } }
+  }
   const runbook = {
     project: project.file ?? PROJECT_FILE,
     procedures: {},
@@ -45,6 +56,10 @@ export function resolveRunbook(project: Project): UserRunbook {
     secrets: [substitutions, environment].flatMap(listSecrets),
     names: resolveSiteNames(project),
     seeded: project.server.secrets ?? {},
+    mayBeRefused: project.runbook['may-be-refused'],
+    tools,
+    setup: setup === undefined ? undefined : toProgram(setup, 'setup'),
+    replacesHosts: project.site['replaces-hosts'] ?? false,
     citeKey: project.citeKey,
   }
   if (folder === undefined) return runbook
@@ -56,11 +71,19 @@ export function resolveRunbook(project: Project): UserRunbook {
       throw new WrongInput(`${place}: ${why}`)
     }
     if (!known.includes(name)) refuse(`unknown procedure; ${suggestName(name, known)}`)
-    const { file = `${name}.md`, ...settings } = procedures[name] ?? {}
-    const procedure = { ...findFile(folder, file, refuse), ...settings }
-    if ((procedure.hosts ?? procedure.steps) && isBuiltInFormat(readMarkdown(procedure.path))) {
+    const entry: ProcedureEntry = procedures[name] ?? {}
+    const { file, run, 'manual-time': manualMs, ...settings } = entry
+    if (file && run) refuse('a procedure has either "file" or "run", not both')
+    if (!file && !run && !inFolder.includes(name))
+      refuse(`there is no ${name}.md; give "file" or "run" a value`)
+    const source = run
+      ? toProgram(run, 'procedures', name, 'run')
+      : findFile(folder, file ?? `${name}.md`, refuse)
+    const procedure = { ...source, ...settings, ...(manualMs !== undefined && { manualMs }) }
+    const hasEntries = (entry.hosts ?? entry.steps ?? manualMs) !== undefined
+    if (hasEntries && isBuiltInFormat(readMarkdown(procedure.path))) {
       refuse(
-        `${procedure.path} has the format of the built-in procedures, which takes no hosts or steps`,
+        `${procedure.path} has the format of the built-in procedures, which takes no hosts, steps or manual-time`,
       )
     }
     return [name, procedure] as const
@@ -68,6 +91,7 @@ export function resolveRunbook(project: Project): UserRunbook {
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
 }
 
+type ProcedureEntry = Exclude<Project['runbook']['procedures'][string], { file: string }>
 type Declared = Project['runbook']['substitutions']
 
 const revealValues = (values: Declared): Values =>
@@ -102,6 +126,8 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
     const advice = files.length > 0 ? suggestName(file, files) : `${folder} has no Markdown file`
     refuse(`there is no file ${path}; ${advice}`)
   }
+  const command = proposeCommand(path, file)
+  if (command) refuse(`${file} is a program; write { run: ${JSON.stringify(command)} }`)
   if (heading === undefined) return { path }
   try {
     readProcedureTitle({ path, heading })
@@ -112,8 +138,9 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
   return { path, heading }
 }
 
-const readProcedureTitle = ({ path, heading }: UserProcedure): string =>
-  findSection(path, readParts(readMarkdown(path)), heading).title
+const readProcedureTitle = (source: UserProcedure): string =>
+  readProgram(source)?.title ??
+  findSection(source.path, readParts(readMarkdown(source.path)), source.heading).title
 
 /** Splits `DR.md#Everything is gone` at the first `#`. */
 export function splitHeading(reference: string): { file: string; heading?: string } {
@@ -148,8 +175,8 @@ export function planRunbook(
   )
   // The key of a substitution may be a token that is written in the runbook.
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))
-  // Omit `lines` and `steps`, which may also contain secrets.
-  const sources = Object.entries(procedures).map(([name, { lines, steps, ...rest }]) => [
+  // Omit `lines`, `steps` and `run`, which may also contain secrets.
+  const sources = Object.entries(procedures).map(([name, { lines, steps, run, ...rest }]) => [
     name,
     rest,
   ])

@@ -1,3 +1,4 @@
+import { relative } from 'node:path'
 import type { Shell } from '../cluster/shell.ts'
 import { HOME } from '../lib/files.ts'
 import { shellQuote } from '../lib/quoted.ts'
@@ -8,14 +9,13 @@ import { maskSubstitution, type Substitution } from './substitutions.ts'
 
 /** Sets the CA certificate and the site's Vault address. A node keeps its own address. */
 const DEFAULTS = `export VAULT_ADDR="\${VAULT_ADDR:-$VAULT_PUBLIC_ADDR}"
-[ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT="$VAULT_CA_FILE"
-cd ~/runbook`
+[ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT="$VAULT_CA_FILE"`
 
 const LOGIN = { kind: 'login', written: '~/.vault-token', executed: 'root-token' } as const
 
 type ShellPlace = {
   readonly isOperator: boolean
-  /** True if `drill-secret` is available. In a snapshot test, the shell has a token instead. */
+  /** True if `drill-value` is available. In a snapshot test, the shell has a token instead. */
   readonly hasSafe: boolean
   /** True if `sudo -i` opened the shell, so the Vault login is not repeated. */
   readonly isAfterSudo?: boolean
@@ -25,22 +25,23 @@ type ShellPlace = {
 
 /** Returns the commands that a new shell runs first, or `undefined` if there are none. */
 export function beginUserShell(
-  { shell, isFreeForm, secrets = [] }: Procedure,
+  { shell, folders, isFreeForm, secrets = [] }: Procedure,
   { isOperator, hasSafe, isAfterSudo, isReal }: ShellPlace,
 ): Pick<Step, 'blocks' | 'substitutions'> | undefined {
   if (shell === undefined) return undefined
   const logsIn = isFreeForm && shell.isLoggedIn && isOperator && hasSafe && !isAfterSudo
   const variables = Object.entries(shell.environment).filter(([, value]) => {
-    return hasSafe || !value.includes('drill-secret')
+    return hasSafe || !value.includes('drill-value')
   })
   const asWord = (value: string) =>
     secrets.some((secret) => secret.reveal() === value) || !/[$`]/.test(value)
       ? shellQuote(value)
       : `"${value}"`
+  const start = relative(folders.root, folders.start)
   const commands = [
-    ...(isFreeForm && !isReal ? [DEFAULTS] : []),
+    ...(isFreeForm && !isReal ? [DEFAULTS, `cd ~/runbook/${shellQuote(start)}`] : []),
     ...(isFreeForm && !isReal && !isOperator ? ['rm -f ~/.vault-token'] : []),
-    ...(logsIn ? ['(umask 077; printf %s "$(drill-secret root-token)" > ~/.vault-token)'] : []),
+    ...(logsIn ? ['(umask 077; printf %s "$(drill-value root-token)" > ~/.vault-token)'] : []),
     ...variables.map(([name, value]) => `export ${name}=${asWord(value)}`),
   ]
   if (commands.length === 0) return undefined

@@ -48,6 +48,9 @@ const CAVEATS = {
     ({ what, why }) => `${what} was not checked: ${why}`,
   ),
   substitution: important(describeSubstitution),
+  'judged-from-outside': important<{ programs: readonly string[] }>(({ programs }) =>
+    describePrograms(programs.join(', ')),
+  ),
   replacement: routine<Replacement>(
     (each) => tabulateReplacement(each).join('  '),
     ({ reason, untested }) => !untested && !NOTABLE_REPLACEMENTS.includes(reason),
@@ -210,7 +213,7 @@ function describeUnread({ unread, stored, sample }: Unread): string {
   return `${some} of ${all} secrets not read${size ? ` (a random sample of ${size} was read)` : ''}`
 }
 
-/** Returns one line, such as `<root token> → $(drill-secret root-token)`. */
+/** Returns one line, such as `<root token> → $(drill-value root-token)`. */
 export function describeSubstitution({ kind, written, executed }: Substitution): string {
   const [before, after] = [written, executed].map((text) =>
     text.trim().replaceAll(/\s*\n\s*/g, ' ↵ '),
@@ -222,8 +225,10 @@ export function describeSubstitution({ kind, written, executed }: Substitution):
       return `the shell starts with the root token in ${before}`
     case 'failure':
       return `${before} may exit with status ${after}`
-    case 'unchecked':
-      return `not checked: a failure inside ${before}`
+    case 'program':
+      return describePrograms(written)
+    case 'site':
+      return `your site is assumed to have ${before}`
     case 'time':
       return `not taken as manual work before the recovery: ${before}`
     default:
@@ -231,10 +236,12 @@ export function describeSubstitution({ kind, written, executed }: Substitution):
   }
 }
 
-/** Returns a phrase such as `3 substitutions and 1 unchecked script`, or an empty string. */
+const describePrograms = (names: string): string =>
+  `judged from outside, by exit status and effects: ${names}`
+
+/** Returns a phrase such as `1 excluded time and 3 substitutions`, or an empty string. */
 export function countSubstitutions(all: readonly Substitution[]): string {
-  const special: Record<string, string> = { unchecked: 'unchecked script', time: 'excluded time' }
-  const nouns = all.map(({ kind = '' }) => special[kind] ?? 'substitution')
+  const nouns = all.map(({ kind }) => (kind === 'time' ? 'excluded time' : 'substitution'))
   return [...Map.groupBy(nouns.sort(), String)]
     .map(([noun, { length }]) => count(length, noun))
     .join(' and ')

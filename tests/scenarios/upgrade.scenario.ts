@@ -52,7 +52,7 @@ export default {
         const host = await drill.cluster.need('rootShell').open(node)
         await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
       }
-      await upgradeAndRollBack(drill, 3)
+      await upgradeAndRollBack(drill)
     },
   }),
 }

@@ -24,6 +24,7 @@ const settings = (endpoint: string, region: string) => ({
   endpoint,
   region,
   credentials: CREDENTIALS,
+  userAgentAppId: 'vault-drill', // log-requests.py leaves these requests out
   maxAttempts: 1,
   requestHandler: { requestTimeout: 10_000 },
 })
@@ -191,6 +192,28 @@ async function callRoute53(endpoint: string, path: string, body?: string): Promi
 }
 
 // --- containers --------------------------------------------------------------------------------
+
+/** A request that Vault or AWS has logged. `name` is its operation and its resource. */
+export type LoggedRequest = {
+  readonly server: string
+  /** Unix time on the cluster's hosts. */
+  readonly atMs: number
+  readonly name: string
+  readonly isWrite: boolean
+  readonly error?: string | undefined
+}
+
+/** The initialization hook with which LocalStack logs requests. */
+export const REQUEST_LOG_HOOK = {
+  source: `${import.meta.dirname}/log-requests.py`,
+  target: '/etc/localstack/init/ready.d/log-requests.py',
+}
+
+/** Returns the writes and the refused reads of all callers except the harness and the servers. */
+export async function readAwsRequests(endpoint: string): Promise<readonly LoggedRequest[]> {
+  const response = await fetch(`${endpoint}/_drill/requests`)
+  return ((await response.json()) as { requests: LoggedRequest[] }).requests
+}
 
 /** Returns the environment variables of the LocalStack container. */
 export const buildLocalStackEnvironment = ({ secondRegion }: ClusterOptions) => ({

@@ -5,6 +5,8 @@ import { findSimilarNames } from '../../lib/nearest.ts'
 import { describeLastSeen, NotYet, until, type Wait } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findNode } from '../../project/network.ts'
+import type { Incident } from '../../runbook/stubs/values.ts'
+import type { Values } from '../../runbook/substitutions.ts'
 import type { ChangeRule } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
@@ -382,4 +384,19 @@ async function resolveSelector(cluster: Cluster, selector: string): Promise<Plan
 export function describeFault({ kind, selector, settings }: Fault): string {
   const pairs = Object.entries(settings).map(([name, value]) => `${name}=${value}`)
   return [kind.name, selector, ...pairs].join(' ')
+}
+
+/** Returns what the person on call is told about these faults. `values` are the procedure's. */
+export function describeIncident(
+  { nodes }: Cluster,
+  faults: readonly PlannedFault[],
+  values: Values,
+): Incident {
+  const deletion = faults.find(({ kind }) => kind.name === 'secrets-deleted')
+  return {
+    failedNodes: nodes.filter((node) =>
+      faults.some((each) => each !== deletion && each.on.includes(node)),
+    ),
+    deletedSecret: Object.keys(deletion?.found ?? {})[0] ?? values.path,
+  }
 }

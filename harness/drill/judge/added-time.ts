@@ -54,11 +54,9 @@ function listCountedSteps(steps: Steps, { from, to }: Span): Steps {
 
 /** Turns a met time limit into inconclusive if a manual step has no stated duration. */
 export function requireStepDurations(met: Judgement, { steps }: AddedTime): Judgement {
-  const entries = steps
-    .filter((step) => step.lacksDuration)
-    .map(({ title }) => `${JSON.stringify(title)}: { takes: DURATION }`)
-  if (entries.length === 0) return met
-  const because = `a manual step has no duration; add this to the procedure's entry in the project file: steps: { ${entries.join(', ')} }`
+  const untimed = steps.find((step) => step.lacksDuration)
+  if (untimed === undefined) return met
+  const because = `the manual step ${JSON.stringify(untimed.title)} has no duration; add the total for all manual steps to the procedure's entry in the project file: manual-time: DURATION`
   const measured = `at least ${met.measured}`
   return { ...met, result: 'inconclusive', reason: 'no-duration', measured, because }
 }

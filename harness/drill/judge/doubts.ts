@@ -1,3 +1,4 @@
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
   type Doubt,
@@ -6,7 +7,8 @@ import {
   listRecordedDoubts,
 } from '../../verdict/judge/doubts.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
+import { getEndTime } from '../../verdict/judge/writes.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import { estimateOutageDelay, wasBusy } from './busy-host.ts'
@@ -55,11 +57,13 @@ function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[]
 }
 
 /** Returns doubts if no data was read back, or if the restored snapshot is not from this run. */
-function findUnverifiedData({ events, history }: Facts): readonly Doubt[] {
+export function findUnverifiedData(facts: Facts): readonly Doubt[] {
+  const { events, history } = facts
   const doubts: Doubt[] = []
   for (const restore of ofType(events, 'restore')) {
     const saved = ofType(events, 'snapshot').filter(({ to }) => to <= restore.from)
     if (saved.some(({ sha256 }) => sha256 === restore.sha256)) continue
+    if (isIdentifiedByData(restore.from, facts)) continue
     const because =
       restore.sha256 === ''
         ? "a snapshot was restored from an unknown file: restore one from the backup location, or use vault, bao or curl on the operator's host"
@@ -70,6 +74,27 @@ function findUnverifiedData({ events, history }: Facts): readonly Doubt[] {
     doubts.push({ reason: 'not-read-back', because: 'no data was read back', about: 'met' })
   }
   return doubts
+}
+
+/**
+ * Whether the restored data ends within a step that has stored an encrypted backup. Such a file
+ * cannot be matched with the server's log, but the run's own writes prove its origin and its time.
+ */
+function isIdentifiedByData(restoredAt: number, { events, writes }: Facts): boolean {
+  const backup = findChecks(events, 'postcondition', 'not-checked').findLast(
+    ({ id }) => id === 'backup-stored',
+  )
+  if (backup === undefined || ofType(events, 'restore').length > 1) return false
+  const missing = new Set([...writes.lost, ...writes.unread])
+  const kept = writes.acknowledged.filter((each) => each.call < restoredAt && !missing.has(each))
+  if (kept.length === 0 || writes.lost.length === 0) return false
+  const lastKept = findMax(kept.map(({ call }) => call))
+  const firstLost = findMin(writes.lost.map(getEndTime))
+  return ofType(events, 'step').some(({ from, to, number, outcome }) => {
+    return (
+      number > 0 && outcome === 'done' && to <= backup.at && from <= firstLost && lastKept <= to
+    )
+  })
 }
 
 /** Interference casts doubt on all results, including missed objectives. */

@@ -14,6 +14,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'
 import { wasBusy } from './busy-host.ts'
+import { findUnverifiedData } from './doubts.ts'
 import type { Facts } from './facts.ts'
 import { type DataLoss, findOlderBackup } from './timeline.ts'
 
@@ -50,6 +51,10 @@ export function judgeWrites(
   if (objective.kind === 'rpo' && !mayLose && ofType(facts.events, 'error').length > 0) {
     const because = 'the run ended with an error before any restore'
     return { result: 'inconclusive', reason: 'not-tested', ...about, because }
+  }
+  const unknown = findUnverifiedData(facts).find(({ reason }) => reason === 'foreign-snapshot')
+  if (objective.kind === 'rpo' && unknown !== undefined) {
+    return { result: 'inconclusive', reason: unknown.reason, ...about, because: unknown.because }
   }
   const few = checkWriteCount(facts)
   if (few !== undefined) return { result: 'inconclusive', ...about, ...few }

@@ -24,6 +24,7 @@ import { listConditions } from '../checks/postconditions/table.ts'
 import { ProcedureChecks } from '../checks/procedure-checks.ts'
 import { getFaultKind } from '../faults/catalogue.ts'
 import {
+  describeIncident,
   type Fault,
   formatPlannedFault,
   healFaults,
@@ -152,7 +153,7 @@ export class Sandbox {
    */
   async runProcedure(
     procedure: string,
-    options: Pick<ProcedureOptions, 'values' | 'lastStep' | 'onStep'> = {},
+    options: Pick<ProcedureOptions, 'values' | 'lastStep' | 'onStep' | 'correct'> = {},
   ): Promise<void> {
     const { cluster } = this
     const { values = {}, lastStep } = options
@@ -174,9 +175,10 @@ export class Sandbox {
       mayBeUnreachable: () => false,
       runAgain: () => operator.run(procedure, { runbook, values }),
     }
-    const run = () => operator.run(procedure, { ...options, runbook })
+    const incident = describeIncident(cluster, this.faults, values)
+    const run = () => operator.run(procedure, { ...options, runbook, incident })
     const checks = new ProcedureChecks({ ...context, signal: this.#stopping.signal })
-    const prepare = () => prepareChecks(context, listConditions(procedure))
+    const prepare = () => prepareChecks(context, listConditions(procedure, runbook, true))
     await checks.around({ ...context, isPartial: lastStep !== undefined }, run, prepare)
   }
 

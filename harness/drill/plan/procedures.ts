@@ -1,5 +1,7 @@
 import type { OperatorHost } from '../../cluster/target.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
+import { refuseToRun } from '../../runbook/import/import.ts'
+import { findMissingHosts } from '../../runbook/import/needs.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
@@ -31,9 +33,18 @@ export const readProcedures = (
   operator?: OperatorHost,
   seal?: Seal,
 ): readonly Procedure[] =>
-  Object.entries(collectProcedures(scenario)).map(([name, values]) =>
-    findProcedure(name, { runbook, values, operator, seal }),
-  )
+  Object.entries(collectProcedures(scenario)).map(([name, values]) => {
+    const procedure = findProcedure(name, { runbook, values, operator, seal })
+    const source = runbook?.procedures[name]
+    if (source && operator && destroysHosts(scenario)) {
+      const context = { source, name, runbook, operator }
+      refuseToRun(findMissingHosts(procedure, context), context)
+    }
+    return procedure
+  })
+
+const destroysHosts = ({ fault = [], requires = [] }: Scenario): boolean =>
+  requires.includes('machine') || [fault].flat().some(({ kind }) => kind.name === 'host-destroyed')
 
 /**
  * Lists the scenarios that run a procedure, the most typical first. They are sorted by their number

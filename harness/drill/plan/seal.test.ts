@@ -54,7 +54,8 @@ test('the time to assemble the key holders counts in the RTO only with a Shamir 
 })
 
 test("a user's restore procedure runs on a cluster with the project's key shares", () => {
-  const runbook = 'runbook: { procedures: { restore-cluster: DR.md } }'
+  const runbook =
+    'runbook: { procedures: { restore-cluster: DR.md } }\nsite: { replaces-hosts: true }'
   const { cluster } = plan('full-restore', 'seal: shamir, key-shares: 7, key-threshold: 4', runbook)
   expect(cluster).toMatchObject({ seal: 'shamir', keyShares: { shares: 7, threshold: 4 } })
 })

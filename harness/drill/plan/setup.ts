@@ -4,8 +4,7 @@
  */
 
 import { hash } from 'node:crypto'
-import { statSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import type { ServerFiles } from '../../cluster/target.ts'
 import { fingerprint } from '../../lib/code-version.ts'
@@ -15,13 +14,13 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { getClusterEntry } from '../../project/clusters.ts'
 import type { Project } from '../../project/project.ts'
 import { readUserConfig } from '../../project/user-config.ts'
+import { addNamedFiles, readProcedureTexts } from '../../runbook/files.ts'
 import {
   type FindOptions,
   findProcedure,
   getProcedureOrigin,
 } from '../../runbook/find-procedure.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
-import { resolveScriptPath } from '../../runbook/unchecked.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES, type Setup } from '../../verdict/record/plan.ts'
@@ -102,6 +101,8 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
   const read = () => [
     reduceProcedure(findProcedure(name, options), options.operator?.platform ?? ''),
     project.runbook['side-effects']?.[name],
+    ...project.runbook['may-be-refused'],
+    ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
   ]
   const isBuiltIn = getProcedureOrigin(name, options.runbook) === 'built-in'
   return { part: `procedure ${name}`, value: isBuiltIn ? 'built-in' : digest(read) }
@@ -121,9 +122,8 @@ const readYaml = (path = '') =>
 
 /** Returns what a procedure executes and assumes, including the files that its commands name. */
 function reduceProcedure(procedure: Procedure, platform: string) {
-  const { before, goOn, shell, secrets = [] } = procedure
-  const commands = [...before, ...procedure.steps.flatMap(({ blocks }) => blocks)]
-  const scripts = addNamedFiles(commands, dirname(procedure.path), platform)
+  const { goOn, shell, secrets = [] } = procedure
+  const scripts = readProcedureTexts(procedure, platform)
   const mayFail = Object.entries(shell?.mayFail ?? {}).filter(([command]) =>
     command.split(' ').every((word) => scripts.some((text) => text.includes(word))),
   )
@@ -135,27 +135,6 @@ function reduceProcedure(procedure: Procedure, platform: string) {
   return JSON.parse(JSON.stringify(parts), (_, value) =>
     typeof value === 'string' ? maskSecrets(value, secrets) : value,
   )
-}
-
-const NOT_CODE = /(\.(md|log|snap)|vault-drill\.yaml)$/
-
-/** Adds the text of each file in `folder` that a script names, and of the files that those name. */
-function addNamedFiles(texts: readonly string[], folder: string, platform = ''): readonly string[] {
-  const scripts = new Set(texts)
-  for (const script of scripts) {
-    for (const word of new Set(
-      script.replaceAll('$platform', platform).match(/[\w.~/-]{1,200}/g),
-    )) {
-      const file = [resolveScriptPath(folder, word), join(folder, basename(word))].find(isSmallFile)
-      if (file !== undefined && !NOT_CODE.test(file)) scripts.add(readFile(file, String))
-    }
-  }
-  return [...scripts]
-}
-
-function isSmallFile(path: string): boolean {
-  const found = statSync(path, { throwIfNoEntry: false })
-  return found?.isFile() === true && found.size < 1e6
 }
 
 /** Hashes what `read` returns. A file that no run would accept matches no recorded hash. */

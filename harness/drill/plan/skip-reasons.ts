@@ -1,7 +1,12 @@
 /** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
 
 import { whyNoTls } from '../../project/network.ts'
-import { disablesStandbyReads, hasMetrics } from '../../project/user-config.ts'
+import {
+  disablesStandbyReads,
+  findAutoUnseal,
+  findSettingValue,
+  hasMetrics,
+} from '../../project/user-config.ts'
 import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import type { Product, Seal } from '../../verdict/record/plan.ts'
@@ -101,10 +106,11 @@ function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: 
     const hint = `Set server.seal or server.config in ${project.file}`
     return { why: 'needs to know the seal of your servers', hint }
   }
-  // A procedure that claims to replace the KMS with key shares is drilled on the real seal.
+  // A procedure that claims to unseal after the loss of the KMS key is drilled on the real seal.
   const unseal = own.find((each) => each === runbook.procedures['unseal-nodes'])
   const text = seal === 'awskms' && unseal ? readMarkdown(unseal.path) : ''
-  if (/(operator |sys\/)unseal/.test(text) && !isBuiltInFormat(text)) return undefined
+  if (/(operator |sys\/)unseal|kms enable-key/.test(text) && !isBuiltInFormat(text))
+    return undefined
   const yours = `your servers have ${SEAL_TITLES[seal]} (${project.citeKey(['server', 'seal'])})`
   if (needed !== seal) return `needs ${SEAL_TITLES[needed]}, and ${yours}`
   const unfit = listBuiltInProcedures(scenario, runbook).find(
@@ -127,6 +133,11 @@ function checkConfig({ cluster = {}, requires }: Scenario, system: System) {
   }
   if (raftMultiplier !== undefined && raftMultiplier !== configured) {
     return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${configured}`
+  }
+  // The ID of a multi-Region key begins with `mrk-`. An alias does not show what it points to.
+  const seal = cluster.secondRegion && findAutoUnseal(config)
+  if (seal && /:key\/(?!mrk-)|^[\da-f-]{36}$/.test(findSettingValue(seal, 'kms_key_id') ?? '')) {
+    return `needs a multi-Region KMS key, and the key in ${config.file} exists in one region only, so no server in another region can open a backup`
   }
   if (monitoring !== undefined && !hasMetrics(config)) {
     return `needs metrics for Prometheus, and ${config.file} has none. Add to it: telemetry { prometheus_retention_time = "24h" }`

@@ -107,6 +107,7 @@ export function resolveSystem(
     ...(file && paths.length > 0 && { secrets: { project: file, paths } }),
     ...(synthetic && { synthetic }),
     ...(bandwidth && { bandwidth }),
+    ...(written.runbook.tools.length > 0 && { tools: written.runbook.tools }),
     ...readKeyShares(project),
   })
   const replacements = { values, alerts: rules?.replacements }

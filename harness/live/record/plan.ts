@@ -44,6 +44,7 @@ export const LIVE_DRILL_RULES: Rules<Plan> = {
     names: 'omit',
     secrets: 'omit',
     synthetic: 'omit',
+    tools: 'omit',
     alerts: 'omit',
     settings: 'omit',
     config: 'omit',

@@ -184,6 +184,7 @@ export class SshCluster extends Cluster {
         const healths = await this.healths()
         return this.nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
       },
+      findLeader: () => this.waitForLeader(),
       findSurvivor: async () => this.nodes.find((node) => !this.#withoutData.has(node)),
       // A timeout must never end the repair of a real cluster.
       getStepTimeoutMs: () => (this.stop.isRepairing ? Number.POSITIVE_INFINITY : STEP_LIMIT_MS),

@@ -117,14 +117,14 @@ export class Ssh {
  */
 export function spawnShell(
   command: readonly string[],
-  { node, folder, user }: ShellPlace,
+  { node, folders, user }: ShellPlace,
   environment: NodeJS.ProcessEnv,
   hosts: readonly Ssh[],
 ): OpenProcess {
   const words = user === undefined ? command : ['sudo', '-n', '-H', '-u', user, ...command]
   const [program = '', ...args] = words
   // Use a separate process group, so that the shell can kill its children if this process dies.
-  const here = { cwd: folder, env: environment, detached: true }
+  const here = { cwd: folders.start, env: environment, detached: true }
   const ssh = hosts.find(({ settings }) => settings.node === node)
   const child = node === '' ? spawn(program, args, here) : ssh?.spawn(words)
   if (child === undefined) throw new HostUnreachable(`${node} is not a node of this cluster`)

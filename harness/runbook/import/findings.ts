@@ -1,5 +1,6 @@
 import { type Document, isMap, parseDocument, stringify } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
+import { GAP } from '../../project/yaml-file.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 
@@ -26,7 +27,7 @@ type ProposedEntry = {
   /** The key path, from the root of the project file. */
   readonly keys: readonly string[]
   readonly value: unknown
-  /** True if the user must supply the value. The entry is then printed as a commented example. */
+  /** True if the user must supply the value. `value` is then an example, or choices between `|`. */
   readonly isOpen?: boolean
 }
 
@@ -51,13 +52,14 @@ export const deduplicateFindings = (
   ...new Map(findings.map((each) => [`${each.line} ${each.says}`, each])).values(),
 ]
 
+const inline = (value: unknown) =>
+  stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trim()
+
 /** Formats the entries as YAML, with their reasons as comments. The first entry for a key wins. */
 export function formatProposedEntries(
   findings: readonly ImportFinding[],
   depth = 0,
 ): readonly string[] {
-  const inline = (value: unknown) =>
-    stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trim()
   const groups = Map.groupBy(findings, ({ entry }) => entry?.keys[depth])
   return [...groups].flatMap(([key, group]) => {
     const [{ line, says, entry } = { line: 0, says: '' }] = group
@@ -73,11 +75,22 @@ export function formatProposedEntries(
   })
 }
 
-/** Adds the entries with known values to a project file, keeping its values and comments. */
-export function mergeProposedEntries(yaml: string, findings: readonly ImportFinding[]): string {
+/**
+ * Adds entries to a project file, and keeps its comments. Open entries become marked gaps.
+ * @param isAnswer whether the user has given these values, so that they replace existing ones
+ */
+export function mergeProposedEntries(
+  yaml: string,
+  findings: readonly ImportFinding[],
+  isAnswer = false,
+): string {
   const document: Document = parseDocument(yaml)
   for (const { line, says, entry } of findings) {
-    if (entry === undefined || entry.isOpen) continue
+    if (entry === undefined) continue
+    if (document.hasIn(entry.keys)) {
+      if (isAnswer) document.setIn(entry.keys, document.createNode(entry.value))
+      continue
+    }
     const path = entry.keys.slice(0, -1)
     for (const keys of path.map((_, i) => path.slice(0, i + 1))) {
       const old: unknown = document.getIn(keys)
@@ -87,8 +100,10 @@ export function mergeProposedEntries(yaml: string, findings: readonly ImportFind
     }
     const key = document.createNode(entry.keys.at(-1))
     key.commentBefore = ` Line ${line}: ${says.replaceAll('\n', ' ')}`
-    const pair = document.createPair(key, entry.value, { flow: true })
-    if (!document.hasIn(entry.keys)) document.addIn(path, pair)
+    const value = document.createNode(entry.isOpen ? GAP : entry.value, { flow: true })
+    if (entry.isOpen) value.comment = ` ${inline(entry.value)}`
+    const pair = document.createPair(key, value)
+    document.addIn(path, pair)
   }
   return document.toString({ lineWidth: 0 })
 }

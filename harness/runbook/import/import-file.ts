@@ -1,11 +1,17 @@
-import { basename, resolve } from 'node:path'
+import { basename, dirname, relative, resolve } from 'node:path'
 import type { OperatorHost } from '../../cluster/target.ts'
 import type { Project } from '../../project/project.ts'
 import { listProcedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
 import { DEFAULT_HOST } from '../programs.ts'
 import { resolveRunbook, splitHeading } from '../user-runbook.ts'
-import { deduplicateFindings, type ImportContext } from './findings.ts'
+import {
+  buildProcedureKeys,
+  deduplicateFindings,
+  type ImportContext,
+  type ImportFinding,
+  requireEntry,
+} from './findings.ts'
 import {
   findCandidateSections,
   findCommandSections,
@@ -14,6 +20,8 @@ import {
   proposeFileEntry,
 } from './import.ts'
 import { findSection, readParts } from './markdown.ts'
+import { findMissingHosts } from './needs.ts'
+import { proposeCommand, readProgram } from './program.ts'
 import { propose } from './propose.ts'
 import { guessReplacedProcedure } from './rules.ts'
 
@@ -44,7 +52,9 @@ export function importFile(
 ): FileImport {
   const { file: path, heading } = splitHeading(reference)
   const runbook = resolveRunbook(project)
-  const parts = readParts(readMarkdown(path))
+  const file = relative(dirname(runbook.project), path)
+  if (proposeCommand(path, file)) return importProgram(path, file, project, { as, operator })
+  const parts = readProgram({ path }) ? [] : readParts(readMarkdown(path))
   const chosen = findSection(path, parts, heading)
   const [listed, settings] =
     Object.entries(runbook.procedures).find(([name, each]) => {
@@ -52,7 +62,10 @@ export function importFile(
       return isSame && findSection(path, parts, each.heading).parts[0] === chosen.parts[0]
     }) ?? []
   const byFile = listProcedureNames().find((each) => `${each}.md` === basename(path))
-  const byTitle = guessReplacedProcedure(chosen.title)
+  const byTitle = guessProcedure(
+    chosen.title,
+    chosen.parts.flatMap(({ type, lines }) => (type === 'code' ? lines : [])).join('\n'),
+  )
   const name = as ?? listed ?? (heading ? (byTitle ?? byFile) : (byFile ?? byTitle))
   const source = { ...settings, path, heading: heading ?? settings?.heading }
   const context: ImportContext = { source, name, runbook, operator }
@@ -61,7 +74,11 @@ export function importFile(
     const { line = 1, depth = 1 } = first ?? {}
     return { title, line, depth, replaces: guessReplacedProcedure(title) }
   })
-  if (source.heading === undefined && findCandidateSections(path, name).length > 0) {
+  if (
+    parts.length > 0 &&
+    source.heading === undefined &&
+    findCandidateSections(path, name).length > 0
+  ) {
     return { ...imported, findings: [], sections, needsSection: true }
   }
   const says = name
@@ -72,6 +89,63 @@ export function importFile(
     ...(needsFile ? [proposeFileEntry(context, says, chosen.parts[0]?.line)] : []),
     ...propose(imported.procedure.steps, context, project),
     ...imported.findings,
+    ...findMissingHosts(imported.procedure, context),
   ])
   return { ...imported, findings, sections, replaces: name, needsSection: false }
+}
+
+/** Guesses which procedure a text replaces. A restore without `init` needs a running cluster. */
+function guessProcedure(title: string, text: string): string | undefined {
+  const name = guessReplacedProcedure(title)
+  const isInPlace = /snapshot[ -](restore|force)/.test(text) && !/\binit/i.test(text)
+  return name === 'restore-cluster' && isInPlace ? 'restore-in-place' : name
+}
+
+/**
+ * Imports a script or a playbook. Its text only decides which questions are asked.
+ * @param file the path from the project's folder
+ */
+function importProgram(
+  path: string,
+  file: string,
+  project: Project,
+  { as, operator }: Required<Options>,
+): FileImport {
+  const runbook = resolveRunbook(project)
+  const text = readMarkdown(path)
+  const [listed, settings] =
+    Object.entries(runbook.procedures).find(([name, { run }]) => {
+      return run?.command.includes(file) && (as ?? name) === name
+    }) ?? []
+  const name = as ?? listed ?? guessProcedure(basename(path), text)
+  const prompts = /^\s*read +-\w*(p| +-\w*p)/m.test(text)
+  const command = `${prompts ? 'echo ANSWER | ' : ''}${proposeCommand(path, file)}${/\$\{?1\b/.test(text) ? ' ARGUMENT' : ''}`
+  const source = settings ?? { path: runbook.project, run: { command, line: 1 } }
+  const context = { source, name, runbook, operator }
+  const imported = importProcedure(context)
+  const findings: ImportFinding[] = []
+  if (settings === undefined) {
+    const says = `${file} is a program, and seems to replace ${name ?? 'NAME'}; --as names another procedure`
+    const question = `${says}. How do you call it?${name === 'backup' ? '' : ' $(drill-value snapshot-name) is the newest backup'}`
+    findings.push(
+      ...(/ANSWER|ARGUMENT|INVENTORY/.test(command)
+        ? requireEntry(1, question, buildProcedureKeys(context, 'run'), command)
+        : [proposeFileEntry(context, says)]),
+    )
+  }
+  if (
+    !runbook.shell.isLoggedIn &&
+    !/login|_TOKEN=(?!<)/.test(text) &&
+    !runbook.shell.environment.VAULT_TOKEN
+  ) {
+    const says = 'the program has no login. Which token does its caller pass?'
+    const keys = ['runbook', 'environment', 'VAULT_TOKEN']
+    findings.push({
+      line: 1,
+      says,
+      entry: { keys, value: '$(drill-value root-token)', isOpen: true },
+    })
+  }
+  findings.push(...imported.findings, ...findMissingHosts(imported.procedure, context))
+  return { ...imported, findings, sections: [], replaces: name, needsSection: false }
 }

@@ -225,7 +225,7 @@ test.each([
   [`Once the board has agreed:\n${sh('id')}`, ['manual', 'id']],
   [`${sh('id')}Swap the disk.\n\nStart it:\n${sh('date')}`, ['id', 'manual', 'date']],
   [`1. Call Ada.\n2. Start it.\n${sh('id')}`, ['manual', 'id']],
-  [`Create peers.json:\n${sh('[]', 'json')}${sh('id')}`, ['manual', 'id']],
+  [`Compare peers.json:\n${sh('[]', 'json')}${sh('id')}`, ['manual', 'id']],
   [`Click "Restore":\n${sh('Restored', 'text')}${sh('id')}`, ['manual', 'id']],
   [sh('# STEP 1: Call Ada\n# STEP 2\nid'), ['manual', '# STEP 2\nid']],
   [`Start it:\n${sh('id')}Expected output:\n${sh('Done', 'text')}`, ['id']],
@@ -328,7 +328,9 @@ test.each([
   ['On each node:', 'kv-a.io kv-b.io'],
   ['Run it on kv-b.', 'kv-b.io'],
   ['On each of the remaining nodes', 'unclear'],
-  ['On the leader:', 'unclear'],
+  ['On the leader:', 'leader'],
+  ['On a standby:', 'unclear'],
+  ['Not on the leader:', 'unclear'],
   ['on all nodes except kv-a', 'unclear'],
   ['It depends on the weather. On each node:', 'kv-a.io kv-b.io'],
   ['On the bastion:', undefined],
@@ -364,9 +366,10 @@ test.each([
   ['a secret', sh('vault kv get -mount=kv -field at beat'), 'no secret kv/beat'],
   ['a bucket', sh('b=acme; aws s3api list-objects --bucket "$b"'), 'not acme'],
   ['a syntax error', sh('true\nif true'), 'md:3: Bash syntax error'],
-  ['unclear nodes', `On the leader:\n${sh('id')}`, 'it is unclear on which nodes'],
+  ['a file to write', `Create a.json:\n~~~json\n[]\n~~~\n${sh('id')}`, 'a person writes a file'],
+  ['unclear nodes', `On a standby:\n${sh('id')}`, 'it is unclear on which nodes'],
   ['no nodes to unseal', sh('vault operator unseal a'), 'which nodes it unseals'],
-  ['no commands', '# Start\nAsk Ada.', '# Start: { commands: COMMANDS }'],
+  ['no commands', '# Start\nAsk Ada.', '# commands: COMMANDS'],
   [
     'another procedure',
     `# A\n## Start\n${sh('id')}## Emergency Seal\n${sh('id')}`,
@@ -389,7 +392,7 @@ test.each(['vault operator unseal', 'vault operator unseal <key>', 'vault login 
   (command) => {
     const { findings } = projectWith(sh(command)).import()
     expect(findings.filter(({ entry }) => entry?.keys[1] === 'substitutions')).toMatchObject([
-      { entry: { value: expect.stringContaining('drill-secret'), isOpen: true } },
+      { entry: { value: expect.stringContaining('drill-value'), isOpen: true } },
     ])
   },
 )
@@ -435,18 +438,33 @@ test('no name of the site is copied from the procedure', () => {
   const project = projectWith(sh('curl https://kv.acme.io/v1/sys/health\naws s3 ls s3://acme/'))
   const before = readFileSync(project.file, 'utf8')
   expect(project.steps).toThrow(/# address: https:..kv.acme.io.*# location: s3:..acme/s)
-  expect(mergeProposedEntries(before, project.import().findings)).toBe(before)
+  const withGaps = mergeProposedEntries(before, project.import().findings)
+  expect(withGaps).toContain('address: UNANSWERED # https://kv.acme.io')
+  writeFileSync(project.file, withGaps)
+  expect(project.steps).toThrow('kv.acme.io is neither')
+  expect(mergeProposedEntries(withGaps, project.import().findings)).toBe(withGaps)
 })
 
 test('the seal is asked for, and never taken from the procedure', () => {
   const project = projectWith(sh('vault operator unseal "$1"'))
   const { findings } = project.import()
   expect(formatProposedEntries(findings).join()).toContain('# seal: shamir | awskms')
-  expect(
-    parse(mergeProposedEntries(readFileSync(project.file, 'utf8'), findings)),
-  ).not.toHaveProperty('server')
+  expect(parse(mergeProposedEntries(readFileSync(project.file, 'utf8'), findings))).toHaveProperty(
+    'server.seal',
+    'UNANSWERED',
+  )
 })
 
 test('a sentence that rules a node out does not choose it', () => {
   expect(findNamedHosts('Do not run this on vault-2:', ['vault-1', 'vault-2'])).toBe('unclear')
+})
+
+test.each([
+  ['mc cp <alias>/a.snap .', '# mc cp <alias>/a.snap .: COMMAND'],
+  ['ssh 10.0.1.5\nid', '# 10.0.1.5: HOST'],
+  ['export VAULT_ADDR="https://kv.acme.io"', '# address: https://kv.acme.io'],
+  ['ls path/to/vault.db', '$(drill-value snapshot-file)'],
+  ['ssh -i <ssh key> vault-1 id', '# <ssh key>: VALUE'],
+])('%j raises the question %j', (commands, entry) => {
+  expect(projectWith(sh(commands)).steps).toThrow(entry)
 })

@@ -5,9 +5,11 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { listBuiltInPaths } from '../built-in.ts'
 import { formatStepNote } from '../describe-procedure.ts'
 import { readDuration } from '../durations.ts'
+import { chooseFolders } from '../files.ts'
 import { KEY_HOLDERS } from '../key-holders.ts'
 import { type Procedure, readMarkdown, type Step, shortenPath } from '../procedure.ts'
 import { hasLogins } from '../programs.ts'
+import { applySubstitutions } from '../substitutions.ts'
 import {
   buildProcedureKeys,
   deduplicateFindings,
@@ -16,6 +18,7 @@ import {
   type ImportFinding,
   requireEntry,
 } from './findings.ts'
+import { addOtherManualWork, checkManualTime } from './manual-time.ts'
 import {
   findSection,
   formatSectionList,
@@ -24,7 +27,8 @@ import {
   readParts,
   splitSections,
 } from './markdown.ts'
-import { findNeeds } from './needs.ts'
+import { findNeeds, findPlaceholders } from './needs.ts'
+import { readProgram } from './program.ts'
 import { isCommand, type Piece, readPieces } from './read-lines.ts'
 import { type Draft, readSteps } from './read-steps.ts'
 import { ALTERNATIVE, guessReplacedProcedure } from './rules.ts'
@@ -37,44 +41,135 @@ export type Imported = {
 }
 
 /**
- * Reads a procedure from free-form Markdown, and accounts for each of its lines. No command is changed.
+ * Reads a program or free-form Markdown, and accounts for each line. No command is changed.
  * @throws {WrongInput} when the file or the heading does not exist
  */
 export function importProcedure(context: ImportContext): Imported {
-  const { path, heading, lines, steps: entries } = context.source
-  const { title, parts } = findSection(path, readParts(readMarkdown(path)), heading)
-  const pieces = readPieces(parts, lines)
-  const drafts = readSteps(pieces, context.runbook)
+  const { source, runbook } = context
+  const { path, steps: entries } = source
+  const { title, pieces, drafts, referring } = readDrafts(context)
   const applied = drafts.flatMap((draft) => applyStepEntries(draft, context))
   const numbered = applied.map((step, i) => ({ ...step, number: i + 1 }))
   const steps = noteExcludedTimes(numbered, pieces)
-  const titles = steps.map((step) => step.title)
+  const folders = chooseFolders(path, steps, runbook.project)
+  const titles = [...steps, ...referring].map((step) => step.title)
   const findings = [
     ...findUnaccounted(pieces, context),
     ...findUnused('steps', entries, [...titles, KEY_HOLDERS], context),
     ...drafts.flatMap((draft) => checkEntry(draft, context)),
     ...steps.flatMap((step) => checkStep(step, context)),
-    ...findNeeds(steps, context),
+    ...drafts.flatMap((draft) => checkReference(draft, context)),
+    ...drafts.flatMap((draft) => checkListing(draft, context)),
+    ...checkManualTime(steps, context),
+    ...findNeeds(steps, folders.start, context),
   ]
   const [first] = steps
+  const isUnclear = pieces.some(({ kind }) => kind === 'not understood')
   if (first === undefined)
     findings.push({ line: 1, says: `"${title}" has no commands`, stops: true })
-  else if (steps.every(({ blocks }) => blocks.join('').trim() === '')) {
+  else if (!isUnclear && steps.every(({ blocks }) => blocks.join('').trim() === '')) {
     const says = `the procedure has no commands; add the commands for the step "${first.title}"`
-    const keys = buildProcedureKeys(context, 'steps', first.title)
-    findings.unshift(...requireEntry(first.line, says, keys, { commands: 'COMMANDS' }))
+    const keys = buildProcedureKeys(context, 'steps', first.title, 'commands')
+    findings.unshift(...requireEntry(first.line, says, keys, 'COMMANDS'))
   }
-  const name = shortenPath(path)
+  const name = (source.run && context.name) || shortenPath(path)
+  const all = addOtherManualWork(steps, source)
   return {
-    procedure: { path, name, origin: 'user', title, isFreeForm: true, before: [], steps },
+    procedure: {
+      path,
+      folders,
+      name,
+      origin: 'user',
+      title,
+      isFreeForm: true,
+      before: [],
+      steps: all,
+    },
     pieces,
     findings: deduplicateFindings(findings).toSorted((a, b) => a.line - b.line),
   }
 }
 
-/** Proposes the `file` entry, which names the file and the section of a procedure. */
+/** Reads the steps. Each step with `follow` is in `referring`, and its section takes its place. */
+function readDrafts({ source, runbook }: ImportContext) {
+  const program = readProgram(source)
+  const pieces: Piece[] = []
+  const referring: Draft[] = []
+  if (program) return { title: program.title, pieces, referring, drafts: [{ ...program, pieces }] }
+  const all = readParts(readMarkdown(source.path))
+  const read = ({ parts }: MarkdownSection, callers: readonly string[]): readonly Draft[] => {
+    const own = readPieces(parts, source.lines)
+    pieces.push(...own)
+    return readSteps(own, runbook).flatMap((draft) => {
+      const follow = source.steps?.[draft.title]?.follow
+      if (follow === undefined) return draft
+      if (callers.includes(follow)) {
+        throw new WrongInput(
+          `${shortenPath(source.path)}:${draft.line}: "${follow}" refers to itself`,
+        )
+      }
+      referring.push(draft)
+      // The step's own commands and stated times still count.
+      const isKept = draft.blocks.length > 0 || listTimedPieces(draft).length > 0
+      return [
+        ...(isKept ? [draft] : []),
+        ...read(findSection(source.path, all, follow), [...callers, follow]),
+      ]
+    })
+  }
+  const section = findSection(source.path, all, source.heading)
+  return { title: section.title, drafts: read(section, []), pieces, referring }
+}
+
+/** Matches "follow Section 4.1", and "repeat [the restore](#restore-a-snapshot)". */
+const REFERENCE =
+  /\b(?:follow|perform|repeat|continue with)\b[^.]*?(?:section (\d+(?:\.\d+)*)|\]\(#([\w-]+)\))/i
+
+/** Reports a manual step that refers to another section, whose commands would silently not run. */
+function checkReference(
+  { title, text, line }: Draft,
+  context: ImportContext,
+): readonly ImportFinding[] {
+  const { path, steps } = context.source
+  const [, number, anchor = number] = REFERENCE.exec(text) ?? []
+  if (anchor === undefined || Object.keys(steps?.[title] ?? {}).length > 0) return []
+  const simplify = (name: string) => name.toLowerCase().replaceAll(/\W/g, '')
+  const section = findCommandSections(readParts(readMarkdown(path))).find((each) =>
+    simplify(each.title).startsWith(simplify(anchor)),
+  )
+  if (section === undefined) return []
+  const says = `"${title}" refers to the section "${section.title}". If its commands are not part of this procedure, give the step "takes" instead`
+  const entry = {
+    keys: buildProcedureKeys(context, 'steps', title, 'follow'),
+    value: section.title,
+  }
+  return [{ line, says, stops: true, entry }]
+}
+
+/** Reports a manual step that writes a file. A drill skips it, so the later steps would fail. */
+function checkListing(
+  { title, text, line, pieces }: Draft,
+  context: ImportContext,
+): readonly ImportFinding[] {
+  const hasListing = pieces.some(({ part, rule }) => part.type === 'code' && rule === 'manual')
+  const hasEntry = Object.keys(context.source.steps?.[title] ?? {}).length > 0
+  if (!hasListing || hasEntry || !/\b(create|write|edit|save)\b/i.test(text)) return []
+  const says = `a person writes a file in "${title}". Which commands do that? If the file is not needed, give the step "takes" instead`
+  return requireEntry(
+    line,
+    says,
+    buildProcedureKeys(context, 'steps', title, 'commands'),
+    'COMMANDS',
+  )
+}
+
+/** Proposes the `file` or `run` entry, which names the procedure. */
 export function proposeFileEntry(context: ImportContext, says: string, line = 1): ImportFinding {
   const { source, runbook } = context
+  if (source.run) {
+    const keys = buildProcedureKeys(context, 'run')
+    return { line, says, entry: { keys, value: source.run.command } }
+  }
   const file = relative(runbook.folder ?? dirname(runbook.project), source.path)
   const value = [file, source.heading ?? []].flat().join('#')
   return { line, says, entry: { keys: buildProcedureKeys(context, 'file'), value } }
@@ -97,8 +192,10 @@ export function refuseToRun(findings: readonly ImportFinding[], context: ImportC
     ...yaml.filter((line) => !/^ *# Line /.test(line)),
   ]
   const reference = [shortenPath(source.path), source.heading ?? []].flat().join('#')
-  const more = `./drill runbook import ${JSON.stringify(reference)} shows how each line is read.`
-  throw new WrongInput([...places, ...(yaml.length > 0 ? advice : []), more].join('\n'))
+  const more = `./drill runbook import ${JSON.stringify(reference)} shows how each line is read, and asks for the values.`
+  throw new WrongInput(
+    [...places, ...(yaml.length > 0 ? advice : []), ...(source.run ? [] : [more])].join('\n'),
+  )
 }
 
 /** Returns the sections that contain commands. */
@@ -125,7 +222,9 @@ export function findCandidateSections(
 }
 
 /** @throws {WrongInput} if the file may hold several procedures and no section was chosen */
-export function requireSection({ source: { path, heading }, name }: ImportContext): void {
+export function requireSection({ source, name }: ImportContext): void {
+  if (readProgram(source)) return
+  const { path, heading } = source
   const rivals = heading === undefined ? findCandidateSections(path, name) : []
   if (rivals.length === 0) return
   const file = basename(path)
@@ -216,11 +315,16 @@ function findUnaccounted(
   context: ImportContext,
 ): readonly ImportFinding[] {
   const keys = pieces.map(({ key }) => key)
-  const unknown = pieces.flatMap(({ kind, line, key, reason }) => {
+  const unknown = pieces.flatMap(({ kind, line, key, text, reason }) => {
     if (kind !== 'not understood') return []
     const says = `not understood: ${key} (${reason})`
     const entry = buildProcedureKeys(context, 'lines', key)
-    return requireEntry(line, says, entry, 'run | output | prose | skip')
+    // Ask for the placeholders now, so that the user sees all questions at once.
+    const values = findPlaceholders(
+      applySubstitutions(text, context.runbook.substitutions).executed,
+      line,
+    )
+    return [...requireEntry(line, says, entry, 'run | output | prose | skip'), ...values]
   })
   return [...unknown, ...findUnused('lines', context.source.lines, keys, context)]
 }
@@ -243,9 +347,10 @@ function findUnused(
 /** Applies the project's entry to a step. A manual step with `commands` keeps its time, if any. */
 function applyStepEntries(
   draft: Draft,
-  { source, operator }: ImportContext,
+  { source, operator, runbook }: ImportContext,
 ): readonly Omit<Step, 'number'>[] {
-  const { pieces, host: named, ...step } = draft
+  const { pieces, host, ...step } = draft
+  const named = host && applySubstitutions(host, runbook.substitutions).executed
   const usual = named === 'unclear' ? (source.hosts ?? named) : (named ?? source.hosts)
   const { hosts = usual, commands, takesMs, isAfterRecovery } = source.steps?.[draft.title] ?? {}
   const onHost = {
@@ -263,9 +368,12 @@ function applyStepEntries(
     ]
   }
   const timeLines = listTimedPieces(draft).map(({ line }) => line)
+  const stated = readStepDuration(draft)
+  // The total covers whatever an unclear time exceeds its lower bound by.
+  const ofText = stated.minutes ?? (source.manualMs === undefined ? undefined : stated.atLeast)
   const manual = {
     ...step,
-    minutes: takesMs === undefined ? readStepDuration(draft).minutes : takesMs / minutes(1),
+    minutes: takesMs === undefined ? ofText : takesMs / minutes(1),
     ...(timeLines.length > 0 && { timeLines }),
     ...(isAfterRecovery && { isAfterRecovery }),
   }
@@ -309,15 +417,9 @@ function checkEntry(draft: Draft, context: ImportContext): readonly ImportFindin
   )
 }
 
-/** Reports unclear hosts, or a missing duration. */
-function checkStep(step: Step, context: ImportContext): readonly ImportFinding[] {
-  const { title, line } = step
-  const keys = buildProcedureKeys(context, 'steps', title)
-  if (step.host === 'unclear') {
-    const says = `it is unclear on which nodes "${title}" runs; name them, or "down", "survivor" or "operator"`
-    return requireEntry(line, says, keys, { hosts: 'NODES' })
-  }
-  if (step.blocks.length > 0 || step.minutes !== undefined || step.isAfterRecovery) return []
-  const says = `the manual step "${title}" has no clear duration, so the RTO is inconclusive. Write 0 if it needs no action, or "after-recovery: true" if clients do not wait for it`
-  return [{ line, says, entry: { keys, value: { takes: 'DURATION' }, isOpen: true } }]
+/** Reports a step whose hosts are unclear. */
+function checkStep({ title, line, host }: Step, context: ImportContext): readonly ImportFinding[] {
+  if (host !== 'unclear') return []
+  const says = `it is unclear on which nodes "${title}" runs; name them, or "down", "leader", "survivor" or "operator"`
+  return requireEntry(line, says, buildProcedureKeys(context, 'steps', title, 'hosts'), 'NODES')
 }

@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename } from 'node:path'
 import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { listSandboxAddresses } from '../../cluster/regions.ts'
 import { readBash, type ShellCommand, unwrapCommand, type Variable } from '../bash.ts'
 import { listProcedureNames } from '../built-in.ts'
+import { readProcedureTexts, resolveScriptPath } from '../files.ts'
 import { ENVIRONMENT } from '../lint.ts'
-import type { Step } from '../procedure.ts'
+import type { Procedure, Step } from '../procedure.ts'
 import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import {
@@ -54,9 +55,13 @@ function expand(
   return [...new Set(expanded)].slice(0, 25)
 }
 
-/** Reports the values, variables, programs, scripts, secrets and names that the sandbox lacks. */
+/**
+ * Reports the values, variables, programs, scripts, secrets and names that the sandbox lacks.
+ * @param folder the folder in which the commands begin
+ */
 export function findNeeds(
   steps: readonly Step[],
+  folder: string,
   context: ImportContext,
 ): readonly ImportFinding[] {
   const { scripts, variables, calls } = readCalls(steps, context)
@@ -65,11 +70,7 @@ export function findNeeds(
   const known = [...ENVIRONMENT, ...inherited, ...variables.map(({ name }) => name)]
   const ofScripts = scripts.flatMap(({ text, problem, used }): readonly ImportFinding[] => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
-    const placeholders = lines.flatMap((each, i) =>
-      [...each.matchAll(PLACEHOLDER)].flatMap(([found]) =>
-        askForValue(found, i + 1, 'substitutions'),
-      ),
-    )
+    const placeholders = lines.flatMap((each, i) => findPlaceholders(each, i + 1))
     const unset = [...used.difference(new Set(known))].flatMap((name) => {
       const line = lines.findIndex((each) => new RegExp(`\\$\\{?${name}\\b`).test(each)) + 1
       return askForValue(name, line || 1, 'environment')
@@ -81,7 +82,7 @@ export function findNeeds(
   const text = scripts.map((script) => script.text).join('\n')
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
-    .flatMap((call) => checkProgram(call, text, context))
+    .flatMap((call) => checkProgram(call, text, folder, context))
   // Check secret and host names only for a procedure that replaces a built-in one. Any other
   // procedure may run on a real snapshot, where the sandbox's names do not apply.
   const inSandbox = listProcedureNames().includes(context.name ?? '') ? calls : []
@@ -90,9 +91,10 @@ export function findNeeds(
     ...checkSecret(call, calls.slice(0, i), context),
     ...checkBucket(call, context),
     ...checkAddress(call, context),
+    ...checkIps(call),
     ...(hasAddress ? [] : checkUnsealHost(call, context)),
   ])
-  return [...ofScripts, ...ofPrograms, ...ofNames]
+  return [...ofPrograms, ...ofScripts, ...ofNames]
 }
 
 /** Replaces a proposed entry, which applies only to the sandbox, with a hint for a live cluster. */
@@ -103,41 +105,83 @@ function addLiveHint({ entry, ...finding }: ImportFinding): ImportFinding {
   return { ...finding, says: `${lacks}; add it to ${key} in the entry of this cluster` }
 }
 
-/** Asks the user for a value. Keys are never guessed, because a drill must expose wrong keys. */
+/** Asks for the value of each placeholder in a line. */
+export const findPlaceholders = (text: string, line: number): readonly ImportFinding[] =>
+  [...text.matchAll(PLACEHOLDER)].flatMap(([found]) => askForValue(found, line, 'substitutions'))
+
+/** The named values that a placeholder or a variable may stand for. The first match wins. */
+const LIKELY_VALUES: readonly (readonly [RegExp, readonly string[]])[] = [
+  [/kms|aws|ssh|pem|gpg|bucket|dir|s3.?key/i, []],
+  [/token/i, ['root-token', 'new-root-token']],
+  [/snap|backup|YYYY|path\/to/i, ['snapshot-name', 'snapshot-file', 'snapshot']],
+  [/key|share/i, ['next-key-share', 'next-new-key-share']],
+  [/(node|peer|server).?id/i, ['failed-node-id']],
+  [/leader|active/i, ['leader']],
+  [/failed|dead|lost/i, ['failed-node']],
+  [/secret|tenant/i, ['deleted-secret']],
+]
+
+/** Asks the user for a value. It is never guessed, because a drill must expose a wrong key. */
 function askForValue(text: string, line: number, key: 'substitutions' | 'environment') {
-  const keys = ['runbook', key, text]
   const lacks = key === 'environment' ? `$${text} is not set` : `${text} has no value`
-  if (!/token|key|share/i.test(text) || /kms|aws|s3/i.test(text))
-    return requireEntry(line, lacks, keys, 'VALUE')
-  const name = /token/i.test(text) ? 'root-token' : 'next-key-share'
-  const made = name.replace(/root|key/, 'new-$&')
-  const says = `${lacks}. Use ${name} for the original cluster, or ${made} after the procedure's own "init"`
-  return requireEntry(line, says, keys, `$(drill-secret ${name})`)
+  const [, names = []] = LIKELY_VALUES.find(([pattern]) => pattern.test(text)) ?? []
+  // A variable is set before the first step, when there are no new keys yet.
+  const choices = names
+    .filter((name) => key === 'substitutions' || !name.includes('new-'))
+    .map((name) => `$(drill-value ${name})`)
+    .join(' | ')
+  return requireEntry(line, lacks, ['runbook', key, text], choices || 'VALUE')
+}
+
+/** Reports a procedure for lost hosts if neither it nor the site provisions new ones. */
+export function findMissingHosts(
+  procedure: Procedure,
+  context: ImportContext,
+): readonly ImportFinding[] {
+  const { name = '', runbook, operator } = context
+  const isForLostHosts = ['restore-cluster', 'replace-node'].includes(name) && procedure.isFreeForm
+  if (!isForLostHosts || runbook.replacesHosts || operator.isReal || !hasLogins(operator)) return []
+  const { executed } = applySubstitutions(
+    readProcedureTexts(procedure).join('\n'),
+    runbook.substitutions,
+  )
+  if (/^[^#\n]*\b(terraform|tofu|lib\.sh)\b/m.test(executed)) return []
+  const says = `hosts are lost before ${name}, and no step provisions new ones. Do they come back by themselves, with empty disks? If not, give a step "commands: terraform apply -auto-approve"`
+  return requireEntry(procedure.steps[0]?.line ?? 1, says, ['site', 'replaces-hosts'], true)
 }
 
 /** Reports a program or script that the sandbox lacks. `procedure` is the text of all steps. */
 function checkProgram(
-  { name, words, line, text }: ExpandedCommand,
+  { name, words, line, text, step }: ExpandedCommand,
   procedure: string,
-  { source, operator }: ImportContext,
+  folder: string,
+  { runbook, operator }: ImportContext,
 ) {
   const [script = name] = /^(bash|sh|source|\.|python3)$/.test(name) ? words.slice(0, 1) : []
   if (/[$`]|^-/.test(script) || (/^kubectl /.test(text) && name !== 'kubectl')) return []
   if (script.includes('/') || script !== name) {
     const file = basename(script)
-    const isBeside =
-      !script.startsWith('/') &&
-      existsSync(join(dirname(source.path), script.replace('~/runbook/', '')))
+    const isBeside = !script.startsWith('/') && existsSync(resolveScriptPath(folder, script))
     const makes = new RegExp(`(>|\\b(tee|cp|mv|cd|install|-o)\\b.*) ?\\S*${RegExp.escape(file)}`)
     if (isBeside || makes.test(procedure) || PROGRAMS.has(file)) return []
-    const says = `there is no script ${script}. Files beside the procedure are in ~/runbook`
-    return requireEntry(line, says, ['runbook', 'substitutions', script], `~/runbook/${file}`)
+    const says = `there is no script ${script}. Relative paths begin in the project's folder`
+    return requireEntry(line, says, ['runbook', 'substitutions', script], 'PATH')
   }
   const other = findOtherPlatform(name, operator)
-  if (PROGRAMS.has(name) && other === undefined) return []
-  const there = other ? `. A target with ${other} has it; choose one with --on` : ''
+  // The programs of the project's packages are known only during the run.
+  if (other === undefined && (PROGRAMS.has(name) || runbook.tools.length > 0)) return []
+  if (name.startsWith('ansible')) {
+    const entry = { keys: ['runbook', 'tools'], value: ['ansible-core'] }
+    return [{ line, says: `"${name}" needs a package in the sandbox`, stops: true, entry }]
+  }
+  const there = other
+    ? `. A target with ${other} has it; choose one with --on`
+    : '. Add its Debian package to runbook.tools, or replace the command'
   const says = `the sandbox has no "${name}"${there}`
-  return requireEntry(line, says, ['runbook', 'substitutions', text], 'COMMAND')
+  // A substitution matches the text as written, in which `text` may have had placeholders.
+  const block = step.blocks.join('\n')
+  const written = block.includes(text) ? text : block.split('\n')[line - step.line]?.trim()
+  return requireEntry(line, says, ['runbook', 'substitutions', written || text], 'COMMAND')
 }
 
 const KV =
@@ -170,16 +214,32 @@ function checkBucket({ all, line }: ExpandedCommand, { runbook: { names } }: Imp
 }
 
 const VAULT_URL =
-  /(?<=_ADDR=|-address[= ]|join )https?:\/\/([\w.-]+)(:\d+)?(?![\w.:$-])|https?:\/\/([\w.-]+)(:\d+)?(?=\/v1\b)/g
+  /(?<=_ADDR=["']?|-address[= ]|join )https?:\/\/([\w.-]+)(:\d+)?(?![\w.:$-])|https?:\/\/([\w.-]+)(:\d+)?(?=\/v1\b)/g
 
 /** Reports Vault URLs with an unknown host, unless the platform names the nodes (Kubernetes). */
 const checkAddress = ({ all, line }: ExpandedCommand, { runbook, operator }: ImportContext) =>
   [...all.matchAll(VAULT_URL)].flatMap(([url]) => {
     const { hostname = '' } = URL.parse(url) ?? {}
     if (!hasLogins(operator) || listSandboxAddresses(runbook.names).includes(hostname)) return []
+    if (hostname.match(PRIVATE_IP)) return []
     const says = `${hostname} is neither in site.hosts nor site.address`
     return requireEntry(line, says, ['site', 'address'], url)
   })
+
+const PRIVATE_IP = /\b(10\.\d+|192\.168|172\.(1[6-9]|2\d|3[01]))\.\d+\.\d+\b(?!\/\d)/g
+
+/** Asks which host each private IP address stands for, because the sandbox has its own addresses. */
+const checkIps = ({ all, line, step: { login } }: ExpandedCommand) =>
+  [{ text: all, line }, ...(login ? [login] : [])].flatMap((each) =>
+    (each.text.match(PRIVATE_IP) ?? []).flatMap((ip) =>
+      requireEntry(
+        each.line,
+        `the sandbox has no address ${ip}. Which of site.hosts has it?`,
+        ['runbook', 'substitutions', ip],
+        'HOST',
+      ),
+    ),
+  )
 
 /** Reports an unseal command that names no node: the load balancer skips sealed nodes. */
 function checkUnsealHost({ all, line, host, step }: ExpandedCommand, context: ImportContext) {

@@ -33,7 +33,7 @@ export const PROPOSALS: readonly Proposal[] = [
     pattern: /^(?:vault|bao) operator (?:unseal|rekey)(?: -(?!init|status|cancel|reset)\S+)*$/,
     reason: 'the command prompts for a key share. After an "init", you may need next-new-key-share',
     example: 'vault operator unseal',
-    entry: ['runbook substitutions $0', '$0 $(drill-secret next-key-share)'],
+    entry: ['runbook substitutions $0', '$0 $(drill-value next-key-share)'],
     isOpen: true,
   },
   {
@@ -41,7 +41,7 @@ export const PROPOSALS: readonly Proposal[] = [
     reason:
       'the command prompts for credentials. With the root token, the drill cannot detect a missing permission or a broken auth method',
     example: 'vault login -method=oidc',
-    entry: ['runbook substitutions $0', 'vault login $(drill-secret root-token)'],
+    entry: ['runbook substitutions $0', 'vault login $(drill-value root-token)'],
     isOpen: true,
   },
   {
@@ -49,7 +49,7 @@ export const PROPOSALS: readonly Proposal[] = [
     reason:
       'this token belongs to your cluster. With the root token, the drill cannot detect that yours has expired or lacks a permission',
     example: 'vault login hvs.CAES',
-    entry: ['runbook substitutions $1', '$(drill-secret root-token)'],
+    entry: ['runbook substitutions $1', '$(drill-value root-token)'],
     isOpen: true,
   },
   {
@@ -141,7 +141,7 @@ function proposeLogin(
     'the command needs a token, and the procedure has no login. If your operators are not logged in already, this entry hides that mistake'
   const entry =
     (first.host ?? first.step.host)
-      ? { keys: ['runbook', 'environment', 'VAULT_TOKEN'], value: '$(drill-secret root-token)' }
+      ? { keys: ['runbook', 'environment', 'VAULT_TOKEN'], value: '$(drill-value root-token)' }
       : { keys: ['runbook', 'logged-in'], value: true }
   return [{ line: first.line, says, entry }]
 }

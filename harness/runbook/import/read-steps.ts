@@ -24,6 +24,12 @@ type Placed = Shell & {
   readonly isLogin?: true
 }
 
+/** The value of `hosts` for the lines after `ssh` to a named value. */
+const HOST_KEYWORDS: Readonly<Record<string, string>> = {
+  '$(drill-value leader)': 'leader',
+  '$(drill-value failed-node)': 'down',
+}
+
 const STEP_COMMENT = /^\s*# (?:=+ )?STEP\b/
 
 /**
@@ -136,7 +142,10 @@ function readCommands(
       shells.push({ host, login, user: opened.user, ...by })
     }
     if (only && opened?.host) {
-      const node = nodes.find((each) => matchesHostName(each, opened.host ?? '')) ?? opened.host
+      const node =
+        nodes.find((each) => matchesHostName(each, opened.host ?? '')) ??
+        HOST_KEYWORDS[opened.host] ??
+        opened.host
       shells.push({ host: node, login: { line: piece.line, text: only.text }, from: promptHost })
     }
     if (opened?.host || isExit) named = undefined

@@ -153,9 +153,9 @@ export const ALTERNATIVE =
 export const PROMPT =
   /^\s*(?:\[?[\w.-]+@(?<host>[\w.-]+)[^$#%\n]{0,60}[$#%]|(?<host>[\w.-]+)(?::\S*)?[$#]|[~/]\S* \$|[~/] #|[$%❯])\s+(?=\S)/
 
-/** Matches placeholders: `<node>`, `{{ node }}` and `vault-YYYYMMDD.snap`. */
+/** Matches placeholders: `<node>`, `{{ node }}`, `path/to/file` and `vault-YYYYMMDD.snap`. */
 export const PLACEHOLDER =
-  /(?<!<)<\p{L}(?:[^<>\n|&;]*[\p{L}\w.])?>|\{\{ *[a-z_]+ *\}\}|(?<![%+${\w])[\w.-]*YYYY(?![\w.-]*=)[\w.-]*/gu
+  /(?<!<)<\p{L}(?:[^<>\n|&;]*[\p{L}\w.])?>|\{\{ *[a-z_]+ *\}\}|\/?\bpath\/to\/[\w./-]+|(?<![%+${\w])[\w.-]*YYYY(?![\w.-]*=)[\w.-]*/gu
 
 /** Maps the language of a code block to the context of its lines that have no prompt. */
 export function classifyLanguage(language: string): LineContext {
@@ -187,11 +187,12 @@ function looksLikeCommand(text: string): boolean {
 
 const NODE = /\b(node|server|instance|host|machine|VM|leader|standby|follower)s?\b/i
 const ALL_NODES = /^(each|every|all)( vault| openbao| three| five)? (node|server|host)s?$/i
+const LEADER = /^(the )?(current |healthy )?(vault )?(leader( node)?|active node)$/i
 const DOUBT = /\b(not|never|except|but|or|other)\b|n['’]t\b/i
 
 /**
  * Returns the nodes that a sentence names: "on vault-2", "on each node".
- * @returns `unclear` for nodes that only a person can find: "on the leader", "not on vault-2"
+ * @returns `unclear` for nodes that only a person can find: "on a standby", "not on vault-2"
  */
 export function findNamedHosts(text: string, nodes: readonly string[]): string | undefined {
   for (const [, phrase = ''] of text.matchAll(/\bon ((?:[\w-]+(?:\.[\w-]+)* ?){1,6})/gi)) {
@@ -200,6 +201,7 @@ export function findNamedHosts(text: string, nodes: readonly string[]): string |
     )
     const hosts = ALL_NODES.test(phrase.trim()) ? nodes : named
     if (hosts.length > 0 && !DOUBT.test(text)) return hosts.join(' ')
+    if (LEADER.test(phrase.trim()) && !DOUBT.test(text)) return 'leader'
     if (hosts.length > 0 || NODE.test(phrase)) return 'unclear'
   }
   return undefined

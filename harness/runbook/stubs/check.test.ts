@@ -52,15 +52,13 @@ describe('the check finds a call', () => {
     expect(check(commands)).toMatch(/fix\.md:6: .*"nginx".*\n.*\nsite:\n {2}other-units: \[nginx\]/)
   })
 
-  test.each([
-    './stop.sh',
-    'bash -e stop.sh now',
-    '. ~/runbook/stop.sh',
-    'ssh vault-2 bash -s < stop.sh',
-  ])('in a script, with its own line: %s', (command) => {
-    writeFileSync(join(folder, 'stop.sh'), '#!/bin/bash\n\nssh vault-1 systemctl stop nginx\n')
-    expect(check(command)).toContain('stop.sh:3: ')
-  })
+  test.each(['. ~/runbook/stop.sh', 'source ./stop.sh'])(
+    'in a sourced file, with its own line: %s',
+    (command) => {
+      writeFileSync(join(folder, 'stop.sh'), '#!/bin/bash\n\nssh vault-1 systemctl stop nginx\n')
+      expect(check(command)).toContain('stop.sh:3: ')
+    },
+  )
 
   test('on each line', () => {
     const message = onNode('systemctl edit vault\ntrue\njournalctl -fu vault')

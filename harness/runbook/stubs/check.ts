@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { dirname, parse } from 'node:path'
+import { parse } from 'node:path'
 import { readOptions } from '../../cluster/stubs/options.ts'
 import {
   type Nested,
@@ -11,11 +11,11 @@ import {
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
+import { readIfFile, resolveScriptPath } from '../files.ts'
 import { type Procedure, type Step, shortenPath } from '../procedure.ts'
-import { readIfFile, resolveScriptPath } from '../unchecked.ts'
 import { findStub } from './table.ts'
 
-/** A call that its stub does not support, in a procedure or in one of its scripts. */
+/** A call that its stub does not support, in a procedure or in a file that it sources. */
 export type UnsupportedCall = {
   readonly path: string
   readonly line: number
@@ -26,18 +26,18 @@ export type UnsupportedCall = {
 
 /**
  * Checks the calls of stubs without running anything, also inside `ssh`, `sudo`, `bash -c`, functions
- * and the procedure's scripts. Arguments with a `$variable` are checked only at run time.
+ * and sourced files. Programs, and arguments with a `$variable`, are checked only at run time.
  * @param stubs the target's stubs
  * @param entry the procedure's key below `runbook.procedures`
  * @throws {WrongInput} with file, line and the lines to add to the project file
  */
 export function checkStubCalls(
-  { path, before, steps }: Procedure,
+  { path, folders, before, steps }: Procedure,
   site: SiteNames,
   stubs: readonly Stub[],
   entry?: string,
 ): void {
-  const checker = new StubCallChecker(dirname(path), site, stubs)
+  const checker = new StubCallChecker(folders.start, site, stubs)
   const check = (block: string, host: Host, line: number) =>
     checker.script(block, host, ({ text }) => locate(path, line, text))
   for (const block of before) check(block, 'operator', 1)
@@ -198,7 +198,6 @@ class StubCallChecker {
     else if (/^(bash|sh)$/.test(name)) this.#shell(call, host)
     else if (/^(\.|source)$/.test(name)) this.#file(args[0] ?? '', call, host)
     else if (name === 'eval') this.#nested({ command: args.join(' ') }, call, host)
-    else if (name.includes('/')) this.#file(path, call, host)
     else this.#stub(name, call, host)
   }
 
@@ -270,15 +269,14 @@ class StubCallChecker {
     const { stdin } = call
     if (operand !== undefined && !has('s')) {
       if (has('c')) this.script(operand, host, call.source, call.input)
-      else this.#file(operand, call, host)
-    } else if (stdin !== undefined && 'file' in stdin) this.#file(stdin.file, call, host)
-    else if (stdin !== undefined) this.script(stdin.text, host, call.source, 'loop')
+    } else if (stdin !== undefined && 'text' in stdin)
+      this.script(stdin.text, host, call.source, 'loop')
   }
 
   #file(written: string, { input }: Call, host: Host): void {
     const path = resolveScriptPath(this.#folder, written)
     const text = readIfFile(path)
-    if (!text || text.includes('\0') || /^#!(?!.*\b(ba|da)?sh\b)/.test(text)) return
+    if (!text) return
     this.#once(path, () =>
       this.script(text, host, ({ line, text }) => ({ path, line, text }), input),
     )

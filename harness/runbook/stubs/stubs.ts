@@ -15,8 +15,8 @@ import { getErrorMessage, isBug } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { openProcess, Terminal } from '../terminal.ts'
 import { createDeploymentState, type Deployments } from './applications.ts'
-import { createKeyringState, Keyring } from './keys.ts'
 import { buildStubFiles, findStub } from './table.ts'
+import { createKnowledge, type Incident, Keyring } from './values.ts'
 
 /** A request from `bin/relay`. `input` is Latin-1, and is sent only after the stub asks for it. */
 type Request = {
@@ -60,7 +60,7 @@ export class Stubs {
     this.#events = events
     this.#tools = tools
     this.#state(createDeploymentState).deployments = deployments
-    this.#state(createKeyringState).keyring = new Keyring(cluster.need('admin'), () => '')
+    this.#state(createKnowledge).keyring = new Keyring(cluster.need('admin'), () => '')
   }
 
   /**
@@ -87,16 +87,18 @@ export class Stubs {
       lines.on('close', () => reject(new Error(`the stubs in ${shell.name} have ended`)))
     })
     this.#relays.set(key, relay)
+    this.#state(createKnowledge).hosts.set(shell.name, shell)
   }
 
   /**
    * Connects the stubs to a procedure that is about to start.
-   * @param screen returns the procedure's output so far, for `drill-secret`
+   * @param screen returns the procedure's output so far, for `drill-value`
    * @param typing returns the terminal in which a block is running
    */
-  watch(screen: () => string, typing: () => Terminal | undefined): void {
+  watch(screen: () => string, typing: () => Terminal | undefined, incident?: Incident): void {
     this.#getActiveTerminal = typing
-    this.#state(createKeyringState).keyring = new Keyring(this.#cluster.need('admin'), screen)
+    const keyring = new Keyring(this.#cluster.need('admin'), screen)
+    Object.assign(this.#state(createKnowledge), { keyring, incident, begunMs: this.#cluster.now() })
   }
 
   /** Closes the remote terminals, which kills failed `ssh` commands that wait for the harness. */

@@ -6,11 +6,11 @@ import type { File } from '../../lib/files.ts'
 import type { SitePaths } from '../../verdict/record/plan.ts'
 import { drillApp } from './applications.ts'
 import { aws, route53 } from './aws.ts'
-import { drillSecret } from './keys.ts'
 import { snapshot } from './snapshot.ts'
 import { su, sudo } from './sudo.ts'
+import { drillValue } from './values.ts'
 
-const COMMON: readonly Stub[] = [aws, drillApp, drillSecret, route53, snapshot, su, sudo]
+const COMMON: readonly Stub[] = [aws, drillApp, drillValue, route53, snapshot, su, sudo]
 
 /** Finds the stub for a program name. The target's stubs override the common stubs. */
 export const findStub = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>
@@ -41,7 +41,8 @@ export function buildStubFiles(ofTarget: readonly Stub[], { program }: SitePaths
   )
   const clis = program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]
   // !fqdn: the host's own name does not resolve. !use_pty: sudo's terminal would outlive the shell.
-  const sudoers = `Defaults !fqdn, !use_pty, secure_path="${PATH}"\n`
+  // env_keep lets strict.sh see the failures in `sudo bash`.
+  const sudoers = `Defaults !fqdn, !use_pty, env_keep+="BASH_ENV DRILL_CALLS", secure_path="${PATH}"\n`
   return [
     ...stubs,
     ...ofTarget.flatMap((stub) => stub.files?.() ?? []),

@@ -1,7 +1,12 @@
 import { randomInt } from 'node:crypto'
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { AWS_PORT, buildLocalStackEnvironment, prepareAccount } from '../../cluster/aws/aws.ts'
+import {
+  AWS_PORT,
+  buildLocalStackEnvironment,
+  prepareAccount,
+  REQUEST_LOG_HOOK,
+} from '../../cluster/aws/aws.ts'
 import { resolveSiteNames, type SandboxData } from '../../cluster/cluster.ts'
 import {
   initializeLeader,
@@ -243,6 +248,7 @@ export async function startAws(
     .withHealthCheck({ test: NO_HEALTH_CHECK.Test } as never)
     .withExposedPorts(...(own === undefined ? [AWS_PORT] : []))
     .withEnvironment(buildLocalStackEnvironment(cluster))
+    .withCopyFilesToContainer([REQUEST_LOG_HOOK])
     .withWaitStrategy(Wait.forLogMessage('Ready.'))
     .withStartupTimeout(90_000)
     .start()

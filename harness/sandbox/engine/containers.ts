@@ -231,8 +231,8 @@ export class Container {
     for (const { path, mode = 0o755, owner = 0 } of folders) {
       pack.entry({ name: path.slice(1), type: 'directory', mode, uid: owner, gid: owner })
     }
-    for (const { path, content, mode = 0o644, owner = 0 } of files) {
-      pack.entry({ name: path.replace(/^\//, ''), mode, uid: owner, gid: owner }, content)
+    for (const { path, content, mode = 0o644, owner = 0, mtime = new Date() } of files) {
+      pack.entry({ name: path.replace(/^\//, ''), mode, mtime, uid: owner, gid: owner }, content)
     }
     pack.finalize()
     await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })

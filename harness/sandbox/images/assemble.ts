@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
-import { cp, rm } from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { allOrNone } from '../../lib/all-or-none.ts'
@@ -14,6 +15,8 @@ import {
 import { say } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
 import { formatMs } from '../../lib/time.ts'
+import { getErrorMessage } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
 import { ignore } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
 
@@ -60,33 +63,75 @@ export async function assemble(
       },
       async (stop) => collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
     ])
-    const { SecurityOptions = [] } = await docker.info()
-    // dockerode would take longer to pack the files than the build takes. On macOS, tar must omit
-    // metadata files and extended attributes, which Docker rejects.
-    const env = { ...process.env, COPYFILE_DISABLE: '1' }
-    const plain = process.platform === 'darwin' ? ['--no-xattrs'] : []
-    const files = spawn('tar', [...plain, '-C', context, '-c', '.'], { env }).stdout
-    const progress = await docker.buildImage(files, {
-      t: tag,
-      labels: { 'vault-drill.component': name },
-      buildargs: { ...readProxySettings(), ...(base !== undefined && { BASE: base }) },
-      // Lets a build reach what this host reaches, including a local proxy. On macOS, "host" is
-      // Docker's VM, and company policies can forbid it.
-      networkmode:
-        process.platform === 'linux' && !SecurityOptions.includes('name=userns')
-          ? 'host'
-          : 'default',
-      nocache: true,
-      forcerm: true,
-      abortSignal: signal,
-    })
-    await waitForProgressEnd(progress)
+    await build(docker, context, { name, tag, base, signal })
     say(`${name}: assembled in ${formatMs(performance.now() - startMs)}`)
     return tag
   } finally {
     await rm(folder, { recursive: true, force: true })
     unlock()
   }
+}
+
+/**
+ * Returns the operator's image with further Debian packages. It is built once for each list.
+ * @throws {WrongInput} with apt's output, if a package cannot be installed
+ */
+export async function addTools<Image extends { readonly reference: string; readonly id: string }>(
+  { docker }: Engine,
+  image: Image,
+  packages: readonly string[] = [],
+  signal: AbortSignal = new AbortController().signal,
+): Promise<Image> {
+  if (packages.length === 0) return image
+  const list = packages.toSorted().join(' ')
+  const tag = `vault-drill/operator:tools-${hash('sha256', image.id + list).slice(0, 12)}`
+  if (!(await docker.getImage(tag).inspect().catch(ignore(404)))) {
+    say(`operator: adding ${list}; later runs reuse this image`)
+    const context = join(BUILDS, `tools-${process.pid}`)
+    const install = `apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ${list}`
+    try {
+      await mkdir(context, { recursive: true })
+      await writeFile(join(context, 'Dockerfile'), `ARG BASE\nFROM $BASE\nRUN ${install}\n`)
+      await build(docker, context, { name: 'operator', tag, base: image.reference, signal })
+    } catch (cause) {
+      signal.throwIfAborted()
+      throw new WrongInput(`runbook.tools cannot be installed: ${getErrorMessage(cause)}`, {
+        cause,
+      })
+    } finally {
+      await rm(context, { recursive: true, force: true })
+    }
+  }
+  return { ...image, reference: tag, id: (await docker.getImage(tag).inspect()).Id }
+}
+
+type Build = Pick<Assembly, 'name' | 'signal'> & { tag: string; base: string | undefined }
+
+/** Builds the Dockerfile in the folder `context`. */
+async function build(
+  docker: Engine['docker'],
+  context: string,
+  { name, tag, base, signal }: Build,
+) {
+  const { SecurityOptions = [] } = await docker.info()
+  // dockerode would take longer to pack the files than the build takes. On macOS, tar must omit
+  // metadata files and extended attributes, which Docker rejects.
+  const env = { ...process.env, COPYFILE_DISABLE: '1' }
+  const plain = process.platform === 'darwin' ? ['--no-xattrs'] : []
+  const files = spawn('tar', [...plain, '-C', context, '-c', '.'], { env }).stdout
+  const progress = await docker.buildImage(files, {
+    t: tag,
+    labels: { 'vault-drill.component': name },
+    buildargs: { ...readProxySettings(), ...(base !== undefined && { BASE: base }) },
+    // Lets a build reach what this host reaches, including a local proxy. On macOS, "host" is
+    // Docker's VM, and company policies can forbid it.
+    networkmode:
+      process.platform === 'linux' && !SecurityOptions.includes('name=userns') ? 'host' : 'default',
+    nocache: true,
+    forcerm: true,
+    abortSignal: signal,
+  })
+  await waitForProgressEnd(progress)
 }
 
 /** Returns proxy settings. Docker passes them to each build step and stores them in no image. */

@@ -38,9 +38,7 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
   const caveats = dedupeCaveats([
     ...doubts.map(({ reason, because }): Caveat => ({ code: 'doubt', reason, text: because })),
     ...assessment.caveats,
-    ...ofType(events, 'step')
-      .flatMap(({ substitutions = [] }) => substitutions)
-      .map((each): Caveat => ({ code: 'substitution', ...each })),
+    ...listStepCaveats(events),
     ...listCheckCaveats(events),
   ])
   const conclusion = conclude({ ...assessment, caveats })
@@ -163,4 +161,16 @@ function describeServerVersions(events: RunRecord['events']): string {
     return [...new Set(nodes.map((servers) => servers.at(i)?.version))].join(', ')
   })
   return before === after ? (before ?? '') : `${before} → ${after}`
+}
+
+/** Returns a caveat for each substitution, and one caveat for all programs. */
+function listStepCaveats(events: RunRecord['events']): readonly Caveat[] {
+  const all = ofType(events, 'step').flatMap(({ substitutions = [] }) => substitutions)
+  const caveats = all
+    .filter(({ kind }) => kind !== 'program')
+    .map((each): Caveat => ({ code: 'substitution', ...each }))
+  const programs = [
+    ...new Set(all.flatMap((each) => (each.kind === 'program' ? each.written : []))),
+  ]
+  return programs.length > 0 ? [...caveats, { code: 'judged-from-outside', programs }] : caveats
 }

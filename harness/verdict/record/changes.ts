@@ -39,6 +39,9 @@ export const CHANGE_RULE = new RegExp(
 /** Whether a rule covers a change. `*` in its name matches any text. */
 export function covers(rule: string, { verb, part, name }: Change): boolean {
   const [, ruleVerb, rulePart, pattern = '*'] = CHANGE_RULE.exec(rule) ?? []
-  const names = new RegExp(`^${pattern.split('*').map(RegExp.escape).join('.*')}$`)
-  return ruleVerb === verb && rulePart === part && names.test(name)
+  return ruleVerb === verb && rulePart === part && matchesPattern(pattern, name)
 }
+
+/** Whether a whole name matches a pattern, in which `*` stands for any text. */
+export const matchesPattern = (pattern: string, name: string): boolean =>
+  new RegExp(`^${pattern.split('*').map(RegExp.escape).join('.*')}$`).test(name)

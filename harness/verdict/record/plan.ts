@@ -272,6 +272,8 @@ export const ClusterOptions = z.strictObject({
   synthetic: Amounts.optional(),
   /** The bandwidth of the operator's host, which transfers backups, in bits per second. */
   bandwidth: z.int().positive().optional(),
+  /** Debian packages that are added to the hosts on which procedures run. */
+  tools: Texts.optional(),
   /** `performance_multiplier` of Raft. A scenario's value overrides `server.raft`. */
   raftMultiplier: z.number().optional(),
   /** Both intervals of autopilot in the built-in configuration. If unset, the defaults apply. */
@@ -316,10 +318,15 @@ export type ClusterOptions = z.infer<typeof ClusterOptions>
 
 /** The user's file that replaces a built-in procedure. */
 const UserProcedure = z.strictObject({
+  /** A Markdown file or a manifest. For a program, it is the project file. */
   path: z.string(),
+  /** The command of a program, and its line in the project file. */
+  run: z.strictObject({ command: z.string(), line: z.int() }).optional(),
+  /** The total time of the manual work before the recovery. */
+  manualMs: z.number().optional(),
   /** The heading of the procedure's section, or `*` for the whole file. */
   heading: z.string().optional(),
-  /** Where commands without `ssh` run: a list of nodes, `down`, `survivor` or `operator`. */
+  /** Where commands without `ssh` run: a list of nodes, `down`, `leader`, `survivor` or `operator`. */
   hosts: z.string().optional(),
   /** Overrides by step title. `commands` replaces the step's own commands. */
   steps: z
@@ -328,6 +335,7 @@ const UserProcedure = z.strictObject({
       z.strictObject({
         hosts: z.string().optional(),
         commands: z.string().optional(),
+        follow: z.string().optional(),
         takesMs: z.number().optional(),
         isAfterRecovery: z.boolean().optional(),
       }),

@@ -101,10 +101,11 @@ export const Substitution = z.strictObject({
    * - `variable`: the shell started with the variable `written`
    * - `login`: the shell started with a token
    * - `failure`: the command `written` failed with the exit status `executed`
-   * - `unchecked`: the command `written` runs a script whose failures cannot be detected
+   * - `program`: the step runs the program `written`, inside which no failure is seen
+   * - `site`: the project states the fact `written` about the site, and the sandbox has it
    * - `time`: the text `written` states a time that is not taken as work before the recovery
    */
-  kind: z.enum(['variable', 'login', 'failure', 'unchecked', 'time']).optional(),
+  kind: z.enum(['variable', 'login', 'failure', 'program', 'site', 'time']).optional(),
   written: z.string(),
   /** Empty if the text was removed. */
   executed: z.string(),

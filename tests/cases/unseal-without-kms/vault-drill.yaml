@@ -9,4 +9,4 @@ runbook:
       steps:
         Assemble the key holders: { takes: 10min }
   substitutions:
-    <key>: $(drill-secret next-key-share)
+    <key>: $(drill-value next-key-share)

@@ -1,14 +1,9 @@
-import type { BackupFile } from '../../../cluster/backups.ts'
+import { type BackupFile, mayBeSnapshot } from '../../../cluster/backups.ts'
 import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
 import { Unchecked } from '../check.ts'
 import type { ProcedureRun } from './condition.ts'
 
 type Listed = Omit<BackupFile, 'open'>
-
-/** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
-const SMALLEST_BYTES = 4096
-
-export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_BYTES
 
 /** Returns the S3 prefix that a backup must have. Only a user's procedure in a sandbox has one. */
 export const getRequiredPrefix = (

@@ -1,5 +1,6 @@
+import { createKmsClient } from '../../../cluster/aws/aws.ts'
 import { getBucket, listStored } from '../../../cluster/backup-store.ts'
-import type { BackupFile } from '../../../cluster/backups.ts'
+import { type BackupFile, mayBeSnapshot } from '../../../cluster/backups.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { readSnapshot, type Snapshot } from '../../../cluster/snapshot/snapshot.ts'
@@ -90,6 +91,28 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
 export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
 export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
 
+/** An intact file is useless without its key, and only a restore notices that (RB-12). */
+export const LOST_KEY_NOTICED: Condition = {
+  id: 'lost-key-noticed',
+  title: 'the procedure fails when the KMS key of the backup is disabled',
+  isDisruptive: true,
+  prepare(context) {
+    const { cluster } = context
+    if ((cluster.data.options.seal ?? 'awskms') !== 'awskms') return undefined
+    return async () => {
+      using kms = await createKmsClient(cluster.data.awsUrl)
+      const KeyId = (await describeKmsKey(cluster, cluster.names.kmsAlias))?.KeyId
+      await kms.disableKey({ KeyId })
+      const step = await rerun(context, 'with the KMS key disabled').finally(() =>
+        kms.enableKey({ KeyId }),
+      )
+      if (step === undefined)
+        throw new Error('the procedure passed although no server could open the backup')
+      return decide.damageNoticed('the key', step, () => rerun(context, 'with the key enabled'))
+    }
+  },
+}
+
 /** Runs the procedure again. Returns the number of the failed step, if any. */
 async function rerun({ events, procedure, runAgain }: ProcedureRun, how: string) {
   events.add({ type: 'note', text: `${procedure} is run again, ${how}` })
@@ -108,7 +131,7 @@ const describeLocation = (cluster: Cluster): string =>
 
 /** Lists the stored files that are large enough for a snapshot, the newest last. */
 export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
-  (await listAll(cluster)).filter(decide.mayBeSnapshot)
+  (await listAll(cluster)).filter(mayBeSnapshot)
 
 const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
   cluster.backups?.listNew() ?? listStored(cluster)

@@ -1,7 +1,10 @@
+import { isBuiltInFormat, readMarkdown } from '../../../runbook/procedure.ts'
+import type { UserRunbook } from '../../../runbook/user-runbook.ts'
 import {
   BACKUP_SCHEDULED,
   BACKUP_STORED,
   EVERY_BACKUP_TESTED,
+  LOST_KEY_NOTICED,
   NEWEST_BACKUP_TESTED,
 } from './backups.ts'
 import type { Condition, Postcondition } from './condition.ts'
@@ -23,6 +26,7 @@ import {
   SEAL_MIGRATED,
   UPGRADED,
 } from './nodes.ts'
+import { noWriteRefused } from './requests.ts'
 import {
   ORPHANS_DROPPED,
   REVOCATIONS_REPEATED,
@@ -110,10 +114,23 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
     conditions: [UPGRADED, ALL_NODES_VOTE],
     changes: ['adds backups', 'adds policies default-ceiling'],
   },
-  'verify-backup': { conditions: [NEWEST_BACKUP_TESTED] },
+  'verify-backup': { conditions: [NEWEST_BACKUP_TESTED, LOST_KEY_NOTICED] },
   'writes-fail': { conditions: [writesSucceed()] },
 }
 
-/** Returns the conditions of a procedure. A file that is run by its path has none. */
-export const listConditions = (procedure: string): readonly Condition[] =>
-  POSTCONDITIONS[procedure]?.conditions ?? []
+/**
+ * Returns the conditions of a procedure. A file that is run by its path has none.
+ * @param hasOtherClients whether the user's applications may send requests meanwhile
+ */
+export function listConditions(
+  procedure: string,
+  runbook?: UserRunbook,
+  hasOtherClients = false,
+): readonly Condition[] {
+  const ofJob = POSTCONDITIONS[procedure]?.conditions ?? []
+  const source = runbook?.procedures[procedure]
+  // The built-in procedures, and their copies, check each response themselves.
+  if (!source || isBuiltInFormat(readMarkdown(source.path))) return ofJob
+  // A refusal comes first, because it is the likely cause if the job is not done either.
+  return [noWriteRefused({ declared: runbook.mayBeRefused, hasOtherClients }), ...ofJob]
+}

@@ -33,7 +33,14 @@ const HARMLESS = [
   ...['BatchMode', 'CheckHostIP', 'ClearAllForwardings', 'Compression', 'ConnectionAttempts'],
   ...['ConnectTimeout', 'ControlMaster', 'ControlPath', 'ControlPersist', 'ForwardAgent'],
   ...['IdentitiesOnly', 'IdentityFile', 'LogLevel', 'PasswordAuthentication', 'PermitLocalCommand'],
-  ...['ServerAliveCountMax', 'ServerAliveInterval', 'StrictHostKeyChecking', 'UserKnownHostsFile'],
+  ...['KbdInteractiveAuthentication', 'NumberOfPasswordPrompts', 'PreferredAuthentications'],
+  ...[
+    'ForwardX11',
+    'ServerAliveCountMax',
+    'ServerAliveInterval',
+    'StrictHostKeyChecking',
+    'UserKnownHostsFile',
+  ],
 ]
 const SETTINGS = [...HARMLESS, 'Port', 'RequestTTY', 'User']
 
@@ -128,7 +135,7 @@ function checkConnection(
   const settings = new Map<string, string>()
   // The real scp passes RemoteCommand=none to ssh.
   for (const word of options.setting?.filter((each) => each !== 'RemoteCommand=none') ?? []) {
-    const [written = '', value = ''] = word.split(/[= ]+/)
+    const [written = '', value = ''] = word.split(/[= "]+/)
     const name = SETTINGS.find((each) => each.toLowerCase() === written.toLowerCase())
     if (name !== undefined) settings.set(name, settings.get(name) ?? value)
     else if (!place.isVariable(written)) {

@@ -7,6 +7,7 @@ import {
   type Response,
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
+import { products } from '../../../cluster/vault/products.ts'
 import type { HostContext, HostStub } from './context.ts'
 import { formatJournal } from './journalctl.ts'
 import { getHostUnit, readSignal, readUnit, type Unit } from './units.ts'
@@ -65,11 +66,22 @@ export const systemctl: HostStub<Call> = {
       const what = units.length === 0 ? 'reload daemon' : `${verb} ${units[0]?.name}.service`
       return failed(`Failed to ${what}: Interactive authentication required.`, 1)
     }
+    if (context.node && (verb.endsWith('start') || call.has('now'))) await checkUnchanged(context)
     const change = CHANGES[verb as keyof typeof CHANGES]
     const problems = await Promise.all(units.map((unit) => change(unit, call, context)))
     const errors = problems.filter((problem) => typeof problem === 'string')
     return errors.length === 0 ? done() : failed(errors.join('\n'), 1)
   },
+}
+
+/** @throws {Unsupported} if a start would depend on a file that the server's container lacks */
+async function checkUnchanged({ cluster, shell }: HostContext): Promise<void> {
+  const { program = `/usr/bin/${products[cluster.product].program}` } = cluster.paths
+  const script = `find /etc/systemd /run/systemd /usr/lib/systemd -path '*/${cluster.names.unit}.service*' ! -type d 2> /dev/null
+    [ -x ${program} ] && grep -q /opt/drill/real ${program} || echo ${program}`
+  const [changed] = (await shell.script(script, 60_000)).split('\n')
+  if (changed)
+    throw new Unsupported(`${changed} has changed, and the sandbox cannot start the server with it`)
 }
 
 function parse(program: string, args: readonly string[], place: Place): Call {

@@ -26,6 +26,18 @@ const processes: HostStub<readonly string[]> = {
   run: async (exec) => ({ exec }),
 }
 
+/** Runs the real `ps` and `ss`, but rejects a listing that would have to show the server's process. */
+const listings: HostStub<readonly string[]> = {
+  names: ['ps', 'ss'],
+  parse(args, { host }, name) {
+    // `ps -p` selects known processes, and `ss -p` adds the process to each socket.
+    const hasP = args.some((arg) => /^(-[a-z]*p[a-z]*|--pid|--processes)$/.test(arg))
+    if (host !== 'node' || hasP === (name === 'ps')) return ['env', `/usr/bin/${name}`, ...args]
+    throw new Unsupported(`"${name}" cannot see the server's process here; use "systemctl status"`)
+  },
+  run: async (exec) => ({ exec }),
+}
+
 /** Runs the real `psql` in the database's container, with the procedure's arguments. */
 const psql: HostStub<readonly string[]> = {
   names: ['psql'],
@@ -45,6 +57,7 @@ export const STUBS: readonly HostStub[] = [
   aws,
   docker,
   journalctl,
+  listings,
   processes,
   psql,
   rsync,

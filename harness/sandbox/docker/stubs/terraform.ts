@@ -49,6 +49,8 @@ type Call = {
   readonly targets: readonly string[] | undefined
   readonly replaced: readonly string[]
   readonly destroys: boolean
+  /** An argument names the second region, as in `-var region=us-west-2`. */
+  readonly namesSecondRegion: boolean
   /** The file of `plan -out=FILE` or `apply FILE`. */
   readonly file: string | undefined
   readonly asks: boolean
@@ -93,6 +95,7 @@ export const terraform: HostStub<Call> = {
         : options.target?.flatMap((each) => resolveTargetOption(each, place)),
       replaced: options.replace?.map((each) => resolveResource(each, place)) ?? [],
       destroys: verb === 'destroy' || 'destroy' in options,
+      namesSecondRegion: args.some((arg) => arg.includes(SECOND_REGION.name)),
       file,
       asks,
       hasColor: !options.noColor,
@@ -203,12 +206,14 @@ async function loadPlan(path: string, { shell }: HostContext): Promise<Plan | un
 
 /**
  * Plans which hosts to create and destroy. Without `-target`, the plan covers one region: the
- * second if a host there is being replaced, and otherwise the first.
+ * second if the call names it or replaces a host there, and otherwise the first.
  */
 async function makePlan(call: Call, { cluster, state }: HostContext): Promise<Plan> {
   const { serial, tainted } = state(terraformState)
   const replaced = [...call.replaced, ...tainted]
-  const isWest = replaced.some((node) => getHostRegion(node).name === SECOND_REGION.name)
+  const isWest =
+    (call.namesSecondRegion && cluster.data.options.secondRegion) ||
+    replaced.some((node) => getHostRegion(node).name === SECOND_REGION.name)
   const region = isWest ? listRegionNodes(SECOND_REGION, cluster.names) : cluster.nodes
   const scope = [...new Set(call.targets ?? region)]
   const missing = scope.find((node) => !cluster.allNodes.includes(node))

@@ -179,6 +179,15 @@ export class LocalCluster extends KubernetesStack {
     return { ...logs, kubernetes: await events, service: String(await service) }
   }
 
+  /** Pods write their audit log to standard output. Hosts that are off are skipped. */
+  override async filterAuditLogs(pipeline: string): Promise<string> {
+    const script = `cat /var/log/kept/${this.namespace}_*/*/*.log | ${pipeline} || true`
+    const workers = this.kubernetes.workers.map(this.kubernetes.host)
+    return (await Promise.all(workers.map((each) => each.script(script).catch(() => '')))).join(
+      '\n',
+    )
+  }
+
   /** Also waits until each pod was probed, but not until it is ready: a standby may never be. */
   override async settled(signal?: AbortSignal): Promise<void> {
     await super.settled(signal)

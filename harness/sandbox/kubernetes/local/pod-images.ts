@@ -21,7 +21,7 @@ type PodImage = {
   /** Folders in which every user may write. */
   readonly writable: readonly string[]
   /** The `config` object of the OCI image specification. */
-  readonly config: Readonly<Record<string, unknown>>
+  readonly config: { readonly Env: readonly string[]; readonly [key: string]: unknown }
 }
 
 /**
@@ -34,12 +34,14 @@ export async function publishPodImages(cluster: KubernetesStack): Promise<void> 
   const { values = '' } = options.kubernetes ?? {}
   const repositories = [REPOSITORIES[product], ...listUserRepositories(values)]
   const usr = await provideSystem(cluster, worker)
-  const list = [BUSYBOX, defineAwsImage(usr, cluster.container('aws').name)]
+  const aws = defineAwsImage(usr, cluster.container('aws').name)
+  const list = [BUSYBOX, aws]
   for (const server of listServerImages(cluster)) {
     const { path } = await provideProgram(cluster.docker, run, { ...images, server }, worker)
     const links = { [`/bin/${products[product].program}`]: path }
     const config = { Env: [PATH], Entrypoint: ['docker-entrypoint.sh'] }
     list.push({ ...BUSYBOX, repositories, tag: server.version, links, config })
+    if (server.version === images.server.version) list.push(defineToolsImage(aws, usr, path))
   }
   await worker.put([
     { path: '/shared/images.json', content: JSON.stringify(list) },
@@ -60,7 +62,7 @@ export async function findMissingImages(control: Container): Promise<readonly Ev
     type: 'error',
     blame: 'input',
     kind: 'other',
-    message: `a pod got ErrImagePull: ${line}. Choose the releases with --vault-version and --upgrade-to, or replace the image in runbook.substitutions`,
+    message: `a pod got ErrImagePull: ${line}. Choose the releases with --vault-version and --upgrade-to, or replace the image in runbook.substitutions. ${TOOLS} has vault, aws, bash, curl, jq and runbook.tools`,
   }))
 }
 
@@ -133,6 +135,16 @@ function defineAwsImage(usr: string, aws: string): PodImage {
     },
   }
 }
+
+const TOOLS = 'vault-drill/tools'
+
+/** Defines the stand-in for a team's own image. It has the programs of the operator's host. */
+const defineToolsImage = (aws: PodImage, usr: string, cli: string): PodImage => ({
+  ...aws,
+  repositories: [TOOLS],
+  links: { ...aws.links, '/usr/bin/vault': cli, '/usr/bin/bao': cli, '/opt/bin': `${usr}/bin` },
+  config: { Env: [`${PATH}:/opt/bin`, ...aws.config.Env.slice(1)] },
+})
 
 const listServerImages = ({ product, data: { images } }: KubernetesStack): readonly Image[] =>
   (images.servers ?? [images.server]).filter(({ name }) => name === product)

@@ -1,0 +1,39 @@
+"""Runs inside LocalStack, whose own log does not name the resource of a refused request."""
+import re
+import time
+
+from localstack.aws.handlers import run_custom_response_handlers
+from localstack.services.edge import ROUTER
+
+READ = re.compile("Get|List|Head|Describe|Select|Decrypt|Verify")
+requests = []
+
+
+def log(_chain, context, _response):
+    if not context.operation or context.is_internal_call:
+        return
+    operation = context.operation.name
+    agent = context.request.headers.get("User-Agent", "")
+    is_seal = "aws-sdk-go" in agent and context.service.service_name == "kms"
+    is_write = not READ.match(operation)
+    error = context.service_exception
+    if is_seal or "app/vault-drill" in agent or not (is_write or error):
+        return
+    requests.append({
+        "server": "AWS",
+        "atMs": time.time() * 1000,
+        "name": f"{operation} {name_resource(context.service_request or {})}".strip(),
+        "isWrite": is_write,
+        "error": error.code if error else "",
+    })
+
+
+def name_resource(parameters):
+    if "Bucket" in parameters:
+        return f"s3://{parameters['Bucket']}/{parameters.get('Key', '')}".rstrip("/")
+    keys = ("SecretId", "Name", "AliasName", "KeyId", "HostedZoneId")
+    return next((parameters[key] for key in keys if parameters.get(key)), "")
+
+
+run_custom_response_handlers.append(log)
+ROUTER.add("/_drill/requests", lambda _request: {"requests": requests})

@@ -1,0 +1,92 @@
+import type { LoggedRequest } from '../../../cluster/aws/aws.ts'
+import { matchesPattern } from '../../../verdict/record/changes.ts'
+import { DRILL_FOLDERS } from '../../stored-secrets.ts'
+
+export type RefusalRules = {
+  /** The patterns of `runbook.may-be-refused`. */
+  readonly declared: readonly string[]
+  /** An audit log cannot tell the requests of applications from those of a procedure. */
+  readonly hasOtherClients: boolean
+}
+
+/** A shell pipeline that keeps the responses to writes and the errors, without the drill's clients. */
+export const AUDIT_FILTER = `grep -vF '"drill-clients"' | grep -F '"type":"response"' | grep -E '"error":|"operation":"(create|update|patch|delete)"'`
+
+type AuditEntry = {
+  readonly time: string
+  readonly error?: string
+  readonly request: { readonly operation: string; readonly path: string }
+  readonly response?: { readonly data?: { readonly error?: string } }
+}
+
+/** Returns the requests in an audit log that a procedure may have sent. */
+export function parseAuditLog(
+  log: string,
+  { hasOtherClients }: RefusalRules,
+): readonly LoggedRequest[] {
+  return (log.match(/\{.*\}$/gm) ?? []).flatMap((line) => {
+    const entry = parseEntry(line)
+    if (entry?.request === undefined) return []
+    const { operation, path } = entry.request
+    if (isOfDrill(path) || (hasOtherClients && !/^sys\/(?!leases|wrapping|internal)/.test(path)))
+      return []
+    const verb = /create|update|patch/.test(operation) ? 'write' : operation
+    // The text of an error in the response is hashed.
+    const error = entry.error || (entry.response?.data?.error && 'invalid request')
+    return {
+      server: 'Vault',
+      atMs: Date.parse(entry.time),
+      // A forced restore does what a refused one was meant to do.
+      name: `${verb} ${path.replace(/(?<=raft\/snapshot)-force$/, '')}`,
+      isWrite: verb === 'write' || verb === 'delete',
+      error: error
+        ?.replaceAll(/^\d+ errors? occurred:|\*/g, '')
+        .trim()
+        .replaceAll(/\s*\n\s*/g, ', '),
+    }
+  })
+}
+
+function parseEntry(line: string): AuditEntry | undefined {
+  try {
+    return JSON.parse(line)
+  } catch {
+    return undefined // a killed server or a full disk leaves half a line
+  }
+}
+
+/** The clients' token is unknown to an empty cluster, so their requests are recognized by path. */
+function isOfDrill(path: string): boolean {
+  const [, folder = ''] = /^secret\/\w+\/((?:tenants\/)?[^/]+\/)/.exec(path) ?? []
+  return folder === 'drill/' || DRILL_FOLDERS.test(`secret/${folder}`)
+}
+
+/**
+ * Checks that each refused write has succeeded later, or is declared.
+ * @returns the list of the other refusals
+ * @throws with the first write that stays refused
+ */
+export function noWriteRefused(
+  requests: readonly LoggedRequest[],
+  { declared }: RefusalRules,
+): string {
+  const refused = requests.filter(({ error }) => error).toSorted((a, b) => a.atMs - b.atMs)
+  const findExcuse = ({ name, atMs, isWrite, error }: LoggedRequest) => {
+    // `aws s3 sync` lists its destination first, and then sends no write to a missing bucket.
+    const remedy = error === 'NoSuchBucket' ? name.replace(/^ListObjects\w*/, 'CreateBucket') : name
+    if (!isWrite && remedy === name) return 'a read'
+    if (declared.some((pattern) => matchesPattern(pattern, name))) return 'declared'
+    const isRetried = requests.some(
+      (each) => each.name === remedy && !each.error && each.atMs >= atMs,
+    )
+    return isRetried ? 'succeeded later' : undefined
+  }
+  const failed = refused.find((each) => findExcuse(each) === undefined)
+  if (failed !== undefined) {
+    throw new Error(
+      `${failed.server} refused "${failed.name}" (${failed.error}). If the procedure expects this refusal, add the request to runbook.may-be-refused`,
+    )
+  }
+  const others = new Set(refused.map((each) => `${each.name} (${each.error}; ${findExcuse(each)})`))
+  return others.size === 0 ? 'no refusal was logged' : `refused: ${[...others].join(', ')}`
+}

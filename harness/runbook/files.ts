@@ -1,0 +1,85 @@
+/** Decides which of the user's files a procedure gets, and finds the files that it names. */
+
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
+import { type File, HOME } from '../lib/files.ts'
+import type { Procedure, Step } from './procedure.ts'
+
+/**
+ * Chooses the folders of a free-form procedure. Its commands run in a copy of the project's folder.
+ * They begin beside the page instead if they name a file that exists only there.
+ * @param project the path of the project file
+ */
+export function chooseFolders(
+  path: string,
+  steps: readonly Step[],
+  project: string,
+): Procedure['folders'] {
+  const [page, root] = [dirname(path), dirname(project)]
+  const text = steps.flatMap(({ blocks }) => blocks).join('\n')
+  const isInProject = existsSync(project) && !relative(root, page).startsWith('..')
+  const beside = listWords(text).filter(
+    (word) =>
+      isSmallFile(resolveScriptPath(page, word)) && !isSmallFile(resolveScriptPath(root, word)),
+  )
+  if (!isInProject || beside.some((word) => word.startsWith('~/')))
+    return { root: page, start: page }
+  return { root, start: beside.length > 0 ? page : root }
+}
+
+/** The size limit for files copied to a host. */
+const LARGEST_FILE_BYTES = 10 * 2 ** 20
+/** Files that are not copied to a host. Snapshots, Terraform state and hidden files such as `.env`, may hold real secrets. */
+const NOT_COPIED =
+  /^(\..+|.+\.(snap|tfstate)(\..+)?|node_modules|reports|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
+
+/** Reads a folder recursively, as files to copy to `~/runbook` on a host. */
+export function readRunbookFiles(folder: string): readonly File[] {
+  const isLeftOut = (name: string) => NOT_COPIED.test(basename(name))
+  return globSync('**', { cwd: folder, exclude: isLeftOut })
+    .filter((name) => !isLeftOut(name) && isSmallFile(join(folder, name), LARGEST_FILE_BYTES))
+    .map((name) => {
+      const { mode, mtime } = statSync(join(folder, name))
+      const content = readFileSync(join(folder, name))
+      return { path: `${HOME}/runbook/${name}`, content, mode: mode & 0o777, mtime }
+    })
+}
+
+/** Returns a procedure's commands, and the text of the files that they name. */
+export function readProcedureTexts({ before, steps, folders }: Procedure, platform = '') {
+  const commands = [...before, ...steps.flatMap(({ blocks }) => blocks)]
+  return addNamedFiles(commands, folders.start, platform)
+}
+
+const NOT_CODE = /(\.(md|log|snap)|vault-drill\.yaml)$/
+
+/** Adds the text of each file in `folder` that a script names, and of the files that those name. */
+export function addNamedFiles(
+  texts: readonly string[],
+  folder: string,
+  platform = '',
+): readonly string[] {
+  // A script often names its neighbours, so remember the folder of each.
+  const scripts = new Map(texts.map((text) => [text, folder]))
+  for (const [script, own] of scripts) {
+    for (const word of listWords(script.replaceAll('$platform', platform))) {
+      const paths = [resolveScriptPath(folder, word), join(own, word), join(own, basename(word))]
+      const file = paths.find((each) => isSmallFile(each))
+      if (file && !NOT_CODE.test(file)) scripts.set(readFileSync(file, 'utf8'), dirname(file))
+    }
+  }
+  return [...scripts.keys()]
+}
+
+const listWords = (text: string): readonly string[] => [...new Set(text.match(/[\w.~/-]{1,200}/g))]
+
+const isSmallFile = (path: string, bytes = 1e6): boolean =>
+  existsSync(path) && statSync(path).isFile() && statSync(path).size <= bytes
+
+/** Returns the text of a file, or `undefined` if the path is not a regular file. */
+export const readIfFile = (path: string): string | undefined =>
+  isSmallFile(path) ? readFileSync(path, 'utf8') : undefined
+
+/** Resolves `./a.sh`, `~/runbook/a.sh` or `$(dirname "$0")/a.sh` in a folder. */
+export const resolveScriptPath = (folder: string, written: string): string =>
+  join(folder, written.replace(/^([^.\s]\S*\/runbook|\$\(dirname .*\))\//, ''))

@@ -1,0 +1,155 @@
+import { basename } from 'node:path/posix'
+import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { listStored } from '../../cluster/backup-store.ts'
+import { mayBeSnapshot } from '../../cluster/backups.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { Shell } from '../../cluster/shell.ts'
+import { type Context, done, failed, type Stub, Unsupported } from '../../cluster/stubs/stub.ts'
+import { Secret } from '../../lib/secret.ts'
+import { getNodeId } from '../../project/network.ts'
+import { NAMED_VALUES } from '../substitutions.ts'
+
+type OperatorSecrets = { readonly rootToken: Secret | undefined; readonly keys: readonly Secret[] }
+
+/**
+ * The secrets that an operator would have during a procedure: the original cluster's root token and
+ * key shares (the "safe"), and whatever the procedure has printed. No server is asked for keys.
+ */
+export class Keyring {
+  readonly #safe: OperatorSecrets
+  readonly #screen: () => string
+  /** The number of shares that each `next-…` name has returned so far. */
+  readonly #given = new Map<string, number>()
+
+  /** @param screen all that the procedure has printed so far */
+  constructor(safe: OperatorSecrets, screen: () => string) {
+    this.#safe = safe
+    this.#screen = screen
+  }
+
+  /**
+   * Returns the value of `drill-value NAME`, or `undefined` if an operator would not have it.
+   * @param saved the text of the files in which the procedure has saved keys
+   */
+  find(name: string, label = '', saved = ''): string | undefined {
+    if (name === 'printed') {
+      const pattern = new RegExp(
+        `^\\s*"?${RegExp.escape(label)}"?(?::\\s*|\\s{2,})"?([^\\s",]+)`,
+        'gim',
+      )
+      return [...this.#screen().matchAll(pattern)].at(-1)?.[1]
+    }
+    const { rootToken, keys } = name.includes('new-')
+      ? findPrintedSecrets(`${saved}\n${this.#screen()}`)
+      : this.#safe
+    if (name.endsWith('root-token')) return rootToken?.reveal()
+    if (!name.startsWith('next-')) return keys[Number(/\d+$/.exec(name)) - 1]?.reveal()
+    // Hand out the shares round-robin, so that consecutive calls get different shares.
+    const given = this.#given.get(name) ?? 0
+    if (keys.length > 0) this.#given.set(name, given + 1)
+    return keys[given % keys.length]?.reveal()
+  }
+}
+
+const SHARE = /[A-Za-z\d+/]{43}[A-Za-z\d+/=]/g
+/** Matches the key shares that `init` or `rekey` prints: as a table, as JSON, or one per line. */
+const SHARES = new RegExp(
+  `(?:^(?:.*\\bKey \\d+: )?${SHARE.source}\\r?$\\n?)+|keys_b(?:ase)?64":\\s*\\[\\s*"[^\\]]+`,
+  'gm',
+)
+const ROOT_TOKEN = /(?:Root Token: +|"root_token": *")([\w.-]+)|^((?:hv)?s\.[\w-]{20,})\r?$/gm
+
+/** Returns the last root token and the last set of key shares in a procedure's output. */
+export function findPrintedSecrets(output: string): OperatorSecrets {
+  const [, labelled, token = labelled] = [...output.matchAll(ROOT_TOKEN)].at(-1) ?? []
+  const keys = output.match(SHARES)?.at(-1)?.match(SHARE) ?? []
+  return {
+    rootToken: token === undefined ? undefined : new Secret(token),
+    keys: keys.map((key) => new Secret(key)),
+  }
+}
+
+/** What the person on call learns from the alert or the ticket. */
+export type Incident = {
+  readonly failedNodes: readonly string[]
+  readonly deletedSecret?: string | undefined
+}
+
+type Knowledge = {
+  keyring?: Keyring
+  incident?: Incident | undefined
+  /** When the procedure began, in Unix milliseconds on the hosts. */
+  begunMs?: number
+  /** The hosts on which the operator has had a shell. */
+  readonly hosts: Map<string, Shell>
+}
+
+/** Creates the stub state that holds what the operator of the running procedure knows. */
+export const createKnowledge = (): Knowledge => ({ hosts: new Map() })
+
+/** How long to wait for the previous command's output, which arrives on another connection. */
+const OUTPUT_DELAY_MS = 200
+
+export const drillValue: Stub<readonly [name: string, label?: string | undefined], Cluster> = {
+  names: ['drill-value'],
+  parse([name = '', label]) {
+    const form = label === undefined ? name.replace(/-[1-9]\d*$/, '-N') : `${name} LABEL`
+    if (Object.hasOwn(NAMED_VALUES, form)) return [name, label]
+    const names = Object.keys(NAMED_VALUES).join(', ')
+    throw new Unsupported(`drill-value has no "${name}"; it has: ${names}`, { word: name })
+  },
+  async run([name, label], context) {
+    const findFact = FACTS[name]
+    if (findFact !== undefined) {
+      const fact = await findFact(context)
+      if (fact) return done(`${fact}\n`)
+      throw new Unsupported(`"drill-value ${name}" has no value at this point of the scenario`)
+    }
+    const known = context.state(createKnowledge)
+    const isFromScreen = name === 'printed' || name.includes('new-')
+    if (isFromScreen) await sleep(OUTPUT_DELAY_MS)
+    const value =
+      known.keyring?.find(name, label) ??
+      known.keyring?.find(name, label, await readSavedKeys(known))
+    if (value !== undefined) return done(`${value}\n`)
+    const why = isFromScreen
+      ? 'the procedure has not printed or saved it'
+      : 'the cluster has no such share'
+    return failed(`drill-value: a person would not have ${label ?? name}: ${why}`, 1)
+  },
+}
+
+type FindFact = (context: Context<Cluster>) => Promise<string | undefined> | string | undefined
+
+/** The named values that are not secrets. */
+const FACTS: Readonly<Record<string, FindFact>> = {
+  snapshot: async (context) => (await findNewest(context))?.name.replace(/^[\w.-]+:(?!\/\/)/, ''),
+  'snapshot-name': async (context) => basename((await findNewest(context))?.path ?? ''),
+  async 'snapshot-file'(context) {
+    const newest = await findNewest(context)
+    if (newest === undefined) return undefined
+    const path = `/tmp/${basename(newest.path)}`
+    await context.shell.put([{ path, content: await buffer(await newest.open()) }])
+    return path
+  },
+  leader: ({ cluster }) => cluster.waitForLeader(),
+  'failed-node': ({ state }) => state(createKnowledge).incident?.failedNodes.join(' '),
+  'failed-node-id': ({ state, cluster }) =>
+    state(createKnowledge)
+      .incident?.failedNodes.map((node) => getNodeId(node, cluster.names))
+      .join(' '),
+  'deleted-secret': ({ state }) => state(createKnowledge).incident?.deletedSecret,
+}
+
+const findNewest = async ({ cluster }: Context<Cluster>) =>
+  (await listStored(cluster)).findLast(mayBeSnapshot)
+
+/** Reads the files into which the procedure has redirected the output of `init`, on any host. */
+async function readSavedKeys({ hosts, begunMs = 0 }: Knowledge): Promise<string> {
+  const script = `find /root /home /tmp /opt /etc /srv /var /dev/shm -type f -size -16k -newermt @${begunMs / 1000} \\
+    -not -path '/tmp/drill-*' -exec grep -qE 'Root Token: |"root_token"' {} ';' -exec cat {} ';' || true`
+  // A host may be gone, and its files with it.
+  const texts = hosts.values().map((shell) => shell.script(script).catch(() => ''))
+  return (await Promise.all(texts)).join('\n')
+}

@@ -1,0 +1,13 @@
+objectives: { rto: 30min, rpo: 1h }
+backups: { location: "s3://alphapulse-vault-backups/", every: 20min }
+site:
+  hosts: [vault-node-1, vault-node-2, vault-node-3]
+  address: https://vault.alphapulse.io:8200
+  login: root
+  replaces-hosts: true
+server:
+  product: vault
+  seal: awskms
+  raft: { performance-multiplier: 1, autopilot-interval: 500ms }
+runbook:
+  procedures: { backup: DR.md#Backup Script }
