@@ -89,7 +89,7 @@ const COUNT_STARTS =
 test('systemctl changes the state of the server as systemd does', () =>
   expectOn('vault-3', [
     [`${COUNT_STARTS} > /tmp/starts`, 0], // the cluster's setup restarts its nodes
-    ['sudo -u nobody systemctl stop secrets', 1, /authentication required/],
+    ['sudo -u nobody systemctl stop secrets', 4, /Access denied/],
     ['systemctl is-active secrets', 0, 'active'],
     ['sudo systemctl stop secrets.service', 0],
     ['sudo systemctl try-restart secrets; systemctl is-active secrets', 3, 'inactive'],

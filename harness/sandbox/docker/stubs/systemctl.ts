@@ -64,7 +64,7 @@ export const systemctl: HostStub<Call> = {
     if (verb in QUERIES) return query(QUERIES[verb as keyof typeof QUERIES], units, call, context)
     if (context.uid !== 0) {
       const what = units.length === 0 ? 'reload daemon' : `${verb} ${units[0]?.name}.service`
-      return failed(`Failed to ${what}: Interactive authentication required.`, 1)
+      return failed(`Failed to ${what}: Access denied`, 4)
     }
     if (context.node && (verb.endsWith('start') || call.has('now'))) await checkUnchanged(context)
     const change = CHANGES[verb as keyof typeof CHANGES]
