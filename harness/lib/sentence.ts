@@ -2,6 +2,8 @@
 export function toSentence(text: string): string {
   const [line = ''] = text.split('\n')
   // The file name of a procedure keeps its case.
-  const first = /^\S+\.md\b/.test(line) ? line.slice(0, 1) : line.slice(0, 1).toUpperCase()
+  const first = /^\S+\.(md|ya?ml|sh)\b/.test(line)
+    ? line.slice(0, 1)
+    : line.slice(0, 1).toUpperCase()
   return `${first}${line.slice(1)}${/[.!?]$/.test(line) ? '' : '.'}`
 }

@@ -6,6 +6,7 @@ const FAILED = '`./job.sh` ended with exit status 1'
 
 test.each([
   ['./job.sh: line 3: restic: command not found\ndone', undefined, 'no "restic"'],
+  ['error parsing arn "arn:aws:iam::1:root": unrecognized arn', FAILED, 'assume a role'],
   ['./job.sh: 3: restic: not found', undefined, 'runbook.tools'],
   ['./job.sh: line 2: /home/ops/bin/env.sh: No such file or directory', undefined, 'runbook.setup'],
   ['./job.sh: line 2: .env: No such file or directory', FAILED, 'no .env'],

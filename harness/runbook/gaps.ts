@@ -27,6 +27,8 @@ export function findGap(
   if (module) return `the sandbox has no "${module}". Add its Debian package to runbook.tools`
   if (/nodes are available/.test(end))
     return 'no host of the sandbox fits the pod. Remove its node selector, volume claim or storage request in runbook.substitutions'
+  if (/:root\W+ unrecognized arn/.test(end))
+    return 'the sandbox has the credentials of the AWS account, which AWS auth rejects. Replace the login with $(drill-value root-token), or assume a role first'
   if (PROMPTS.test(end) || why.startsWith('`read ')) {
     return 'the command prompts for input. Supply the answer with a pipe or a substitution, such as "vault operator unseal": vault operator unseal $(drill-value next-key-share)'
   }

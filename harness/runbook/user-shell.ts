@@ -2,6 +2,7 @@ import { relative } from 'node:path'
 import type { Shell } from '../cluster/shell.ts'
 import { HOME } from '../lib/files.ts'
 import { shellQuote } from '../lib/quoted.ts'
+import { readProcedureTexts } from './files.ts'
 import type { Procedure, Step } from './procedure.ts'
 import { maskSubstitution, type Substitution } from './substitutions.ts'
 
@@ -25,9 +26,10 @@ type ShellPlace = {
 
 /** Returns the commands that a new shell runs first, or `undefined` if there are none. */
 export function beginUserShell(
-  { shell, folders, isFreeForm, secrets = [] }: Procedure,
+  procedure: Procedure,
   { isOperator, hasSafe, isAfterSudo, isReal }: ShellPlace,
 ): Pick<Step, 'blocks' | 'substitutions'> | undefined {
+  const { shell, folders, steps, isFreeForm, secrets = [] } = procedure
   if (shell === undefined) return undefined
   const logsIn = isFreeForm && shell.isLoggedIn && isOperator && hasSafe && !isAfterSudo
   const variables = Object.entries(shell.environment).filter(([, value]) => {
@@ -37,9 +39,15 @@ export function beginUserShell(
     secrets.some((secret) => secret.reveal() === value) || !/[$`]/.test(value)
       ? shellQuote(value)
       : `"${value}"`
-  const start = relative(folders.root, folders.start)
+  // `ssh HOST` starts in the home directory, unless the procedure needs the project's files.
+  const blocks = steps.flatMap((step) => step.blocks)
+  const isAtHome =
+    !isOperator &&
+    steps.some(({ login }) => login) &&
+    readProcedureTexts(procedure).every((text) => blocks.includes(text))
+  const start = isAtHome ? '~' : `~/runbook/${shellQuote(relative(folders.root, folders.start))}`
   const commands = [
-    ...(isFreeForm && !isReal ? [DEFAULTS, `cd ~/runbook/${shellQuote(start)}`] : []),
+    ...(isFreeForm && !isReal ? [DEFAULTS, `cd ${start}`] : []),
     ...(isFreeForm && !isReal && !isOperator ? ['rm -f ~/.vault-token'] : []),
     ...(logsIn ? ['(umask 077; printf %s "$(drill-value root-token)" > ~/.vault-token)'] : []),
     ...variables.map(([name, value]) => `export ${name}=${asWord(value)}`),

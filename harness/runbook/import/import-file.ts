@@ -82,7 +82,7 @@ export function importFile(
     return { ...imported, findings: [], sections, needsSection: true }
   }
   const says = name
-    ? `this text seems to replace ${name}; --as names another procedure`
+    ? `this text is imported as ${name}; use --as to change that`
     : 'NAME is the procedure that this text replaces; give it with --as'
   const needsFile = listed === undefined || !Object.hasOwn(project.runbook.procedures, listed)
   const findings = deduplicateFindings([
@@ -125,7 +125,7 @@ function importProgram(
   const imported = importProcedure(context)
   const findings: ImportFinding[] = []
   if (settings === undefined) {
-    const says = `${file} is a program, and seems to replace ${name ?? 'NAME'}; --as names another procedure`
+    const says = `${file} is a program, and is imported as ${name ?? 'NAME'}; use --as to change that`
     const question = `${says}. How do you call it?${name === 'backup' ? '' : ' $(drill-value snapshot-name) is the newest backup'}`
     findings.push(
       ...(/ANSWER|ARGUMENT|INVENTORY/.test(command)

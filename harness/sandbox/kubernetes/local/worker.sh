@@ -89,7 +89,6 @@ authentication: { anonymous: { enabled: false }, webhook: { enabled: true }, x50
 authorization: { mode: Webhook }
 evictionHard: { memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%, nodefs.inodesFree: 1% }
 imageGCHighThresholdPercent: 100
-localStorageCapacityIsolation: false
 containerLogMaxSize: 1Gi
 Y
 run kubelet --config=/run/kubelet.yaml --root-dir=$disk/kubelet --kubeconfig=/shared/$name/kubelet.conf \
