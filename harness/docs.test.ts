@@ -9,7 +9,8 @@ import { loadProgram } from './cli/command-line.ts'
 import { ProjectFile } from './project/schema.ts'
 
 const ROOT = join(import.meta.dirname, '..')
-const files = globSync(['*.md', '{docs,runbook,source-documents}/**/*.md'], { cwd: ROOT })
+// runbook/built-in.test.ts checks the runbook's templates after rendering them.
+const files = globSync(['*.md', '{docs,source-documents}/**/*.md'], { cwd: ROOT })
 const read = (file: string) => readFileSync(join(ROOT, file), 'utf8')
 
 test('each relative link has a target', () => {

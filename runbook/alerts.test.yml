@@ -150,3 +150,22 @@ tests:
     promql_expr_test:
       - { eval_time: 12h29m, expr: &orphaned 'group by (alertname) (ALERTS{alertname="VaultOrphanedCredentials",alertstate="firing"})' }
       - { eval_time: 12h31m, expr: *orphaned, exp_samples: [{ labels: '{alertname="VaultOrphanedCredentials"}', value: 1 }] }
+
+  - name: a verification fails, and the next one succeeds
+    interval: 15s
+    input_series:
+      - { series: vault_verify_failed, values: 0 0 1 1 0 }
+    promql_expr_test:
+      - { eval_time: 15s, expr: &failed 'group by (alertname) (ALERTS{alertname="VaultBackupVerificationFailed",alertstate="firing"})' }
+      - { eval_time: 30s, expr: *failed, exp_samples: [{ labels: '{alertname="VaultBackupVerificationFailed"}', value: 1 }] }
+      - { eval_time: 1m, expr: *failed }
+
+  - name: one server has a large heap, and another one long GC pauses
+    interval: 1m
+    input_series:
+      - { series: 'vault_runtime_alloc_bytes{instance="a"}', values: 7e9 7e9 7e9 }
+      - { series: 'vault_runtime_alloc_bytes{instance="b"}', values: 6e9 6e9 6e9 }
+      - { series: 'vault_runtime_gc_pause_ns{instance="c",quantile="0.99"}', values: 6e8 6e8 6e8 }
+    promql_expr_test:
+      - { eval_time: 1m, expr: &memory 'group by (instance) (ALERTS{alertname="VaultMemoryPressure",alertstate="firing"})' }
+      - { eval_time: 2m, expr: *memory, exp_samples: [{ labels: '{instance="a"}', value: 1 }, { labels: '{instance="c"}', value: 1 }] }

@@ -1,5 +1,5 @@
 # Alerts for HashiCorp Vault and OpenBao. Copy this file into your Prometheus.
-# They need the scrape jobs of prometheus.yml, the success metrics of the scheduled jobs, and canary.sh.
+# They need the scrape jobs of prometheus.yml, the success metrics of the scheduled jobs, and jobs/canary.
 groups:
   - name: vault
     rules:
@@ -26,7 +26,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Writes to Vault fail, or canary.sh is not running
+          summary: Writes to Vault fail, or jobs/canary is not running
           runbook: writes-fail.md
 
       # Milliseconds, over the last 10 s.
@@ -37,6 +37,15 @@ groups:
         annotations:
           summary: 'p99 latency of {{ $labels.instance }} is {{ $value | printf "%.0f" }} ms'
           runbook: writes-fail.md
+
+      # Site setting: 8 is the memory that a server may use, in GiB. GC pauses are in nanoseconds.
+      - alert: VaultMemoryPressure
+        expr: vault_runtime_alloc_bytes > 0.8 * 8 * 2^30 or on (instance) vault_runtime_gc_pause_ns{quantile="0.99"} > 500e6
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is short of memory'
+          runbook: out-of-memory.md
 
       # Only the leader reports it: milliseconds since its last contact with a follower.
       - alert: VaultReplicationLag
@@ -59,7 +68,7 @@ groups:
           summary: '{{ $labels.instance }} is more than 30 s behind the leader'
           runbook: standby-behind.md
 
-      # Site setting: 20 is backup_every of lib.sh, in minutes. A run may take 5 min. The sum, 2 min for
+      # Site setting: the first number is the time between two backups, in minutes. A run may take 5 min. The sum, 2 min for
       # the alert, and your time to repair the job must be less than your RPO.
       - alert: VaultBackupTooOld
         expr: time() - vault_backup_success_timestamp > (20 + 5) * 60 or absent(vault_backup_success_timestamp)
@@ -69,6 +78,13 @@ groups:
           summary: A scheduled backup is overdue, and the RPO is at risk
           runbook: restart-backups.md
 
+      - alert: VaultBackupVerificationFailed
+        expr: vault_verify_failed == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The newest backup could not be restored or verified
+          runbook: verify-backup.md
+
       - alert: VaultBackupNotVerified
         expr: time() - vault_verify_success_timestamp > 8 * 86400 or absent(vault_verify_success_timestamp)
         for: 5m
@@ -77,7 +93,7 @@ groups:
           summary: No backup was verified for 8 days
           runbook: verify-backup.md
 
-      # canary.sh counts their connections if lib.sh sets db=. The credentials expire 24 h after the restore.
+      # jobs/canary counts their connections if settings.sh sets db=. The credentials expire 24 h after the restore.
       - alert: VaultOrphanedCredentials
         expr: max_over_time(vault_orphaned_credentials[1h]) > 0
         for: 12h

@@ -1,7 +1,7 @@
 // Incidents that operators have reported publicly. docs/incidents.md has the results.
 import { type Drill, noLostWrites, rto, runbook, type Scenario, scenario } from 'vault-drill'
 import { stops } from './support/failed-step.ts'
-import { dataOfRoot, rateLimited } from './support/incident-faults.ts'
+import { damagedLease, dataOfRoot, rateLimited } from './support/incident-faults.ts'
 
 /** @param issue the issue number in hashicorp/vault, which is appended to the title */
 export const incident = (
@@ -37,6 +37,16 @@ export default {
       await checkStops(drill, 'writes-fail')
       await drill.runProcedure('lift-rate-limit')
     },
+  }),
+
+  'damaged-lease': scenario('A lease cannot be decoded, so each new leader seals itself', {
+    suites: ['weekly'],
+    keywords: ['recovery mode'],
+    cluster: { settings: { hasRawStorage: true } },
+    requires: ['threeNodesOrMore', 'machine', 'logins'],
+    fault: damagedLease(),
+    repair: runbook('recovery-mode'),
+    objectives: [rto(), noLostWrites()],
   }),
 
   'data-owner': incident(24837, 'The data belongs to root, so no server starts', {

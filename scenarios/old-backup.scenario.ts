@@ -9,7 +9,7 @@ import {
   scenario,
   seconds,
 } from 'vault-drill'
-import { FIRST_REGION } from '../harness/cluster/regions.ts'
+import { FIRST_REGION, nameRegion } from '../harness/cluster/regions.ts'
 import {
   CHANGES,
   type Change,
@@ -86,7 +86,7 @@ async function checkNamedChanges(drill: Drill, kinds: readonly Change[]): Promis
 
 const checkCredentials = (drill: Drill, cluster: Drill['cluster']) =>
   drill.check(
-    `Vault in ${(cluster.can.regions?.own ?? FIRST_REGION).name} issues new database credentials`,
+    `Vault in ${nameRegion(cluster.can.regions?.own ?? FIRST_REGION, cluster.names)} issues new database credentials`,
     true,
     async () => {
       const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')

@@ -51,7 +51,7 @@ export default {
       // The short TTL speeds up the failback. The failover itself still has the old TTL of 60 s.
       await drill.runProcedure('region-failover', { values: { ttl: '10' } })
       await drill.served()
-      await drill.until('ten writes in a row succeed in us-west-2', async () => {
+      await drill.until('ten writes in a row succeed in the second region', async () => {
         for (let call = 1; call <= 10; call++) {
           if (!(await acceptsWrites(second))) throw new NotYet(`number ${call} failed`)
         }
@@ -62,7 +62,7 @@ export default {
         await first.waitUntilHealthy({ withinMs: 0 })
         if (await acceptsWrites(first)) throw new NotYet('it accepts writes')
       }
-      await drill.until('us-east-1 is back and closed', isClosed, minutes(3))
+      await drill.until('the first region is back and closed', isClosed, minutes(3))
       const both: string[] = []
       const onStep = async ({ title }: { readonly title: string }) => {
         const taking = await Promise.all([acceptsWrites(first), acceptsWrites(second)])

@@ -43,7 +43,7 @@ function build(): void {
   }
   compile()
   writeFileSync(join(DIST, 'version.json'), JSON.stringify(readCodeVersion()))
-  for (const file of globSync('{docs,runbook}/**/*.md', { cwd: DIST })) {
+  for (const file of globSync('docs/**/*.md', { cwd: DIST })) {
     const path = join(DIST, file)
     writeFileSync(path, packedMarkdown(readFileSync(path, 'utf8'), dirname(path)))
   }

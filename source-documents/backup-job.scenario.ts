@@ -11,9 +11,11 @@ import {
 } from 'vault-drill'
 import { PATH } from '../harness/cluster/shell.ts'
 import { HOME } from '../harness/lib/files.ts'
-import { awaitFailedStep } from '../scenarios/support/failed-step.ts'
+import { stops } from '../scenarios/support/failed-step.ts'
 
-const JOB = `${HOME}/runbook/job.sh backup`
+const JOB = `${HOME}/runbook/jobs/backup`
+/** Prints the job's output only if it fails. */
+const QUIET_JOB = `log=$(${JOB} 2>&1) || echo "$log"`
 const COPIES = '/var/vault/backups'
 
 /** Runs a command on the operator's host as cron does, and returns its output. */
@@ -22,12 +24,12 @@ async function run({ cluster }: Drill, command: string): Promise<string> {
   return host.script(`PATH=${PATH}; { ${command}; } 2>&1 || true`, minutes(3))
 }
 
-const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/lib.sh check; list_backups'`)
+const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/start.sh; check backups'`)
 
 /** Lets a real cron run the line of the procedure once. Returns the exit status of the job. */
 async function runByCron(drill: Drill): Promise<string> {
   // Every minute instead of every 20 min. Cron has neither the PATH nor the variables of the drill.
-  const line = `grep -o '0,20,40 .*job.sh backup' ~/runbook/backup.md | sed 's/0,20,40/*/; s/$/; echo $? >> status/'`
+  const line = `grep -o '[*]/20 .*2>&1' ~/runbook/backup.md | sed 's,/20,,; s/$/; echo $? >> status/'`
   const variables = `env | grep -E '^VAULT_'`
   await run(drill, `cron; (${variables}; ${line}) | crontab -`)
   const readStatus = async () => {
@@ -36,7 +38,7 @@ async function runByCron(drill: Drill): Promise<string> {
     return status
   }
   const status = await drill.until('cron has run the job', readStatus, minutes(3))
-  await run(drill, 'crontab -r; while pgrep -x job.sh; do sleep 0.2; done')
+  await run(drill, 'crontab -r; while pgrep -x backup; do sleep 0.2; done')
   return status
 }
 
@@ -66,7 +68,7 @@ async function checkRetention(drill: Drill): Promise<void> {
     `mkdir -p /tmp/old/manual ${COPIES} && cd /tmp/old && touch ${names.join(' ')} &&
      aws s3 sync . s3://${drill.cluster.names.bucket} && cd ${COPIES} && touch ${oldCopy} ${newCopy}`,
   )
-  await drill.check('a job that succeeds prints', '', () => run(drill, JOB))
+  await drill.check('the errors of the job', '', () => run(drill, QUIET_JOB))
   const findLeft = async () => {
     const left = `${await backups(drill)}${await run(drill, `ls ${COPIES}`)}`.split('\n')
     return [...names, oldCopy, newCopy].filter((name) => left.includes(name))
@@ -125,8 +127,8 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     await checkRetention(drill)
     await fails(
       'two jobs at once',
-      'another session is running the procedure backup',
-      `${JOB} & ${JOB}; wait`,
+      'another backup is running',
+      `{ ${QUIET_JOB}; } & ${QUIET_JOB}; wait`,
     )
     const good = await backups(drill)
 
@@ -156,12 +158,10 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     await fails('AWS denies access', 'AccessDenied')
     await drill.heal()
 
-    await drill.check('the upload is interrupted in step', 3, async () => {
-      const onStep = async ({ number }: { readonly number: number }) => {
-        if (number === 3) await drill.inject(awsUnreachable('operator', 'reset'))
-      }
-      return awaitFailedStep(drill.runProcedure('backup', { onStep }))
-    })
+    await drill.inject(awsUnreachable('operator', 'reset'))
+    await drill.check('with connections to AWS reset, the job fails', true, () =>
+      stops(drill.runProcedure('backup')),
+    )
     await drill.heal()
     await drill.check(
       { id: 'no-bad-backup', title: 'backups that the failed jobs have left' },
@@ -170,20 +170,19 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     )
 
     await drill.inject(latencyAdded('operator', { to: 'aws', ms: 500 }))
-    await drill.check('a slow AWS only takes longer', '', () => run(drill, JOB))
+    await drill.check('a slow AWS only takes longer', '', () => run(drill, QUIET_JOB))
     await drill.heal()
 
     // With a real key: the operators who restore must be able to decrypt the snapshot.
     const restorer = 'restorer@example.com'
     await run(drill, `gpg --batch --passphrase '' --quick-gen-key ${restorer}`)
-    await run(drill, `sed -i 's/^restorers=/&${restorer}/' ~/runbook/lib.sh && ${JOB}`)
+    await run(drill, `sed -i 's/^restorers=/&${restorer}/' ~/runbook/settings.sh && ${JOB}`)
     await drill.check('an encrypted backup can be decrypted', true, async () => {
-      const fetch = `. ~/runbook/lib.sh check; newest=$(list_backups | tail -n 1); echo "$newest"; fetch_backup "$newest"`
-      return /\.gpg\n.*backup\.snap is good/s.test(await run(drill, `bash -c '${fetch}'`))
+      return /\.gpg is verified/.test(await run(drill, '~/runbook/jobs/verify-backup'))
     })
     const withoutKey = async () => {
       const decrypt =
-        'GNUPGHOME=$(mktemp -d) gpg --batch --status-fd 1 -o /dev/null -d ~/runbook/check/stored'
+        'GNUPGHOME=$(mktemp -d) gpg --batch --status-fd 1 -o /dev/null -d ~/runbook/work/backup/backup.snap.gpg'
       return /\b(NO_SECKEY|PLAINTEXT)\b/.exec(await run(drill, decrypt))?.[0]
     }
     await drill.check(

@@ -1,7 +1,7 @@
 /** RB 6.1, for the built-in procedure: the checks quote its messages. */
 
 import { regionLost, scenario, seconds } from 'vault-drill'
-import { KEY_SHARES_SECRET, nameReplicaBucket } from '../harness/cluster/aws/aws.ts'
+import { nameReplicaBucket } from '../harness/cluster/aws/aws.ts'
 import { common } from '../scenarios/region.scenario.ts'
 
 export default {
@@ -34,11 +34,7 @@ export default {
       await refuses('the DNS server is unreachable', 'STOP: DNS has no address')
       await regions.thawDns()
       await drill.inject(regionLost())
-      if (cluster.data.options.seal === 'shamir') {
-        await inWest(`aws secretsmanager delete-secret --secret-id ${KEY_SHARES_SECRET}`)
-        await refuses('the key shares are only in the first region', 'us-west-2 has none')
-        await inWest(`aws secretsmanager restore-secret --secret-id ${KEY_SHARES_SECRET}`)
-      } else {
+      if (cluster.data.options.seal !== 'shamir') {
         await inWest(`aws kms disable-key --key-id ${regions.sealKeyId}`)
         await refuses('the KMS key is only in the first region', 'without the KMS key')
         await inWest(`aws kms enable-key --key-id ${regions.sealKeyId}`)

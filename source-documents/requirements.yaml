@@ -361,7 +361,7 @@
 
 - title: An alert fires when memory is low
   source: RB 7.1
-  not-tested: no rule has it
+  not-tested: only a promtool test fires VaultMemoryPressure; no scenario does
 
 - title: PagerDuty and Slack reach the engineer on call
   source: RB 1, Emergency Contacts

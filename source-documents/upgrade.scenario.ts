@@ -12,18 +12,18 @@ export default {
     objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {
-      const failedStep = () => awaitFailedStep(drill.runProcedure('upgrade', { lastStep: 2 }))
+      const failedStep = () => awaitFailedStep(drill.runProcedure('upgrade', { lastStep: 1 }))
       await drill.operator()
-      await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
+      await drill.check('without a backup, the upgrade stops in step', 1, failedStep)
       const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
       await (await drill.cluster.operator()).script(`echo | aws s3 cp - ${old}`, minutes(1))
       await drill.check(
         { id: 'old-backup-refused', title: 'with an old backup, the upgrade stops in step' },
-        2,
+        1,
         failedStep,
       )
       await drill.runProcedure('backup')
-      await drill.runProcedure('upgrade', { lastStep: 2 })
+      await drill.runProcedure('upgrade', { lastStep: 1 })
     },
   }),
 }

@@ -15,7 +15,7 @@ test.concurrent.for(['biome ci .', 'tsc --noEmit', 'tsc -p load --noEmit', 'knip
 
 test.concurrent('shellcheck', async () => {
   const scripts = findShellScripts()
-  expect(scripts).toEqual(expect.arrayContaining(['drill', '.ci/run', 'runbook/lib.sh']))
+  expect(scripts).toEqual(expect.arrayContaining(['drill', '.ci/run', 'runbook/start.sh']))
   await ensureTool('shellcheck', ['--version'], ['shellcheck'])
   await shell(`shellcheck ${scripts.map(shellQuote).join(' ')}`, CHECKOUT)
 })

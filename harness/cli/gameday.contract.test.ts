@@ -38,9 +38,9 @@ test('level 1 is played through the shell', async () => {
   }
 
   await type('', /# $/)
-  expect(await type('runbook list\n', /Nodes are `unreachable`.*# $/s)).not.toContain('.md)')
+  expect(await type('runbook list\n', /Follow the first branch.*# $/s)).not.toContain('.md)')
   const seen = await type(
-    '. ~/runbook/lib.sh; states; echo "balancer $(state $balancer)"\n',
+    '. ~/runbook/start.sh; check status\n',
     /vault-3 \w+\s+balancer \w+.*# $/s,
   )
   expect(seen).toMatch(/vault-1 unreachable\s+vault-2 unreachable\s+vault-3 unreachable/)

@@ -15,10 +15,10 @@ import {
   whyInvalid,
 } from '../project/init.ts'
 import { findContradictions, loadProject, PROJECT_FILE } from '../project/project.ts'
-import { ProjectFile } from '../project/schema.ts'
 import { readUserConfig } from '../project/user-config.ts'
-import { readText, readYamlFile } from '../project/yaml-file.ts'
-import { RUNBOOK } from '../runbook/built-in.ts'
+import { readText } from '../project/yaml-file.ts'
+import { provideRunbook } from '../runbook/built-in.ts'
+import { resolveRunbook } from '../runbook/user-runbook.ts'
 import { inferSettingsFromValues } from '../sandbox/targets.ts'
 import { printWeaknesses } from './check-system.ts'
 import { print } from './print.ts'
@@ -156,14 +156,17 @@ const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
 
 /** Adds `runbook.folder` to the project file, unless the file already has runbook settings. */
 function addRunbook(): void {
-  readYamlFile(PROJECT_FILE, ProjectFile) // refuses an invalid file before anything is copied
+  const project = loadProject(PROJECT_FILE)
+  const platform = project.targets.kubernetes?.values ? 'kubernetes' : 'systemd'
   const text = readText(PROJECT_FILE)
   const section = `runbook:\n  folder: ${COPY}\n`
   const edited = EMPTY_SECTION.test(text)
     ? text.replace(EMPTY_SECTION, section)
     : `${text}\n${section}`
-  cpSync(RUNBOOK, COPY, { recursive: true })
-  print(`Copied the built-in runbook to ${COPY}.`)
+  cpSync(provideRunbook({ ...resolveRunbook(project), platform }), COPY, { recursive: true })
+  print(
+    `Copied the built-in runbook to ${COPY}, for ${platform} and the ${project.server.seal ?? 'awskms'} seal.`,
+  )
   if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
     print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)
     return

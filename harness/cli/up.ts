@@ -73,7 +73,7 @@ function printAccess({ cluster, env: { VAULT_ADDR, VAULT_CACERT } }: Sandbox) {
     VAULT_ADDR,
     ...(VAULT_CACERT !== undefined && { VAULT_CACERT }),
     AWS_ENDPOINT_URL: awsUrl,
-    AWS_DEFAULT_REGION: REGION,
+    AWS_DEFAULT_REGION: cluster.names.region ?? REGION,
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
   }

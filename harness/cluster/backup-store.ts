@@ -5,7 +5,7 @@ import { minutes } from '../lib/time.ts'
 import { createS3Client, nameReplicaBucket } from './aws/aws.ts'
 import type { BackupFile } from './backups.ts'
 import type { Cluster } from './cluster.ts'
-import { SECOND_REGION } from './regions.ts'
+import { FIRST_REGION, nameRegion, SECOND_REGION } from './regions.ts'
 import { type Damage, damageObject } from './snapshot/damage.ts'
 
 /** An object in a sandbox's bucket, or a file on one of its hosts. */
@@ -40,7 +40,11 @@ export async function listStored(cluster: Cluster): Promise<readonly StoredFile[
 
 async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
   const { paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
-  const connect = () => createS3Client(cluster.data.awsUrl, cluster.can.regions?.own.name)
+  const connect = () =>
+    createS3Client(
+      cluster.data.awsUrl,
+      nameRegion(cluster.can.regions?.own ?? FIRST_REGION, cluster.names),
+    )
   const Bucket = getBucket(cluster)
   using client = await connect()
   const pages = await Array.fromAsync(paginateListObjectsV2({ client }, { Bucket }))

@@ -1,16 +1,20 @@
 import { listHostAliases } from '../project/network.ts'
 import type { NetworkNames, SiteNames } from '../verdict/record/plan.ts'
-import { REGION, REPLICA_REGION } from './aws/aws.ts'
+import { listRegionNames } from './aws/aws.ts'
 
-/** An AWS region, and the name of the container of its load balancer. */
+/** One of the site's two AWS regions, and the name of the container of its load balancer. */
 export type Region = {
-  readonly name: typeof REGION | typeof REPLICA_REGION
+  readonly index: 0 | 1
   readonly balancer: string
 }
 
-export const FIRST_REGION: Region = { name: REGION, balancer: 'balancer' }
-export const SECOND_REGION: Region = { name: REPLICA_REGION, balancer: 'west-balancer' }
+export const FIRST_REGION: Region = { index: 0, balancer: 'balancer' }
+export const SECOND_REGION: Region = { index: 1, balancer: 'west-balancer' }
 export const REGIONS = [FIRST_REGION, SECOND_REGION]
+
+/** Returns a name such as `us-east-1`. */
+export const nameRegion = ({ index }: Region, names: SiteNames | undefined): string =>
+  listRegionNames(names)[index]
 
 const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
 
@@ -32,8 +36,8 @@ export const getDnsZone = ({ hostname }: NetworkNames): string =>
   hostname.replace(/^[^.]+\.(?=.*\.)/, '')
 
 /** Returns the DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
-export const getBalancerName = (region: Region, names: NetworkNames): string =>
-  `lb.${region.name}.${getDnsZone(names)}`
+export const getBalancerName = (region: Region, names: SiteNames): string =>
+  `lb.${nameRegion(region, names)}.${getDnsZone(names)}`
 
 /** Maps each host name that `ssh` accepts in the sandbox to its node or load balancer. */
 export function mapSshHosts(names: SiteNames): ReadonlyMap<string, string> {

@@ -12,7 +12,7 @@ import type { Stub } from './stubs/stub.ts'
 import type { NodeOverrides } from './vault/adapt-config.ts'
 import type { Release } from './vault/products.ts'
 
-/** The supported service managers. `runbook/lib/<platform>.sh` has the commands for each. */
+/** The supported service managers. The built-in runbook has the commands for each. */
 export const PLATFORMS = ['systemd', 'kubernetes'] as const
 export type Platform = (typeof PLATFORMS)[number]
 

@@ -77,12 +77,12 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
   events.notChecked(CHOICE, `the name ${name} has no complete date, so older names are unknown`)
 }
 
-/** Stores a backup as runbook/backup.md does, which would take 15 s. */
+/** Stores a backup as runbook/jobs/backup does, which would take 15 s. */
 async function storeSnapshot(cluster: Cluster): Promise<void> {
   const { http } = cluster.vault(await cluster.waitForLeader())
   const { body: Body } = await requestSnapshot(http, cluster.need('admin').rootToken)
   const time = new Date(cluster.now()).toISOString().replace(/[-:]|\..*/g, '')
-  const Key = `vault-snapshot-${time.replace('T', '-')}.snap`
+  const Key = `${cluster.names.backupPrefix ?? ''}vault-snapshot-${time.replace('T', '-')}.snap`
   const Metadata = { sha256: hash('sha256', Body) }
   using s3 = await createS3Client(cluster.data.awsUrl)
   await s3.putObject({ Bucket: cluster.names.bucket, Key, Body, Metadata })

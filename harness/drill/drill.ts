@@ -6,6 +6,7 @@ import { hours, minutes, seconds } from '../lib/time.ts'
 import { NotYet, pause, until } from '../lib/until.ts'
 import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
+import { describeSite } from '../runbook/prepare-host.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
 import type { Tool } from '../runbook/stubs/stubs.ts'
 import type { Values } from '../runbook/substitutions.ts'
@@ -382,8 +383,7 @@ export class Drill {
 
   /** Returns the procedure that `runProcedure` runs: the user's, or else the built-in one. */
   findProcedure(procedure: string): Procedure {
-    const { operator } = this.cluster.target
-    return findProcedure(procedure, { runbook: this.#runbook, operator })
+    return findProcedure(procedure, { runbook: this.#runbook, ...describeSite(this.cluster) })
   }
 
   /**

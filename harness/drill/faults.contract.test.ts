@@ -93,7 +93,7 @@ function writeProcedure(name: string, commands: string): string {
   return path
 }
 
-const WRITE_BACK = `. ~/runbook/lib.sh write-back && use_leader
+const WRITE_BACK = `. ~/runbook/start.sh write-back no-lock && VAULT_ADDR=$(check url leader)
 vault write secret/data/tenants/1 - <<< '{ "data": {} }'`
 
 /** What repairs a fault that cannot be healed. Nothing is left of the others. */

@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import type { Cluster } from '../cluster/cluster.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { RUNBOOK } from '../runbook/built-in.ts'
+import { provideRunbook } from '../runbook/built-in.ts'
+import { describeSite } from '../runbook/prepare-host.ts'
 import { openShell } from '../runbook/shell.ts'
 import type { Tool } from '../runbook/stubs/stubs.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
@@ -60,9 +61,9 @@ export async function playGameDay(session: Session): Promise<void> {
     },
     async runbook([verb, name]) {
       if (verb === 'list') {
-        note(`${player} reads the table of procedures`)
-        const [tables = ''] = readWithoutLinks(join(RUNBOOK, 'README.md')).split(/^## /m)
-        return tables
+        note(`${player} reads the triage`)
+        const index = join(provideRunbook(describeSite(cluster)), 'README.md')
+        return readWithoutLinks(index).replace(/^## Routine.*/ms, '')
       }
       if (verb === 'show' && name !== undefined) {
         const text = readWithoutLinks(findProcedurePath(name))
@@ -102,9 +103,10 @@ const readWithoutLinks = (path: string): string =>
 const greeting = ({ can: { monitoring }, data: { options } }: Cluster): string => `
 Something is broken, and clients keep writing and reading. Find it, and repair it.
 
-  runbook list         lists the procedures by symptom
+  runbook list         shows the triage, which leads to a procedure
   runbook show NAME    prints a procedure
   runbook run NAME     runs a procedure for you
+  drill-value NAME     prints what others would type: key-share-1, or root-token
   hint                 gives a hint; the report counts them
   exit                 gives up
 

@@ -179,6 +179,8 @@ export const resolveSiteNames = (project: Project): SiteNames => ({
   ...(project.site.container && { container: project.site.container }),
   terraformAddress: project.site['terraform-address'],
   kmsAlias: project.site['kms-alias'],
+  ...(project.site.region && { region: project.site.region }),
+  ...(project.backups['kms-alias'] && { backupKey: project.backups['kms-alias'] }),
   ...resolveBackupNames(project),
   user: project.site.user,
   login: project.site.login,

@@ -442,6 +442,10 @@ const ClusterEntry = z.strictObject({
     .describe('For `run`: how your procedures run on this cluster.'),
 })
 
+const KmsAlias = z
+  .string()
+  .regex(/^alias\/(?!aws\/)[\w/-]+$/, 'expected an alias such as alias/vault-unseal')
+
 /** The content of `vault-drill.yaml`. Durations become milliseconds, and percentages fractions. */
 export const ProjectFile = z.strictObject({
   server: z
@@ -549,10 +553,15 @@ export const ProjectFile = z.strictObject({
         .describe(
           "The Terraform resource of a node's host. `{host}` is its name, and `{index}` its position in `hosts`, from 0.",
         ),
-      'kms-alias': z
+      region: z
         .string()
-        .regex(/^alias\/(?!aws\/)[\w/-]+$/, 'expected an alias such as alias/vault-unseal')
-        .refine((alias) => alias !== BACKUP_KEY, 'the built-in runbook uses this alias for backups')
+        .regex(/^[a-z]{2}-[a-z]+-\d$/, 'expected an AWS region such as eu-west-1')
+        .optional()
+        .describe('The AWS region of the nodes, the KMS keys and the bucket. Default: us-east-1.'),
+      'kms-alias': KmsAlias.refine(
+        (alias) => alias !== BACKUP_KEY,
+        'this is the default of backups.kms-alias',
+      )
         .default(DEFAULT_NAMES.kmsAlias)
         .describe('Alias of the KMS key for auto-unseal.'),
       user: User.default(DEFAULT_NAMES.user).describe(
@@ -610,6 +619,9 @@ export const ProjectFile = z.strictObject({
         .describe(
           'The URL of the server, if `location` is in an S3-compatible store such as MinIO or Ceph. Scenarios ignore it.',
         ),
+      'kms-alias': KmsAlias.optional().describe(
+        `Alias of the KMS key that encrypts the backups in S3. Default: ${BACKUP_KEY}.`,
+      ),
       every: Duration.optional().describe(
         'The time between two backups. A disaster can come just before the next one, so a drill adds it to the RPO, and labels the sum "assumed". Without it, the RPO of a drill is inconclusive.',
       ),

@@ -42,7 +42,7 @@ export type ShellCommand = {
   readonly host?: string | undefined
 }
 
-/** A cache of parsed scripts. A suite would otherwise parse `lib.sh` for each scenario. */
+/** A cache of parsed scripts. A suite would otherwise parse `start.sh` for each scenario. */
 const known = new Map<string, Script>()
 
 /** Parses a Bash block. A syntax error is returned in `problem`, and never thrown. */

@@ -1,8 +1,5 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { forEachChild, parse, type SyntaxNode } from 'unbash'
 import { readBash, type ShellCommand, unwrapCommand } from './bash.ts'
-import { listLibraryFiles, RUNBOOK } from './built-in.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>
@@ -39,7 +36,7 @@ const SIGPIPE = 128 + 13
  * Returns the failures that the procedure does not handle. `||`, `if`, `while`, `until` and `!`
  * handle the failures of all commands that they test, also inside functions. So does `&&` after a
  * test, as in `[ -f x ] && rm x`. A background job fails
- * only at `wait`. Unmodified functions of the built-in library handle their own failures.
+ * only at `wait`.
  * @param sources all scripts that the shell has read
  */
 export function findUnhandledFailures(
@@ -53,7 +50,6 @@ export function findUnhandledFailures(
   if (!isError && places.includes(undefined)) return []
   const command = calls.at(-1)?.command ?? ''
   const place = places.at(-1)
-  if (place?.isBuiltIn ?? isOnBuiltInLine(calls.at(-1))) return []
   const members = place?.pipeline ?? [{ command, isSimple: !command.startsWith('(') }]
   // PIPESTATUS is stale after `exit`, a failed redirection or a failed expansion, so use $? then.
   const isOwnStatus = isError || (!isRepeated && /\$(\(\(|\{)/.test(command))
@@ -83,18 +79,6 @@ export function findGuardedCalls({ calls, isError }: StatusReport): readonly str
   const site = last && findCommandSite(last, isError)
   if (site?.context !== 'guard' || !site.isInLastStatement) return []
   return calls.slice(0, -1).map(({ command }) => command)
-}
-
-/**
- * Whether a call is on a line of the built-in library. Only the line is compared: after a function
- * fails, bash reports the caller's line together with the function's last command.
- */
-function isOnBuiltInLine(call: StackFrame | undefined): boolean {
-  if (call === undefined) return false
-  const found = listCommandSites(call.source).filter(({ lines: [first, last] }) => {
-    return first <= call.line && call.line <= last
-  })
-  return found.length > 0 && found.every(({ isBuiltIn }) => isBuiltIn)
 }
 
 const STOPS_EARLY = /^(head|grep|sed|awk|read)\b/
@@ -156,8 +140,6 @@ type CommandSite = {
   readonly isPipelineOpen: boolean
   /** False for `TEST && return 0`, whose status is meant for the caller. */
   readonly isInLastStatement: boolean
-  /** True inside a function that is identical in the built-in library. Users may edit their copy. */
-  readonly isBuiltIn: boolean
 }
 
 /**
@@ -203,19 +185,12 @@ function listCommandSites(source: string): readonly CommandSite[] {
   if (known !== undefined) return known
   const places: CommandSite[] = []
   const lineAt = (at: number) => source.slice(0, at).split('\n').length
-  const library = listLibraryFiles()
-    .map((name) => readFileSync(join(RUNBOOK, name), 'utf8'))
-    .join('\n')
-  const builtIn: SyntaxNode[] = []
   const visit = (
     node: SyntaxNode,
     context: FailureContext,
     parent?: SyntaxNode,
     outer?: CommandSite,
   ): void => {
-    if (node.type === 'Function' && library.includes(`\n${source.slice(node.pos, node.end)}`)) {
-      builtIn.push(node)
-    }
     let place = outer
     if (SIMPLE.test(node.type)) {
       const members = parent?.type === 'Pipeline' ? parent.commands : undefined
@@ -233,7 +208,6 @@ function listCommandSites(source: string): readonly CommandSite[] {
         isInLastStatement:
           !/\b(return|exit)( 0)?$/.test(source.slice(0, parent?.end)) &&
           /^([\s;]|done|fi)*($|\})/.test(source.slice(parent?.end)),
-        isBuiltIn: builtIn.some(({ pos, end }) => pos <= node.pos && node.end <= end),
       }
       places.push(place)
     }

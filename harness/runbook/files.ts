@@ -46,24 +46,26 @@ export function readRunbookFiles(folder: string): readonly File[] {
 }
 
 /** Returns a procedure's commands, and the text of the files that they name. */
-export function readProcedureTexts({ before, steps, folders }: Procedure, platform = '') {
+export function readProcedureTexts({ before, steps, folders }: Procedure) {
   const commands = [...before, ...steps.flatMap(({ blocks }) => blocks)]
-  return addNamedFiles(commands, folders.start, platform)
+  return addNamedFiles(commands, folders.start)
 }
 
 const NOT_CODE = /(\.(md|log|snap)|vault-drill\.yaml)$/
 
 /** Adds the text of each file in `folder` that a script names, and of the files that those name. */
-export function addNamedFiles(
-  texts: readonly string[],
-  folder: string,
-  platform = '',
-): readonly string[] {
+export function addNamedFiles(texts: readonly string[], folder: string): readonly string[] {
   // A script often names its neighbours, so remember the folder of each.
   const scripts = new Map(texts.map((text) => [text, folder]))
   for (const [script, own] of scripts) {
-    for (const word of listWords(script.replaceAll('$platform', platform))) {
-      const paths = [resolveScriptPath(folder, word), join(own, word), join(own, basename(word))]
+    for (const word of listWords(script)) {
+      const paths = [
+        resolveScriptPath(folder, word),
+        join(own, word),
+        join(own, basename(word)),
+        join(folder, 'bin', word),
+        join(folder, 'bin/checks', `${word}.py`),
+      ]
       const file = paths.find((each) => isSmallFile(each))
       if (file && !NOT_CODE.test(file)) scripts.set(readFileSync(file, 'utf8'), dirname(file))
     }

@@ -6,11 +6,12 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import {
   DEFAULT_NAMES,
+  type Product,
   type Seal,
   type SiteNames,
   type UserProcedure,
 } from '../verdict/record/plan.ts'
-import { findBuiltInPath, listProcedureNames } from './built-in.ts'
+import { findBuiltInPath, findScope, listProcedureNames, type RunbookSite } from './built-in.ts'
 import { findEndless } from './endless.ts'
 import { readProcedureTexts } from './files.ts'
 import {
@@ -21,7 +22,7 @@ import {
 } from './import/import.ts'
 import { listPrograms } from './import/program.ts'
 import { ensureKeyHolderStep } from './key-holders.ts'
-import { findOtherPlatformProgram, lintProcedure } from './lint.ts'
+import { lintProcedure } from './lint.ts'
 import {
   isBuiltInFormat,
   type Procedure,
@@ -31,6 +32,7 @@ import {
   shortenPath,
 } from './procedure.ts'
 import { DEFAULT_HOST } from './programs.ts'
+import { answerPrompts } from './prompts.ts'
 import { checkSettings } from './settings.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, exposeNamedValues, type Values } from './substitutions.ts'
@@ -45,8 +47,9 @@ export type FindOptions = {
   readonly names?: SiteNames | undefined
   /** The host on which the procedure will run. Defaults to the systemd platform. */
   readonly operator?: OperatorHost | undefined
-  /** The cluster's seal. Defaults to auto-unseal. */
+  /** The cluster's seal. Defaults to the seal in the runbook's project. */
   readonly seal?: Seal | undefined
+  readonly product?: Product | undefined
 }
 
 /**
@@ -56,15 +59,17 @@ export type FindOptions = {
  * @throws {WrongInput} with file, line and a hint
  */
 export function findProcedure(name: string, options: FindOptions = {}): Procedure {
-  const { runbook, values = {}, operator = DEFAULT_HOST, seal } = options
+  const { runbook, values = {}, operator = DEFAULT_HOST, seal = runbook?.seal, product } = options
   const names = options.names ?? runbook?.names ?? DEFAULT_NAMES
   const source = findUserProcedure(name, runbook)
-  const checked = (procedure: Procedure) => {
-    checkSettings(procedure)
+  const site = { platform: operator.platform, seal, product, names }
+  const checked = (read: Procedure) => {
+    checkSettings(read, site, source !== undefined && !operator.isReal)
+    const procedure = read.isFreeForm ? read : setValues(prepareSteps(read, operator, site), values)
     if (!operator.isReal) checkStubCalls(procedure, names, operator.stubs, name)
     const role = /^(after-restore|repair-logins)$/.test(name) && { continuesRepair: true as const }
     const prepared = addPreparation({ ...procedure, ...role }, seal)
-    return seal === 'shamir' ? ensureKeyHolderStep(prepared, operator.platform, source) : prepared
+    return seal === 'shamir' ? ensureKeyHolderStep(prepared, source) : prepared
   }
   if (source !== undefined)
     return readMasked(() => checked(readUserProcedure(name, source, options)), runbook)
@@ -73,13 +78,12 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
       `there is no procedure "${name}"; ${suggestName(name, listProcedureNames())}`,
     )
   }
-  const path = findBuiltInPath(name, operator.platform)
-  if (path === undefined) {
+  if (findMissingPrerequisite(name, operator)) {
     throw new WrongInput(
       `there is no procedure "${name}" for ${operator.platform}; choose another target with --on`,
     )
   }
-  return checked(setValues(requireLintFree(readProcedure(path), operator), values))
+  return checked({ ...readProcedure(findBuiltInPath(name, site)), name })
 }
 
 /** Adds the manual step of "Before you start", if it applies to this seal. */
@@ -89,26 +93,9 @@ function addPreparation(procedure: Procedure, seal: Seal | undefined): Procedure
   return applies ? { ...procedure, steps: [preparation.step, ...steps] } : procedure
 }
 
-/**
- * Returns what the operator's host lacks for a built-in procedure, if anything. For example:
- * `ssh (for the procedure upgrade)`.
- */
-export function findMissingPrerequisite(name: string, operator: OperatorHost): string | undefined {
-  const key = `${operator.platform} ${name}`
-  if (!lacking.has(key)) lacking.set(key, findLacking(name, operator))
-  return lacking.get(key)
-}
-
-/** A cache, because the same procedure is checked for many scenarios and targets. */
-const lacking = new Map<string, string | undefined>()
-
-function findLacking(name: string, operator: OperatorHost): string | undefined {
-  if (!listProcedureNames().includes(name)) return undefined
-  const path = findBuiltInPath(name, operator.platform)
-  if (path === undefined) return `the procedure ${name}`
-  const program = findOtherPlatformProgram(readProcedure(path), operator)
-  return program && `${program} (for the procedure ${name})`
-}
+/** Returns a text such as `the procedure host-lost` if this platform lacks a built-in procedure. */
+export const findMissingPrerequisite = (name: string, { platform }: OperatorHost) =>
+  findScope(name).platforms.includes(platform) ? undefined : `the procedure ${name}`
 
 /** Returns whether a name or path refers to a built-in procedure or to the user's. */
 export const getProcedureOrigin = (name: string, runbook?: UserRunbook): Procedure['origin'] =>
@@ -146,7 +133,7 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
   const procedure = readProcedure(path, markdown)
   const steps = checkBuiltInFormat(procedure, context)
   const user = { ...procedure, steps, name: shortenPath(path), origin: 'user' } as const
-  return setValues(requireLintFree(substituteProcedure(user, runbook), operator), values)
+  return substituteProcedure(user, runbook)
 }
 
 /**
@@ -206,8 +193,10 @@ function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Proced
   }
 }
 
-function requireLintFree(procedure: Procedure, operator: OperatorHost): Procedure {
-  const problems = lintProcedure(procedure, operator)
+/** Answers the prompts of a procedure in the built-in format, and checks that it can be pasted. */
+function prepareSteps(read: Procedure, operator: OperatorHost, site: RunbookSite): Procedure {
+  const procedure = operator.isReal ? read : answerPrompts(read)
+  const problems = lintProcedure(procedure, operator, site)
   if (problems.length > 0) throw new WrongInput(problems.join('\n'))
   return procedure
 }

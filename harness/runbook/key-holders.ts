@@ -1,7 +1,6 @@
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../verdict/record/plan.ts'
-import { findCalls } from './library.ts'
 import { type Procedure, type Step, shortenPath } from './procedure.ts'
 
 /** The title of the manual step that {@link ensureKeyHolderStep} adds to a free-form procedure. */
@@ -18,11 +17,10 @@ const FROM_SAFE = /drill-value\s+["']?(next-)?key-share/
  */
 export function ensureKeyHolderStep(
   procedure: Procedure,
-  platform: string,
   source: UserProcedure | undefined,
 ): Procedure {
   const { steps, path, isFreeForm } = procedure
-  const use = findFirstUse(procedure, platform)
+  const use = findFirstUse(procedure)
   const timed = steps.slice(0, use && steps.indexOf(use)).filter((step) => step.minutes)
   const assembles = ({ title, text }: Step) =>
     isFreeForm
@@ -43,8 +41,8 @@ export function ensureKeyHolderStep(
   return { ...procedure, steps: [holders, ...steps] }
 }
 
-/** Finds the first step that gets key shares from the library, `drill-value` or a variable. */
-function findFirstUse(procedure: Procedure, platform: string): Step | undefined {
+/** Finds the first step that gets key shares from `drill-value` or a variable. */
+function findFirstUse(procedure: Procedure): Step | undefined {
   const steps = procedure.steps.filter(({ blocks }) => blocks.length > 0)
   if (procedure.before.some((block) => FROM_SAFE.test(block))) return steps[0]
   const variables = Object.entries(procedure.shell?.environment ?? {})
@@ -52,11 +50,7 @@ function findFirstUse(procedure: Procedure, platform: string): Step | undefined 
     .map(([name]) => name)
   const hasShares = (block: string) =>
     FROM_SAFE.test(block) || variables.some((name) => block.includes(name))
-  const first = steps.find(
-    ({ blocks }, i) =>
-      blocks.some(hasShares) ||
-      findCalls({ ...procedure, steps: steps.slice(0, i + 1) }, platform).has('three_shares'),
-  )
+  const first = steps.find(({ blocks }) => blocks.some(hasShares))
   // If a variable holds key shares, any script may read it, so assume that the first step does.
   return first ?? (variables.length > 0 ? steps[0] : undefined)
 }

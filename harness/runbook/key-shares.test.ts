@@ -3,9 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
-import { TARGETS } from '../sandbox/targets.ts'
-import { listProcedureNames, RUNBOOK } from './built-in.ts'
-import { findMissingPrerequisite, findProcedure } from './find-procedure.ts'
+import { provideRunbook } from './built-in.ts'
+import { findProcedure } from './find-procedure.ts'
 import { ensureKeyHolderStep, KEY_HOLDERS } from './key-holders.ts'
 import { resolveRunbook } from './user-runbook.ts'
 
@@ -21,34 +20,20 @@ test.each([
   },
 )
 
-test.each(TARGETS)(
-  'in $title, each procedure with key shares has their holders',
-  ({ operator }) => {
-    const ofOtherSeals = ['renew-seal-token', 'rotate-kms-key']
-    const names = listProcedureNames().filter((name) => !ofOtherSeals.includes(name))
-    for (const name of names.filter((each) => !findMissingPrerequisite(each, operator))) {
-      expect.soft(() => findProcedure(name, { operator, seal: 'shamir' })).not.toThrow()
-    }
-  },
-)
-
-test('a procedure that unseals without key holders is refused, with a Shamir seal only', () => {
+test('a procedure that unseals without key holders is refused', () => {
   const folder = mkdtempSync(join(tmpdir(), 'drill-shares-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  cpSync(RUNBOOK, folder, { recursive: true })
+  cpSync(provideRunbook({ seal: 'shamir' }), folder, { recursive: true })
   const path = join(folder, 'start-nodes.md')
-  writeFileSync(path, readFileSync(path, 'utf8').replace(/^With a Shamir seal: .*/m, ''))
-  expect(() => findProcedure(path)).not.toThrow()
+  writeFileSync(path, readFileSync(path, 'utf8').replace(/^Assemble .*/m, ''))
   expect(() => findProcedure(path, { seal: 'shamir' })).toThrow(/no manual step assembles/)
 })
 
 test('key holders who come after the unsealing do not count', () => {
-  const procedure = findProcedure('start-nodes')
+  const procedure = findProcedure('start-nodes', { seal: 'shamir' })
   const late = { number: 9, title: 'Thank the key holders', line: 1, text: '', blocks: [] }
-  const steps = [...procedure.steps, { ...late, minutes: 20 }]
-  expect(() => ensureKeyHolderStep({ ...procedure, steps }, 'systemd', undefined)).toThrow(
-    /before it/,
-  )
+  const steps = [...procedure.steps.slice(1), { ...late, minutes: 20 }]
+  expect(() => ensureKeyHolderStep({ ...procedure, steps }, undefined)).toThrow(/before it/)
 })
 
 test.each([
@@ -70,6 +55,6 @@ test.each([
     const runbook = resolveRunbook(loadProject(path))
     const [step] = findProcedure(procedure, { runbook, seal: 'shamir' }).steps
     expect([step?.title, step?.minutes]).toEqual(first)
-    expect(findProcedure(procedure, { runbook }).steps[0]?.number).toBe(1)
+    expect(findProcedure(procedure, { runbook, seal: 'awskms' }).steps[0]?.number).toBe(1)
   },
 )

@@ -1,20 +1,26 @@
 import { basename } from 'node:path'
-import type { OperatorHost } from '../cluster/target.ts'
 import { readBash, type ShellCommand } from './bash.ts'
+import type { RunbookSite } from './built-in.ts'
 import { isCheckable } from './expected.ts'
-import { findCalls, readOpeningScripts } from './library.ts'
 import type { Jump, Procedure, Step } from './procedure.ts'
 import { DEFAULT_HOST, findOtherPlatform } from './programs.ts'
+import { readOpeningScripts } from './settings.ts'
 
 /**
  * Returns a message, with file and line, for each problem that an operator would hit when pasting
  * this procedure into a shell on `host`.
  */
-export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readonly string[] {
+export function lintProcedure(
+  procedure: Procedure,
+  host = DEFAULT_HOST,
+  site: RunbookSite = host,
+): readonly string[] {
   const file = basename(procedure.path)
   if (procedure.steps.length === 0)
     return [`${file}: there is no numbered step below "## Procedure"`]
-  const missing = findOtherPlatformProgram(procedure, host)
+  const missing = [...procedure.before, ...procedure.steps.flatMap(({ blocks }) => blocks)]
+    .flatMap((block) => readBash(block).commands)
+    .find(({ name }) => findOtherPlatform(name, host))?.name
   if (missing !== undefined) {
     return [
       `${file} needs "${missing}", which only a target with ${findOtherPlatform(missing, host)} has; choose one with --on`,
@@ -29,12 +35,8 @@ export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readon
       ...found.map((problem) => `${file}:${step.line}, step ${step.number}: ${problem}`),
     )
   }
-  return [...problems, ...lintVariables(procedure, host)]
+  return [...problems, ...lintVariables(procedure, site)]
 }
-
-/** Returns the first program that a procedure calls and that only another platform has. */
-export const findOtherPlatformProgram = (procedure: Procedure, host: OperatorHost) =>
-  [...findCalls(procedure, host.platform)].find((program) => findOtherPlatform(program, host))
 
 function lintBlock(block: string): readonly string[] {
   const { problem, commands } = readBash(block)
@@ -82,11 +84,12 @@ const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: s
 ]
 
 /** Reports variables that are used before they are set, on each path through the procedure. */
-function lintVariables(procedure: Procedure, host: OperatorHost): readonly string[] {
-  const shared = readOpeningScripts(procedure, host.platform).map(readBash)
+function lintVariables(procedure: Procedure, site: RunbookSite): readonly string[] {
+  const shared = readOpeningScripts(procedure, site).map(readBash)
   const jumps: (readonly [from: number, goOn: Jump])[] = [[0, { step: 1, printed: '' }]]
   if (procedure.goOn !== undefined) jumps.push([0, procedure.goOn])
-  procedure.steps.forEach(({ goOn }, i) => {
+  procedure.steps.forEach(({ goOn, next }, i) => {
+    if (next !== undefined) jumps.push([i + 1, next])
     if (goOn !== undefined) jumps.push([i, goOn])
   })
   const inOpening = shared.flatMap(({ assigned }) => assigned.map(({ name }) => name))

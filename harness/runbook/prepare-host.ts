@@ -1,12 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import {
-  createSecretsClient,
-  KEY_SHARES_SECRET,
-  REGION,
-  REPLICA_REGION,
-} from '../cluster/aws/aws.ts'
+import { createSecretsClient, KEY_SHARES_SECRET } from '../cluster/aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { listRegions, nameRegion } from '../cluster/regions.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { PATH, type Shell } from '../cluster/shell.ts'
 import { type File, HOME } from '../lib/files.ts'
@@ -18,6 +14,15 @@ import { RUNBOOK } from './built-in.ts'
 import type { UserRunbook } from './user-runbook.ts'
 
 const LOCAL_BACKUPS = '/var/vault/backups'
+
+/** Returns the facts about a cluster on which its procedures depend. */
+export const describeSite = ({ names, data, target: { operator } }: Cluster) => ({
+  names,
+  operator,
+  platform: operator.platform,
+  seal: data.options.seal ?? 'awskms',
+  product: data.product,
+})
 
 /**
  * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
@@ -33,8 +38,8 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
     return { path, content: token.reveal(), mode: 0o600 }
   })
   // The copy in the second region stands in for the replication of the secret.
-  const regions = cluster.data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
-  const shares = regions.map((region) => storeKeyShares(cluster, region))
+  const regions = listRegions(cluster.data.options.secondRegion)
+  const shares = regions.map((region) => storeKeyShares(cluster, nameRegion(region, cluster.names)))
   // Do not write this project's secrets to a kept cluster that another project has started.
   const isSameProject = runbook?.project === cluster.data.options.secrets?.project
   const seeding = seedSecrets(cluster, isSameProject ? runbook?.seeded : undefined)
@@ -79,7 +84,7 @@ async function makeToken(cluster: Cluster, name: string): Promise<Secret> {
   return new Secret(auth.client_token)
 }
 
-/** Creates the auth role of the backup CronJob, as runbook/kubernetes/backup.md does. */
+/** Creates the auth role of the backup CronJob, as runbook/backup.md does. */
 async function createBackupRole(cluster: Cluster): Promise<void> {
   const { workloads } = cluster.can
   if (workloads === undefined) return

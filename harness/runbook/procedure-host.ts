@@ -3,7 +3,7 @@ import { HostUnreachable, loginAsRoot, type Shell, STEP_LIMIT_MS } from '../clus
 import type { OperatorHost } from '../cluster/target.ts'
 import type { File } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
-import type { Seal, SiteNames } from '../verdict/record/plan.ts'
+import type { Product, Seal, SiteNames } from '../verdict/record/plan.ts'
 import { readRunbookFiles } from './files.ts'
 import type { Procedure } from './procedure.ts'
 import type { Stubs } from './stubs/stubs.ts'
@@ -31,6 +31,7 @@ type Setting = {
   readonly operator?: OperatorHost
   readonly names?: SiteNames
   readonly seal?: Seal | undefined
+  readonly product?: Product
   readonly stubs?: Stubs
   readonly findLeader?: () => Promise<string>
   /** Provisions an empty host for each lost one, and returns whether any was lost. */
@@ -71,7 +72,7 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
     },
     async findDown(terminal) {
-      const { output } = await terminal.run(FIND_DOWN, 'built-in', STEP_LIMIT_MS)
+      const { output } = await terminal.run(FIND_DOWN, { tolerate: () => false }, STEP_LIMIT_MS)
       return output.split(/\s+/).filter((node) => node !== '')
     },
     async findSurvivor() {

@@ -62,6 +62,8 @@ export type Step = {
   /** The first sentence after "Expected:", which `findDifference` checks. */
   readonly expected?: string | undefined
   readonly goOn?: Jump | undefined
+  /** A jump after this step: "If it prints `replayed`, go back to step 3", or "go on with step 9". */
+  readonly next?: Jump | undefined
   /** The assumed duration of a manual step. */
   readonly minutes?: number | undefined
   /** The lines that state `minutes`, in a free-form procedure. */
@@ -77,8 +79,8 @@ export type Step = {
 }
 
 /**
- * A conditional jump: "Go on with step 14 when the first block printed `restored`". The condition
- * always refers to the output of "Before you start", and is tested before the step that states it.
+ * A conditional jump: "Go on with step 14 when the first block printed `restored`". This condition
+ * refers to the output of "Before you start", and is tested before the step that states it.
  */
 export type Jump = { readonly step: number; readonly printed: string }
 
@@ -148,6 +150,7 @@ function readStep(item: Tokens.ListItem, number: number, line: number): Step {
     blocks,
     expected: extractFirstSentence(/\bExpected: (.*)/.exec(text)?.[1]),
     goOn: findJump(text),
+    next: findJump(text, AFTER_STEP),
     minutes: blocks.length > 0 ? undefined : readDuration(`${title}. ${body}`).minutes,
     ...(blocks.length === 0 &&
       /\bManual step after the recovery\b/.test(text) && { isAfterRecovery: true }),
@@ -200,8 +203,11 @@ const extractProse = (tokens: readonly Token[]): string =>
     .join('\n')
     .replaceAll(/\s+/g, ' ')
 
-function findJump(text: string): Jump | undefined {
-  const [, step, printed] = /Go on with step (\d+) when [\w ]+ printed `([^`]+)`/.exec(text) ?? []
+const BEFORE_STEP = /Go on with step (?<step>\d+) when [\w ]+ printed `(?<printed>[^`]+)`/
+const AFTER_STEP = /If it prints `(?<printed>[^`]+)`, go (?:on with|back to) step (?<step>\d+)/
+
+function findJump(text: string, pattern = BEFORE_STEP): Jump | undefined {
+  const { step, printed } = pattern.exec(text)?.groups ?? {}
   return printed === undefined ? undefined : { step: Number(step), printed }
 }
 

@@ -44,14 +44,17 @@ export async function runBlock(
     return { ran, why, summary, tolerated: [...tolerated.values()] }
   }
   try {
-    const rules = procedure.origin === 'built-in' ? 'built-in' : { tolerate }
-    const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, withinMs)
+    const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), { tolerate }, withinMs)
     if (failure !== undefined) {
       const line = findLineInFile(procedure.path, step, failure.line)
       const ending = `${line === undefined ? '' : `in line ${line} `}ended with exit status ${failure.status}`
       // Mask first: a secret is no longer recognized after truncation, joining or quoting.
       const masked = maskSecrets(failure.command, procedure.secrets)
-      const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
+      // A here-document, such as a manifest, would hide the rest of the message.
+      const command = masked
+        .replace(/(?<!<)(<<-?['"]?\w.*)\n[\s\S]*/, '$1')
+        .replaceAll(/\s*\n\s*/g, ' ')
+        .slice(0, 200)
       const advice =
         findFailureAdvice(failure.command, ran.output) ??
         adviseMayFail({ ...failure, command: masked })
@@ -119,7 +122,7 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
 
 /** Finds the failed line of the block in the Markdown file. */
 function findLineInFile(path: string, step: Step, line?: number): number | undefined {
-  const written = (step.written ?? '').split('\n')
+  const written = (step.written ?? step.blocks.join('\n')).split('\n')
   // A substitution may have added or removed lines.
   const hasSameLines = written.length === step.blocks.join('\n').split('\n').length
   if (line === undefined || !hasSameLines) return undefined
@@ -127,6 +130,8 @@ function findLineInFile(path: string, step: Step, line?: number): number | undef
   let at = step.line - 2
   for (const text of written.slice(0, line).filter((each) => each.trim() !== '')) {
     const previous = at
+    // One line of prose may have several commands.
+    if (previous >= step.line - 1 && file[previous]?.includes(`\`${text.trim()}\``)) continue
     at = file.findIndex((each, i) => i > previous && each.includes(text.trim()))
     if (at === -1) return undefined
   }

@@ -60,6 +60,7 @@ export const NAMED_VALUES = {
   'root-token': 'the root token of the original cluster',
   'key-share-N': 'an unseal or recovery key of the original cluster',
   'next-key-share': 'the next key of the original cluster at each call, for a prompt in a loop',
+  'next-transit-key-share': 'the next key of the unsealing server, with a transit seal',
   'new-root-token': 'the root token that the procedure has printed last',
   'new-key-share-N': 'one of the keys that the procedure has printed last',
   'next-new-key-share': 'the next of the newly printed keys at each call',

@@ -1,21 +1,14 @@
 # Runs the steps that terminal.ts sends. $1 is the folder through which the two communicate.
-# shellcheck disable=SC1090,SC2016 # The steps are sourced; traps are expanded when they run.
-# shellcheck disable=SC2154 # The ERR trap assigns _drill_error itself.
+# shellcheck disable=SC1090 # The steps are sourced.
 _drill_folder=$1
 set --
 _drill_rules=
 . "$_drill_folder/strict.sh"
 
-# A built-in step always runs to its end. _drill_status gets the status of the first command that
-# fails by the rules of `set -e`.
 # The pipe is opened for writing too. Otherwise a writer that closes it late would end this loop.
 while IFS=' ' read -r _drill_rules _drill_step <> "$_drill_folder/steps"; do
   _drill_status=0
-  if [[ $_drill_rules == built-in ]]; then
-    trap '_drill_error=$?; [ $_drill_status != 0 ] || _drill_status=$_drill_error' ERR
-    eval "$(< "$_drill_step")"
-    trap - ERR
-  elif [[ $_drill_rules == program ]]; then
+  if [[ $_drill_rules == program ]]; then
     chmod +x "$_drill_step" && "$_drill_step" || _drill_status=$?
   elif ! "$BASH" -O extglob -n "$_drill_step"; then
     _drill_status=2

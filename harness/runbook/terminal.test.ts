@@ -1,12 +1,11 @@
 import { spawn } from 'node:child_process'
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets, Secret } from '../lib/secret.ts'
-import { listLibraryFiles, RUNBOOK } from './built-in.ts'
 import { findDeclared, type MayFail } from './failures.ts'
 import { findProcedure } from './find-procedure.ts'
 import { runBlock } from './run-block.ts'
@@ -227,64 +226,26 @@ test.each([
   expect((await local.run(ssh, strict(), 20_000)).failure?.command).toBe(command)
 })
 
-/** Sources a copy of `lib.sh` in which `from` is replaced, and runs a block. No node is reachable. */
-async function runWithLibrary(block: string, from = '', to = '') {
-  const home = mkdtempSync(join(tmpdir(), 'drill-library-'))
-  onTestFinished(() => rmSync(home, { recursive: true }))
-  const files = listLibraryFiles().map(
-    (name) => [name, readFileSync(join(RUNBOOK, name), 'utf8')] as const,
-  )
-  expect(files.join()).toContain(from)
-  mkdirSync(join(home, 'runbook/lib'), { recursive: true })
-  for (const [name, text] of files) {
-    const edited = text.replace('=/var/vault/backups', '=~/copies').replace(from, () => to)
-    writeFileSync(join(home, 'runbook', name), edited)
-  }
-  const programs = {
-    curl: "case $* in *http_code*) printf '000 0' ;; esac; exit 7",
-    aws: 'exit 9',
-    getent: '',
-  }
-  for (const [name, text] of Object.entries(programs)) {
-    writeFileSync(join(home, name), `#!/bin/sh\n${text}`, { mode: 0o755 })
-  }
-  return run(`HOME=${home} PATH=${home}:$PATH\n. ~/runbook/lib.sh test\n${block}\necho later`)
+/** Sources a file with this text, and runs a block. */
+async function runWithLibrary(library: string, block: string) {
+  const folder = mkdtempSync(join(tmpdir(), 'drill-library-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'library.sh'), library)
+  return run(`. ${folder}/library.sh\n${block}\necho later`)
 }
 
 test.each([
-  ['an unchanged function', 'states; is_gone us-west-2', undefined],
-  ['the last status of an unchanged function', 'seal_is_ready', 'seal_is_ready'],
-  ['the status of an unchanged function', 'seal_is_ready && true', 'seal_is_ready'],
-  [
-    'the status of an unchanged subshell',
-    'echo > ~/curl; is_gone us-west-2 && true',
-    'is_gone us-west-2',
-  ],
-  ['a function that an unchanged one calls', 'f() { false; true; }; in_sandbox f', 'false'],
-])('with a copy of lib.sh, %s in %j has the failure %j', async (_, block, command) => {
-  expect((await runWithLibrary(block)).failure?.command).toBe(command)
-})
-
-test.each([
-  ['an edited function', 'states() {\n', 'states() {\n  false | cat\n'],
-  ['an edited function below an unchanged one', 'state() {\n', 'state() {\n  false && true\n'],
-  ['a new function', '\nis() {', '\nstates() { false; true; }\nis() {'],
-  ['a new command', 'umask 077', 'false; umask 077'],
-  ['a new command beside a function', '\nis() {', '\nfalse; is() {'],
-])('in a copy of lib.sh, a failure in %s ends the step', async (_, from, to) => {
-  expect((await runWithLibrary('states', from, to)).failure?.command).toBe('false')
-})
+  'f() { false | cat; }',
+  'g() { false && true; }\nf() { g; true; }',
+  'false; f() { :; }',
+])('the failure in the sourced file %j ends the step', async (library) =>
+  expect((await runWithLibrary(library, 'f')).failure?.command).toBe('false'),
+)
 
 test('background jobs that enter the same file at once do not garble their reports', async () => {
-  const jobs = 'for i in {1..12}; do raft_id vault-1 > /dev/null & done; wait'
-  expect(
-    (await runWithLibrary(jobs, 'raft_id()', `# ${'x'.repeat(70_000)}\nraft_id()`)).output,
-  ).toContain('later')
-})
-
-test('a built-in step runs to its end, and has the status of its first failure', async () => {
-  const ran = await run('false && true; (exit 3); false; echo end', 'built-in')
-  expect(ran).toEqual({ exitCode: 3, output: 'end\n' })
+  const library = `# ${'x'.repeat(70_000)}\nf() { true; }`
+  const { output } = await runWithLibrary(library, 'for i in {1..12}; do f & done; wait')
+  expect(output).toContain('later')
 })
 
 test('a block that does not end is killed', async () => {
@@ -295,9 +256,9 @@ test('a block that does not end is killed', async () => {
 test('no step is skipped when the writer of the step before closes the pipe late', async () => {
   const terminal = await open()
   const holdPipe = '{ sleep 0.2; echo closed > "$_drill_folder/late"; } 3> "$_drill_folder/steps" &'
-  await terminal.run(`${holdPipe} late=$_drill_folder/late`, 'built-in', 20_000)
+  await terminal.run(`${holdPipe} late=$_drill_folder/late`, strict(), 20_000)
   await sleep(1000)
-  const next = await terminal.run('cat "$late"', 'built-in', 20_000)
+  const next = await terminal.run('cat "$late"', strict(), 20_000)
   expect(next).toEqual({ exitCode: 0, output: 'closed\n' })
 })
 

@@ -4,8 +4,14 @@ import { suggestName } from '../lib/nearest.ts'
 import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project.ts'
-import type { RunbookPlan, SiteNames, UserProcedure } from '../verdict/record/plan.ts'
-import { listBuiltInPaths, listProcedureNames } from './built-in.ts'
+import type {
+  Product,
+  RunbookPlan,
+  Seal,
+  SiteNames,
+  UserProcedure,
+} from '../verdict/record/plan.ts'
+import { findBuiltInPath, listProcedureNames, namePage } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
 import { proposeCommand, readProgram } from './import/program.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
@@ -19,6 +25,8 @@ export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
   readonly secrets: readonly Secret[]
   /** The site's hosts, users and bucket, which procedures may use without a substitution. */
   readonly names: SiteNames
+  readonly seal: Seal | undefined
+  readonly product: Product | undefined
   /** `server.secrets`, by path. */
   readonly seeded: NonNullable<Project['server']['secrets']>
   readonly mayBeRefused: readonly string[]
@@ -55,6 +63,8 @@ export function resolveRunbook(project: Project): UserRunbook {
     },
     secrets: [substitutions, environment].flatMap(listSecrets),
     names: resolveSiteNames(project),
+    seal: project.server.seal,
+    product: project.server.product,
     seeded: project.server.secrets ?? {},
     mayBeRefused: project.runbook['may-be-refused'],
     tools,
@@ -64,7 +74,11 @@ export function resolveRunbook(project: Project): UserRunbook {
   }
   if (folder === undefined) return runbook
   const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
-  const inFolder = known.filter((name) => existsSync(join(folder, `${name}.md`)))
+  const has = (file: string) => existsSync(join(folder, file))
+  // A copy of the built-in runbook has one page for several procedures.
+  const pageOf = (name: string) =>
+    has('start.sh') && !has(`${name}.md`) ? namePage(name) : `${name}.md`
+  const inFolder = known.filter((name) => has(pageOf(name)))
   const found = [...new Set([...inFolder, ...Object.keys(procedures)])].map((name) => {
     const refuse: Refuse = (why) => {
       const place = project.citeKey(['runbook', 'procedures', name])
@@ -78,7 +92,7 @@ export function resolveRunbook(project: Project): UserRunbook {
       refuse(`there is no ${name}.md; give "file" or "run" a value`)
     const source = run
       ? toProgram(run, 'procedures', name, 'run')
-      : findFile(folder, file ?? `${name}.md`, refuse)
+      : findFile(folder, file ?? pageOf(name), refuse)
     const procedure = { ...source, ...settings, ...(manualMs !== undefined && { manualMs }) }
     const hasEntries = (entry.hosts ?? entry.steps ?? manualMs) !== undefined
     if (hasEntries && isBuiltInFormat(readMarkdown(procedure.path))) {
@@ -155,7 +169,7 @@ export function listProcedures(
   const names = new Set([...listProcedureNames(), ...Object.keys(runbook?.procedures ?? {})])
   return [...names].sort().map((name) => {
     const source = runbook?.procedures[name]
-    const title = readProcedureTitle(source ?? { path: listBuiltInPaths(name)[0] ?? name })
+    const title = readProcedureTitle(source ?? { path: findBuiltInPath(name, runbook) })
     return { name, title, ...(source && { file: shortenPath(source.path) }) }
   })
 }

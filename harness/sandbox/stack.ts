@@ -74,13 +74,12 @@ export abstract class SandboxStack<Data extends StackData = StackData> extends C
     return container
   }
 
-  /** The site settings that runbook/lib.sh reads on every target. */
+  /** The site settings that runbook/settings.sh reads on every target. */
   get siteEnvironment(): Readonly<Record<string, string>> {
-    const { options, transit } = this.data
+    const { transit } = this.data
     return {
       ...buildSiteEnvironment(this.names),
       BUCKET: this.names.bucket,
-      VAULT_SEAL: options.seal ?? 'awskms',
       ...(transit && { VAULT_TRANSIT_ADDR: transit.address }),
     }
   }

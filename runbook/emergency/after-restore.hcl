@@ -8,3 +8,4 @@ path "sys/locked-users" { capabilities = ["read"] }
 path "sys/locked-users/auth_approle_*" { capabilities = ["update"] }
 path "pki/certs" { capabilities = ["list"] }
 path "pki/revoke" { capabilities = ["update"] }
+path "sys/policies/acl/emergency-after-restore" { capabilities = ["delete"] }

@@ -1,3 +1,4 @@
+# only: kubernetes
 # Whoever can rename an alias can log in as its entity, even as an administrator.
 path "identity/entity-alias/id/*" {
   capabilities       = ["read", "list", "update", "delete"]
@@ -16,3 +17,4 @@ path "auth/kubernetes/role/backup" {
   capabilities       = ["update"]
   allowed_parameters = { bound_service_account_namespaces = [] }
 }
+path "sys/policies/acl/emergency-repair-logins" { capabilities = ["delete"] }

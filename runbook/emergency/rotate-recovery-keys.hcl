@@ -2,3 +2,4 @@
 path "sys/rotate/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
 path "sys/rekey/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
 path "sys/rekey-recovery-key/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
+path "sys/policies/acl/emergency-rotate-recovery-keys" { capabilities = ["delete"] }

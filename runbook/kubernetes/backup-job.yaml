@@ -1,5 +1,5 @@
-# The backup job. `install_backup_job` of lib/kubernetes.sh applies it: it fills in SERVER_IMAGE, and
-# writes the site settings into the ConfigMap vault-backup.
+# only: kubernetes
+# The backup job. backup.md fills in the image and the schedule, and writes the ConfigMap vault-backup.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -12,7 +12,7 @@ kind: CronJob
 metadata:
   name: vault-backup
 spec:
-  schedule: "0,20,40 * * * *"
+  schedule: "SCHEDULE"
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -68,7 +68,7 @@ spec:
                   stored=$NAME-`cat time`.snap
                   sum=`sha256sum < backup.snap | cut -d' ' -f1`
                   # S3 verifies the checksum, so the job needs no permission to read or delete.
-                  aws s3 cp --only-show-errors backup.snap "s3://$BUCKET/$stored" --checksum-algorithm SHA256 \
+                  aws s3 cp --only-show-errors backup.snap "$LOCATION$stored" --checksum-algorithm SHA256 \
                     --sse aws:kms --sse-kms-key-id "$BACKUP_KEY" --metadata "sha256=$sum,version=`cat version`"
                   echo "$stored is stored"
                   echo "vault_backup_success_timestamp `date +%s`" |

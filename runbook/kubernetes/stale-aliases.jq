@@ -1,3 +1,4 @@
+# only: kubernetes
 # For repair-logins.md. Input: all entity aliases. Prints a line for each ServiceAccount whose alias in
 # the backup has another UID: its name, that alias, its UID, and the alias that a login has created since.
 map(select(.metadata.service_account_name and (.name | contains("/") | not)))

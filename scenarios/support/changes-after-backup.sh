@@ -1,12 +1,17 @@
 # What changes after a backup, and how it is checked: see changes-after-backup.ts.
 # shellcheck disable=SC1090,SC2046,SC2086,SC2155 # No name or ID has a space.
-# shellcheck disable=SC2154 # lib.sh and the caller set these variables.
+# shellcheck disable=SC2154 # start.sh and the caller set these variables.
 # shellcheck disable=SC2317 # wait_for calls the inner functions.
-. ~/.bashrc; . ~/runbook/lib.sh changes
-VAULT_ADDR=$(url_of $balancer)
+. ~/.bashrc; . ~/runbook/start.sh changes no-lock
+VAULT_ADDR=${public_address/$public_name/$balancer}
+sql() { psql "$db" -AXqt -v ON_ERROR_STOP=1 <<< "$1"; }
+wait_for() {
+  local end=$((SECONDS + $1))
+  until "${@:2}"; do ((SECONDS < end)) && sleep 0.2 || return; done
+}
 wrong() { echo "$*"; exit 1; }
 # Use curl, which takes 0.01 s of CPU time for each call. The Vault CLI takes 0.2 s.
-ask() { ask_vault -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$1" "${@:2}"; }
+ask() { curl -s ${VAULT_CACERT:+--cacert "$VAULT_CACERT"} -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$1" "${@:2}"; }
 call() {
   local response
   response=$(ask "$@" -m 20 --retry 5 --retry-all-errors) && echo "$response" && [[ $response != '{"errors"'* ]]

@@ -78,3 +78,28 @@ export const rateLimited = (): Fault => aim(RATE_LIMITED)
 
 /** No server can open its data, so none starts. */
 export const dataOfRoot = (): Fault => aim(DATA_OF_ROOT)
+
+const DAMAGED_LEASE: FaultKind = {
+  name: 'damaged-lease',
+  description: 'stores a lease that cannot be decoded, and makes the leader step down',
+  selectors: ['all'],
+  isRepairable: true,
+  async inject(cluster) {
+    const leader = cluster.vault(await cluster.waitForLeader())
+    const body = { value: 'AAAAAAAAAAA=', encoding: 'base64' }
+    await leader.call('PUT', 'sys/raw/sys/expire/id/auth/token/create/hffffffff', { body })
+    await leader.call('PUT', 'sys/step-down')
+  },
+  witness: (cluster) => [
+    async () => {
+      const states = [...(await cluster.healths()).values()]
+      const serving = states.filter((state) => state === 'standby')
+      if (states.includes('leader') || 2 * serving.length > states.length)
+        throw new NotYet(states.join())
+      return `the nodes are ${states.map((state) => state ?? 'down').join(', ')}`
+    },
+  ],
+}
+
+/** Each node that becomes the leader seals itself. */
+export const damagedLease = (): Fault => aim(DAMAGED_LEASE)

@@ -76,7 +76,7 @@ async function buildHostSeal(cluster: Drill['cluster'], folder: string): Promise
   const { transit, awsUrl: endpoint } = cluster.data
   if (transit === undefined) {
     const { accessKeyId: access_key, secretAccessKey: secret_key } = CREDENTIALS
-    return { awskms: { region: REGION, endpoint, access_key, secret_key } }
+    return { awskms: { region: cluster.names.region ?? REGION, endpoint, access_key, secret_key } }
   }
   const { host, port, ca } = transit.endpoint
   const token = await cluster.need('transit').getToken(await cluster.waitForLeader())

@@ -6,7 +6,7 @@ import { judgesApplications } from '../../harness/drill/plan/plan-applications.t
 import { findScenariosRunning } from '../../harness/drill/plan/procedures.ts'
 import type { Scenario } from '../../harness/drill/scenario.ts'
 import { loadProject } from '../../harness/project/project.ts'
-import { findBuiltInPath, listProcedureNames } from '../../harness/runbook/built-in.ts'
+import { listProcedureNames, namePage, RUNBOOK } from '../../harness/runbook/built-in.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { type Case, type CaseRun, readCases, runsOf, scenarioOf } from './cases.ts'
 
@@ -50,8 +50,7 @@ const idleCase: Case = {
       (each) => !each.startsWith('gameday'),
     )
     if (scenario === undefined) throw new Error(`no scenario runs the procedure ${name}`)
-    const { platform } = findFirstTarget(unattended.get(scenario) as Scenario).operator
-    const path = findBuiltInPath(name, platform) as string
+    const path = join(RUNBOOK, namePage(name))
     const text = readFileSync(path, 'utf8')
     return {
       name,
@@ -82,8 +81,8 @@ function commandFor(name: string): string {
 /** Returns a procedure whose only step is `true`. It keeps the variables that scenarios set. */
 function makeIdle(markdown: string): string {
   const [opening = ''] = markdown.split('\n## Procedure\n')
-  const variables = opening.match(/^\w+=[\w./'-]+(?= |$)/gm) ?? []
-  return `# Idle
+  const variables = opening.match(/^\w+=([\w./'-]+|\{\{ \w+ \}\})(?= |$)/gm) ?? []
+  return `${/^<!--.*\n/.exec(markdown) ?? ''}# Idle
 
 ## Before you start
 

@@ -54,7 +54,7 @@ async function crashLeader(drill: Drill): Promise<void> {
   await cluster.server(leader).start()
   if (cluster.data.options.seal !== 'shamir') return
   // The procedure has assembled the key holders. They have no shares for a node that it has just initialized.
-  const unseal = `. ~/runbook/lib.sh crash; unseal_nodes ${leader} || true`
+  const unseal = `. ~/runbook/start.sh; while check needs-share ${leader}; do vault operator unseal -address=$(check url ${leader}) $(drill-value next-key-share) || break; done`
   await (await cluster.operator()).script(`PATH=${PATH} bash -c '${unseal}'`, minutes(2))
 }
 
@@ -64,15 +64,14 @@ const interrupted = (
   options: {
     fault?: Fault
     isRestore?: boolean
-    values?: Readonly<Record<string, string>>
   } = {},
 ) => {
-  const { fault, isRestore = false, values = {} } = options
+  const { fault, isRestore = false } = options
   return scenario(`The procedure ${procedure} is interrupted, and run again`, {
     objectives: [isRestore ? rpo() : noLostWrites()],
     requires: ['process', ...(fault?.kind.needs ?? [])],
     deadlineMs: minutes(10),
-    procedures: { ...(isRestore && { backup: {} }), [procedure]: values },
+    procedures: { ...(isRestore && { backup: {} }), [procedure]: {} },
     async body(drill) {
       if (isRestore) await drill.runProcedure('backup')
       await drill.operator()
@@ -95,7 +94,7 @@ export default {
   'rotate-barrier-key': interrupted('rotate-barrier-key'),
   'rotate-kms-key': interrupted('rotate-kms-key'),
   'migrate-seal': {
-    ...interrupted('migrate-seal', { values: { seal: 'shamir' } }),
+    ...interrupted('migrate-seal'),
     cluster: { seal: 'awskms' },
   } satisfies Scenario,
 }

@@ -31,7 +31,7 @@ export default {
     },
     fault: hostDestroyed('leader'),
     async repair(drill) {
-      await drill.check('the step at which the procedure upgrade stops', 1, () =>
+      await drill.check('the step at which the procedure upgrade stops', 3, () =>
         awaitFailedStep(runUpgrade(drill)),
       )
       await drill.runProcedure('replace-node')

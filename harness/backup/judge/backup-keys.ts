@@ -6,7 +6,7 @@ type Backups = Required<Project['backups']>
 
 /** The keys below `backups` that state something. The others only say where the backups are. */
 type BackupKey =
-  | Exclude<keyof Backups, 'location' | 'endpoint' | 'expect'>
+  | Exclude<keyof Backups, 'location' | 'endpoint' | 'kms-alias' | 'expect'>
   | `expect.${keyof NonNullable<Backups['expect']>}`
 
 const BY_RPO = '"./drill snapshot rpo" measures that in backups.location'

@@ -8,14 +8,22 @@ import type { ScriptRunner } from '../shell.ts'
  * environment, so no call can reach a real account.
  */
 export const REGION = 'us-east-1'
-export const REPLICA_REGION = 'us-west-2'
 export const AWS_PORT = 4566
 
 /** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
 
-/** The Secrets Manager secret that holds the key shares. Must match runbook/lib/keys.sh. */
+/** The Secrets Manager secret that holds the key shares. Must match the runbook. */
 export const KEY_SHARES_SECRET = 'vault-recovery-keys'
+
+/** Returns the site's region, and the one for a failover. */
+export function listRegionNames(names: SiteNames | undefined): readonly [string, string] {
+  const region = names?.region ?? REGION
+  return [region, region === 'us-west-2' ? REGION : 'us-west-2']
+}
+
+/** Returns the alias of the KMS key that encrypts backups. */
+export const getBackupKey = ({ backupKey = BACKUP_KEY }: SiteNames): string => backupKey
 
 /** Returns the name of the replication bucket in the second region. S3 allows 63 characters. */
 export const nameReplicaBucket = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
@@ -67,14 +75,15 @@ export async function prepareAccount(
   names: SiteNames,
   hasSecondRegion = false,
 ): Promise<string> {
-  using kms = await createKmsClient(endpoint)
+  const [first, second] = listRegionNames(names)
+  using kms = await createKmsClient(endpoint, first)
   const { KeyMetadata } = await kms.createKey({ MultiRegion: hasSecondRegion })
   const KeyId = KeyMetadata?.KeyId ?? ''
-  const regions = [prepareRegion(endpoint, REGION, names, KeyId)]
+  const regions = [prepareRegion(endpoint, first, names, KeyId)]
   if (hasSecondRegion) {
-    await kms.replicateKey({ KeyId, ReplicaRegion: REPLICA_REGION })
+    await kms.replicateKey({ KeyId, ReplicaRegion: second })
     const replica = { ...names, bucket: nameReplicaBucket(names.bucket) }
-    regions.push(prepareRegion(endpoint, REPLICA_REGION, replica, KeyId))
+    regions.push(prepareRegion(endpoint, second, replica, KeyId))
   }
   await Promise.all(regions)
   return KeyId
@@ -83,14 +92,15 @@ export async function prepareAccount(
 async function prepareRegion(
   endpoint: string,
   region: string,
-  { kmsAlias, bucket: Bucket }: SiteNames,
+  { kmsAlias, bucket: Bucket, backupKey = BACKUP_KEY }: SiteNames,
   sealKey: string,
 ) {
   using kms = await createKmsClient(endpoint, region)
   using s3 = await createS3Client(endpoint, region)
   const { KeyMetadata } = await kms.createKey({})
   await kms.createAlias({ AliasName: kmsAlias, TargetKeyId: sealKey })
-  await kms.createAlias({ AliasName: BACKUP_KEY, TargetKeyId: KeyMetadata?.KeyId })
+  if (backupKey !== kmsAlias)
+    await kms.createAlias({ AliasName: backupKey, TargetKeyId: KeyMetadata?.KeyId })
   // S3 rejects us-east-1 as a location constraint.
   const LocationConstraint = region === REGION ? undefined : (region as 'us-west-2')
   await s3.createBucket({ Bucket, CreateBucketConfiguration: { LocationConstraint } })
@@ -112,10 +122,12 @@ export async function emptyBucket(endpoint: string, bucket: string): Promise<voi
  * Copies the backups stored before `untilMs` to the second region, as S3 replication does. LocalStack
  * accepts a replication configuration but copies nothing.
  */
-export async function copyBackups(endpoint: string, bucket: string, untilMs: number) {
-  using kms = await createKmsClient(endpoint, REPLICA_REGION)
-  using s3 = await createS3Client(endpoint, REPLICA_REGION)
-  const { KeyMetadata } = await kms.describeKey({ KeyId: BACKUP_KEY })
+export async function copyBackups(endpoint: string, names: SiteNames, untilMs: number) {
+  const { bucket } = names
+  const [, second] = listRegionNames(names)
+  using kms = await createKmsClient(endpoint, second)
+  using s3 = await createS3Client(endpoint, second)
+  const { KeyMetadata } = await kms.describeKey({ KeyId: getBackupKey(names) })
   const { Contents = [] } = await s3.listObjectsV2({ Bucket: bucket })
   const stored = Contents.map(({ Key = '', LastModified }) => ({ Key, at: Number(LastModified) }))
   const copied = stored.filter(({ at }) => at <= untilMs).sort((a, b) => a.at - b.at)
@@ -235,14 +247,20 @@ export const buildLocalStackEnvironment = ({ secondRegion }: ClusterOptions) => 
  * CLI, and a file from which `runbook/bin/aws` restores the CLI's variables.
  * @param host the host name of LocalStack
  */
-export function buildInstanceRole(host: string) {
+export function buildInstanceRole(host: string, names: SiteNames) {
+  const [first, second] = listRegionNames(names)
   const url = `http://${host}:${AWS_PORT}`
   const server = {
     AWS_KMS_ENDPOINT: url,
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
   }
-  const cli = { AWS_ENDPOINT_URL: url, AWS_DEFAULT_REGION: REGION, ...server }
+  const cli = {
+    AWS_ENDPOINT_URL: url,
+    AWS_DEFAULT_REGION: first,
+    DRILL_SECOND_REGION: second,
+    ...server,
+  }
   const content = Object.entries(cli)
     .map(([name, value]) => `export ${name}="\${${name}:-${value}}"\n`)
     .join('')

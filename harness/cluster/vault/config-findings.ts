@@ -24,6 +24,7 @@ export function detectConfigSettings(config: UserConfig): readonly ImpliedSettin
   const isPublic = !/^[\d.]*$/.test(host) && ![own, ...hosts].includes(host)
   const seal = findAutoUnseal(config)
   const keyId = findSettingValue(seal, 'kms_key_id')
+  const region = findSettingValue(seal, 'region')
   return [
     {
       key: 'server.seal',
@@ -32,6 +33,7 @@ export function detectConfigSettings(config: UserConfig): readonly ImpliedSettin
     },
     ...(isComplete ? [{ key: 'server.nodes', ...size }] : []),
     ...(isPublic ? [{ key: 'site.address', value: address, from: 'api_addr' }] : []),
+    ...(region ? [{ key: 'site.region', value: region, from: 'region' }] : []),
     ...(keyId ? [detectKmsAlias(keyId, 'kms_key_id')] : []),
   ]
 }

@@ -47,7 +47,7 @@ telemetry {
   disable_hostname          = true
 }
 ${product === 'vault' && !settings.generateRootNeedsToken ? 'enable_unauthenticated_access = ["generate-root"]' : ''}
-${formatHcl(stanzas)}${plugin ? formatPluginStanza(plugin) : ''}`
+${settings.hasRawStorage ? 'raw_storage_endpoint = true\n' : ''}${formatHcl(stanzas)}${plugin ? formatPluginStanza(plugin) : ''}`
 }
 
 const formatHostSettings = (node: NodeOverrides, name: string) => `cluster_name  = "${name}"

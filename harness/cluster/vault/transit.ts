@@ -1,7 +1,7 @@
 import { Secret } from '../../lib/secret.ts'
 import { type VaultApi, VaultError } from './api.ts'
 
-/** The names in a sandbox's transit seal. They must match the site settings in runbook/lib.sh. */
+/** The names in a sandbox's transit seal. They must match the site settings in runbook/settings.sh. */
 export const TRANSIT = {
   mount: 'transit',
   /** The name of the key, and of the policy and the token role that go with it. */

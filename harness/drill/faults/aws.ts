@@ -80,7 +80,7 @@ const KEY_PENDING_DELETION: FaultKind = {
   // Look the key up, because a procedure may have rotated the cluster's original key.
   prepare: async (cluster) => ({ key: (await describeKmsKey(cluster))?.KeyId ?? '' }),
   async inject(cluster, { found }) {
-    using kms = await createKmsClient(cluster.data.awsUrl)
+    using kms = await createKmsClient(cluster.data.awsUrl, cluster.names.region)
     const KeyId = String(found.key)
     await kms.scheduleKeyDeletion({ KeyId, PendingWindowInDays: 7 })
   },
@@ -93,7 +93,7 @@ const KEY_PENDING_DELETION: FaultKind = {
     },
   ],
   async heal(cluster, { found }) {
-    using kms = await createKmsClient(cluster.data.awsUrl)
+    using kms = await createKmsClient(cluster.data.awsUrl, cluster.names.region)
     const KeyId = String(found.key)
     await kms.cancelKeyDeletion({ KeyId }).catch(() => {}) // it was not pending
     await kms.enableKey({ KeyId })
@@ -102,7 +102,10 @@ const KEY_PENDING_DELETION: FaultKind = {
 
 /** Returns the metadata of a KMS key. @param KeyId an alias, or an ARN in any region */
 export async function describeKmsKey({ data, names }: Cluster, KeyId = names.kmsAlias) {
-  using kms = await createKmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(KeyId)?.[1])
+  using kms = await createKmsClient(
+    data.awsUrl,
+    /^arn:aws:kms:([^:]+)/.exec(KeyId)?.[1] ?? data.options.names?.region,
+  )
   return (await kms.describeKey({ KeyId })).KeyMetadata
 }
 

@@ -31,7 +31,7 @@ export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
     const until = Date.now() - Number(fault.settings.lagMs)
     // Nothing reads the second bucket while the primary region is up, so it is filled only now.
     const { awsUrl, options } = cluster.data
-    if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)
+    if (options.secondRegion) await copyBackups(awsUrl, cluster.names, until)
     await HOSTS.prepare?.(cluster, fault)
   },
   async inject(cluster, fault) {

@@ -29,7 +29,10 @@ export function listInputCaveats(
     procedure,
     executed,
   ])
-  if (commands.join().includes('generate-root') && !cluster.settings?.generateRootNeedsToken) {
+  if (
+    /generate-root(?! -recovery-token)/.test(commands.join()) &&
+    !cluster.settings?.generateRootNeedsToken
+  ) {
     caveats.push({ code: 'built-in-generate-root' })
   }
   return caveats

@@ -12,6 +12,7 @@ import { until } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../../runbook/operator.ts'
+import { describeSite } from '../../runbook/prepare-host.ts'
 import { runInShell } from '../../runbook/shell.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
@@ -158,7 +159,7 @@ export class Sandbox {
     const { cluster } = this
     const { values = {}, lastStep } = options
     const { runbook } = this.#setup
-    const place = { operator: cluster.target.operator, names: cluster.names }
+    const place = describeSite(cluster)
     const { origin, steps } = findProcedure(procedure, { runbook, values, ...place })
     const last = steps.at(-1)?.number ?? 0
     if (lastStep !== undefined && lastStep > last) {

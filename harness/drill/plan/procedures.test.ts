@@ -75,7 +75,7 @@ test('kubectl is only there in Kubernetes', () => {
 })
 
 test.each([
-  ['renew-certificate', 'kubernetes', 'which only a target with systemd has'],
+  ['renew-certificate', 'kubernetes', 'for kubernetes; choose another target'],
   ['host-lost', 'docker', 'choose '],
 ] as const)('%s is refused where it cannot run', (procedure, target, says) => {
   expect(() => findProcedure(procedure, { operator: getTarget(target).operator })).toThrow(says)

@@ -246,7 +246,7 @@ test.each([
   [
     'a procedure with ssh',
     { repair: runbook('restart-balancer') },
-    'ssh (for the procedure restart-balancer)',
+    'the procedure restart-balancer',
   ],
 ] as const)('in Kubernetes a plan with %s is refused', (_, parts, says) => {
   const scenario = { ...(scenarios.get('step-down:api') as Scenario), ...parts }

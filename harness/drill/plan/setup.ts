@@ -99,7 +99,7 @@ export function describeWatch(name: string, project: Project, expects?: string):
 
 function describeProcedure(name: string, project: Project, options: FindOptions) {
   const read = () => [
-    reduceProcedure(findProcedure(name, options), options.operator?.platform ?? ''),
+    reduceProcedure(findProcedure(name, options)),
     project.runbook['side-effects']?.[name],
     ...project.runbook['may-be-refused'],
     ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
@@ -121,9 +121,9 @@ const readYaml = (path = '') =>
   readFile(path, (text) => parseAllDocuments(text).map((document) => document.toJS()))
 
 /** Returns what a procedure executes and assumes, including the files that its commands name. */
-function reduceProcedure(procedure: Procedure, platform: string) {
+function reduceProcedure(procedure: Procedure) {
   const { goOn, shell, secrets = [] } = procedure
-  const scripts = readProcedureTexts(procedure, platform)
+  const scripts = readProcedureTexts(procedure)
   const mayFail = Object.entries(shell?.mayFail ?? {}).filter(([command]) =>
     command.split(' ').every((word) => scripts.some((text) => text.includes(word))),
   )

@@ -7,9 +7,10 @@ import {
   findSettingValue,
   hasMetrics,
 } from '../../project/user-config.ts'
+import { findScope } from '../../runbook/built-in.ts'
 import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
-import type { Product, Seal } from '../../verdict/record/plan.ts'
+import type { Product } from '../../verdict/record/plan.ts'
 import { describeNotApplicable } from '../../verdict/record/run-header.ts'
 import type { Scenario } from '../scenario.ts'
 import { countRequiredNodes, findRequiredProduct, findUnmetNeed } from './needs.ts'
@@ -86,15 +87,6 @@ function checkHasApplication(name: string, scenario: Scenario, { project }: Syst
   return { why: 'needs an application of the project', hint }
 }
 
-/** Built-in procedures that work only with certain seals. */
-const SEAL_OF_PROCEDURE: Readonly<Record<string, readonly Seal[]>> = {
-  'migrate-seal': ['awskms', 'shamir'],
-  'renew-seal-token': ['transit'],
-  'restore-key': ['awskms'],
-  'rotate-kms-key': ['awskms'],
-  'unseal-transit': ['transit'],
-}
-
 function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: System) {
   const needed = scenario.cluster?.seal ?? seal ?? 'awskms'
   const own = Object.keys(collectProcedures(scenario)).flatMap(
@@ -114,10 +106,12 @@ function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: 
   const yours = `your servers have ${SEAL_TITLES[seal]} (${project.citeKey(['server', 'seal'])})`
   if (needed !== seal) return `needs ${SEAL_TITLES[needed]}, and ${yours}`
   const unfit = listBuiltInProcedures(scenario, runbook).find(
-    (name) => SEAL_OF_PROCEDURE[name]?.includes(seal) === false,
+    (name) => !findScope(name).seals.includes(seal),
   )
   if (unfit === undefined) return undefined
-  const fitting = SEAL_OF_PROCEDURE[unfit]?.map((each) => SEAL_TITLES[each]).join(' or ')
+  const fitting = findScope(unfit)
+    .seals.map((each) => SEAL_TITLES[each])
+    .join(' or ')
   return `runs the built-in procedure ${unfit}, which needs ${fitting}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
 }
 

@@ -5,9 +5,9 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { loadProject } from '../../project/project.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
-import { findBuiltInPath, listBuiltInPaths, listProcedureNames } from '../built-in.ts'
+import { findBuiltInPath, listProcedureNames } from '../built-in.ts'
 import { mentionsTime } from '../durations.ts'
-import { findMissingPrerequisite, findProcedure } from '../find-procedure.ts'
+import { findProcedure } from '../find-procedure.ts'
 import { readProcedure } from '../procedure.ts'
 import { resolveRunbook } from '../user-runbook.ts'
 import { formatProposedEntries, mergeProposedEntries } from './findings.ts'
@@ -185,13 +185,6 @@ describe('a line that looks like a command', () => {
       expect(projectWith(builtIn + more).steps).toThrow(/start-nodes\.md:10: not understood/)
     },
   )
-
-  test.each(listProcedureNames())('is not in a copy of the built-in %s', (name) => {
-    const hosts = TARGETS.map(({ operator }) => operator)
-    const operator = hosts.find((each) => findMissingPrerequisite(name, each) === undefined)
-    const path = findBuiltInPath(name, operator?.platform ?? 'systemd') ?? ''
-    expect(() => findProcedure(path, { operator })).not.toThrow()
-  })
 })
 
 const TWO_STEPS = `## Decide\nCall Ada.\n## Start\n${sh('id')}`
@@ -317,7 +310,7 @@ describe('a time', () => {
 
   test('outside the manual steps of a built-in procedure is one of these, none of which is work', () => {
     const times = listProcedureNames()
-      .flatMap(listBuiltInPaths)
+      .flatMap((name) => TARGETS.map(({ operator }) => findBuiltInPath(name, operator)))
       .flatMap((path) => listTimesOutsideSteps(readProcedure(path)))
     const sentences = times.flatMap(({ key }) => key.split('. ').filter(mentionsTime))
     expect([...new Set(sentences)].sort().join('\n')).toMatchSnapshot()

@@ -2,7 +2,7 @@ import { basename, dirname, relative } from 'node:path'
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { listBuiltInPaths } from '../built-in.ts'
+import { findBuiltInPath, listProcedureNames } from '../built-in.ts'
 import { formatStepNote } from '../describe-procedure.ts'
 import { readDuration } from '../durations.ts'
 import { chooseFolders } from '../files.ts'
@@ -242,9 +242,9 @@ export function requireSection({ source, name }: ImportContext): void {
 export function checkBuiltInFormat(procedure: Procedure, context: ImportContext): readonly Step[] {
   const { path, before, steps } = procedure
   const isOurs = ({ part, line }: Piece) => ours.includes(`${part.lines[line - part.line]}\n`)
-  const ours = listBuiltInPaths(basename(path, '.md'))
-    .map((own) => readMarkdown(own))
-    .join('\n')
+  const name = basename(path, '.md')
+  const site = { ...context.runbook, platform: context.operator?.platform }
+  const ours = listProcedureNames().includes(name) ? readMarkdown(findBuiltInPath(name, site)) : ''
   const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map(squeeze)
   const parts = splitSections(readParts(readMarkdown(path)))
     .filter(({ title }) => title === 'Before you start' || title === 'Procedure')

@@ -1,4 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
+import { nameRegion } from '../../cluster/regions.ts'
 import { readAwsService } from '../../cluster/stubs/aws.ts'
 import { done, type Stub } from '../../cluster/stubs/stub.ts'
 
@@ -19,7 +20,11 @@ export const route53: Stub<undefined, Cluster> = {
     const regions = cluster.need('regions')
     await regions.publishZone()
     const serving = await regions.serving()
-    events.add({ type: 'dns', region: serving.need('regions').own.name, nodes: serving.nodes })
+    events.add({
+      type: 'dns',
+      region: nameRegion(serving.need('regions').own, cluster.names),
+      nodes: serving.nodes,
+    })
     return done()
   },
 }

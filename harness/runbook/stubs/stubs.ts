@@ -97,7 +97,11 @@ export class Stubs {
    */
   watch(screen: () => string, typing: () => Terminal | undefined, incident?: Incident): void {
     this.#getActiveTerminal = typing
-    const keyring = new Keyring(this.#cluster.need('admin'), screen)
+    const keyring = new Keyring(
+      this.#cluster.need('admin'),
+      screen,
+      this.#cluster.data.transit?.keys,
+    )
     Object.assign(this.#state(createKnowledge), { keyring, incident, begunMs: this.#cluster.now() })
   }
 

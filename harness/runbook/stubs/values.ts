@@ -18,12 +18,14 @@ type OperatorSecrets = { readonly rootToken: Secret | undefined; readonly keys: 
  */
 export class Keyring {
   readonly #safe: OperatorSecrets
+  readonly #transit: OperatorSecrets
   readonly #screen: () => string
   /** The number of shares that each `next-…` name has returned so far. */
   readonly #given = new Map<string, number>()
 
   /** @param screen all that the procedure has printed so far */
-  constructor(safe: OperatorSecrets, screen: () => string) {
+  constructor(safe: OperatorSecrets, screen: () => string, transitKeys: readonly Secret[] = []) {
+    this.#transit = { rootToken: undefined, keys: transitKeys }
     this.#safe = safe
     this.#screen = screen
   }
@@ -40,9 +42,10 @@ export class Keyring {
       )
       return [...this.#screen().matchAll(pattern)].at(-1)?.[1]
     }
+    const safe = name.includes('transit') ? this.#transit : this.#safe
     const { rootToken, keys } = name.includes('new-')
       ? findPrintedSecrets(`${saved}\n${this.#screen()}`)
-      : this.#safe
+      : safe
     if (name.endsWith('root-token')) return rootToken?.reveal()
     if (!name.startsWith('next-')) return keys[Number(/\d+$/.exec(name)) - 1]?.reveal()
     // Hand out the shares round-robin, so that consecutive calls get different shares.
@@ -145,10 +148,10 @@ const FACTS: Readonly<Record<string, FindFact>> = {
 const findNewest = async ({ cluster }: Context<Cluster>) =>
   (await listStored(cluster)).findLast(mayBeSnapshot)
 
-/** Reads the files into which the procedure has redirected the output of `init`, on any host. */
+/** Reads the files into which the procedure has redirected the output of `init` or `rekey`, on any host. */
 async function readSavedKeys({ hosts, begunMs = 0 }: Knowledge): Promise<string> {
   const script = `find /root /home /tmp /opt /etc /srv /var /dev/shm -type f -size -16k -newermt @${begunMs / 1000} \\
-    -not -path '/tmp/drill-*' -exec grep -qE 'Root Token: |"root_token"' {} ';' -exec cat {} ';' || true`
+    -not -path '/tmp/drill-*' -exec grep -qE 'Root Token: |"root_token"|"keys_base64"' {} ';' -exec cat {} ';' || true`
   // A host may be gone, and its files with it.
   const texts = hosts.values().map((shell) => shell.script(script).catch(() => ''))
   return (await Promise.all(texts)).join('\n')

@@ -5,7 +5,7 @@ import type { Capabilities } from '../../cluster/cluster.ts'
 import { getDataDisk } from '../../cluster/disks.ts'
 import { waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
-import { listRegions, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
+import { listRegions, nameRegion, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
 import { readHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import { seconds } from '../../lib/time.ts'
@@ -185,7 +185,7 @@ function buildLoadCapability(cluster: DockerStack): Capabilities['load'] {
 function buildRegions(cluster: DockerStack, server: string): Capabilities['regions'] {
   const findIp = (balancer: string) =>
     cluster.data.namespaces.find(({ name }) => name === balancer)?.ip
-  const regions = REGIONS.map(({ name, balancer }) => [findIp(balancer), name])
+  const regions = REGIONS.map((each) => [findIp(each.balancer), nameRegion(each, cluster.names)])
   return {
     own: cluster.region,
     sealKeyId: cluster.data.sealKeyId,

@@ -1,7 +1,8 @@
-import { globSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
   type Alert,
+  adaptAlerts,
   type MonitoringUrls,
   queryPrometheus,
   reportSuccess,
@@ -103,13 +104,12 @@ function renderMonitoringFile(cluster: DockerStack, path: string): File {
     ? `authorization: { credentials: ${clientsToken.reveal()} }`
     : ''
   const hasTls = findMetricsListener(options.config)?.hasTls ?? cluster.names.tls
-  const text = readFileSync(join(ROOT, path), 'utf8')
+  const text = adaptAlerts(readFileSync(join(ROOT, path), 'utf8'), cluster.names)
     .replace(
       /targets: \['vault-1.*/,
       `targets: ${JSON.stringify(listScrapeTargets(cluster))}\n        labels: ${JSON.stringify(options.alerts?.labels ?? {})}`,
     )
     .replace('scheme: https', `scheme: ${chooseScheme(hasTls)}\n    ${access}`)
-    .replace(/(?<=_timestamp > \()\d+/, (usual) => `${cluster.names.backupEveryMinutes ?? usual}`)
     .replace('alertmanager:9093', `${name('alertmanager')}:9093`)
     .replace('pushgateway:9091', `${name('pushgateway')}:9091`)
     .replace('https://events.pagerduty.com', `http://${name('receiver')}:8080/pagerduty`)
@@ -175,25 +175,27 @@ const shortenIntervals = (yaml: string): string =>
     (_, key: string, time: string) => `${key}: ${parseMs(time) / 10}ms`,
   )
 
-/** Starts runbook/canary.sh on the operator's host, where the backup job runs too. */
+/** Starts runbook/jobs/canary on the operator's host, where the backup job runs too. */
 async function startCanary(cluster: DockerStack): Promise<void> {
   const host = await cluster.operator()
-  const file = (name: string, mode: number): File => ({
-    path: `${HOME}/runbook/${name}`,
-    content: readFileSync(join(ROOT, 'runbook', name)),
-    mode,
-  })
-  const library = ['lib.sh', ...globSync('lib/*.sh', { cwd: join(ROOT, 'runbook') })]
+  const jobs = ['canary', 'report'].map((name) => ({
+    path: `${HOME}/runbook/jobs/${name}`,
+    content: readFileSync(join(ROOT, 'runbook/jobs', name)),
+    mode: 0o755,
+  }))
+  const settings = `public_address=$VAULT_PUBLIC_ADDR ca_file=$VAULT_CA_FILE gateway=http://pushgateway:9091`
   await host.put([
-    ...library.map((name) => file(name, 0o644)),
-    file('canary.sh', 0o755),
+    ...jobs,
+    { path: '/opt/drill/canary-settings.sh', content: settings },
     {
       path: '/etc/vault.d/canary-token',
       content: cluster.data.clientsToken.reveal(),
       mode: 0o600,
     },
   ])
-  await host.script('setsid ~/runbook/canary.sh > ~/runbook/canary.log 2>&1 &')
+  await host.script(
+    'setsid ~/runbook/jobs/canary /opt/drill/canary-settings.sh > ~/runbook/canary.log 2>&1 &',
+  )
 }
 
 /** Calls `onAlert` for each new notification, until the receiver is removed. */

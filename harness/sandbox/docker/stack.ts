@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { buildInstanceRole, REGION } from '../../cluster/aws/aws.ts'
+import { buildInstanceRole } from '../../cluster/aws/aws.ts'
 import { limitBandwidth } from '../../cluster/bandwidth.ts'
 import { buildNetworkEnvironment, type RestartDecision } from '../../cluster/cluster.ts'
 import { listNodeDisks, listServiceFolders, SERVICE_UID } from '../../cluster/disks.ts'
@@ -11,6 +11,7 @@ import {
   getHostRegion,
   listAllNodes,
   listRegionNodes,
+  nameRegion,
   type Region,
 } from '../../cluster/regions.ts'
 import { chooseAutoUnseal, listTransitFiles } from '../../cluster/transit.ts'
@@ -64,8 +65,6 @@ export const DATABASE_ADMIN = ['dba', 'drill'] as const
 
 /** Services by container name, so that all `DockerStack` objects of a cluster share their state. */
 const SERVERS = new Map<string, Service>()
-
-const ROLE = buildInstanceRole('aws')
 
 /**
  * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
@@ -341,7 +340,8 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   async buildServerSpec(node: string): Promise<StackSpec> {
     const { product, version, images, transit, awsUrl } = this.data
     const plugin = await loadKmsPlugin(product, version)
-    const token = transit && (await readStoredToken(awsUrl, getHostRegion(node).name))
+    const token =
+      transit && (await readStoredToken(awsUrl, nameRegion(getHostRegion(node), this.names)))
     const config = this.#serverConfig(node, plugin, token)
     const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
     return {
@@ -349,7 +349,11 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
       command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
       // Without AWS_REGION, a seal stanza that lacks `region` would query the instance metadata.
-      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: getHostRegion(node).name, ...ROLE.server },
+      env: {
+        SSL_CERT_FILE: this.paths.ca,
+        AWS_REGION: nameRegion(getHostRegion(node), this.names),
+        ...this.#role.server,
+      },
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
       volumes: this.#listDisks(node),
@@ -367,9 +371,12 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
 
   #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
     const { run, product, version, options, sealKeyId, transit } = this.data
-    const region = getHostRegion(node).name
+    const region = nameRegion(getHostRegion(node), this.names)
     // The first region uses the key's alias, so that the key can be replaced.
-    const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
+    const kms = {
+      keyId: getHostRegion(node) === FIRST_REGION ? this.names.kmsAlias : sealKeyId,
+      region,
+    }
     const peers = listRegionNodes(getHostRegion(node), this.names)
     const overrides = {
       product,
@@ -416,6 +423,10 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     return container
   }
 
+  get #role() {
+    return buildInstanceRole('aws', this.names)
+  }
+
   /**
    * Builds the container spec for the operator's host, or for another host's tools.
    * @param netns the host whose network namespace the container joins
@@ -426,7 +437,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
       image: images.operator,
       network: { of: this.netns(netns).name },
       env: {
-        ...ROLE.cli,
+        ...this.#role.cli,
         ...this.siteEnvironment,
         ...buildNetworkEnvironment(this.names),
         ...(options.database && {
@@ -439,7 +450,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
       },
       volumes,
       files: [
-        ROLE.file,
+        this.#role.file,
         ...(netns === 'operator' ? listTransitFiles(transit) : []),
         // A node already has the CA file on one of its volumes.
         ...(netns === 'operator' && this.#hasCaFile

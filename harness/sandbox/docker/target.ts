@@ -42,7 +42,11 @@ export const DOCKER: SandboxTarget = {
       ...buildSiteOverrides('<host>', names),
       peerIps: listLinkIps(names.hosts),
       ip: '<ip>',
-      seal: chooseAutoUnseal(options, { keyId: names.kmsAlias, region: REGION }, transit),
+      seal: chooseAutoUnseal(
+        options,
+        { keyId: names.kmsAlias, region: names.region ?? REGION },
+        transit,
+      ),
       audit: listAuditFiles(names.paths, options),
     }
   },

@@ -6,7 +6,7 @@
 import { createSecretsClient, REGION } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { unseal } from '../../cluster/form-cluster.ts'
-import { listRegions } from '../../cluster/regions.ts'
+import { listRegions, nameRegion } from '../../cluster/regions.ts'
 import { createTransitApi, type TransitData } from '../../cluster/transit.ts'
 import { health, initialize, type VaultApi } from '../../cluster/vault/api.ts'
 import { prepareTransit } from '../../cluster/vault/transit.ts'
@@ -20,7 +20,7 @@ import type { SandboxOptions, SandboxStack, StackData } from '../stack.ts'
 
 const PORT = 8200
 
-/** The names in Secrets Manager that runbook/lib/transit.sh reads. */
+/** The names in Secrets Manager that runbook/renew-seal-token.md reads. */
 const TOKEN_SECRET = 'vault-transit-token'
 const ACCESS_SECRET = 'vault-transit-access'
 
@@ -93,13 +93,12 @@ function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSign
 /** Stores the nodes' seal token and the operator's credentials in each region's Secrets Manager. */
 export async function storeTransitSecrets({ awsUrl, transit, options }: StackData): Promise<void> {
   if (transit === undefined) return
-  const shares = transit.keys.map((key) => key.reveal())
   const secrets = {
     [TOKEN_SECRET]: transit.token.reveal(),
-    [ACCESS_SECRET]: JSON.stringify({ shares, token: transit.issuerToken.reveal() }),
+    [ACCESS_SECRET]: JSON.stringify({ token: transit.issuerToken.reveal() }),
   }
-  for (const { name } of listRegions(options.secondRegion)) {
-    using aws = await createSecretsClient(awsUrl, name)
+  for (const region of listRegions(options.secondRegion)) {
+    using aws = await createSecretsClient(awsUrl, nameRegion(region, options.names))
     for (const [Name, SecretString] of Object.entries(secrets)) {
       await aws.createSecret({ Name, SecretString })
     }

@@ -11,7 +11,9 @@ export type SealData = Pick<SandboxData, 'options' | 'awsUrl' | 'transit' | 'key
 /** Returns a function that decrypts with the sandbox's seal. */
 export function createUnwrap({ options, awsUrl, transit, keys }: SealData): Unwrap {
   if (options.seal === 'shamir') return withShares(keys)
-  return options.seal === 'transit' && transit ? withTransit(transit) : withKms(awsUrl)
+  return options.seal === 'transit' && transit
+    ? withTransit(transit)
+    : withKms(awsUrl, options.names?.region)
 }
 
 /** Protobuf field numbers of `BlobInfo` and its `KeyInfo`. */
@@ -30,9 +32,9 @@ export const withShares =
 
 /** Decrypts with a KMS seal, which uses envelope encryption: KMS decrypts only the data key. */
 const withKms =
-  (awsUrl: string): Unwrap =>
+  (awsUrl: string, region?: string): Unwrap =>
   async (blob) => {
-    using kms = await createKmsClient(awsUrl)
+    using kms = await createKmsClient(awsUrl, region)
     const CiphertextBlob = readBytesField(readBytesField(blob, BLOB.keyInfo), BLOB.wrappedKey)
     const { Plaintext = new Uint8Array() } = await kms.decrypt({ CiphertextBlob })
     const encrypted = [readBytesField(blob, BLOB.nonce), readBytesField(blob, BLOB.ciphertext)]

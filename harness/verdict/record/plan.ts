@@ -186,6 +186,9 @@ export const SiteNames = z.strictObject({
   ...ServiceNames.shape,
   /** Alias of the KMS key for auto-unseal. */
   kmsAlias: z.string(),
+  /** The AWS region, and the alias of the KMS key for backups. Each is unset for the default. */
+  region: z.string().optional(),
+  backupKey: z.string().optional(),
   /** S3 bucket of the backups. */
   bucket: z.string(),
   /** The S3 key prefix of the backups, such as `raft/`. If unset, any key matches. */
@@ -204,10 +207,10 @@ export const SiteNames = z.strictObject({
 })
 export type SiteNames = z.infer<typeof SiteNames>
 
-/** Alias of the KMS key that encrypts backups. It is the same in every project. */
+/** The default alias of the KMS key that encrypts backups. */
 export const BACKUP_KEY = 'alias/vault-backup-key'
 
-/** The names that apply if the project sets none. Keep them in sync with runbook/lib.sh. */
+/** The names that apply if the project sets none. */
 export const DEFAULT_NAMES: SiteNames = {
   hosts: ['vault-1', 'vault-2', 'vault-3'],
   nodeIds: [],
@@ -303,6 +306,8 @@ export const ClusterOptions = z.strictObject({
     .strictObject({
       /** Whether `generate-root` requires a token, as it does by default in Vault 2. */
       generateRootNeedsToken: z.boolean().optional(),
+      /** Enables `sys/raw`, through which a scenario can damage a storage entry. */
+      hasRawStorage: z.boolean().optional(),
       /** `prometheus_retention_time`, such as `30s`. */
       metricsRetention: z.string().optional(),
       /** The leader truncates its Raft log to this many entries, every few seconds. */

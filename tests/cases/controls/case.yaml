@@ -5,7 +5,7 @@ files: checkout
 runs:
   - name: slow-key-holders
     edits:
-      - [runbook/unseal-nodes.md, about 20 min, about 45 min]
+      - [runbook/steps/phrases.md, "about 20 min", "about 45 min"]
       # A run refuses an objective that arithmetic rules out, but this control tests the judge.
       - &no-arithmetic [harness/drill/plan/plan-objectives.ts, if (why === undefined), if (true)]
     command: run manual-unseal --product vault
@@ -15,7 +15,9 @@ runs:
 
   - name: two-key-shares
     edits:
-      - [runbook/lib/keys.sh, ".shares[:.threshold // 3][]", ".shares[:2][]"]
+      - - runbook/steps/phrases.md
+        - "while check needs-share $node; do"
+        - "for holder in 1 2; do check needs-share $node &&"
     command: run manual-unseal --product vault
     result: failed
     fails-with:
@@ -44,8 +46,7 @@ runs:
 
   - name: no-unlock
     edits:
-      - [runbook/after-restore.md, for role in $locked; do, for role in; do]
-      - [runbook/after-restore.md, "{locked:-none}", "{none:-none}"]
+      - [runbook/after-restore.md, "for role in $(cat locked); do", "for role in; do"]
     command: run applications:repaired --product vault
     result: failed
     fails-with:
@@ -69,9 +70,9 @@ runs:
 
   - name: all-nodes-stopped
     edits:
-      - - runbook/start-nodes.md
-        - "   for node in $nodes; do\n"
-        - "   stop_server $nodes; sleep 5\n   for node in $nodes; do\n"
+      - - runbook/steps/start-down.md
+        - "check seal &&"
+        - "for node in $nodes; do {{ stop }}; done; sleep 5\ncheck seal &&"
     command: run standby-loss --product vault
     result: failed
     fails-with:
@@ -79,10 +80,9 @@ runs:
 
   - name: damaged-disk-kept
     edits:
-      - [runbook/replace-node.md, "replace_hosts $node && ", ""]
-      - [runbook/replace-node.md, "Expected: `Plan: … to add`.", ""]
-      - [runbook/replace-node.md, join_replacements $node, wait_for 120 healthy]
-      - [runbook/replace-node.md, "wait_for 120 healthy && ", ""]
+      - [runbook/steps/replace-nodes.md, "{% include 'replace-hosts' %}", ""]
+      - [runbook/steps/replace-nodes.md, "check caught-up", "echo caught up"]
+      - [runbook/steps/replace-nodes.md, "check healthy", "echo the cluster is healthy"]
     command: run node-replacement:damaged-disk --product vault
     result: failed
     fails-with:
@@ -100,7 +100,9 @@ runs:
 
   - name: hanging-leader-kept
     edits:
-      - [runbook/writes-fail.md, "kill_server $stuck || ", ""]
+      - - runbook/writes-fail.md
+        - "sudo systemctl kill -s KILL $unit; sudo systemctl stop $unit"
+        - "true"
     command: run leader-hangs:disk --product vault
     result: failed
     fails-with:
@@ -108,18 +110,19 @@ runs:
 
   - name: dns-not-changed
     edits:
-      - [runbook/region-failover.md, " && point_dns_here $ttl", ""]
+      - [runbook/steps/switch-dns.md, "aws route53 change", ": aws route53 change"]
     command: run region:failover --product vault
     result: failed
     fails-with:
-      - { procedure: region-failover, step: 6 }
+      - { procedure: region-failover, step: 25 }
 
   - name: both-regions-open
     edits:
-      - [runbook/region-failover.md, about 3 min, about 30 min]
-      - - runbook/region-failback.md
-        - use_region us-west-2 && close_balancer
-        - use_region us-west-2 && echo is closed
+      - [runbook/region-failover.md, "about 3 min", "about 30 min"]
+      - [runbook/region-failback.md, "ssh -n lb.$secondary_region", ": lb.$secondary_region"]
+      - - runbook/bin/checks/nodes.py
+        - "    return all(state(server)"
+        - "    return server == 'secondary-balancer' or all(state(server)"
     command: run region:failback --product vault
     result: failed
     fails-with:
@@ -128,9 +131,9 @@ runs:
 
   - name: hosts-without-backup
     edits:
-      - - runbook/region-failover.md
-        - "   fetch_backup \"$backup\"\n"
-        - "   [ -n \"$backup\" ] || replace_hosts $nodes\n   fetch_backup \"$backup\"\n"
+      - - runbook/steps/fetch-backup.md
+        - "> backup-name"
+        - "> backup-name ||\n  { terraform apply -auto-approve $(check plan-options $nodes) > /dev/null; false; }"
     command: run region:not-ready --product vault
     result: failed
     fails-with:
@@ -138,14 +141,14 @@ runs:
 
   - name: no-kms-seal
     edits:
+      - [runbook/steps/start-down.md, "{% include 'unseal' %}", ""]
       - - scenarios/quorum-loss.scenario.ts
         - "fault: kill('all'),"
         - "fault: kill('all'), cluster: { seal: 'shamir' },"
-      - [runbook/start-nodes.md, "   unseal_nodes $nodes\n", ""]
     command: run quorum-loss:disks-kept --product vault
     result: failed
     fails-with:
-      - { procedure: start-nodes, step: 3 }
+      - { procedure: start-nodes, step: 2 }
 
   # No setting makes a running server depend on its KMS. So this one ends with it.
   - name: servers-end-without-kms
@@ -171,8 +174,7 @@ runs:
 
   - name: barrier-key-kept
     edits:
-      - [runbook/rotate-barrier-key.md, "   vault operator rotate\n", ""]
-      - [runbook/rotate-barrier-key.md, -gt $before, -ge $before]
+      - [runbook/rotate-barrier-key.md, "vault operator rotate", "vault operator key-status"]
     command: run runbook:rotate-barrier-key --product vault
     result: failed
     fails-with:
@@ -180,10 +182,7 @@ runs:
 
   - name: new-shares-not-activated
     edits:
-      - [runbook/rotate-recovery-keys.md, give AWSPENDING, echo verification successful]
-      - - runbook/rotate-recovery-keys.md
-        - make_root_token AWSCURRENT
-        - make_root_token AWSPREVIOUS
+      - [runbook/rotate-recovery-keys.md, "{{ rekey }} -verify", "echo verification successful"]
     command: run runbook:rotate-recovery-keys --product vault
     result: failed
     fails-with:
@@ -191,8 +190,8 @@ runs:
 
   - name: kms-alias-not-moved
     edits:
-      - [runbook/rotate-kms-key.md, aws kms update-alias, ": aws kms update-alias"]
-      - [runbook/rotate-kms-key.md, grep -aFf new-key, cat]
+      - [runbook/rotate-kms-key.md, "aws kms update-alias", ": aws kms update-alias"]
+      - [runbook/rotate-kms-key.md, "grep -Ff new-key", "cat"]
     command: run runbook:rotate-kms-key --product vault
     result: failed
     fails-with:
@@ -201,8 +200,8 @@ runs:
   - name: no-root-token
     edits:
       - - runbook/generate-root-token.md
-        - if root=$(make_root_token $generation); then
-        - echo Revoked token; if false; then
+        - "### Begin the generation {#begin}"
+        - "### Skip the generation\n\n```sh\necho skip\n```\n\nIf it prints `skip`, go on with step 6.\n\n### Begin the generation {#begin}"
     command: run runbook:generate-root-token --product vault
     result: failed
     fails-with:
@@ -210,9 +209,9 @@ runs:
 
   - name: oldest-backup-verified
     edits:
-      - - runbook/verify-backup.md
-        - $(list_backups | tail -n 1)
-        - $(list_backups | sed -n 1p)
+      - - runbook/jobs/verify-backup
+        - "check choose-backup --within-hours 25"
+        - "check backups | sed -n 1p"
     command: run runbook:verify-backup --product vault
     result: failed
     fails-with:
@@ -220,7 +219,7 @@ runs:
 
   - name: oldest-backup-restored
     edits:
-      - [runbook/restore-cluster.md, list_backups | tail -n 1, list_backups | sed -n 1p]
+      - [runbook/bin/checks/backups.py, "print(keys[-1])", "print(keys[0])"]
     command: run full-restore --product vault
     result: failed
     fails-with:
@@ -228,7 +227,7 @@ runs:
 
   - name: old-leader-not-restarted
     edits:
-      - [runbook/rolling-restart.md, "restart_node $old && sleep 10 && ", ""]
+      - [runbook/steps/roll.md, "list: '$(cat old-leader)'", "list: ''"]
     command: run runbook:rolling-restart --product vault
     result: failed
     fails-with:
@@ -236,10 +235,8 @@ runs:
 
   - name: secret-stays-deleted
     edits:
-      - - runbook/undelete-secret.md
-        - vault kv undelete -mount=secret -versions=$version $path
-        - ""
-      - [runbook/undelete-secret.md, jq -e '.data.data != null', jq .data.data]
+      - [runbook/undelete-secret.md, "vault kv undelete", ": vault kv undelete"]
+      - [runbook/undelete-secret.md, "Expected: `true`.", ""]
     command: run deleted-secrets:soft-delete --product vault
     result: failed
     fails-with:
@@ -255,10 +252,10 @@ runs:
 
   - name: balancer-not-restarted
     edits:
-      - [runbook/restart-balancer.md, "   on $lb sudo systemctl restart haproxy\n", ""]
+      - [runbook/restart-balancer.md, " && ssh -n $lb sudo systemctl restart haproxy", ""]
       - - runbook/restart-balancer.md
-        - wait_for 30 eight_times is $balancer leader && state $balancer
-        - states
+        - "check wait leader balancer --seconds 30"
+        - "echo balancer is leader"
     command: run balancer-lost --product vault
     result: failed
     fails-with:
@@ -266,13 +263,11 @@ runs:
 
   - name: careless-backup-job
     edits:
-      - [runbook/backup.md, "* * * * ~/runbook/job.sh", "* * * * ~/job.sh"]
-      - [runbook/lib/backups.sh, quarter=$(ago 90), quarter=$(ago 30)]
-      - [runbook/backup.md, " && check_snapshot backup.snap", " && echo backup.snap is good"]
-      - - runbook/backup.md
-        - $(aws s3 cp "s3://$bucket/$stored" - | sha256sum
-        - $(echo $sum
-      - [runbook/backup.md, -r "$restorers" -e backup.snap, --store backup.snap]
+      - [runbook/backup.md, "~/runbook/jobs/backup >>", "~/backup >>"]
+      - [runbook/jobs/prune-backups, "ago 90", "ago 30"]
+      - [runbook/jobs/backup, "check snapshot backup.snap > /dev/null", "echo backup.snap is good"]
+      - [runbook/jobs/backup, '$(aws s3 cp "$stored" - | sha256sum)', "$sum"]
+      - [runbook/jobs/backup, '--recipient "$restorers" --encrypt', "--store"]
     command: run backup-job --product vault
     result: failed
     fails-with:
@@ -285,7 +280,7 @@ runs:
 
   - name: upgrade-takes-any-backup
     edits:
-      - [runbook/upgrade.md, -d '-2 hours', -d '-20 years']
+      - [runbook/bin/checks/upgrades.py, "in versions else 2", "in versions else None"]
     command: run upgrade:needs-backup --product vault
     result: failed
     fails-with:
@@ -329,7 +324,7 @@ runs:
 
   - name: standby-left-behind
     edits:
-      - [runbook/standby-behind.md, stop_server $node, "true"]
+      - [runbook/standby-behind.md, "{{ stop }}", "true"]
     command: run monitoring:standby-behind --product vault
     result: failed
     fails-with:
@@ -346,7 +341,7 @@ runs:
 
   - name: backup-job-not-scheduled
     edits:
-      - [runbook/restart-backups.md, '"$schedule * * *', '"@reboot']
+      - [runbook/restart-backups.md, "$backup_schedule", "@reboot"]
     command: run monitoring:backup-job-dead --product vault
     result: failed
     fails-with:
@@ -402,15 +397,15 @@ runs:
 
   - name: rate-limit-after-failover
     edits:
+      - - runbook/steps/healthy.md
+        - "check healthy"
+        - "check healthy\nvault write sys/quotas/rate-limit/low 'path=secret/data/tenants/*' rate=300 interval=1m"
       - - scenarios/load-slo.scenario.ts
         - kill('leader'),
         - "kill('leader'), repair: runbook('start-nodes'),"
       - - runbook/oncall-policy.hcl
         - rate-limit/*" { capabilities = [
         - 'rate-limit/*" { capabilities = ["create", "update", '
-      - - runbook/start-nodes.md
-        - healthy; states
-        - "healthy; states\n   vault write sys/quotas/rate-limit/low - <<< '{\"path\":\"secret/data/tenants/*\",\"rate\":300,\"interval\":\"1m\"}'"
     command: run load-slo:leader-killed --product vault
     result: failed
     fails-with:
@@ -428,8 +423,9 @@ runs:
 
   - name: monthly-drill-destroys-nothing
     edits:
-      - [runbook/monthly-drill.md, replace_hosts $nodes; states, echo uninitialized]
-      - [runbook/monthly-drill.md, "~/runbook/job.sh restore-cluster; ", ""]
+      - - runbook/monthly-drill.md
+        - "{% include 'rebuild', guard: 'check done ~/runbook/staging && check not-done restored' %}"
+        - "### Pretend\n\n```sh\ndate | tee begun restored\n```"
     command: run runbook:monthly-drill --product vault
     result: failed
     fails-with:
@@ -453,7 +449,9 @@ runs:
 
   - name: old-volumes-kept
     edits:
-      - [runbook/kubernetes/recover-quorum.md, " || delete_volumes $node", " || true"]
+      - - runbook/recover-quorum.md
+        - "if check is $node uninitialized 2> /dev/null; then"
+        - "if true; then"
     command: run quorum-loss:machines-return --product vault --on kubernetes
     result: failed
     fails-with:
@@ -489,10 +487,11 @@ runs:
 
   - name: open-services-and-no-backup-job
     edits:
-      - - runbook/kubernetes/restore-cluster.md
-        - close_balancer --set
-        - echo is closed && helm_release --set
-      - [runbook/kubernetes/restore-cluster.md, " && install_backup_job", ""]
+      - [runbook/steps/phrases.md, "--set server.service.targetPort=9,ui.targetPort=9", ""]
+      - - runbook/bin/checks/nodes.py
+        - "    return all(state(server)"
+        - "    return wanted == 'closed' or all(state(server)"
+      - [runbook/restore-cluster.md, "{% include 'install-backup-job' %}", ""]
     command: run namespace-lost --product vault --on kubernetes
     result: failed
     fails-with:
@@ -501,7 +500,7 @@ runs:
 
   - name: pinned-mount-left-alone
     edits:
-      - [runbook/kubernetes/repair-logins.md, mounts='', mounts=kubernetes/]
+      - [runbook/repair-logins.md, "mounts=''", "mounts=kubernetes/"]
     command: run namespace-lost --product vault --on kubernetes
     result: failed
     fails-with:

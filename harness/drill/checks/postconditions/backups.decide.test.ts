@@ -2,12 +2,6 @@ import { notAsked, testDecision } from '../../../../tests/support/test-decision.
 import { Unchecked } from '../check.ts'
 import * as decide from './backups.decide.ts'
 
-testDecision(decide.getRequiredPrefix, [
-  ["the procedure is the user's", [{ origin: 'user', isOwnLocation: false }, 'raft/'], 'raft/'],
-  ["the cluster is the user's too", [{ origin: 'user', isOwnLocation: true }, 'raft/'], undefined],
-  ['the procedure is built in', [{ origin: 'built-in', isOwnLocation: false }, 'raft/'], undefined],
-])
-
 const file = (key: string, atSeconds = 10, bytes = 4096) => ({
   name: `s3://b/${key}`,
   atSeconds,

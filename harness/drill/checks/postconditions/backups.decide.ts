@@ -1,15 +1,8 @@
 import { type BackupFile, mayBeSnapshot } from '../../../cluster/backups.ts'
 import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
 import { Unchecked } from '../check.ts'
-import type { ProcedureRun } from './condition.ts'
 
 type Listed = Omit<BackupFile, 'open'>
-
-/** Returns the S3 prefix that a backup must have. Only a user's procedure in a sandbox has one. */
-export const getRequiredPrefix = (
-  { origin, isOwnLocation }: Pick<ProcedureRun, 'origin'> & { isOwnLocation: boolean },
-  prefix: string | undefined,
-) => (origin === 'user' && !isOwnLocation ? prefix : undefined)
 
 /** Returns the files stored since `sinceSeconds`, below `prefix` if set. @throws if there is none */
 export function listAddedSince<File extends Listed>(

@@ -16,9 +16,8 @@ export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
   worksWithoutAdmin: true,
-  prepare({ cluster, events, origin }) {
-    const isOwnLocation = cluster.backups !== undefined
-    const prefix = decide.getRequiredPrefix({ origin, isOwnLocation }, cluster.names.backupPrefix)
+  prepare({ cluster, events }) {
+    const prefix = cluster.backups ? undefined : cluster.names.backupPrefix
     const [begun, begunUtcMs] = [events.clock.now(), cluster.now()]
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
@@ -100,7 +99,7 @@ export const LOST_KEY_NOTICED: Condition = {
     const { cluster } = context
     if ((cluster.data.options.seal ?? 'awskms') !== 'awskms') return undefined
     return async () => {
-      using kms = await createKmsClient(cluster.data.awsUrl)
+      using kms = await createKmsClient(cluster.data.awsUrl, cluster.names.region)
       const KeyId = (await describeKmsKey(cluster, cluster.names.kmsAlias))?.KeyId
       await kms.disableKey({ KeyId })
       const step = await rerun(context, 'with the KMS key disabled').finally(() =>

@@ -35,7 +35,7 @@ export const SHARES_ROTATED: Condition = {
   title: 'the old key shares are refused, and the stored ones are accepted',
   async prepare(context) {
     const { cluster } = context
-    cluster.isReusable &&= cluster.data.options.seal !== 'shamir'
+    cluster.isReusable = false // the key holders of the next scenario have the old shares
     const sample = await takeSample(context, async () => {
       const stored = await readStoredShares(cluster)
       const accepts = (shares: decide.Shares) => areAccepted(cluster, shares)
@@ -51,7 +51,7 @@ export const SHARES_ROTATED: Condition = {
 }
 
 async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
-  using aws = await createSecretsClient(cluster.data.awsUrl)
+  using aws = await createSecretsClient(cluster.data.awsUrl, cluster.names.region)
   const { SecretString = '' } = await aws.getSecretValue({ SecretId: KEY_SHARES_SECRET })
   const shares = decide.parseShares(SecretString)
   cluster.secrets.push(...shares)
@@ -105,7 +105,7 @@ async function restartOneNode({ cluster, events }: ProcedureRun, signal: AbortSi
 
 /** Disables the KMS keys while `act` runs, and then restores their state. */
 async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: () => Promise<T>) {
-  using kms = await createKmsClient(cluster.data.awsUrl)
+  using kms = await createKmsClient(cluster.data.awsUrl, cluster.names.region)
   await using undo = new AsyncDisposableStack()
   for (const KeyId of keys) {
     if ((await describeKmsKey(cluster, KeyId))?.KeyState !== 'Enabled') continue

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Cluster } from '../../../cluster/cluster.ts'
-import { FIRST_REGION, SECOND_REGION } from '../../../cluster/regions.ts'
+import { FIRST_REGION, nameRegion, type Region, SECOND_REGION } from '../../../cluster/regions.ts'
 import { checkReplication } from '../../../cluster/replication.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { VaultApi } from '../../../cluster/vault/api.ts'
@@ -85,14 +85,16 @@ export const writesSucceed = (count = 3): Condition => ({
     ),
 })
 
-const dnsLeadsTo = (region: { readonly name: string }, which: string): Condition => ({
+const dnsLeadsTo = (region: Region, which: string): Condition => ({
   id: 'dns-switched',
   title: `DNS leads clients to the ${which} region`,
   observe: ({ cluster }, signal) => {
     requireTwoRegions(cluster)
     return eventually(cluster, signal, async () => {
-      const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
-      return decide.dnsLeadsTo(region.name, name)
+      const name = await inServingRegion(cluster, async (each) =>
+        nameRegion(each.need('regions').own, cluster.names),
+      )
+      return decide.dnsLeadsTo(nameRegion(region, cluster.names), name)
     })
   },
 })

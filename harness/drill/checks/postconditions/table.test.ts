@@ -1,6 +1,5 @@
-import { relative } from 'node:path'
 import { expect, test } from 'vitest'
-import { listBuiltInPaths, listProcedureNames, RUNBOOK } from '../../../runbook/built-in.ts'
+import { listProcedureNames, namePage } from '../../../runbook/built-in.ts'
 import { covers } from '../../../verdict/record/changes.ts'
 import { listConditions, POSTCONDITIONS } from './table.ts'
 
@@ -25,7 +24,7 @@ test('docs/postconditions.md is up to date (vitest --update writes it)', async (
       .join('; ')
   const rows = [...Map.groupBy(listProcedureNames().toSorted(), describe)].map(
     ([conditions, procedures]) =>
-      `| ${procedures.map((name) => `[${name}](../runbook/${relative(RUNBOOK, listBuiltInPaths(name)[0] ?? '')})`).join(', ')} | ${conditions} |`,
+      `| ${procedures.map((name) => `[${name}](../runbook/${namePage(name)})`).join(', ')} | ${conditions} |`,
   )
   await expect(`# Postconditions
 

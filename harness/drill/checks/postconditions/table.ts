@@ -71,6 +71,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'raise-trailing-logs': { conditions: [ALL_NODES_VOTE], changes: ['changes raft-peers'] },
   'recover-quorum': { conditions: SERVES },
   'recover-secrets': { conditions: [SECRETS_RECOVERED] },
+  'recovery-mode': { conditions: SERVES },
   'region-failback': {
     conditions: [FIRST_REGION_SERVES, ...SERVES, SECOND_REGION_CLOSED],
     changes: ['adds raft-peers', 'removes raft-peers'],

@@ -1,11 +1,6 @@
-import {
-  createKmsClient,
-  createS3Client,
-  createSecretsClient,
-  REGION,
-  REPLICA_REGION,
-} from '../../../cluster/aws/aws.ts'
+import { createKmsClient, createS3Client, createSecretsClient } from '../../../cluster/aws/aws.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
+import { listRegions, nameRegion } from '../../../cluster/regions.ts'
 import { listKeys, listNamespaces, type VaultApi } from '../../../cluster/vault/api.ts'
 import { listMounts } from '../../../cluster/vault/mounts.ts'
 import { getErrorMessage, isBug } from '../../../lib/until.ts'
@@ -156,11 +151,13 @@ type Kms = Awaited<ReturnType<typeof createKmsClient>>
 
 /** Reads each region. The second region's items get a suffix: `alias/vault-unseal (us-west-2)`. */
 async function inEachRegion({ data }: Cluster, read: (kms: Kms) => Promise<Items>): Promise<Items> {
-  const regions = data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
+  const regions = listRegions(data.options.secondRegion).map((each) =>
+    nameRegion(each, data.options.names),
+  )
   const all = regions.map(async (region) => {
     using kms = await createKmsClient(data.awsUrl, region)
     return Object.entries(await read(kms)).map(
-      ([name, item]) => [region === REGION ? name : `${name} (${region})`, item] as const,
+      ([name, item]) => [region === regions[0] ? name : `${name} (${region})`, item] as const,
     )
   })
   return Object.fromEntries((await Promise.all(all)).flat())
@@ -181,7 +178,7 @@ async function readAliases(kms: Kms): Promise<Items> {
 }
 
 async function readKeyShares({ data }: Cluster): Promise<Items> {
-  using aws = await createSecretsClient(data.awsUrl)
+  using aws = await createSecretsClient(data.awsUrl, data.options.names?.region)
   const { SecretList = [] } = await aws.listSecrets({})
   return decide.keyShares(SecretList)
 }

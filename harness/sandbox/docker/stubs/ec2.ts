@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { FIRST_REGION, getHostRegion, listAllNodes, REGIONS } from '../../../cluster/regions.ts'
+import { getHostRegion, listAllNodes, nameRegion, REGIONS } from '../../../cluster/regions.ts'
 import { BIN } from '../../../cluster/shell.ts'
 import { readAwsService } from '../../../cluster/stubs/aws.ts'
 import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
@@ -62,7 +62,7 @@ export const aws: HostStub<Ec2Call | undefined> = {
 function parseEc2(args: readonly string[], { site }: Place) {
   const { options, operands } = readOptions('aws ec2', repeatListOptions(args), OPTIONS)
   const verb = readVerb('aws ec2', operands.join(' '), VERBS)
-  const regions = REGIONS.map(({ name }) => name)
+  const regions = REGIONS.map((each) => nameRegion(each, site))
   const known = listAllNodes(site).map(deriveInstanceId)
   const word = options.ids?.find((id) => !known.includes(id))
   if (word !== undefined) {
@@ -74,7 +74,7 @@ function parseEc2(args: readonly string[], { site }: Place) {
   }
   return {
     verb,
-    region: readVerb('aws ec2 --region', options.region?.at(-1) ?? FIRST_REGION.name, regions),
+    region: readVerb('aws ec2 --region', options.region?.at(-1) ?? regions[0], regions),
     ids: options.ids,
     filters: options.filters?.map(readFilter) ?? [],
     query: options.query?.at(-1) ?? '',
@@ -114,7 +114,9 @@ function readFilter(word: string): (instance: Ec2Instance) => boolean {
 async function runEc2(call: Ec2Call, context: HostContext): Promise<Response> {
   const { cluster } = context
   const machine = cluster.need('machine')
-  const nodes = cluster.allNodes.filter((node) => getHostRegion(node).name === call.region)
+  const nodes = cluster.allNodes.filter(
+    (node) => nameRegion(getHostRegion(node), cluster.names) === call.region,
+  )
   const unknown = call.ids?.find((id) => !nodes.map(deriveInstanceId).includes(id))
   if (unknown !== undefined) {
     return apiError('InvalidInstanceID.NotFound', `The instance ID '${unknown}' does not exist`)

@@ -220,7 +220,7 @@ test('an instance that is terminated cannot be started', () =>
 
 test('the built-in runbook replaces a host by the address of the site', async () => {
   const output = await runBlock(
-    '. ~/runbook/lib.sh test; replace_hosts vault-3; restart_node vault-2',
+    '. ~/runbook/start.sh; terraform apply -auto-approve $(check plan-options vault-3)',
   )
   expect(output).toContain('1 added')
 })

@@ -4,6 +4,7 @@ import {
   getHostRegion,
   listAllNodes,
   listRegionNodes,
+  nameRegion,
   SECOND_REGION,
 } from '../../../cluster/regions.ts'
 import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
@@ -95,7 +96,7 @@ export const terraform: HostStub<Call> = {
         : options.target?.flatMap((each) => resolveTargetOption(each, place)),
       replaced: options.replace?.map((each) => resolveResource(each, place)) ?? [],
       destroys: verb === 'destroy' || 'destroy' in options,
-      namesSecondRegion: args.some((arg) => arg.includes(SECOND_REGION.name)),
+      namesSecondRegion: args.some((arg) => arg.includes(nameRegion(SECOND_REGION, place.site))),
       file,
       asks,
       hasColor: !options.noColor,
@@ -175,7 +176,10 @@ async function planAndApply(call: Call, context: HostContext): Promise<Response>
   const nodes = [...new Set([...plan.create, ...plan.destroy])]
   for (const node of nodes) {
     if (!(await cluster.isPartitioned(node))) continue
-    return failed(`Error: the API of EC2 in ${getHostRegion(node).name} does not respond`, 1)
+    return failed(
+      `Error: the API of EC2 in ${nameRegion(getHostRegion(node), cluster.names)} does not respond`,
+      1,
+    )
   }
   const text = isSaved ? '' : describePlan(plan, call, cluster.names)
   if (call.verb === 'plan') {
@@ -213,7 +217,7 @@ async function makePlan(call: Call, { cluster, state }: HostContext): Promise<Pl
   const replaced = [...call.replaced, ...tainted]
   const isWest =
     (call.namesSecondRegion && cluster.data.options.secondRegion) ||
-    replaced.some((node) => getHostRegion(node).name === SECOND_REGION.name)
+    replaced.some((node) => getHostRegion(node) === SECOND_REGION)
   const region = isWest ? listRegionNodes(SECOND_REGION, cluster.names) : cluster.nodes
   const scope = [...new Set(call.targets ?? region)]
   const missing = scope.find((node) => !cluster.allNodes.includes(node))

@@ -63,7 +63,7 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
     ...values.toJS().server.extraEnvironmentVars,
-    ...buildInstanceRole(cluster.container('aws').name).server,
+    ...buildInstanceRole(cluster.container('aws').name, cluster.names).server,
     ...(transit && { VAULT_TOKEN: transit.token.reveal() }),
     ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca, SSL_CERT_FILE: DEFAULT_PATHS.ca }),
   })
@@ -140,7 +140,7 @@ export function buildPodSandbox(
 ): NodeOverrides {
   const { fullName } = nameRelease(product, options)
   const internal = `${fullName}-internal`
-  const kms = { keyId: resolveSiteNames(options).kmsAlias, region: REGION }
+  const kms = { keyId: resolveSiteNames(options).kmsAlias, region: options.names?.region ?? REGION }
   const [listener] = options.config === undefined ? [] : listListeners(options.config)
   return {
     product,

@@ -22,7 +22,7 @@ const VALUES = `${HOME}/vault-values.yaml`
 /** Starts the operator's host, with the Vault CLI, the AWS CLI, `kubectl` and `helm`. */
 export async function createOperatorHost(cluster: KubernetesStack): Promise<Container> {
   const { run, images, network, addresses } = cluster.data
-  const role = buildInstanceRole(cluster.container('aws').name)
+  const role = buildInstanceRole(cluster.container('aws').name, cluster.names)
   const container = await cluster.create('operator', {
     image: images.operator,
     network: { name: network, ip: addresses.operator },
@@ -42,13 +42,12 @@ export async function createOperatorHost(cluster: KubernetesStack): Promise<Cont
   return container
 }
 
-/** Returns the site settings that runbook/lib.sh reads. */
+/** Returns the site settings that runbook/settings.sh reads. */
 function buildSettings(cluster: KubernetesStack): Readonly<Record<string, string>> {
   const { paths, product, data } = cluster
   const hasTls = cluster.endpoint('balancer').ca !== undefined
   return {
     ...cluster.siteEnvironment,
-    VAULT_PLATFORM: 'kubernetes',
     VAULT_NAMESPACE_K8S: cluster.namespace,
     VAULT_RELEASE: cluster.helm.fullName,
     VAULT_HELM_NAME: cluster.helm.release,

@@ -34,7 +34,7 @@ export async function publishPodImages(cluster: KubernetesStack): Promise<void> 
   const { values = '' } = options.kubernetes ?? {}
   const repositories = [REPOSITORIES[product], ...listUserRepositories(values)]
   const usr = await provideSystem(cluster, worker)
-  const aws = defineAwsImage(usr, cluster.container('aws').name)
+  const aws = defineAwsImage(usr, cluster.container('aws').name, cluster.names.region)
   const list = [BUSYBOX, aws]
   for (const server of listServerImages(cluster)) {
     const { path } = await provideProgram(cluster.docker, run, { ...images, server }, worker)
@@ -104,7 +104,7 @@ const AWS_IMAGE_PROGRAMS = `[ base64 basename bash cat chmod chown cp curl cut d
  * Defines the AWS CLI image. Static credentials replace the IAM role of a ServiceAccount.
  * @param usr the `/usr` of a system that has the AWS CLI
  */
-function defineAwsImage(usr: string, aws: string): PodImage {
+function defineAwsImage(usr: string, aws: string, region = REGION): PodImage {
   const programs = AWS_IMAGE_PROGRAMS.map((name) => [`/usr/bin/${name}`, `${usr}/bin/${name}`])
   return {
     repositories: ['amazon/aws-cli', 'aws-cli/aws-cli'],
@@ -128,7 +128,7 @@ function defineAwsImage(usr: string, aws: string): PodImage {
         'HOME=/root',
         'AWS_PAGER=',
         `AWS_ENDPOINT_URL=http://${aws}:${AWS_PORT}`,
-        `AWS_DEFAULT_REGION=${REGION}`,
+        `AWS_DEFAULT_REGION=${region}`,
         `AWS_ACCESS_KEY_ID=${CREDENTIALS.accessKeyId}`,
         `AWS_SECRET_ACCESS_KEY=${CREDENTIALS.secretAccessKey}`,
       ],

@@ -1,0 +1,82 @@
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { TARGETS } from '../sandbox/targets.ts'
+import { DEFAULT_NAMES, Seal } from '../verdict/record/plan.ts'
+import { readBash } from './bash.ts'
+import { provideRunbook, renderRunbook } from './built-in.ts'
+import { findProcedure } from './find-procedure.ts'
+import { lintProcedure } from './lint.ts'
+
+const SINGLE = { ...DEFAULT_NAMES, hosts: ['kv'] }
+const SITES = TARGETS.flatMap(({ operator }) => {
+  const common = { operator, platform: operator.platform }
+  return [
+    ...Seal.options.map((seal) => ({ ...common, seal, product: 'vault' as const })),
+    { ...common, seal: 'shamir' as const, product: 'openbao' as const, names: SINGLE },
+  ]
+})
+
+describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => {
+  const files = renderRunbook(site)
+  const pages = [...files].filter(([file]) => file.endsWith('.md'))
+  // Reading each page by its path applies all rules for a user's procedure.
+  const procedures = pages
+    .filter(([file]) => file !== 'README.md')
+    .map(([file]) => findProcedure(join(provideRunbook(site), file), site))
+  const scripts = procedures
+    .flatMap(({ before, steps }) => [...before, ...steps.flatMap(({ blocks }) => blocks)])
+    .map(readBash)
+
+  test('has no template syntax, and no link to a missing file', () => {
+    const problems = pages.flatMap(([file, text]) => {
+      const links = text.match(/(?<=\]\()(?!http)[^#)]+/g) ?? []
+      const missing = links.filter((link) => !files.has(link))
+      return [...missing, ...(text.match(/\{[%#{].*/g) ?? [])].map((each) => `${file}: ${each}`)
+    })
+    expect(problems).toEqual([])
+  })
+
+  test('defines no function, and calls only checks that exist', () => {
+    const defined = [...files.values()].join().match(/(?<=@command\ndef )\w*[a-z]/g)
+    const called = scripts
+      .flatMap(({ commands }) => commands.filter(({ name }) => name === 'check'))
+      .map(({ words: [name = ''] }) => name.replaceAll('-', '_'))
+    expect(new Set(called).difference(new Set(defined))).toEqual(new Set())
+    expect(scripts.flatMap(({ functions }) => [...functions])).toEqual([])
+  })
+
+  test('lets an operator run each step in a new terminal', () => {
+    const problems = procedures.flatMap((procedure) =>
+      procedure.steps.flatMap((step) =>
+        lintProcedure({ ...procedure, steps: [step] }, site.operator, site),
+      ),
+    )
+    expect(problems).toEqual([])
+  })
+
+  test.each(['restore-cluster.md', 'restore-in-place.md'])(
+    'shows the backup in %s, then asks for approval, and then restores it',
+    (page) => {
+      const order = /check choose-backup.*Get approval.*vault operator raft snapshot restore/s
+      expect(files.get(page)).toMatch(order)
+      expect(files.get(page)?.includes('vault operator unseal')).toBe(site.seal === 'shamir')
+    },
+  )
+})
+
+test('the settings of a copy come from the project', () => {
+  const own = { region: 'us-west-2', backupPrefix: 'raft/', backupEveryMinutes: 120 }
+  const files = renderRunbook({ names: { ...DEFAULT_NAMES, ...own } })
+  expect(files.get('settings.sh')).toMatch(
+    /primary_region=us-west-2.*prefix='?raft\/.*schedule='0 \*\/2 .*secondary_region=us-east-1/s,
+  )
+  expect(files.get('alerts.yml')).toContain('> (120 + 5) * 60')
+})
+
+test('docs/runbook/ shows the pages for the default site', async () => {
+  for (const [file, text] of [...renderRunbook({})].filter(([file]) => file.endsWith('.md'))) {
+    const page = text.replaceAll(/\]\((?!http|#|[\w-]+\.md)/g, '](../../runbook/')
+    const source = `<!-- Generated from runbook/${file} for systemd and AWS KMS. -->`
+    await expect(`${source}\n${page}`).toMatchFileSnapshot(`../../docs/runbook/${file}`)
+  }
+})

@@ -1,0 +1,269 @@
+/** The guards of the built-in runbook: its program `check`, start.sh and the retention job. */
+
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { CHECKOUT } from '../../tests/support/checkout.ts'
+import { runShell } from '../../tests/support/run-shell.ts'
+import { shellQuote } from '../lib/quoted.ts'
+import { hours } from '../lib/time.ts'
+import { provideRunbook } from './built-in.ts'
+
+type World = readonly (readonly [pattern: string, answer: unknown])[]
+
+const home = mkdtempSync(join(tmpdir(), 'check-'))
+afterAll(() => rmSync(home, { recursive: true }))
+cpSync(provideRunbook({}), join(home, 'runbook'), { recursive: true })
+writeFileSync(join(home, 'runbook/settings.sh'), 'copies=~/copies statefulset=vault\n', {
+  flag: 'a',
+})
+
+/** Runs commands in a prepared shell. The output ends with the last exit status. */
+async function type(commands: string, world: World = []): Promise<string> {
+  const script = `HOME=${home}; rm -rf ~/runbook/work ~/copies
+    check() { :; }; . ~/runbook/start.sh
+    check() { python3 -u ${CHECKOUT}/tests/support/check-with.py ~/runbook/bin/check ${shellQuote(JSON.stringify(world))} "$@"; }
+    ${commands}
+    echo "exit $?"`
+  return (await runShell(`bash -c ${shellQuote(script)} 2>&1`, home)).printed
+}
+
+/** The HTTP status of sys/health for vault-1, vault-2 and so on. 0 is no response. */
+const states = (...statuses: readonly (number | string)[]): World =>
+  statuses.map((status, i) => [
+    `vault-${i + 1} sys/health`,
+    [status || 'unreachable', { initialized: true }],
+  ])
+
+/** Autopilot's voters by host, and whether each is healthy. No ID is a host name. */
+function voters(healths: Readonly<Record<string, boolean>>): World {
+  const servers = Object.entries(healths).map(([host, healthy]) => {
+    return { node_id: `id-${host}`, address: `${host}:8201`, healthy, status: 'voter' }
+  })
+  const byId = Object.fromEntries(servers.map((each) => [each.node_id, each]))
+  return [
+    ['autopilot', [200, { servers: byId, healthy: true, failure_tolerance: 1 }]],
+    ['raft/configuration', [200, { config: { servers } }]],
+  ]
+}
+
+const THREE = { 'vault-1': true, 'vault-2': true, 'vault-3': true }
+const SERVING = states(200, 429, 429)
+const HEALTHY = [...SERVING, ...voters(THREE)]
+const ONE_LOST = [...states(200, 429, 0), ...voters({ ...THREE, 'vault-3': false })]
+const indexes = (behind: string): World => [
+  [`vault-[${behind}] sys/leader`, [200, { raft_applied_index: 8 }]],
+  ['sys/leader', [200, { raft_applied_index: 9, leader_address: 'https://vault-1:8200' }]],
+]
+const instances = (state: string): World => [
+  ['describe-instances', [1, 2, 3].map((i) => [`vault-${i}`, state])],
+]
+const claims = (...pods: readonly number[]): World => [
+  [
+    'get pvc',
+    {
+      items: pods.map((i) => ({
+        metadata: { name: `data-vault-${i}` },
+        status: { phase: 'Bound' },
+      })),
+    },
+  ],
+]
+const withLog = (log: string, isActive = true): World => [
+  ...states(200, 0, 429),
+  ['vault-2.*journalctl', log],
+  ['is-active', isActive ? 'active' : null],
+]
+const LOADS = 'post-unseal setup complete\npost-unseal setup starting'
+const ENDLESS = `${'Installed remote snapshot\n'.repeat(3)}creating new snapshot`
+const vote = (target: string): World => [
+  ...states(429, 429, 0),
+  ...instances('terminated'),
+  ['journalctl', `failed to make requestVote RPC: ${target}`],
+]
+const host = (config: string, environment = ''): World => [
+  ['_RAFT_NODE_ID', environment],
+  ['vault.hcl', config],
+  ['node-id', 'a-uuid'],
+]
+const AUDIT: World = [
+  ...HEALTHY,
+  ...indexes('0'),
+  ['journalctl', 'audit: dial tcp 10.0.0.7:514: i/o timeout'],
+]
+const plan = (change: string) =>
+  `printf '# %s\\n' 'aws_instance.vault["vault-1"] will be replaced' '${change}' > plan; check plan plan vault-1`
+const snapshot = (name: string) => `${CHECKOUT}/fixtures/snapshots/${name}.snap`
+const key = (KeyState: string): World => [['describe-key', { KeyMetadata: { KeyState } }]]
+const IN_PODS = 'platform=kubernetes check'
+const RESOLVES: World = [['^resolve', '10.0.0.1']]
+
+// biome-ignore format: one row in each line
+test.each<[string, string, World, string | RegExp]>([
+  ['finds the lost node', 'check lost', ONE_LOST, '\nvault-3\nexit 0'],
+  ['refuses an unknown node', 'check lost vault3', ONE_LOST, /STOP: .*not one of.*\nexit 2/],
+  ['keeps the leader', 'check lost vault-1', ONE_LOST, 'STOP: vault-1 is the leader'],
+  ['keeps a node that the quorum needs', 'check lost vault-2', ONE_LOST, 'would have no quorum'],
+  ['warns of a healthy node', 'check lost vault-2', HEALTHY, /WARNING.*exit 0/s],
+  ['counts a dead voter', 'check spare vault-2', [...SERVING, ...voters({ ...THREE, old: false })], 'no quorum'],
+  ['counts a node with an unknown ID', 'check spare vault-2', [...SERVING, ...voters({ a: true, b: true, c: false })], 'no quorum'],
+  ['reads IDs from the leader', 'check raft-ids vault-3', ONE_LOST, 'id-vault-3\nexit 0'],
+  ['keeps the disk of a peer', 'check removed vault-3', ONE_LOST, 'STOP: id-vault-3 is a Raft peer'],
+  ['sees that all follow the log', 'check caught-up', [...HEALTHY, ...indexes('0')], 'have caught up'],
+  ['does not trust autopilot alone', 'check caught-up', [...HEALTHY, ...indexes('2')], 'STOP: waited'],
+  ['sees a replayed removal', 'check caught-up', states(200, 429, 530), 'vault-3 has replayed'],
+  ['finds a standby that is behind', 'check behind', [...HEALTHY, ...indexes('3')], '\nvault-3\nexit 0'],
+  ['keeps two that are behind', 'check behind', [...HEALTHY, ...indexes('23')], 'STOP: the quorum needs'],
+  ['finds the survivor', 'check survivors', [...states(429, 501, 0), ...instances('terminated')], '\nvault-1\nexit 0'],
+  ['counts a stopped host', 'check survivors', [...states(429, 0, 0), ...instances('stopped')], 'STOP: most nodes'],
+  ['asks about an unlisted host', 'check survivors vault-2', [...states(429), ['describe-instances', []]], 'AWS does not list vault-3.'],
+  ['stops while clients are served', 'check survivors', [['balancer', [200, { initialized: true }]]], 'STOP: there is a leader'],
+  ['finds a dead voter', 'check survivors', vote('target="{Voter i-0a 10.0.0.9:8201}"'), 'exit 0'],
+  ['finds one in a JSON log', 'check survivors', vote('"target":{"ID":"old","Address":"old:8201"}'), 'exit 0'],
+  ['takes no node for one', 'check survivors', vote('target="{Voter x vault-3:8201}"'), 'STOP: most nodes'],
+  ['counts a bound volume', `${IN_PODS} survivors`, [...states(429), ...claims(1, 2)], 'STOP: most nodes'],
+  ['gives up a named volume', `${IN_PODS} survivors vault-2`, [...states(429), ...claims(1, 2)], '\nvault-1\nexit 0'],
+  ['notices the volume of no node', `${IN_PODS} survivors`, [...states(429), ...claims(7)], 'STOP: the PVC data-vault-7'],
+  ['reads a generated ID', 'check peers-json vault-1', host('# node_id = "old"'), '"id": "a-uuid"'],
+  ['reads a configured ID and address', 'check peers-json vault-1', host('node_id = "n1"\ncluster_addr = "https://10.0.0.1:9"'), '"n1", "address": "10.0.0.1:9"'],
+  ['prefers the ID in the environment', 'check peers-json vault-1', host('node_id = "n1"', 'VAULT_RAFT_NODE_ID=e1'), '"id": "e1"'],
+  ['allows the restore of lost nodes', 'check no-data', instances('terminated'), 'exit 0'],
+  ['refuses it for a sealed one', 'check no-data', [...states(503), ...instances('terminated')], 'STOP: vault-1 may still'],
+  ['refuses it when an old node returns', 'date > begun; check no-data', states(429), 'STOP: vault-1 may still'],
+  ['notices a stale list of survivors', 'check only-survivors vault-1', states(501, 429), 'out of date'],
+  ['keeps old peers down', 'mkdir ../recovery-mode; date > ../recovery-mode/copied; check nodes down', [], 'second cluster'],
+  ['refuses a second restore', 'date | tee begun restored; check no-data', [], 'STOP: this step must not run again'],
+  ['leaves a loading node alone', 'check nodes down', withLog(LOADS), 'restarted.\nexit 0'],
+  ['leaves a long transfer alone', 'check nodes down', withLog('snapshot network transfer progress\nfailed to take snapshot'), 'restarted.\nexit 0'],
+  ['restarts a node that was killed while loading', 'check nodes down', withLog(LOADS, false), /^vault-2\n/],
+  ['restarts a node that hangs afterwards', 'check nodes down', withLog(`${LOADS}\npost-unseal setup complete`), /^vault-2\n/],
+  ['ends a wait at its limit', 'check wait serving vault-2', withLog(''), /STOP: waited 1\d\d s/],
+  ['waits an hour for a loading node', 'check wait serving vault-2', withLog(LOADS), /STOP: waited 3\d{3} s/],
+  ['names an endless join', 'check wait serving vault-2', withLog(ENDLESS), 'vault-2 gets one snapshot after'],
+  ['finds a log host that blocks', 'check slow-leader', [...AUDIT, ['/dev/tcp', '124']], 'STOP: vault-1 waits for'],
+  ['ignores one that has recovered', 'check slow-leader', [...AUDIT, ['/dev/tcp', '0']], 'exit 0'],
+  ['accepts a plan with a DNS record', plan('record.vault["vault-1"] will be updated'), [], 'exit 0'],
+  ['refuses a plan with another host', plan('aws_instance.vault["vault-2"] will be destroyed'), [], 'STOP: Terraform must'],
+  ['refuses a plan with the KMS key', plan('aws_kms_key.unseal[0] must be replaced'), [], 'STOP: Terraform must'],
+  ['refuses a disabled key', 'check seal', key('Disabled'), 'STOP: the KMS key'],
+  ['accepts a good snapshot', `check snapshot ${snapshot('vault-awskms')}`, key('Enabled'), 'exit 0'],
+  ['refuses one without its key', `check snapshot ${snapshot('vault-awskms')}`, key('Disabled'), 'without the KMS key'],
+  ['refuses a truncated one', `head -c -200 ${snapshot('vault-awskms')} > a; check snapshot a`, key('Enabled'), 'STOP: a is damaged'],
+  ['reads a Shamir seal', `seal_type=shamir check snapshot ${snapshot('openbao-shamir')}`, [], '"secret_threshold": 3'],
+  ['refuses to force another seal', `seal_type=shamir check snapshot ${snapshot('openbao-transit')}`, [], 'has the seal transit'],
+  ['refuses an older server', `echo '{"version":"1.10.0"}' > verified; check may-restore vault-1`, [['seal-status', [200, { version: '1.9.0' }]]], 'STOP: version 1.10.0 wrote'],
+  ['repeats no refused upload', 'touch -d -1min upload-began; echo could not verify > log; check cut-off log', [], 'STOP: no upload'],
+  ['repeats none that ended at once', 'touch upload-began; echo broken pipe > log; check cut-off log', [], 'STOP: no upload'],
+  ['allows a failover', 'check may-fail-over', RESOLVES, 'exit 0'],
+  ['counts a wrong certificate as alive', 'check may-fail-over', [...RESOLVES, ...states('expired')], 'is alive: vault-1'],
+  ['does not take unknown hosts for lost', 'check may-fail-over', [], 'STOP: this host cannot resolve'],
+  ['refuses a second failover', 'date > $copies/failed-over; check may-fail-over', RESOLVES, 'exit 1'],
+  ['does not choose between zones', 'check zone-id', [['route53', ['Z1', 'Z2']]], 'STOP: Route 53 has'],
+  ['refuses a path with its mount', 'check input secret secret/a', [], 'STOP: "secret/a" is not'],
+])('check %s', async (_, command, world, expected) => {
+  expect(await type(command, world)).toMatch(expected)
+})
+
+const TIMES = ['20251231-230000', '20260310-140000', '20260310-143000']
+const BUCKET: World = [
+  ['list-objects', { Contents: TIMES.map((time) => ({ Key: `vault-snapshot-${time}.snap` })) }],
+]
+
+test.each([
+  '20260310-141500',
+  '20260310T141500Z',
+  '2026-03-10T14:15:00.123456789Z',
+  '2026-03-10 14:15 UTC',
+  '2026-03-10T15:15:00+01:00',
+])('the time %s selects the backup before it', async (time) => {
+  const printed = await type(`check choose-backup --before '${time}'`, BUCKET)
+  expect(printed).toContain('\nvault-snapshot-20260310-140000.snap\nexit 0')
+})
+
+test.each(['2026-03-10 14:15', '14:15', '10.03.2026', '2026-13-10T14:15Z', '2999-03-10T14:15Z'])(
+  'the time %s is refused',
+  async (time) => {
+    expect(await type(`check choose-backup --before '${time}'`, BUCKET)).toMatch(/STOP.*exit 2/s)
+  },
+)
+
+/** Each node is `CLUSTER_ID ROLE PEER…`, or empty if it is sealed. Without peers, it rejects the token. */
+const clusters = (...nodes: readonly string[]): World =>
+  nodes.flatMap((node, i): World => {
+    const [cluster_id, role, ...peers] = node.split(' ')
+    const servers = peers.map((peer) => ({ node_id: peer, address: `vault-${peer}:8201` }))
+    return [
+      [`vault-${i + 1} sys/health`, [200, { cluster_id, standby: role !== 'leader' }]],
+      [`vault-${i + 1} .*configuration`, [200, { config: { servers } }]],
+    ]
+  })
+const SECOND_INIT = ['a leader 1 2 3', 'a standby', 'b leader']
+const COPY = ['a leader 1 2 3', 'a standby', 'a leader 3']
+
+test.each([
+  ['check start any', SECOND_INIT, 'more than one cluster'],
+  ['check start any', COPY, 'more than one cluster'],
+  ['check start any', ['a leader 1 2 3', 'a standby', 'a leader 3 2 1'], 'exit 0'],
+  ['check start any', ['b leader', '', ''], 'exit 0'],
+  ['check foreign', SECOND_INIT, '\nvault-3\nexit 0'],
+  ['check foreign', ['a leader', 'a standby', 'b leader 3'], 'STOP: most nodes'],
+  ['check foreign', ['a standby', 'b standby', 'b leader 2 3'], 'STOP: vault-1 is no Raft peer'],
+  ['check foreign', COPY, 'STOP: exactly one leader'],
+  ['check foreign', ['a leader 1 2 3', 'a standby', 'a leader'], 'are copies'],
+  ['check foreign vault-1', COPY, '\nvault-3\nexit 0'],
+])('"%s" with the nodes %j prints %j', async (command, nodes, expected) => {
+  expect(await type(command, clusters(...nodes))).toContain(expected)
+})
+
+const START = '. ~/runbook/start.sh restore-in-place'
+
+test('a second terminal can run no guarded step while the first one has the lock', async () => {
+  expect(await type(`${START}; (. ~/runbook/start.sh upgrade; check done)`)).toMatch(
+    /another terminal is changing the cluster: restore-in-place.*not prepared.*exit 1/s,
+  )
+})
+
+test('the files of an old attempt are kept, and are not resumed unasked', async () => {
+  const printed = await type(
+    `${START}; date > bad.snap; touch -d '13 hours ago' bad.snap; ${START}; ls`,
+  )
+  expect(printed).toMatch(/STOP: .*13 h old.*\nbad.snap/s)
+})
+
+const ago = (days: number) =>
+  new Date(Date.now() - hours(24 * days))
+    .toISOString()
+    .replaceAll(/[-:]|\..*/g, '')
+    .replace('T', '-')
+
+const prune = (keys: readonly string[], uploaded = new Date()) =>
+  `aws() { if [ $1 = s3api ]; then printf '${uploaded.toISOString()}\\t%s\\n' ${keys.join(' ')}; else echo "delete $3"; fi; }
+  export -f aws; backup_prefix=raft/ ~/runbook/jobs/prune-backups`
+
+test('retention keeps a week, then the first of each day, and then of each month', async () => {
+  const all = Array.from({ length: 800 }, (_, i) => 399.75 - i / 2).map((days) => ({
+    days,
+    time: ago(days),
+  }))
+  const expired = all.filter(({ days, time }, i) => {
+    const isFirst = (digits: number) => !all[i - 1]?.time.startsWith(time.slice(0, digits))
+    return !(days < 7 || (days < 90 && isFirst(8)) || (days < 365 && isFirst(6)))
+  })
+  const toKey = ({ time }: { time: string }) => `raft/vault-snapshot-${time}.snap`
+  const printed = await type(
+    prune([`raft/manual/vault-manual-${ago(900)}.snap`, ...all.map(toKey)]),
+  )
+  expect(printed.match(/raft\/.*/g)).toEqual(expired.map(toKey))
+})
+
+test('retention deletes nothing with a wrong clock', async () => {
+  const printed = await type(prune([`raft/vault-snapshot-${ago(900)}.snap`], new Date(0)))
+  expect(printed).toMatch(/^STOP: .*\nexit 1/)
+})
+
+test('the host keeps three local copies, and every snapshot that a procedure has saved', async () => {
+  const names = [...[4, 3, 2, 1].map(ago), `bad-${ago(900)}`].map((name) => `${name}.snap`)
+  const printed = await type(`cd $copies; touch ${names.join(' ')}; ${prune(['a'])}; ls`)
+  expect(printed).toContain(`${names[0]}'\n${names.slice(1).join('\n')}\nexit 0`)
+})

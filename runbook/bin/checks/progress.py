@@ -1,0 +1,52 @@
+"""Checks of the progress of a procedure, which its files record."""
+import fcntl, os, time
+from pathlib import Path
+
+from . import cluster
+from .cluster import Stop, note, poll, require, setting
+from .command import command
+
+
+LOCK = 9  # the file descriptor that start.sh opens
+
+
+@command
+def start(procedure: str):
+    """Checks that a procedure may begin, and lists the files of an earlier attempt. start.sh runs it."""
+    if procedure not in ('triage', 'two-clusters'):
+        require(poll(cluster.is_one_cluster, 5 * float(setting('slow'))), 'the nodes belong to more than one cluster. See two-clusters.md.')
+    unfinished = {file.parent.name for name in ('closed', 'copied*') for file in Path('..').glob(f'*/{name}')}
+    for other in unfinished - {procedure}:
+        note(f'WARNING: {other}.md is unfinished. Paste its first block to continue it.')
+    if not os.path.exists(f'/dev/fd/{LOCK}'):
+        return
+    try:
+        fcntl.flock(LOCK, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        raise Stop(f'another terminal is changing the cluster: {Path("../.lock").read_text()}. If nobody uses it, close it, or run "kill -HUP PROCESS".') from None
+    Path('../.lock').write_text(f'{procedure} since {time.strftime("%R")}, process {os.getppid()}')
+    files = sorted(filter(is_written, os.listdir()))
+    hours = (time.time() - max(map(os.path.getmtime, files), default=time.time())) / 3600
+    require(hours < 12, f'{Path.cwd()} has the files of an attempt that is {hours:.0f} h old. To resume it, run "touch *". '
+            f'For a new incident, run "mv $PWD ~/{procedure}-{time.strftime("%F")}". Then paste this block again.')
+    print('files of an earlier attempt:', *files or ['none'])
+
+
+def is_written(file):
+    """A step that fails may leave an empty file."""
+    return os.path.exists(file) and os.path.getsize(file) > 0
+
+
+@command
+def done(*files: str):
+    """Checks that earlier steps have written these files."""
+    for file in files:
+        require(is_written(file), f'the step that writes the file "{file}" has not succeeded. Go back to it. '
+                f'This shell is prepared for {Path.cwd().name}; after another page, paste your first block again.')
+
+
+@command
+def not_done(*files: str):
+    """Checks that no step has written these files yet."""
+    for file in files:
+        require(not is_written(file), f'this step must not run again. Continue after the step that writes the file "{file}".')

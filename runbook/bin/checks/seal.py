@@ -1,0 +1,57 @@
+"""Checks of the seal."""
+import base64
+from pathlib import Path
+
+from . import cluster
+from .cluster import SERVING, for_each, require, setting, state
+from .command import Node, command, one_of
+
+
+def key_state(key):
+    return cluster.aws('kms', 'describe-key', '--key-id', key)['KeyMetadata']['KeyState']
+
+
+def read_stored_seal_token():
+    return cluster.aws('secretsmanager', 'get-secret-value', '--secret-id', 'vault-transit-token')['SecretString']
+
+
+def require_seal_token(token, owner):
+    def call(verb, body):
+        return cluster.get('transit', f'{setting("transit_mount")}/{verb}/{setting("transit_key")}', token, body, 10)
+    require(state('transit') in SERVING, f'the unsealing server is {state("transit")}. See unseal-transit.md.')
+    response = call('decrypt', {'ciphertext': call('encrypt', {'plaintext': 'dGVzdA=='}).get('ciphertext')})
+    require('plaintext' in response, f'the seal token of {owner} does not work. See renew-seal-token.md.')
+
+
+@command
+def seal(*, type: one_of('awskms') = None):
+    """Checks that a node which restarts now can be unsealed."""
+    type = type or setting('seal_type')
+    if type == 'awskms':
+        found = key_state(setting('seal_key'))
+        require(found == 'Enabled', f'the KMS key {setting("seal_key")} is {found}. See restore-key.md.')
+    if type == 'transit':
+        tokens = {node: token for node, token in for_each(lambda node: cluster.if_possible(cluster.seal_token, node)).items() if token}
+        for owner, token in (tokens or {'new hosts': read_stored_seal_token()}).items():
+            require_seal_token(token, owner)
+    print(f'the {type} seal is ready')
+
+
+@command
+def seal_token(file: str):
+    """Checks that the unsealing server accepts the token in a file."""
+    require_seal_token(Path(file).read_text().strip(), f'the file {file}')
+
+
+@command
+def seal_status(node: Node, field: one_of('sealed', 'type', 'migration')):
+    """Prints one field of a node's seal status."""
+    print(str(require(cluster.get(node, 'sys/seal-status'), f'{node} is unreachable.').get(field)).lower())
+
+
+@command
+def generated_token(attempt: str, result: str):
+    """Decodes a root or recovery token from the first and the last response of its generation."""
+    otp = cluster.find_value('otp', Path(attempt).read_text())
+    encoded = require(cluster.find_value('encoded_token', Path(result).read_text()), 'the server needs more key shares.')
+    print(bytes(a ^ b for a, b in zip(base64.b64decode(encoded + '=='), otp.encode())).decode())

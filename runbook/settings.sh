@@ -1,0 +1,76 @@
+# The settings of this site. start.sh and the jobs read this file.
+# shellcheck disable=SC1083,SC2034 # The procedures and bin/check read these variables.
+
+# From vault-drill.yaml. Change both files together: a drill refuses a difference.
+platform={{platform}}   # project: the target (--on)
+seal_type={{seal}}   # project: server.seal
+seal_key='{{kmsAlias}}'   # project: site.kms-alias
+primary_region={{region}}   # project: site.region
+primary_bucket={{bucket}}   # project: backups.location
+backup_prefix='{{backupPrefix}}'   # project: backups.location
+backup_key='{{backupKey}}'   # project: backups.kms-alias
+unit='{{unit}}'   # project: site.unit
+service_user={{user}}   # project: site.user
+data='{{paths.data}}'   # project: site.paths.data
+server_config='{{paths.config}}'   # project: site.paths.config
+ca_file='{{paths.ca}}'   # project: site.paths.ca
+cert_file='{{paths.cert}}'   # project: site.paths.cert
+key_file='{{paths.key}}'   # project: site.paths.key
+audit_log='{{paths.audit}}'   # project: site.paths.audit
+terraform_address='{{terraformAddress}}'   # project: site.terraform-address
+
+# The addresses. In a drill, the variables of the sandbox take precedence.
+primary_nodes=${VAULT_NODES:-'{{nodes}}'}
+primary_lb=${VAULT_BALANCER_HOST:-'{{balancerHost}}'}
+public_address=${VAULT_PUBLIC_ADDR:-'{{publicAddress}}'}
+scheme=${VAULT_NODE_SCHEME:-'{{scheme}}'}
+port=${VAULT_NODE_PORT:-'{{port}}'}
+cluster_port=${VAULT_CLUSTER_PORT:-'{{clusterPort}}'}
+
+# The project file does not have the following settings. Review each one.
+backup_schedule='{{schedule}}'
+gateway=http://pushgateway:9091   # The jobs report to this Pushgateway.
+copies=/var/vault/backups         # This host keeps snapshots here.
+copies_kept=3                     # The backup job keeps this many local copies.
+audit=/var/vault/audit            # The nodes forward their audit logs to this folder.
+redeploy=${VAULT_REDEPLOY:-}      # This command restarts all applications with new secret IDs.
+slow=1                            # All timeouts are multiplied by this number.
+
+# The database with dynamic credentials, if you have one: postgresql://admin@db/app
+db=${db:-}
+db_user=vault                     # Vault connects as this user. The URL must have another one.
+db_mount=database
+db_connection=app
+#{% if transit %}
+
+# The unsealing server.
+transit_address=${VAULT_TRANSIT_ADDR:-https://transit.example.com:8200}
+transit_ca=/etc/vault.d/transit-ca.pem
+transit_mount=transit
+transit_key=vault-seal
+transit_role=vault-seal
+seal_token_file=$server_config    # Name the unit's environment file if that has the token.
+#{% endif %}
+#{% if kubernetes %}
+
+context=                          # If empty, a procedure keeps the context in which it began.
+namespace=${VAULT_NAMESPACE_K8S:-'{{product}}'}
+statefulset=${VAULT_RELEASE:-'{{product}}'}
+release=${VAULT_HELM_NAME:-'{{product}}'}
+chart=${VAULT_CHART:-'{{chart}}'}
+chart_version=                    # Set it from `helm list`. If empty, Helm installs the newest chart.
+values=${VAULT_VALUES:-~/vault-values.yaml}   # This file must have all values of the release.
+#{% else %}
+
+restorers=                        # If set, backups are encrypted for this GPG recipient.
+primary_terraform=~/vault-infrastructure
+terraform_dependents=             # These change with a host: 'aws_route53_record.vault["{host}"]'
+
+# The region for a failover. Each region's load balancer has the DNS name lb.REGION.ZONE.
+secondary_region={{secondRegion}}
+secondary_bucket={{secondBucket}}
+secondary_nodes='west-1 west-2 west-3'
+secondary_terraform=~/vault-dr
+zone={{zone}}
+zone_id=                          # Set it if several Route 53 zones have that name.
+#{% endif %}

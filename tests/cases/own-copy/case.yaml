@@ -1,0 +1,10 @@
+about: A copy of the built-in runbook works at a site with its own region, keys and backup prefix.
+setup: node "$CHECKOUT/harness/cli.ts" init --runbook
+runs:
+  - name: restore
+    command: run full-restore
+    result: passed
+    prints: ["s3://acme-backups/raft/vault-snapshot-"]
+  - name: no-node-id
+    command: run quorum-loss:disks-lost
+    result: passed
