@@ -51,7 +51,7 @@ export default {
   'restore-in-place': scenario('The operator types other time formats, and skips steps', {
     ...common,
     objectives: [rpo()],
-    procedures: { backup: {}, 'restore-in-place': {}, 'start-nodes': {} },
+    procedures: { backup: {}, 'start-nodes': {} },
     async body(drill) {
       const { cluster } = drill
       const body = { data: { a: 'b' } }
@@ -61,8 +61,6 @@ export default {
       await drill.inject(secretsDeleted('tenants'))
       await pause(1000, drill.signal)
       await drill.runProcedure('backup') // the newest backup has the bad data
-      // The record must show that a repair has begun, or it takes the restarts for crashes.
-      await drill.runProcedure('restore-in-place', { lastStep: 1 })
       const person = await followPage(drill, 'restore-in-place')
       await person.begin(`bad_since='${badSince.slice(0, 16).replace('T', ' ')}'`)
       await person.slip('a time without a zone', 'Select the backup', 'is not a time with a zone')
@@ -74,6 +72,9 @@ export default {
       await person.slip('a restore while clients write', 'Restore the snapshot', SKIPPED)
       await person.openTerminal()
       await person.begin()
+      await person.goOn('Restore the snapshot')
+      // The record lacks the person's commands, so a planned restart has to explain this outage.
+      await drill.restart((await cluster.standbys())[0] ?? '')
       await person.goOn('Stop all nodes')
       await person.slip('skipping the restart', 'Check that the restored', SKIPPED)
       await person.goOn()
