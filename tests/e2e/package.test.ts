@@ -22,7 +22,7 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
   const raft = 'raft: { performance-multiplier: 1, autopilot-interval: 500ms }'
   await shell(`sed -i.bak 's/# raft: .*/${raft}/' vault-drill.yaml`, home)
   await shell(`${DRILL} run leader-crash --product vault --limit failover=30s`, home)
-  const { verdict, folder } = (await readRun(join(home, 'reports/latest'), KINDS))
+  const { verdict, folder, entry } = (await readRun(join(home, 'reports/latest'), KINDS))
     .scenarios[0] as ScenarioRun
   const failover = verdict.objectives.find(({ id }) => id === 'failover')
   expect(failover?.low).toBeGreaterThan(0)
@@ -33,8 +33,8 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
 
   await using browser = await startBrowser()
   const page = await openPage(browser, join(home, 'reports/latest/report.html'))
-  await page.locator('#leader-crash canvas').first().waitFor()
-  const row = page.locator('#leader-crash tr', { hasText: 'Failover' }).first()
+  await page.locator(`[id="${entry.folder}"] canvas`).first().waitFor()
+  const row = page.locator(`[id="${entry.folder}"] tr`, { hasText: 'Failover' }).first()
   expect((await row.textContent())?.replaceAll(/\s+/g, ' ')).toContain(failover?.measured)
 
   const verify = `${DRILL} evidence verify reports/latest --signers signers`

@@ -61,6 +61,7 @@ export default {
       await drill.inject(secretsDeleted('tenants'))
       await pause(1000, drill.signal)
       await drill.runProcedure('backup') // the newest backup has the bad data
+      await drill.checkPostconditions() // or the person's changes would count as its side effects
       const person = await followPage(drill, 'restore-in-place')
       await person.begin(`bad_since='${badSince.slice(0, 16).replace('T', ' ')}'`)
       await person.slip('a time without a zone', 'Select the backup', 'is not a time with a zone')
