@@ -14,7 +14,7 @@ import {
 } from 'vault-drill'
 import { limitUploads } from '../harness/cluster/bandwidth.ts'
 
-const common = { suites: ['weekly'], keywords: ['size', 'scale'], deadlineMs: minutes(10) } as const
+const common = { suites: ['large'], keywords: ['size', 'scale'], deadlineMs: minutes(10) } as const
 
 export default {
   restore: scenario('Snapshot restore: all nodes are lost, with 500 MB', {

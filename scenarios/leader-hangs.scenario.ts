@@ -26,7 +26,7 @@ export default {
   disk: scenario('The disk of the leader hangs: writes fail, and no other node takes over', {
     suites: ['nightly'],
     objectives: [rto(), noLostWrites()],
-    requires: ['disk'],
+    requires: ['disk', 'hangingWrites'],
     procedures: { 'writes-fail': {}, 'start-nodes': {} },
     async body(drill) {
       const leader = await drill.cluster.waitForLeader()

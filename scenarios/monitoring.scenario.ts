@@ -75,7 +75,7 @@ export default {
   // Heartbeats need no disk, so the standby stays in contact.
   'standby-behind': scenario('The disk of a standby hangs: it stays in contact, and falls behind', {
     keywords: ['replication lag'],
-    requires: ['disk'],
+    requires: ['disk', 'hangingWrites'],
     suites,
     cluster,
     objectives: [fires('VaultStandbyBehind', minutes(1), seconds(32)), noLostWrites(), noOutage()],

@@ -5,7 +5,7 @@ on:
   workflow_dispatch:
 jobs:
   drill:
-    runs-on: ubuntu-latest # large:* needs up to 9 GB of free memory and 22 GB of disk
+    runs-on: ubuntu-latest
     timeout-minutes: 180
     strategy:
       fail-fast: false

@@ -5,9 +5,10 @@ import { NotYet, until } from '../lib/until.ts'
 import { createContainer } from '../sandbox/engine/containers.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
 import { buildRunLabels } from '../sandbox/engine/sweep.ts'
-import { addTools } from '../sandbox/images/assemble.ts'
+import { addTools, SOURCE_LABEL } from '../sandbox/images/assemble.ts'
 import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
 import {
+  getUserImage,
   type Image,
   ImageMissing,
   resolveImages,
@@ -50,13 +51,15 @@ export async function chooseImages(
   // In a move from Vault to OpenBao, Vault restores the snapshot first, as in any upgrade.
   const source = upgradeTo === undefined ? target : product
   const options = { offline, signal }
+  const userImages = new Set<string>()
   /** @param release a version or an image reference; defaults to the current release */
   const get = async (name: Product, release?: string): Promise<Image> => {
-    const isImage = /[:/]/.test(release ?? '')
-    if (isImage) process.env[`DRILL_IMAGE_${name.toUpperCase()}`] = release
-    const request = { ...options, version: isImage ? undefined : release }
-    const found = (await resolveImages(engine, [name], request))[name]
-    return isImage ? { ...found, version: await readImageVersion(engine, found) } : found
+    if (release === undefined || !/[:/]/.test(release)) {
+      return (await resolveImages(engine, [name], { ...options, version: release }))[name]
+    }
+    const found = await getUserImage(engine, name, release, options)
+    userImages.add(found.id)
+    return { ...found, version: await readImageVersion(engine, found) }
   }
   const newer = upgradeTo === undefined ? undefined : await get(target, upgradeTo)
   if (newer && target === source && compareVersions(newer.version, version ?? '') < 0) {
@@ -87,9 +90,13 @@ export async function chooseImages(
   if (procedure) helpers.push('operator')
   if (seal?.type === 'awskms' && [source, target].includes('openbao')) helpers.push('awskms')
   const images = await resolveImages(engine, helpers, options)
-  if (!procedure) return { ...images, server, newer }
+  if (!procedure) return { ...images, server, newer, cli: server }
   const operator = await addTools(engine, images.operator, procedure.runbook.tools, options.signal)
-  return { ...images, operator, server, newer }
+  // A user's image must not write to the shared programs, so only its binary becomes the CLI.
+  const last = newer ?? server
+  const copy = { ...options, version: last.reference.includes(':') ? last.reference : last.id }
+  const cli = userImages.has(last.id) ? (await resolveImages(engine, [target], copy))[target] : last
+  return { ...images, operator, server, newer, cli }
 }
 
 /**
@@ -115,8 +122,10 @@ export async function describeImages(
   const { server, newer, ...helpers } = images
   const all = new Set([server, newer ?? server, ...Object.values(helpers)])
   return Array.fromAsync(all, async ({ name, reference, id }) => {
-    const { RepoDigests } = await docker.getImage(id).inspect()
-    return `${name} image: ${reference} (${[id, ...(RepoDigests ?? [])].join(', ')})`
+    const { RepoDigests, Config } = await docker.getImage(id).inspect()
+    const source = Config.Labels?.[SOURCE_LABEL]
+    const origin = source ? [`program from ${source}`] : (RepoDigests ?? [])
+    return `${name} image: ${reference} (${[id, ...origin].join(', ')})`
   })
 }
 

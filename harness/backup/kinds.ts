@@ -21,6 +21,7 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
   describeSubject: ({ backup }) => `Real backup ${backup.name}`,
   listArguments: repeatCommand('snapshot', 'test'),
   listSections: listSnapshotSections,
+  labelMetrics: ({ name, backup }) => ({ scenario: name, location: backup.location ?? '' }),
   coversData: isSameOrNewer,
   limitations: {
     title: 'Snapshot tests',

@@ -22,6 +22,7 @@ import { removeRun } from '../sandbox/engine/sweep.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import { type IsolatedServer, startIsolatedServer } from './isolated-server.ts'
+import { isolateInContainers } from './isolation/containers.ts'
 import { restore, resumeAfterRestart } from './restore.ts'
 
 const engine = await connectEngine()
@@ -94,8 +95,8 @@ async function onNewServer<T>(use: (server: IsolatedServer, container: Container
   const { vault, toolbox } = await resolveImages(engine, ['vault', 'toolbox'])
   const never = new AbortController().signal
   try {
-    const images = { server: vault, toolbox }
-    const server = await startIsolatedServer(engine, run, images, undefined, never)
+    const isolation = await isolateInContainers(engine, run, toolbox)
+    const server = await startIsolatedServer(isolation, vault, undefined, never)
     return await use(server, new Container(engine.docker, `drill-${run}-server`))
   } finally {
     await removeRun(engine.docker, run)

@@ -79,7 +79,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     options,
     settings: buildHeaderSettings({ location, copy, period: measurement.periodMs }),
     inputs: {},
-    host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
+    host: describeRunHost({ os: platform(), title: 'no containers' }),
   }
   const plan: SinglePlan<LocationPlan> = {
     kind: 'snapshot-rpo',

@@ -32,7 +32,7 @@ export async function restore(
   const { api, version, autoUnseal, signal } = server
   if (compareVersions(version, needed) < 0) {
     throw new Error(
-      `version ${needed} wrote the snapshot, and this server has only ${version}: use --image`,
+      `version ${needed} wrote the snapshot, and this server has only ${version}: name a newer one with --image or --binary`,
     )
   }
   const isShamir = seal.type === 'shamir'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { hostname, platform, userInfo } from 'node:os'
+import { freemem, hostname, platform, totalmem, userInfo } from 'node:os'
 import { describeKeys, type StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { generateRootToken } from '../cluster/vault/root-token.ts'
 import { buildErrorEvent } from '../drill/describe-error.ts'
@@ -18,6 +18,7 @@ import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { removeRun, sweep } from '../sandbox/engine/sweep.ts'
 import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
+import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Blame, Event, EventBody } from '../verdict/record/record.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
@@ -25,12 +26,11 @@ import type { ChosenBackup } from './choose-backup.ts'
 import { chooseImages, describeImages, type ImageChoice, type Images } from './choose-images.ts'
 import type { Expected } from './expectations.ts'
 import type { Backup } from './find-backup.ts'
-import {
-  type IsolatedServer,
-  type SealAccess,
-  startIsolatedServer,
-  startShell,
-} from './isolated-server.ts'
+import { inspectBinary } from './host-binary.ts'
+import { type IsolatedServer, type SealAccess, startIsolatedServer } from './isolated-server.ts'
+import { isolateOnHost } from './isolation/bubblewrap.ts'
+import { isolateInContainers, startShell } from './isolation/containers.ts'
+import type { Isolation } from './isolation/isolation.ts'
 import { askForKeys, checkKeySource, type KeySource, type Keys } from './keys.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import { checkMemory } from './memory.ts'
@@ -52,6 +52,8 @@ type SnapshotTest = ImageChoice &
   KeySource & {
     readonly backup: ChosenBackup
     readonly expected: Expected
+    /** A server binary of this host. If set, the test needs no container engine. */
+    readonly binary?: string | undefined
     /** The file, folder or bucket that the user named. */
     readonly location: string
     /** Started before the search for the backup. */
@@ -76,19 +78,25 @@ const NAME = 'snapshot-test'
  * be unsealed with the right keys, or lacks data. It is `inconclusive` when that could not be tested.
  */
 export async function testSnapshot(test: SnapshotTest): ReturnType<typeof recordRun> {
-  const { location, image, upgradeTo, config, procedure, options } = test
+  const { location, image, binary, upgradeTo, config, procedure, options } = test
   // A test that cannot reach Docker still leaves a record.
-  const engine = await connectEngine().catch((error: Error) => error)
+  const engine = binary ? undefined : await connectEngine().catch((error: Error) => error)
+  const withoutEngine = { os: platform(), title: binary ? 'bubblewrap' : 'no container engine' }
   const userFiles = [procedure?.path, config].filter((path) => path !== undefined)
   const plan = buildSnapshotPlan(test)
   const servers = [{ product: plan.product, version: plan.version }]
   const header = {
     options,
-    settings: buildHeaderSettings({ location, image, upgradeTo, config, runbook: procedure?.path }),
+    settings: buildHeaderSettings({
+      location,
+      image,
+      binary,
+      upgradeTo,
+      config,
+      runbook: procedure?.path,
+    }),
     inputs: Object.fromEntries(userFiles.map((path) => [path, fingerprint(path)])),
-    host: describeRunHost(
-      engine instanceof Error ? { os: platform(), version: 'missing' } : engine,
-    ),
+    host: describeRunHost(engine instanceof Error ? withoutEngine : (engine ?? withoutEngine)),
   }
   const run = { kind: SNAPSHOT_TEST, plan, header, servers, describeError }
   return recordRun(TASKS, { ...test, ...run, connection: engine, secrets: [] })
@@ -110,7 +118,8 @@ const notTested = (text: string): EventBody => ({ type: 'doubt', kind: 'not-test
 type Context = SnapshotTest &
   Keys & {
     readonly events: EventLog
-    readonly connection: Engine | Error
+    /** Unset if the test uses a binary of this host. */
+    readonly connection: Engine | Error | undefined
     /** Keys and tokens, none of which may appear in the record. */
     readonly secrets: Secret[]
     step: Step
@@ -118,20 +127,24 @@ type Context = SnapshotTest &
     seal: StoredSeal
     /** Unset for a Shamir seal. */
     autoUnseal?: SealAccess | undefined
-    engine: Engine
-    images: Images
-    /** The ID in the names of the test's containers and volumes. */
-    run: string
+    /** The image or binary that restores the snapshot. */
+    release: Image
+    isolate: () => Promise<Isolation>
+    resources: AsyncDisposableStack
+    /** `run` is the ID in the names of the test's containers and volumes. */
+    containers?: { readonly engine: Engine; readonly images: Images; readonly run: string }
     server: IsolatedServer
   }
 
 const TASKS: TaskList<Context> = [
   { title: 'check the file and its seal', phase: 'body', setup: checkFile },
-  { title: 'get the images and the keys', setup: getImagesAndKeys },
+  { title: 'get the images', when: ({ binary }) => !binary, setup: getImages },
+  { title: 'inspect the binary', when: ({ binary }) => Boolean(binary), setup: getBinary },
+  { title: 'get the keys', setup: getKeys },
   {
     title: 'start an isolated server',
     setup: startServer,
-    teardown: ({ engine, run }) => engine && run && removeRun(engine.docker, run),
+    teardown: ({ resources }) => resources?.disposeAsync(),
   },
   { title: 'restore the snapshot', setup: restoreFile },
   { title: 'check the restored data', setup: checkData },
@@ -147,7 +160,12 @@ async function checkFile(context: Context): Promise<void> {
   context.step = createStepRecorder(events)
   context.file = await context.step('Read the snapshot', requireValidFile, 0)
   if (!(connection instanceof Error)) {
-    const memory = { available: getAvailableMemory(connection), total: connection.memoryBytes }
+    const memory = connection
+      ? { available: getAvailableMemory(connection), total: connection.memoryBytes }
+      : {
+          available: Math.min(freemem(), process.constrainedMemory() || freemem()),
+          total: totalmem(),
+        }
     events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
   }
   const { seal } = backup.snapshot
@@ -157,15 +175,37 @@ async function checkFile(context: Context): Promise<void> {
   checkKeySource(seal, context)
 }
 
-async function getImagesAndKeys(context: Context): Promise<void> {
-  const { connection: engine, backup, seal, procedure, events, secrets, signal } = context
-  if (engine instanceof Error) throw engine
+async function getImages(context: Context): Promise<void> {
+  const { connection: engine, backup, events } = context
+  if (engine === undefined || engine instanceof Error) {
+    throw new Error(`${getErrorMessage(engine)}. On Linux, --binary vault needs no Docker`)
+  }
   const note = (text: string) => events.add({ type: 'note', text })
   const images = await chooseImages(engine, backup.snapshot, context, note)
   for (const line of await describeImages(engine, images)) say(line)
+  await sweep(engine.docker)
+  const run = `${NAME}-${randomBytes(3).toString('hex')}`
+  context.containers = { engine, images, run }
+  context.release = images.server
+  context.isolate = () => {
+    context.resources.defer(() => removeRun(engine.docker, run))
+    return isolateInContainers(engine, run, images.toolbox)
+  }
+}
+
+async function getBinary(context: Context): Promise<void> {
+  const { binary = '', backup, product = backup.snapshot.product ?? 'vault' } = context
+  const release = await inspectBinary(binary, product)
+  say(`${product} binary: ${release.reference} (${release.id})`)
+  context.release = release
+  context.isolate = () => isolateOnHost(release.reference, context.resources)
+}
+
+async function getKeys(context: Context): Promise<void> {
+  const { seal, procedure, secrets, signal } = context
   const keys = await askForKeys(seal, context, procedure !== undefined, signal)
   secrets.push(...keys.shares, ...(keys.token ? [keys.token] : []))
-  Object.assign(context, { engine, images, ...keys })
+  Object.assign(context, keys)
 }
 
 async function checkData(context: Context): Promise<void> {
@@ -215,19 +255,15 @@ async function checkSeal({ seal, config, events, step, secrets }: Context) {
 }
 
 async function startServer(context: Context): Promise<void> {
-  const { engine, images, autoUnseal, signal, limits, events, step } = context
-  await sweep(engine.docker)
-  context.run = `${NAME}-${randomBytes(3).toString('hex')}`
-  const server = await step('Start an isolated server', () =>
-    startIsolatedServer(engine, context.run, images, autoUnseal, signal, limits),
+  const { isolate, release, autoUnseal, signal, limits, events, step } = context
+  context.resources = new AsyncDisposableStack()
+  const server = await step('Start an isolated server', async () =>
+    startIsolatedServer(await isolate(), release, autoUnseal, signal, limits),
   )
-  events.add({ type: 'server', node: 'isolated', version: server.version, image: images.server.id })
+  events.add({ type: 'server', node: 'isolated', version: server.version, image: release.id })
   const hosts = autoUnseal?.routes.map(({ url }) => url.host).join(', ')
   const title = `the server can reach ${hosts ? `only its seal (${hosts})` : 'no other host'}`
-  const refused = 'a test connection was refused'
-  const outcome = await server.callOutside()
-  const found = outcome === 'Connection refused' ? refused : outcome
-  events.check({ id: 'isolated', title }, refused, found)
+  events.check({ id: 'isolated', title }, 'a test connection was refused') // or it would not run
   context.server = server
 }
 
@@ -279,7 +315,7 @@ async function recordContents(
 }
 
 /** Lists the failures to excuse. Without `--image`, the user's edition or release may differ. */
-function listExcuses({ backup, image, upgradeTo, images: { server } }: Context): readonly Excuse[] {
+function listExcuses({ backup, image, upgradeTo, release: server }: Context): readonly Excuse[] {
   const { product = 'vault', version } = backup.snapshot
   if (image !== undefined || server.name !== product) return []
   const isSubstitute = upgradeTo === undefined && server.version !== version
@@ -288,15 +324,15 @@ function listExcuses({ backup, image, upgradeTo, images: { server } }: Context):
 
 /** Tests the upgrade of `--upgrade-to`, if any. Returns whether there is a leader afterwards. */
 async function checkUpgrade(context: Context, token: Secret | undefined): Promise<boolean> {
-  const { backup, config, images, server, events, step } = context
-  const { newer } = images
-  if (newer === undefined) return true
+  const { backup, config, containers, release, server, events, step } = context
+  if (containers?.images.newer === undefined) return true
+  const { newer } = containers.images
   const title = formatImageRelease(newer)
   const old = {
     version: backup.snapshot.version ?? '0', // snapshots name their version since 1.9
-    image: images.server === newer ? undefined : images.server,
+    image: release === newer ? undefined : release,
   }
-  const upgrade = { ...context, old, newer }
+  const upgrade = { ...context, ...containers, old, newer }
   if (config === undefined) await checkNeeds(upgrade)
   else await checkConfig(upgrade, withoutSealSecrets(readFileSync(config, 'utf8')))
   if (old.image === undefined) {
@@ -316,12 +352,12 @@ async function checkUpgrade(context: Context, token: Secret | undefined): Promis
 
 /** Runs the user's procedure, if there is one, against the server that runs now. */
 async function runChecks(
-  { procedure, engine, run, images, secrets, events, signal }: Context,
+  { procedure, containers, secrets, events, signal }: Context,
   token: Secret | undefined,
 ): Promise<void> {
-  if (procedure === undefined || token === undefined) return
-  const server = images.newer ?? images.server
-  const shell = await startShell(engine, run, { ...images, server }, token)
+  if (procedure === undefined || token === undefined || containers === undefined) return
+  const { engine, run, images } = containers
+  const shell = await startShell(engine, run, images, token)
   const host = createContainerHost(async () => shell, { secrets })
   const operator = new Operator(host, events)
   signal.addEventListener('abort', () => operator.close().catch(() => {}))

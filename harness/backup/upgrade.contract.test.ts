@@ -10,6 +10,7 @@ import { removeRun } from '../sandbox/engine/sweep.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import { startIsolatedServer } from './isolated-server.ts'
+import { isolateInContainers } from './isolation/containers.ts'
 import { resumeAfterRestart } from './restore.ts'
 
 const engine = await connectEngine()
@@ -24,9 +25,9 @@ async function save(path: string, product: Product, version: string, plant: Plan
   const run = `obstacle-${process.pid}-${backups.size}`
   const images = await resolveImages(engine, [product, 'toolbox'], { version })
   try {
-    const both = { ...images, server: images[product] }
+    const isolation = await isolateInContainers(engine, run, images.toolbox)
     const never = new AbortController().signal
-    const server = await startIsolatedServer(engine, run, both, undefined, never)
+    const server = await startIsolatedServer(isolation, images[product], undefined, never)
     const { rootToken, keys } = await initialize(server.api, 'shamir', never, seal)
     await resumeAfterRestart(server, seal, keys)
     const api = server.api.withToken(rootToken)

@@ -1,10 +1,9 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
-import type { Release } from '../cluster/vault/products.ts'
 import { splitIntoShards } from '../drill/durations.ts'
 import { type Catalogue, readCatalogue, select } from '../drill/plan/catalogue.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
-import { explainSkip, findSkipReason } from '../drill/plan/skip-reasons.ts'
+import { type Available, explainSkip, findSkipReason } from '../drill/plan/skip-reasons.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { say } from '../lib/say.ts'
@@ -58,16 +57,16 @@ export async function chooseScenarios(
 }
 
 /**
- * Skips the scenarios that require another product. This is a separate step, because choosing a
- * product may pull images, and wrong input should be reported before that.
+ * Skips the scenarios that require another product or engine. This is a separate step, because
+ * finding out may pull images, and wrong input should be reported before that.
  */
-export function skipOtherProducts(
+export function skipUnavailable(
   system: System,
   selection: Selection,
-  servers: readonly Release[],
+  available: Available,
 ): Selection {
-  const { all, notApplicable } = splitApplicable(system, selection.all, selection, servers)
-  const shard = splitApplicable(system, [...selection.chosen.keys()], selection, servers)
+  const { all, notApplicable } = splitApplicable(system, selection.all, selection, available)
+  const shard = splitApplicable(system, [...selection.chosen.keys()], selection, available)
   return {
     ...selection,
     all,
@@ -84,11 +83,10 @@ function splitApplicable(
   system: System,
   names: readonly string[],
   { scenarios, named }: Pick<Selection, 'scenarios' | 'named'>,
-  servers?: readonly Release[],
+  available?: Available,
 ): Pick<Selection, 'all' | 'notApplicable'> {
-  const products = servers?.map(({ product }) => product)
   const skipped = names.flatMap((name) => {
-    const reason = findSkipReason(name, scenarios.get(name) as Scenario, system, products)
+    const reason = findSkipReason(name, scenarios.get(name) as Scenario, system, available)
     return reason === undefined ? [] : { name, ...reason }
   })
   const all = names.filter((name) => !skipped.some((each) => each.name === name))

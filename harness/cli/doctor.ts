@@ -1,8 +1,15 @@
 import { statfsSync } from 'node:fs'
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { connectEngine, EngineMissing, getAvailableMemory } from '../sandbox/engine/engine.ts'
+import { getErrorMessage } from '../lib/until.ts'
+import { connectEngine, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { TARGETS } from '../sandbox/targets.ts'
+import {
+  FEATURES,
+  type Feature,
+  findMissingFeatures,
+  tryEssentials,
+} from '../sandbox/try-engine.ts'
 import { print } from './print.ts'
 
 /** One cluster with its supporting containers needs 0.8 GiB. */
@@ -12,23 +19,34 @@ const DISK_GIB = 4
 
 export const doctorCommand = (): Command =>
   new Command('doctor')
-    .description('check Node, Docker, memory and disk space on this host')
+    .description('try what a run needs from this host and its container engine')
     .action(examine)
 
 async function examine(): Promise<void> {
   printOk(`Node ${process.versions.node}`)
   const { bavail, bsize } = statfsSync('.')
   reportFreeSpace('disk', bavail * bsize, DISK_GIB)
+  let step = 'connect to the container engine'
   try {
     const engine = await connectEngine()
-    printOk(`Docker ${engine.version} on ${engine.os}`)
     reportFreeSpace('memory', getAvailableMemory(engine), MEMORY_GIB)
-    const obstacle = TARGETS[0].obstacle(engine, { secondRegion: true })
-    if (obstacle !== undefined) warn(obstacle)
+    step = `${engine.title} on ${engine.os}`
+    await tryEssentials(engine, (next) => {
+      printOk(step)
+      step = next
+    })
+    const features = Object.keys(FEATURES) as Feature[]
+    const lacks = await findMissingFeatures(engine, features, {})
+    printOk(step)
+    for (const feature of features) {
+      const { title } = FEATURES[feature]
+      if (lacks[feature] === undefined) printOk(title)
+      else warn(`cannot ${title}, so some scenarios are not applicable: ${lacks[feature]}`)
+    }
+    for (const obstacle of TARGETS.flatMap((each) => each.obstacle?.(engine) ?? [])) warn(obstacle)
   } catch (error) {
-    if (!(error instanceof EngineMissing)) throw error
-    print(`${chalk.red('bad ')} ${error.message}`)
-    process.exitCode = error.exitCode
+    print(`${chalk.red('bad ')} cannot ${step}: ${getErrorMessage(error)}`)
+    process.exitCode = 10
   }
 }
 

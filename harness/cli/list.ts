@@ -104,7 +104,7 @@ function buildScenarioRow(name: string, catalogue: Catalogue, system: System) {
     takesMs,
     group: userScenarios.includes(name) ? PROJECT_GROUP : topic,
     targets: targets.map((target) => target.name),
-    notApplicable: findSkipReason(name, scenario, system, product && [product]),
+    notApplicable: findSkipReason(name, scenario, system, product && { servers: [{ product }] }),
     suites: [...suites].filter(([, each]) => each.scenarios.includes(name)).map(([each]) => each),
   }
 }

@@ -6,6 +6,7 @@ import type { Release } from '../cluster/vault/products.ts'
 import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
+import { listEngineFeatures } from '../drill/plan/needs.ts'
 import { getApplicationImages, listApplicationFiles } from '../drill/plan/plan-applications.ts'
 import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
@@ -14,6 +15,7 @@ import type { Plan } from '../drill/record/plan.ts'
 import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder, rememberPlans, requireOwnPlans } from '../drill/run-folder.ts'
 import type { Scenario } from '../drill/scenario.ts'
+import { allOrNone } from '../lib/all-or-none.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { BUILT_IN_INPUTS, findChanged, hashInput, readCodeVersion } from '../lib/code-version.ts'
 import { say } from '../lib/say.ts'
@@ -22,12 +24,13 @@ import { DEFAULT_PROJECT, loadProject } from '../project/project.ts'
 import { resolveRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine, EngineMissing } from '../sandbox/engine/engine.ts'
 import { sweep } from '../sandbox/engine/sweep.ts'
-import { type ImageOptions, resolveRelease } from '../sandbox/images/images.ts'
+import { type ImageOptions, resolveImages, resolveRelease } from '../sandbox/images/images.ts'
 import {
   checkCapacity,
   explainTooLarge,
   measureFreeResources,
 } from '../sandbox/synthetic/capacity.ts'
+import { findMissingFeatures } from '../sandbox/try-engine.ts'
 import { formatAmounts } from '../verdict/record/amounts.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
@@ -36,7 +39,7 @@ import {
   chooseScenarios,
   pickScenarioFiles,
   type Selection,
-  skipOtherProducts,
+  skipUnavailable,
 } from './choose-scenarios.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
@@ -54,8 +57,17 @@ export async function prepareRun(
   if (attended) checkTerminal()
   const asked = await chooseScenarios(system, names, options)
   const engine = await openEngine()
-  const servers = await chooseServers(engine, system, { ...options, signal })
-  const selection = skipOtherProducts(system, asked, servers)
+  // Compiling k6 takes longest, so it begins together with the first images.
+  const early = asked.chosen.values().some(({ load }) => load) ? (['k6'] as const) : []
+  const [servers] = await allOrNone(signal, [
+    (stop) => chooseServers(engine, system, { ...options, signal: stop }),
+    (stop) => resolveImages(engine, early, { ...options, signal: stop }),
+  ])
+  const needed = asked.all.flatMap((name) =>
+    listEngineFeatures(asked.scenarios.get(name) as Scenario),
+  )
+  const lacks = await findMissingFeatures(engine, needed, { ...options, signal })
+  const selection = skipUnavailable(system, asked, { servers, lacks })
   const chosen = keepRunnable(engine, system, selection)
   const leftOut = [...selection.chosen.keys()].filter((name) => !chosen.has(name))
   await system.target.checkOnline?.(system.files, servers)
@@ -134,12 +146,12 @@ export function buildRunHeader(
   }
 }
 
-/** Returns the scenarios that this engine can run, and prints why the others are left out. */
+/** Returns the scenarios whose data fits this host, and prints why the others are left out. */
 function keepRunnable(engine: Engine, system: SandboxSystem, { chosen }: Selection) {
   const free = measureFreeResources(engine)
   const byObstacle = Map.groupBy(chosen, ([, { cluster = {} }]) => {
     const nodes = cluster.secondRegion ? 3 : system.cluster.nodes
-    return system.target.obstacle(engine, cluster) ?? explainTooLarge({ nodes, ...cluster }, free)
+    return explainTooLarge({ nodes, ...cluster }, free)
   })
   const runnable = new Map(byObstacle.get(undefined))
   for (const [obstacle, entries] of byObstacle) {
@@ -155,7 +167,7 @@ export async function planDry(system: SandboxSystem, names: readonly string[], o
   const product = system.product === 'openbao' ? 'openbao' : 'vault'
   const asked = await chooseScenarios(system, names, options)
   const servers = [{ product, version: resolveRelease(product, system.version) }] as const
-  const selection = skipOtherProducts(system, asked, servers)
+  const selection = skipUnavailable(system, asked, { servers })
   const { chosen, notApplicable } = selection
   print(...listNotApplicable(notApplicable))
   const hasMonitoring = chosen.values().some(({ cluster }) => cluster?.monitoring)

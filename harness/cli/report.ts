@@ -6,11 +6,10 @@ import { Command, Option } from 'commander'
 import { recordDurations } from '../drill/durations.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import { isInvalid, verifyRun } from '../evidence/verify.ts'
-import { replaceFile } from '../lib/replace-file.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
-import { renderMetrics } from '../report/metrics.ts'
+import { publishMetrics, renderMetrics } from '../report/metrics.ts'
 import { writeReport } from '../report/report.ts'
 import { mergeRuns } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
@@ -33,7 +32,9 @@ export const reportCommand = (): Command =>
     .option('--open', 'open the HTML report in your browser')
     .option('--out <folder>', 'write to this folder instead of into the run')
     .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
-    .addOption(new Option('--metrics <file>', 'write only Prometheus metrics').conflicts('open'))
+    .addOption(
+      new Option('--metrics <file or URL>', 'write only Prometheus metrics').conflicts('open'),
+    )
     .option('--durations <file>', 'record how long each scenario took, for "run --durations"')
     .option('--expect <suite...>', 'exit with 0 only if these suites ran')
     .action(report)
@@ -49,7 +50,7 @@ async function report(folders: readonly string[], options: Options): Promise<voi
     const notes = notCompared.map((file) => `${file} differs: another version wrote it`)
     print(...describeTotals(run), ...notes, `report ${path}`)
     if (open) await openInBrowser(path)
-  } else replaceFile(metrics, renderMetrics(run))
+  } else await publishMetrics(metrics, renderMetrics(run))
   if (durations !== undefined) recordDurations(durations, run.scenarios)
   await announce(run, address)
   for (const { text } of run.problems) say(`the run does not count: ${text}`)

@@ -7,7 +7,7 @@ import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { adoptRun, writeRun } from '../../tests/support/write-run.ts'
 
 test.each([
-  ['is used', '2.6.2', 'pull nowhere/openbao:2.6.2: not allowed (offline)', 10],
+  ['is used', '2.6.2', 'pull nowhere/openbao:2.6.2: a pull is not allowed (offline)', 10],
   ['with another release is not used', '2.6.1', '', 0],
 ])('when a run is resumed, an image of DRILL_IMAGE_* %s', (_, tag, says, status) => {
   const out = mkdtempSync(join(tmpdir(), 'resume-'))

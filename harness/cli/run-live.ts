@@ -20,7 +20,7 @@ import { SSH } from '../live/ssh/target.ts'
 import type { Project } from '../project/project.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { askWho, checkTerminal } from './attend.ts'
-import { chooseScenarios, skipOtherProducts } from './choose-scenarios.ts'
+import { chooseScenarios, skipUnavailable } from './choose-scenarios.ts'
 import { buildJobs, buildRunHeader, nameRunFolder } from './prepare-run.ts'
 import { print } from './print.ts'
 import { describeJob, describeProcedure } from './print-plan.ts'
@@ -102,7 +102,7 @@ async function plan(cleared: PreflightResult, names: readonly string[], options:
   const { runbook } = system
   const servers = [{ product, version: cleared.version.replace(/\+.*/, '') }]
   const asked = await chooseScenarios(system, names, options)
-  const selection = skipOtherProducts(system, asked, servers)
+  const selection = skipUnavailable(system, asked, { servers })
   const whole = buildRunHeader(system, selection, servers, options)
   const plans = planScenarios(selection.chosen, system, servers, whole.seed)
   const jobs = buildJobs(plans, selection.chosen, runbook)
@@ -117,7 +117,7 @@ async function plan(cleared: PreflightResult, names: readonly string[], options:
     ...whole,
     inputs: { ...whole.inputs, ...hashes },
     settings: { ...whole.settings, cluster: name },
-    host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
+    host: describeRunHost({ os: platform(), title: 'no containers' }),
   }
   return { header, jobs, live, selection, runbook }
 }

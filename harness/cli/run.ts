@@ -10,7 +10,6 @@ import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { resolveImages } from '../sandbox/images/images.ts'
 import { getTarget, TARGETS } from '../sandbox/targets.ts'
 import { describeReplacements } from '../verdict/caveats.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
@@ -131,7 +130,6 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended && !isGameDay)
   return runAll({
     ...work,
-    getLoadImage: () => resolveImages(work.engine, ['k6'], { ...options, signal }),
     keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
     // One person can attend only one scenario at a time.
     parallel:

@@ -1,11 +1,10 @@
 import { Command } from 'commander'
 import { findRecoveryPoints } from '../backup/judge/recovery-points.ts'
 import { measureRpo } from '../backup/measure-rpo.ts'
-import { replaceFile } from '../lib/replace-file.ts'
 import { parseMs } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
-import { renderMetrics } from '../report/metrics.ts'
+import { publishMetrics, renderMetrics } from '../report/metrics.ts'
 import { readEvents } from '../report/read-run.ts'
 import { reportSingleRun } from './kinds.ts'
 import { getLocation, type LocationFlags, readAccess } from './location-options.ts'
@@ -26,7 +25,7 @@ export const snapshotRpoCommand = (): Command =>
     .description('measure the RPO from the files of a backup location; needs no keys and no Docker')
     .argument('[location]', 'a folder or a bucket (default: backups.location of the project)')
     .option('--period <duration>', 'how far back to look for gaps (default: 7d)', parseMs)
-    .option('--metrics <file>', 'also write Prometheus metrics')
+    .option('--metrics <file or URL>', 'also write Prometheus metrics')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
     .option('--json', 'print JSON')
@@ -41,7 +40,7 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   const request = { location, access, project, periodMs, out, options: process.argv.slice(2) }
   const folder = await measureRpo({ ...request, signal })
   const { run, scenario, verdict, report } = await reportSingleRun(folder, signal)
-  if (metrics !== undefined) replaceFile(metrics, renderMetrics(run))
+  if (metrics !== undefined) await publishMetrics(metrics, renderMetrics(run))
   if (json) {
     const { result, because, reasons, objectives, caveats } = verdict
     const { downloads } = findRecoveryPoints(await readEvents(scenario), 'primary')?.listing ?? {}

@@ -1,6 +1,7 @@
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
 import { resolveExpectations } from '../backup/expectations.ts'
+import { SNAPSHOT_TEST } from '../backup/kinds.ts'
 import { type CheckProcedure, testSnapshot } from '../backup/snapshot-test.ts'
 import { readListenerLimits } from '../backup/upload.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
@@ -13,6 +14,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { readUserConfig } from '../project/user-config.ts'
 import { readSections } from '../report/content.ts'
+import { publishMetrics, renderMetrics, renderMissingResult } from '../report/metrics.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { resolveRunbook, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import type { Product } from '../verdict/record/plan.ts'
@@ -29,6 +31,8 @@ import { createStopSignal } from './stop-signal.ts'
 type Options = LocationFlags & {
   readonly product?: Product
   readonly image?: string
+  readonly binary?: string
+  readonly metrics?: string
   readonly upgradeTo?: string
   readonly vaultConfig?: string
   readonly project?: string
@@ -48,6 +52,12 @@ export const snapshotTestCommand = (): Command =>
     .argument('[location]', `${PLACE} (default: backups.location of the project)`)
     .addOption(buildProductOption('default: the product that wrote the snapshot'))
     .option('--image <reference>', 'the container image of your servers')
+    .addOption(
+      new Option(
+        '--binary <program>',
+        'on Linux, use this vault or bao binary, and no Docker',
+      ).conflicts(['image', 'upgradeTo']),
+    )
     .option(
       '--upgrade-to <release>',
       'after the restore, test an upgrade to this version or image',
@@ -74,13 +84,27 @@ export const snapshotTestCommand = (): Command =>
     )
     .option('--random', 'test a random older backup instead of the newest')
     .option('--accept <run>', 'accept the data change that made this earlier test fail')
+    .option(
+      '--metrics <file or URL>',
+      'also write Prometheus metrics, or send them to a Pushgateway',
+    )
     .option('--offline', 'pull nothing from a container registry')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
     .option('--json', 'print JSON')
-    .action(run)
+    .action(runAndPublish)
 
-async function run(named: string | undefined, options: Options): Promise<void> {
+async function runAndPublish(named: string | undefined, options: Options): Promise<void> {
+  // A test that finds no backup has no record, but must still replace the last test's metrics.
+  let metrics = renderMissingResult(SNAPSHOT_TEST.name)
+  try {
+    metrics = renderMetrics(await runTest(named, options))
+  } finally {
+    if (options.metrics !== undefined) await publishMetrics(options.metrics, metrics)
+  }
+}
+
+async function runTest(named: string | undefined, options: Options) {
   const { offline = false, vaultConfig, json } = options
   const project = loadProject(options.project)
   const place = named ?? getLocation(project)
@@ -90,8 +114,11 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const access = readAccess(place, options, project)
   const signal = createStopSignal()
   const procedure = findUserChecks(options.procedure, project)
+  if (procedure && options.binary) {
+    throw new WrongInput(`your checks in ${procedure.path} run in a container; leave out --binary`)
+  }
   const clock = new Clock()
-  await inNewFolder(async (temporary) => {
+  return inNewFolder(async (temporary) => {
     const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
     const backup = await findBackup(place, temporary, how)
     const expected = await resolveExpectations(backup, { ...options, ...access, place, project })
@@ -110,7 +137,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       signal,
       onEvent: json ? () => {} : printEvent,
     })
-    const { scenario, report } = await reportSingleRun(folder, signal)
+    const { run, scenario, report } = await reportSingleRun(folder, signal)
     if (json) {
       const { result, because, objectives: checks, caveats } = verdict
       const { name: file, snapshot } = backup
@@ -121,6 +148,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       const title = formatSnapshotTitle(backup.name, verdict)
       print(...describeVerdict(title, explained.verdict, { sections }), '', `report ${report}`)
     }
+    return run
   })
 }
 

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream'
 import type { File } from '../lib/files.ts'
+import type { Resolved } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
 import type { Pod, PodSpec } from './pod.ts'
@@ -204,8 +205,11 @@ export type CapabilityTable<Cluster> = {
     readonly own: Region
     /** The ID of the seal's KMS key, which is the same in both regions. */
     readonly sealKeyId: string
-    /** The DNS server's address, and a map from each IP address in its records to a region name. */
-    readonly dns: { readonly server: string; readonly regions: Readonly<Record<string, string>> }
+    /** The DNS server's address, and a map from each IP address in its records to its load balancer. */
+    readonly dns: {
+      readonly server: string
+      readonly regions: Readonly<Record<string, Resolved>>
+    }
     /** Returns the second region. The caller closes it. */
     second(): Cluster
     /** Returns the region that DNS points to. The caller closes it, unless it is this cluster. */

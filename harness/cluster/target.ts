@@ -45,7 +45,7 @@ export type Servers = {
 }
 
 /** The container engine of this host. */
-type Engine = { readonly isLocal: boolean; readonly isRootless: boolean; readonly arch: string }
+type Engine = { readonly isRootless: boolean; readonly arch: string }
 
 /** The static description of a place where clusters run, such as Docker or Kubernetes. */
 export type Target = {
@@ -89,8 +89,8 @@ export type SandboxTarget = Target & {
   readonly completesConfig: boolean
   /** Returns the values that replace the user's on a node, with placeholders for per-node values. */
   buildOverrides(release: Release, options: ClusterOptions): NodeOverrides
-  /** Returns why this engine cannot run such a cluster, with a hint, or `undefined` if it can. */
-  obstacle(engine: Engine, options: ClusterOptions): string | undefined
+  /** Returns why this engine cannot run the target, with a hint, or `undefined` if it can. */
+  obstacle?(engine: Engine): string | undefined
   /** The images that this target needs, in addition to the images that all targets need. */
   readonly images: readonly string[]
   readonly cores: number

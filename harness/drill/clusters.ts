@@ -26,7 +26,7 @@ import {
 import type { Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
 import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
-import type { System } from './plan/system.ts'
+import type { SandboxSystem } from './plan/system.ts'
 import type { Plan } from './record/plan.ts'
 
 /** The images that every cluster needs besides the server image. */
@@ -36,10 +36,7 @@ export const STACK_IMAGES = ['localstack', 'toxiproxy', 'haproxy', 'toolbox', 'o
 export type RunImages = Readonly<Record<(typeof STACK_IMAGES)[number], Image>> &
   Readonly<Partial<Record<ImageName, Image>>> & { readonly servers: readonly Image[] }
 
-/**
- * Gets all images that these clusters need.
- * @throws {EngineMissing} when the engine cannot run such clusters
- */
+/** Gets all images that these clusters need. */
 export async function resolveClusterImages(
   engine: Engine,
   plans: readonly ClusterPlan[],
@@ -48,14 +45,11 @@ export async function resolveClusterImages(
   const clusters = plans.map(({ cluster }) => cluster)
   const parts: Readonly<Partial<Record<ImageName, boolean>>> = {
     awskms: plans.some(({ product }) => product === 'openbao'),
+    k6: plans.some(({ load }) => load !== undefined),
     monitoring: clusters.some(({ monitoring }) => monitoring !== undefined),
     dns: clusters.some(({ secondRegion }) => secondRegion),
     database: clusters.some(({ database }) => database),
   }
-  const obstacle = clusters
-    .map((cluster) => getTarget(cluster.target).obstacle(engine, cluster))
-    .find(Boolean)
-  if (obstacle !== undefined) throw new EngineMissing(obstacle)
   const ofTargets = clusters.flatMap(({ target }) => getTarget(target).images as ImageName[])
   const ofParts = (Object.keys(parts) as ImageName[]).filter((name) => parts[name])
   const wanted = [...STACK_IMAGES, ...ofParts, ...new Set(ofTargets)]
@@ -84,12 +78,17 @@ export function pickImages({ product, version }: Release, all: RunImages) {
   return { ...all, server }
 }
 
-/** Returns the products of a run, each with its default release. */
+/**
+ * Returns the products of a run, each with its default release.
+ * @throws {EngineMissing} before any image is built, if the engine cannot run the target
+ */
 export async function chooseServers(
   engine: Engine,
-  { product: asked, version }: System,
+  { product: asked, version, target }: SandboxSystem,
   options: ImageOptions,
 ): Promise<readonly Release[]> {
+  const obstacle = target.obstacle?.(engine)
+  if (obstacle !== undefined) throw new EngineMissing(obstacle)
   const chosen = asked === 'auto' ? await chooseProduct(engine, { ...options, version }) : asked
   const products: readonly Product[] = chosen === 'both' ? ['openbao', 'vault'] : [chosen]
   return products.map((product) => ({ product, version: resolveRelease(product, version) }))
@@ -213,8 +212,7 @@ export class Clusters {
     // Check again that the cluster is needed, because demand may have changed during the reset.
     if (isTidy && this.#isFit(key, from)) this.#free.push({ key, cluster })
     else if (isNeeded && isReplaceable(cluster)) this.#spoiled.push(cluster)
-    // A failed removal must not end the other scenarios. `close` retries it.
-    else await this.#remove(cluster.data.run).catch(() => {})
+    else await this.#remove(cluster.data.run)
   }
 
   #isFit(key: string, from: number): boolean {

@@ -37,11 +37,6 @@ export type PreparedRun = {
 }
 
 type RunOptions = PreparedRun & {
-  /**
-   * Gets the k6 image. Its build takes minutes, so it is called only after all scenarios without a
-   * load have ended.
-   */
-  readonly getLoadImage?: () => Promise<unknown>
   /** How many scenarios run at the same time; those with a load run alone. */
   readonly parallel: number
   /** A cluster pool that outlives this run. If unset, the run starts and removes its own clusters. */
@@ -89,10 +84,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   try {
     await runTogether(small, options.parallel)
     await runTogether(large, limitParallelismByData(large, options))
-    const loads = open.filter(({ plan }) => plan.load !== undefined)
-    // If the image is unavailable, each load scenario records the error itself.
-    if (loads.length > 0 && !isOver) await options.getLoadImage?.().catch(() => {})
-    await runEach(loads)
+    await runEach(open.filter(({ plan }) => plan.load !== undefined))
     if (!options.onlyOnce) {
       const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
       clusters.expect(again.map(({ plan }) => plan))
@@ -129,14 +121,14 @@ const estimateJobDuration = ({ scenario, plan }: Job): number => scenario.takesM
 /** Describes the host of a run. On macOS, this is Docker's virtual machine. */
 export const describeRunHost = ({
   os,
-  version,
+  title,
   cores = availableParallelism(),
   memoryBytes = totalmem(),
-}: Pick<Engine, 'os' | 'version'> & Partial<Engine>): RunHeader['host'] => ({
+}: Pick<Engine, 'os' | 'title'> & Partial<Engine>): RunHeader['host'] => ({
   cores: Math.min(availableParallelism(), cores),
   memoryGiB: Math.round(Math.min(totalmem(), memoryBytes) / 2 ** 30),
   os,
-  engine: `Docker ${version}`,
+  engine: title,
 })
 
 /** Returns whether the scenario passed. */

@@ -91,6 +91,8 @@ export const CONDITIONS = {
   tls: 'TLS from the clients to the nodes',
   standbyReads:
     'OpenBao without `disable_standby_reads`; clients then also read from each standby directly',
+  freezer: 'a container engine that can freeze a server, for `freeze` and `letLead`',
+  hangingWrites: 'a container engine that can make writes hang, for `diskHangs`',
   autoRestart: 'a `site.service` that restarts a crashed server',
   startLimit: 'a `site.service` that gives up on a server that keeps crashing',
 } as const
@@ -98,7 +100,8 @@ export const CONDITIONS = {
 export const suites = {
   smoke: 'for each push: the most important failures, in about 90 s',
   nightly: 'one scenario for each kind of failure',
-  weekly: 'everything that nightly leaves out, except the game days',
+  weekly: 'the other scenarios that fit a runner with 8 GB, except the game days',
+  large: 'scenarios with much data; they need 8 GB of free memory',
 } as const
 
 /**

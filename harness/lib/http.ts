@@ -1,7 +1,11 @@
-import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders } from 'node:http'
+import http, {
+  Agent as HttpAgent,
+  request as httpRequest,
+  type IncomingHttpHeaders,
+} from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
-import type { LookupFunction } from 'node:net'
-import type { Readable, Writable } from 'node:stream'
+import type { Duplex, Readable, Writable } from 'node:stream'
+import { callbackify } from 'node:util'
 import { TimedOut } from './until.ts'
 
 /** The address and TLS settings of a server. If `ca` is unset, requests use plain HTTP. */
@@ -44,8 +48,11 @@ export type HttpResponse = {
   readonly body: Buffer
 }
 
-/** Resolves the address for a new connection. `place` names its location, such as the region. */
-export type Lookup = () => Promise<{ readonly address: string; readonly place: string }>
+/** Where a connection goes. `place` names the location, such as the region. */
+export type Resolved = Pick<Endpoint, 'host' | 'port'> & { readonly place: string }
+
+/** Chooses the destination of a new connection. */
+export type Lookup = () => Promise<Resolved>
 
 /**
  * A client of one endpoint. One call is one request: no redirect is followed, nothing is sent
@@ -68,27 +75,28 @@ export class HttpClient {
       keepAlive,
       maxSockets: 64,
       scheduling: 'lifo',
-      ...(lookup && { lookup: this.#findBy(lookup) }),
       ...(proxy && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }),
     } as const
     this.#agent =
       ca === undefined
         ? new HttpAgent(options)
         : new HttpsAgent({ ...options, ...client, ca, servername, rejectUnauthorized: true })
+    if (lookup) this.#connectBy(lookup)
   }
 
-  #findBy =
-    (lookup: Lookup): LookupFunction =>
-    (_, { all }, done) => {
-      lookup().then(
-        ({ address, place }) => {
-          this.place = place
-          if (all) done(null, [{ address, family: 4 }])
-          else done(null, address, 4)
-        },
-        (error) => done(error, ''),
-      )
+  /** Node's own `lookup` option cannot choose the port, in which published ports differ. */
+  #connectBy(lookup: Lookup): void {
+    const connect = this.#agent.createConnection.bind(this.#agent)
+    const open = async (options: object) => {
+      const { host, port, place } = await lookup()
+      this.place = place
+      return connect({ ...options, host, port }) as Duplex
     }
+    this.#agent.createConnection = (
+      options: object,
+      done: (error: Error | null, socket: Duplex) => void = () => {},
+    ) => void callbackify(open)(options, done)
+  }
 
   /** @throws {RequestFailed} when there is no complete response. */
   send({ method, path, headers, body, into, withinMs, signal }: Request): Promise<HttpResponse> {
@@ -155,6 +163,21 @@ export class HttpClient {
   close(): void {
     this.#agent.destroy()
   }
+}
+
+/** Like `fetch`, for plain HTTP in a sandbox. It uses no proxy, even under NODE_USE_ENV_PROXY. */
+export async function fetchDirect(url: string, request: Partial<Request> = {}): Promise<Response> {
+  const { hostname: host, port, pathname, search } = new URL(url)
+  const client = new HttpClient({ host, port: Number(port) }, { keepAlive: false })
+  const defaults = { method: 'GET', path: pathname + search, withinMs: 300_000 }
+  const { status, body } = await client.send({ ...defaults, ...request })
+  return new Response(body.length > 0 ? body : null, { status })
+}
+
+/** Calls `fetch` through the proxy of HTTP_PROXY or HTTPS_PROXY. The proxy needs Node 24.14. */
+export async function fetchOutside(url: string, request: RequestInit): Promise<Response> {
+  const restore = http.setGlobalProxyFromEnv?.()
+  return fetch(url, request).finally(restore)
 }
 
 /**

@@ -1,5 +1,5 @@
-import http from 'node:http'
 import { escapeControls } from '../lib/escape.ts'
+import { fetchOutside } from '../lib/http.ts'
 import { say } from '../lib/say.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -50,17 +50,11 @@ export async function announce(run: Run, address: string | undefined): Promise<v
 }
 
 async function send(address: string, text: string): Promise<void> {
-  // Use the proxy only for this request, never for containers. This needs Node 24.14.
-  const restore = http.setGlobalProxyFromEnv?.()
-  try {
-    const response = await fetch(address, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ text }),
-      signal: AbortSignal.timeout(10_000),
-    })
-    if (!response.ok) throw new Error(`the webhook responded with ${response.status}`)
-  } finally {
-    restore?.()
-  }
+  const response = await fetchOutside(address, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ text }),
+    signal: AbortSignal.timeout(10_000),
+  })
+  if (!response.ok) throw new Error(`the webhook responded with ${response.status}`)
 }

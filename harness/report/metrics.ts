@@ -1,4 +1,8 @@
 import { escapeControls } from '../lib/escape.ts'
+import { fetchOutside } from '../lib/http.ts'
+import { replaceFile } from '../lib/replace-file.ts'
+import { maskCredentials } from '../lib/secret.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { groupByKind, listMissingScenarios, type Run } from './read-run.ts'
 import type { Metric, ScenarioRun } from './run-kind.ts'
 
@@ -65,7 +69,7 @@ export function renderMetrics(run: Run): string {
   const ofRun = scenarios[0]?.kind.labelMetrics?.(scenarios[0].plan) ?? {}
   const metrics = [...METRICS, ...groupByKind(scenarios).flatMap(([kind]) => kind.metrics ?? [])]
   const lines = [
-    ...toGauge('result', 'How the scenario ended: 1 for its result, 0 for the others.', results),
+    ...toGauge('result', RESULT_HELP, results),
     ...metrics.flatMap(({ name, help, read }) => {
       const samples = worst.map((each): Sample => [getLabels(each), read(each)])
       return toGauge(name, help, samples)
@@ -78,6 +82,23 @@ export function renderMetrics(run: Run): string {
     ]),
   ]
   return `${lines.join('\n')}\n`
+}
+
+const RESULT_HELP = 'How the scenario ended: 1 for its result, 0 for the others.'
+
+/** Renders the metrics of a command that has ended before it had a record. */
+export const renderMissingResult = (scenario: string): string =>
+  `${toGauge('result', RESULT_HELP, listResultSamples({ scenario }, 'missing')).join('\n')}\n`
+
+/** Replaces a file, or the group at a Pushgateway's URL. @throws if that fails */
+export async function publishMetrics(place: string, body: string): Promise<void> {
+  if (!/^https?:/.test(place)) return replaceFile(place, body)
+  const request = { method: 'PUT', body, signal: AbortSignal.timeout(30_000) }
+  const problem = await fetchOutside(place, request).then(
+    ({ ok, status }) => !ok && `status ${status}`,
+    (error) => maskCredentials(getErrorMessage(error.cause ?? error)),
+  )
+  if (problem) throw new Error(`the Pushgateway did not accept the metrics: ${problem}`)
 }
 
 /** Sorted from best to worst. */

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Drill } from 'vault-drill'
 import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
+import { isolateInContainers } from '../../harness/backup/isolation/containers.ts'
 import { judgeContents } from '../../harness/backup/judge/contents.ts'
 import { readContents } from '../../harness/backup/read-contents.ts'
 import { restore } from '../../harness/backup/restore.ts'
@@ -53,12 +54,12 @@ async function restoreAndRead(
   const images = await resolveImages(engine, [product, 'toolbox'], { version, signal })
   const run = `${cluster.data.run}-restore`
   try {
-    const parts = { server: images[product], toolbox: images.toolbox }
+    const isolation = await isolateInContainers(engine, run, images.toolbox)
     const access = await resolveSealAccess(
       seal,
       JSON.stringify({ seal: await buildHostSeal(cluster, folder) }),
     )
-    const server = await startIsolatedServer(engine, run, parts, access, signal)
+    const server = await startIsolatedServer(isolation, images[product], access, signal)
     await restore(server, path, { ...snapshot, seal }, keys)
     const api = server.api.withToken(rootToken)
     const rows = judgeContents(await readContents(api, snapshot, { hasToken: true }))

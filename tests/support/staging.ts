@@ -1,17 +1,16 @@
-import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { createAuthority, issueCertificate } from '../../harness/lib/certificates.ts'
 import type { File } from '../../harness/lib/files.ts'
 import { shellQuote } from '../../harness/lib/quoted.ts'
-import { hours, minutes } from '../../harness/lib/time.ts'
+import { hours } from '../../harness/lib/time.ts'
 import { Container } from '../../harness/sandbox/engine/containers.ts'
 import { connectEngine, type Engine } from '../../harness/sandbox/engine/engine.ts'
 import { buildRunLabels, removeRun } from '../../harness/sandbox/engine/sweep.ts'
-import { waitForProgressEnd } from '../../harness/sandbox/images/assemble.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
 import type { Product } from '../../harness/verdict/record/plan.ts'
+import { buildTestImage } from './test-images.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const FIXTURE = join(ROOT, 'fixtures/staging')
@@ -154,24 +153,13 @@ const SYSTEMD = {
   // With SYS_PTRACE, root sees the sockets and files of the server, as on a real host.
   CapAdd: ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'IPC_LOCK'],
   CgroupnsMode: 'private',
-  SecurityOpt: ['apparmor=unconfined'],
+  SecurityOpt: ['apparmor=unconfined', 'seccomp=unconfined'],
   Tmpfs: { '/run': 'exec', '/run/lock': '' },
 }
 
-/** Docker's cache makes each later build take a second. */
 async function buildImage(engine: Engine, product: Product): Promise<string> {
   const images = await resolveImages(engine, ['base', product])
   const { reference, entrypoint } = images[product]
-  const tag = `vault-drill/staging:${product}`
-  const files = spawn('tar', ['-C', join(FIXTURE, 'host'), '-c', '.']).stdout
-  const progress = await engine.docker.buildImage(files, {
-    t: tag,
-    labels: { 'vault-drill.component': 'staging' },
-    buildargs: { BASE: images.base.reference, SERVER: reference, PROGRAM: entrypoint[0] ?? '' },
-    networkmode: 'host',
-    forcerm: true,
-    abortSignal: AbortSignal.timeout(minutes(15)),
-  })
-  await waitForProgressEnd(progress)
-  return tag
+  const args = { BASE: images.base.reference, SERVER: reference, PROGRAM: entrypoint[0] ?? '' }
+  return buildTestImage(`staging:${product}`, join(FIXTURE, 'host'), args)
 }

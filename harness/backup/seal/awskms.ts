@@ -4,7 +4,7 @@ import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { RestoreFailed } from '../restore.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
-import { parseRoute } from './relay.ts'
+import { parseRoute } from './route.ts'
 import type { SealConnection, Stanza } from './stanza.ts'
 
 /** Settings that would make the server read credential files or call STS. */

@@ -31,6 +31,7 @@ import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { buildRunLabels, removeRun } from '../../sandbox/engine/sweep.ts'
 import { resolveImages, resolveRelease } from '../../sandbox/images/images.ts'
 import { startIsolatedServer } from '../isolated-server.ts'
+import { isolateInContainers } from '../isolation/containers.ts'
 import { RestoreFailed, restore } from '../restore.ts'
 import { resolveSealAccess } from './seal.ts'
 
@@ -185,9 +186,8 @@ describe('under a transit seal', () => {
     onTestFinished(() => removeRun(engine.docker, run))
     const { signal } = new AbortController()
     const server = await startIsolatedServer(
-      engine,
-      run,
-      { server: vault, toolbox },
+      await isolateInContainers(engine, run, toolbox),
+      vault,
       access,
       signal,
     )

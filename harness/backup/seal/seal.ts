@@ -4,7 +4,7 @@ import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import { findSettings, flattenSettings } from '../../project/user-config.ts'
 import type { SealAccess } from '../isolated-server.ts'
-import { checkRoute, parseRoute } from './relay.ts'
+import { checkRoute, parseRoute } from './route.ts'
 import { type SealConnection, Stanza } from './stanza.ts'
 import { connectTransit } from './transit.ts'
 

@@ -3,7 +3,7 @@ import { markForeign } from '../../lib/foreign-text.ts'
 import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { findSettings, findSettingValue, isTrue } from '../../project/user-config.ts'
-import type { Route } from './relay.ts'
+import type { Route } from './route.ts'
 
 /** The folder for the seal's files, on the isolated server's tmpfs. */
 const FOLDER = '/memory/seal'

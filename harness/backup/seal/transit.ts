@@ -8,9 +8,9 @@ import type { StoredSeal } from '../../cluster/snapshot/snapshot.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { isTrue } from '../../project/user-config.ts'
-import { OWN_PORTS } from '../isolated-server.ts'
+import { OWN_PORTS } from '../isolation/isolation.ts'
 import { RestoreFailed } from '../restore.ts'
-import { parseRoute } from './relay.ts'
+import { parseRoute } from './route.ts'
 import type { SealConnection, Stanza } from './stanza.ts'
 
 const LOOPBACK = /^(localhost|127\.[\d.]+)$/

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fetchDirect } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { BACKUP_KEY, type ClusterOptions, type SiteNames } from '../../verdict/record/plan.ts'
 import type { ScriptRunner } from '../shell.ts'
@@ -191,7 +192,7 @@ const XMLNS = 'https://route53.amazonaws.com/doc/2013-04-01/'
 
 async function callRoute53(endpoint: string, path: string, body?: string): Promise<string> {
   const scope = `${CREDENTIALS.accessKeyId}/20260101/${REGION}/route53/aws4_request`
-  const response = await fetch(`${endpoint}/2013-04-01/${path}`, {
+  const response = await fetchDirect(`${endpoint}/2013-04-01/${path}`, {
     method: body === undefined ? 'GET' : 'POST',
     headers: {
       authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=unchecked`,
@@ -223,7 +224,7 @@ export const REQUEST_LOG_HOOK = {
 
 /** Returns the writes and the refused reads of all callers except the harness and the servers. */
 export async function readAwsRequests(endpoint: string): Promise<readonly LoggedRequest[]> {
-  const response = await fetch(`${endpoint}/_drill/requests`)
+  const response = await fetchDirect(`${endpoint}/_drill/requests`)
   return ((await response.json()) as { requests: LoggedRequest[] }).requests
 }
 

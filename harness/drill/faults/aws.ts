@@ -1,6 +1,7 @@
 import { createKmsClient } from '../../cluster/aws/aws.ts'
 import { BLOCKAGES, type Blockage } from '../../cluster/capabilities.ts'
 import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import { fetchDirect } from '../../lib/http.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
 
@@ -27,7 +28,7 @@ const UNREACHABLE: FaultKind<'awsLink'> = {
     on.map((host) => async () => {
       const response = await cluster.can.awsLink.probe(host)
       if (response.startsWith('HTTP')) throw new NotYet(`${host} reaches AWS`)
-      const { ok } = await fetch(`${cluster.data.awsUrl}/_localstack/health`)
+      const { ok } = await fetchDirect(`${cluster.data.awsUrl}/_localstack/health`)
       if (!ok) throw new Error('LocalStack itself is down')
       return `${host} gets no response from AWS (${response}), and other hosts do`
     }),

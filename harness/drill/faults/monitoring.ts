@@ -1,4 +1,5 @@
 import { queryPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
+import { fetchDirect } from '../../lib/http.ts'
 import { formatMs, hours } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
@@ -21,7 +22,8 @@ export const JOB_FAILS: FaultKind<'monitoring'> = {
     const job = String(settings.job)
     const ageHours = Number(settings.hours)
     if (ageHours > 0) await reportSuccess(monitoring, job, Date.now() - hours(ageHours))
-    else await fetch(`${monitoring.pushgateway}/metrics/job/vault-${job}`, { method: 'DELETE' })
+    else
+      await fetchDirect(`${monitoring.pushgateway}/metrics/job/vault-${job}`, { method: 'DELETE' })
   },
   witness: ({ can: { monitoring } }, { settings }) => [
     async () => {

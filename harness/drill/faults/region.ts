@@ -8,6 +8,8 @@ const HOSTS = dropPackets({
     [...on, 'balancer'].flatMap((host) => [
       { host, chain: 'INPUT', condition: '! -i lo' } as const,
       { host, chain: 'OUTPUT', condition: '! -o lo' } as const,
+      // Rootless Podman forwards a published port from the container's own address.
+      { host, chain: 'INPUT', condition: '-p tcp', peer: host } as const,
     ]),
   proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })

@@ -6,7 +6,7 @@ import type { Release } from '../../cluster/vault/products.ts'
 import { say } from '../../lib/say.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { loadProject } from '../../project/project.ts'
-import { connectEngine, EngineMissing } from '../../sandbox/engine/engine.ts'
+import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { sweep } from '../../sandbox/engine/sweep.ts'
 import { checkCapacity, measureFreeResources } from '../../sandbox/synthetic/capacity.ts'
 import { resolveAmounts } from '../../sandbox/synthetic/count.ts'
@@ -74,8 +74,6 @@ export async function prepareSandbox(
   check?.(cluster)
   for (const caveat of listInputCaveats({ cluster })) tell(describeCaveat(caveat))
   const engine = await connectEngine()
-  const obstacle = system.target.obstacle(engine, cluster)
-  if (obstacle !== undefined) throw new EngineMissing(obstacle)
   checkCapacity(cluster, measureFreeResources(engine))
   await sweep(engine.docker) // a test runner may have been killed
   const wanted = { version: system.version, offline, ...(signal && { signal }) }

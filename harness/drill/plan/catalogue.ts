@@ -151,7 +151,7 @@ function buildSuites({ scenarios, userScenarios }: Found, project: Project, targ
 function listTargetSuites(target: Target | undefined, name: string, { suites = [] }: Scenario) {
   if (target?.nightly === undefined) return suites
   const scheduled = target.nightly.includes(name) ? 'nightly' : 'weekly'
-  return suites.map((suite) => (suite === 'smoke' ? suite : scheduled))
+  return suites.map((suite) => (suite === 'nightly' || suite === 'weekly' ? scheduled : suite))
 }
 
 /** Returns a prefix such as `line 3: ` if the error's stack trace mentions the file. */

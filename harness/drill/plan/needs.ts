@@ -7,6 +7,7 @@ import type { ScenarioObjective } from '../../project/objectives.ts'
 import { findMissingPrerequisite } from '../../runbook/find-procedure.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
+import type { Feature } from '../../sandbox/try-engine.ts'
 import { type ClusterOptions, type NodeCount, Product } from '../../verdict/record/plan.ts'
 import { type Fault, needsPeers } from '../faults/fault.ts'
 import type { Scenario } from '../scenario.ts'
@@ -33,6 +34,18 @@ export function listNeededCapabilities(
   const declared = requires.filter((each): each is Capability => each in REQUIREMENTS)
   const ofClients = [load ? 'load' : [], applications ? 'applications' : []] as const
   return [...new Set([...ofCluster, ...ofFaults, ...declared, ...ofClients.flat()])]
+}
+
+/** Lists the optional features of the container engine that a scenario uses. */
+export function listEngineFeatures(scenario: Scenario): readonly Feature[] {
+  const { requires = [], fault = [] } = scenario
+  const faults = [fault].flat().map(({ kind }) => kind.name)
+  const isUsed: Readonly<Record<Feature, boolean>> = {
+    freezer: requires.includes('freezer') || faults.includes('freeze'),
+    hangingWrites: requires.includes('hangingWrites') || faults.includes('disk-hangs'),
+    memory: listNeededCapabilities(scenario).includes('memory'),
+  }
+  return (Object.keys(isUsed) as Feature[]).filter((feature) => isUsed[feature])
 }
 
 /**

@@ -318,5 +318,7 @@ test('with disable_standby_reads, no read may be stale, and no scenario reads at
 
 test('a scenario that requires standby reads is skipped on Vault, whose standbys forward them', () => {
   const reads = scenario('', { objectives: [], requires: ['standbyReads'] })
-  expect(findSkipReason('a', reads, systemWith({}), ['vault'])?.why).toBe('runs only on openbao')
+  expect(findSkipReason('a', reads, systemWith({}), { servers: [{ product: 'vault' }] })?.why).toBe(
+    'runs only on openbao',
+  )
 })

@@ -13,7 +13,9 @@ const requiring = (...requires: Requirement[]) => scenario('', { objectives: [],
 function findWhy(requirement: Requirement, settings: object = {}) {
   const file = ProjectFile.parse({ objectives: { rto: '1h', rpo: '1h' }, ...settings })
   const system = resolveSystem({ ...DEFAULT_PROJECT, ...file })
-  return findSkipReason('', requiring(requirement), system, [file.server.product ?? 'vault'])?.why
+  return findSkipReason('', requiring(requirement), system, {
+    servers: [{ product: file.server.product ?? 'vault' }],
+  })?.why
 }
 
 test.each<[Requirement, object, string]>([

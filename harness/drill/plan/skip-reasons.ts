@@ -10,28 +10,43 @@ import {
 import { findScope } from '../../runbook/built-in.ts'
 import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
+import { FEATURES, type MissingFeatures } from '../../sandbox/try-engine.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import { describeNotApplicable } from '../../verdict/record/run-header.ts'
 import type { Scenario } from '../scenario.ts'
-import { countRequiredNodes, findRequiredProduct, findUnmetNeed } from './needs.ts'
+import {
+  countRequiredNodes,
+  findRequiredProduct,
+  findUnmetNeed,
+  listEngineFeatures,
+} from './needs.ts'
 import { chooseApplications, judgesApplications } from './plan-applications.ts'
 import { collectProcedures, listBuiltInProcedures } from './procedures.ts'
 import { SEAL_TITLES, type SkipReason, type System } from './system.ts'
 
+/** What a run learns only from the container engine. */
+export type Available = {
+  readonly servers?: readonly { readonly product: Product }[]
+  readonly lacks?: MissingFeatures
+}
+
 /**
  * Returns why a scenario does not apply to the system, or `undefined` if it applies.
- * @param products the products of the run, once they are known
  */
 export function findSkipReason(
   name: string,
   scenario: Scenario,
   system: System,
-  products?: readonly Product[],
+  { servers, lacks = {} }: Available = {},
 ): SkipReason | undefined {
   const reason =
     system.skipRule?.(scenario, system) ??
     checkTarget(scenario, system) ??
-    checkProduct(scenario, products) ??
+    checkProduct(
+      scenario,
+      servers?.map(({ product }) => product),
+    ) ??
+    checkEngine(scenario, lacks) ??
     checkSize(scenario, system) ??
     checkSite(scenario, system) ??
     checkHasApplication(name, scenario, system) ??
@@ -52,6 +67,12 @@ function checkTarget(scenario: Scenario, { target, runbook }: System) {
   const other = TARGETS.find((each) => !findUnmetNeed(each, scenario, runbook))
   const hint = other && `Run it with --on ${other.name}`
   return { why: `needs what ${target.title} lacks: ${missing}`, hint }
+}
+
+function checkEngine(scenario: Scenario, lacks: MissingFeatures) {
+  const missing = listEngineFeatures(scenario).find((feature) => lacks[feature] !== undefined)
+  const hint = '"./drill doctor" shows the error of this engine'
+  return missing && { why: `needs a container engine that can ${FEATURES[missing].title}`, hint }
 }
 
 function checkProduct(scenario: Scenario, products?: readonly Product[]) {

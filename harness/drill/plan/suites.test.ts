@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { loadProject } from '../../project/project.ts'
+import { explainTooLarge } from '../../sandbox/synthetic/capacity.ts'
 import { getTarget } from '../../sandbox/targets.ts'
 import { readCatalogue, select } from './catalogue.ts'
 import { findUnmetNeed } from './needs.ts'
@@ -45,9 +46,17 @@ test.each(['nightly', 'weekly'] as const)(
   },
 )
 
-test('each scenario is nightly or weekly, except the game days', () => {
+test('each scenario is in a suite beside smoke, except the game days', () => {
   const unscheduled = [...scenarios]
     .filter(([, { suites = [] }]) => suites.every((suite) => suite === 'smoke'))
     .map(([name]) => name)
   expect(unscheduled.filter((name) => !name.startsWith('gameday:'))).toEqual([])
+})
+
+test('only the large suite needs more than a runner with 8 GB has free', () => {
+  const free = { memory: 6e9, disk: 10e9 }
+  const tooLarge = [...scenarios.values()].filter(({ cluster = {} }) =>
+    explainTooLarge(cluster, free),
+  )
+  expect(new Set(tooLarge.flatMap(({ suites }) => suites))).toEqual(new Set(['large']))
 })

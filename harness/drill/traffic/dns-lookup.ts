@@ -1,12 +1,12 @@
 import { Resolver } from 'node:dns/promises'
-import type { Lookup } from '../../lib/http.ts'
+import type { Lookup, Resolved } from '../../lib/http.ts'
 
 export type Dns = {
   /** The address of the DNS server. */
   readonly server: string
   readonly name: string
-  /** Maps the address of each load balancer to its region. */
-  readonly regions: Readonly<Record<string, string>>
+  /** Maps the address of each load balancer to its region, and to where this host reaches it. */
+  readonly regions: Readonly<Record<string, Resolved>>
 }
 
 /** Creates a resolver that caches for the TTL. If DNS fails, the cached address lasts 1 s more. */
@@ -23,6 +23,8 @@ export function createLookup({ server, name, regions }: Dns): Lookup {
       const { address = '', ttl = 0 } = record ?? {}
       known = { address, until: performance.now() + 1000 * ttl }
     }
-    return { address: known.address, place: regions[known.address] ?? known.address }
+    const destination = regions[known.address]
+    if (destination === undefined) throw new Error(`no load balancer is at ${known.address}`)
+    return destination
   }
 }

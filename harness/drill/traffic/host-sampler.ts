@@ -81,8 +81,11 @@ export class HostSampler {
   /** Removes the container, and resolves when the file is complete. */
   async stop(): Promise<void> {
     this.#isStopping = true
-    await this.#container.remove()
-    await this.#sampling
+    // If the removal fails, the clean-up of the cluster tries again.
+    await this.#container.remove().then(
+      () => this.#sampling,
+      () => {},
+    )
   }
 
   async #record(folder: string, { clock }: EventLog): Promise<void> {
@@ -90,6 +93,7 @@ export class HostSampler {
     let offsetMs = Number.POSITIVE_INFINITY
     try {
       for await (const line of this.#container.followLog()) {
+        if (this.#isStopping) break
         const reading: SamplerLine = JSON.parse(line)
         // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
         offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)

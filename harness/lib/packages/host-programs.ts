@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream'
 import { createZstdDecompress } from 'node:zlib'
 import tar from 'tar-stream'
 import { fromBufferPromise as openZip } from 'yauzl'
+import { fetchOutside } from '../http.ts'
 import { say } from '../say.ts'
 import { STATE } from '../state-folder.ts'
 import { minutes } from '../time.ts'
@@ -58,7 +59,7 @@ async function download(name: string, version: string): Promise<Buffer> {
   if (line === undefined) throw new Error(`no package is pinned for ${platform}`)
   const [url = '', sha256] = (await applyCondaMirror(line)).split(' ')
   say(`${name} is missing: downloading ${version} from conda-forge`)
-  const response = await fetch(url, { signal: AbortSignal.timeout(minutes(15)) })
+  const response = await fetchOutside(url, { signal: AbortSignal.timeout(minutes(15)) })
   if (!response.ok) throw new Error(`conda-forge returned ${response.status}`)
   const content = Buffer.from(await response.arrayBuffer())
   if (hash('sha256', content) !== sha256) throw new Error('the package has the wrong SHA-256')

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { getPublicReference } from '../../sandbox/images/images.ts'
+import { findRegistry, getPublicReference } from '../../sandbox/images/images.ts'
 import {
   buildImageTag,
   composeFolder,
@@ -66,6 +66,12 @@ describe('the public image is pulled from', () => {
       'toxiproxy',
       'ghcr.io/shopify/toxiproxy',
     ],
+    [
+      'a mirror with a final slash',
+      { [hubMirror]: 'r.example/hub/' },
+      'k6',
+      'r.example/hub/grafana/k6',
+    ],
     ['nowhere when it is not published', { [mirror]: 'r.example' }, 'operator', undefined],
   ])('%s', ([, settings, name, repository]) => {
     onTestFinished(() => void vi.unstubAllEnvs())
@@ -75,4 +81,15 @@ describe('the public image is pulled from', () => {
       repository && `${repository}:${resolveImageVersion(name)}`,
     )
   })
+})
+
+test.for([
+  ['debian:trixie-slim', 'https://index.docker.io/v1/'],
+  ['hashicorp/vault:2.0.1', 'https://index.docker.io/v1/'],
+  ['docker.io/grafana/k6', 'https://index.docker.io/v1/'],
+  ['ghcr.io/shopify/toxiproxy:2', 'ghcr.io'],
+  ['mirror:5000/debian:13', 'mirror:5000'],
+  ['localhost/vault', 'localhost'],
+] as const)('%s is pulled with the login for %s', ([reference, registry]) => {
+  expect(findRegistry(reference)).toBe(registry)
 })

@@ -37,7 +37,7 @@ export async function watch(options: Watch): Promise<string> {
       options: options.options,
       settings: buildHeaderSettings({ cluster: name, address, expects }),
       inputs: {},
-      host: { ...describeRunHost({ os: platform(), version: '' }), engine: 'no containers' },
+      host: describeRunHost({ os: platform(), title: 'no containers' }),
     },
     secrets: watched.token.all,
     // Ctrl-C ends a watch normally, through `end`. A watch never counts as stopped.

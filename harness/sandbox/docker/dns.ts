@@ -8,21 +8,24 @@ import {
   SECOND_REGION,
 } from '../../cluster/regions.ts'
 import { until } from '../../lib/until.ts'
+import type { Engine } from '../engine/engine.ts'
 import { requireImage } from '../stack.ts'
 import type { DockerStack } from './stack.ts'
 
 /** The TTL of the DNS records, in seconds. */
 const TTL = 60
 
-/** Starts the DNS server. The public host name points to the first region. */
+/** Starts the DNS server, which points to the first region. Returns `host:port` for this host. */
 export async function startDns(
+  { isLocal }: Engine,
   cluster: DockerStack,
   signal: AbortSignal | undefined,
-): Promise<void> {
+): Promise<string> {
   const { network, dns, awsUrl } = cluster.data
   const container = await cluster.create('dns', {
     image: requireImage(cluster.data, 'dns'),
     network: { name: network, ...(dns && { ip: dns }) },
+    publish: isLocal ? [] : ['53/udp'],
   })
   const { names } = cluster
   const record = (name: string, host: string) => ({ name, ttl: TTL, address: cluster.ip(host) })
@@ -35,6 +38,8 @@ export async function startDns(
     withinMs: 30_000,
     signal,
   })
+  const { host, port } = await container.endpoint('53/udp')
+  return `${host}:${port}`
 }
 
 /** Copies the records to the DNS server: LocalStack's Route 53 serves no queries. */

@@ -65,7 +65,7 @@ export class DockerCluster extends DockerStack {
 
 /** `monitoring`, `regions`, `database` and `transit` exist only if the cluster's options say so. */
 function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
-  const { gateway, monitoring, dns, options, transit } = cluster.data
+  const { gateway, monitoring, dns, dnsEndpoint, options, transit } = cluster.data
   const firewall: Capabilities['firewall'] = {
     shell: (host) => cluster.tools(host),
     ip: async (host) => cluster.ip(host),
@@ -133,7 +133,7 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
         receiveAlerts: (onAlert) => receiveAlerts(cluster, onAlert),
       },
     }),
-    ...(dns !== undefined && { regions: buildRegions(cluster, dns) }),
+    ...(dnsEndpoint !== undefined && { regions: buildRegions(cluster, dnsEndpoint) }),
     ...(options.database && { database: { shell: cluster.container('database') } }),
     ...(transit && {
       transit: buildTransitCapability(cluster, transit, (node) => readSealToken(cluster, node)),
@@ -185,7 +185,10 @@ function buildLoadCapability(cluster: DockerStack): Capabilities['load'] {
 function buildRegions(cluster: DockerStack, server: string): Capabilities['regions'] {
   const findIp = (balancer: string) =>
     cluster.data.namespaces.find(({ name }) => name === balancer)?.ip
-  const regions = REGIONS.map((each) => [findIp(each.balancer), nameRegion(each, cluster.names)])
+  const regions = REGIONS.map((each) => [
+    findIp(each.balancer),
+    { ...cluster.data.addresses[`${each.balancer}:api`], place: nameRegion(each, cluster.names) },
+  ])
   return {
     own: cluster.region,
     sealKeyId: cluster.data.sealKeyId,

@@ -13,7 +13,7 @@ PAGE = mmap.PAGESIZE
 libc = ctypes.CDLL(None, use_errno=True)
 faults = libc.syscall(USERFAULTFD, 0)
 if faults < 0:
-    sys.exit(f'this kernel has no userfaultfd ({os.strerror(ctypes.get_errno())}); run this scenario on Linux')
+    sys.exit(f'userfaultfd is not available ({os.strerror(ctypes.get_errno())}); it needs Linux, and an engine that runs as root')
 fcntl.ioctl(faults, UFFDIO_API, bytearray(struct.pack('QQQ', 0xAA, 0, 0)))
 
 paths = [os.path.join(folder, name) for folder, _, names in os.walk(sys.argv[1]) for name in names]

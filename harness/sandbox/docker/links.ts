@@ -1,5 +1,5 @@
 import { Toxiproxy } from 'toxiproxy-node-client'
-import type { Endpoint } from '../../lib/http.ts'
+import { type Endpoint, fetchDirect } from '../../lib/http.ts'
 import { until } from '../../lib/until.ts'
 
 /** A proxy in a host's Toxiproxy, through which the host reaches one destination. */
@@ -31,6 +31,8 @@ export class Links {
 
   constructor({ host, port }: Endpoint) {
     this.#client = new Toxiproxy(`http://${host}:${port}`)
+    // The library calls `fetch`, which may use a corporate proxy that cannot reach a container.
+    Object.assign(this.#client.getApi(), { doFetch })
   }
 
   async create(links: readonly Link[], signal?: AbortSignal): Promise<void> {
@@ -70,4 +72,10 @@ export class Links {
       ...toxics.map((toxic) => `link ${name} has the toxic ${toxic.name} (${toxic.type})`),
     ])
   }
+}
+
+async function doFetch(...request: Parameters<typeof fetchDirect>): Promise<Response> {
+  const response = await fetchDirect(...request)
+  if (response.ok) return response
+  throw new Error(`Toxiproxy returned ${response.status}: ${await response.text()}`)
 }

@@ -8,6 +8,7 @@ import {
   reportSuccess,
 } from '../../cluster/monitoring.ts'
 import { type File, HOME } from '../../lib/files.ts'
+import { fetchDirect } from '../../lib/http.ts'
 import { parseMs } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { chooseScheme } from '../../project/network.ts'
@@ -41,7 +42,7 @@ export async function startMonitoring(
     const address = await container.endpoint(port)
     const url = `http://${address.host}:${address.port}`
     const probe = async () => {
-      const { ok, status } = await fetch(`${url}${path}`)
+      const { ok, status } = await fetchDirect(`${url}${path}`)
       if (!ok) throw new NotYet(`${path} returns ${status}`)
     }
     await until(`${service} is ready`, probe, { withinMs: 60_000, signal })
@@ -157,7 +158,7 @@ async function waitForNoAlerts(
 /** Lists the alerts that are pending or firing, or will be at the next evaluation. */
 async function listPendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
   type Rule = { readonly name: string; readonly query: string; readonly state: string }
-  const response = await fetch(`${urls.prometheus}/api/v1/rules?type=alert`)
+  const response = await fetchDirect(`${urls.prometheus}/api/v1/rules?type=alert`)
   const { data } = (await response.json()) as { data: { groups: { rules: readonly Rule[] }[] } }
   const names = data.groups.flatMap(({ rules }) =>
     rules.map(async ({ name, query, state }) => {

@@ -89,7 +89,8 @@ async function createConfinedPod(
     containers,
     balancer: { ...stack.endpoint('balancer'), ...relay },
     async remove() {
-      await Promise.all([...containers.values(), netns].map((container) => container.remove()))
+      await Promise.all(containers.values().map((container) => container.remove()))
+      await netns.remove() // Podman refuses this while the namespace has members
       for (const name of volumes) await docker.getVolume(name).remove().catch(ignore(404, 409))
     },
   }
@@ -199,7 +200,7 @@ async function createPodContainer(
   })
   await container.put(spec.files)
   if (isServer) {
-    const { path } = await provideProgram(docker, data.run, data.images, netns)
+    const { path } = await provideProgram(docker, data.run, data.images.server, netns)
     for (const name of ['vault', 'bao']) await container.link(`/usr/local/bin/${name}`, path)
   }
   return container

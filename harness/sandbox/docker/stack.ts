@@ -24,7 +24,7 @@ import {
 import { products } from '../../cluster/vault/products.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
-import type { Endpoint } from '../../lib/http.ts'
+import { type Endpoint, fetchDirect } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { formatNodeAddress, listHostAliases } from '../../project/network.ts'
@@ -52,6 +52,8 @@ export type DockerClusterData = StackData & {
   readonly addresses: Readonly<Record<string, { readonly host: string; readonly port: number }>>
   /** The DNS server's address. Set only with two regions. */
   readonly dns?: string | undefined
+  /** `host:port` at which this host reaches the DNS server. */
+  readonly dnsEndpoint?: string | undefined
   /** Set if monitoring runs. `pending` names the alerts that are active on the healthy cluster. */
   readonly monitoring?: MonitoringUrls & { readonly pending: readonly string[] }
   readonly sealKeyId: string
@@ -287,7 +289,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   /** Links the binary of a server image into a container. Returns the image's ID. */
   async #link(container: Container, server = this.data.images.server): Promise<string> {
     const { run, images } = this.data
-    const { id, path } = await provideProgram(this.docker, run, { ...images, server }, container)
+    const { id, path } = await provideProgram(this.docker, run, server, container)
     const [serverPath = ''] = images.server.entrypoint
     await container.link(container instanceof Service ? serverPath : this.#cliPath, path)
     return id
@@ -478,7 +480,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     if (this.data.dns === undefined) return false
     const { host, port } = this.#address(netns, 'toxiproxy')
     const signal = AbortSignal.timeout(2000)
-    return fetch(`http://${host}:${port}/version`, { signal }).then(
+    return fetchDirect(`http://${host}:${port}/version`, { signal }).then(
       ({ ok }) => !ok,
       () => true,
     )

@@ -63,11 +63,11 @@ export async function startCluster(
   const { signal } = options
   const { empty, startOthers } = await startStack(engine, options)
   const access = await formCluster(empty, startOthers, signal)
+  const [dnsEndpoint] = options.cluster.secondRegion
+    ? await Promise.all([startDns(engine, empty, signal), startBalancer(empty.secondRegion)])
+    : []
   empty.close()
-  const cluster = new DockerCluster(docker, { ...empty.data, ...access })
-  if (options.cluster.secondRegion) {
-    await Promise.all([startDns(cluster, signal), startBalancer(cluster.secondRegion)])
-  }
+  const cluster = new DockerCluster(docker, { ...empty.data, ...access, dnsEndpoint })
   await waitUntilClusterServes(cluster, signal)
   if (options.cluster.database) await startDatabase(cluster, signal)
   if (options.cluster.monitoring === undefined) return cluster
@@ -214,8 +214,8 @@ export async function createNetwork(docker: Dockerode, run: string): Promise<Net
       await docker.createNetwork({ Name: name, Labels: buildRunLabels(run), IPAM })
       return { name, address, own: await joinNetwork(docker, name) }
     } catch (error) {
-      // Docker rejects overlapping subnets.
-      if (attempt === 12 || !/overlap/i.test(String(error))) throw error
+      // Docker and Podman reject overlapping subnets.
+      if (attempt === 12 || !/overlap|already used/i.test(String(error))) throw error
     }
   }
 }
@@ -231,16 +231,21 @@ export async function startAws(
 ) {
   const { GenericContainer, Wait } = await import('testcontainers')
   signal?.throwIfAborted()
-  // Name the registry, or testcontainers would look for a locally built image on a mirror.
-  const image = images.localstack.reference.replace(/^(?!localhost\/)[^.:/]+\//, 'docker.io/$&')
-  // testcontainers publishes ports on all interfaces, and has no setting for the address.
   class LoopbackContainer extends GenericContainer {
+    // The engine has the image under exactly this name. testcontainers would add its mirror.
+    constructor(reference: string) {
+      super(reference)
+      Object.assign(this.imageName, { string: reference })
+      this.createOpts.Image = reference
+    }
+
+    // testcontainers publishes ports on all interfaces, and has no setting for the address.
     protected override async beforeContainerCreated(): Promise<void> {
       const bindings: Record<string, { HostIp?: string }[]> = this.hostConfig.PortBindings
       for (const binding of Object.values(bindings).flat()) binding.HostIp = '127.0.0.1'
     }
   }
-  const container = await new LoopbackContainer(image)
+  const container = await new LoopbackContainer(images.localstack.reference)
     .withName(`drill-${run}-aws`)
     .withAutoCleanup(false) // `sweep` replaces testcontainers' reaper
     .withNetworkMode(`drill-${run}`)

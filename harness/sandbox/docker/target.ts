@@ -53,10 +53,6 @@ export const DOCKER: SandboxTarget = {
   adaptNames: (site) => site,
   listNodeNames: (_, options) => resolveSiteNames(options).hosts,
   lacks: () => undefined,
-  obstacle: ({ isLocal }, { secondRegion }) =>
-    secondRegion && !isLocal
-      ? 'two regions need a DNS server that clients cannot reach from here. Use the container image: docs/container.md'
-      : undefined,
   images: [],
   cores: 1,
 }

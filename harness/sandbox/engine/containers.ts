@@ -43,6 +43,11 @@ export async function* demultiplex(
  */
 export const NO_DNS = '127.0.0.1'
 
+/** A number is a TCP port. */
+type Port = number | `${number}/udp`
+
+const formatPort = (port: Port): string => (typeof port === 'number' ? `${port}/tcp` : port)
+
 export type ContainerSpec = {
   readonly name: string
   readonly image: { readonly reference: string; readonly entrypoint: readonly string[] }
@@ -67,7 +72,7 @@ export type ContainerSpec = {
   /** Volume name → path inside. As in Compose, `PATH:ro` is read-only. */
   readonly volumes?: Readonly<Record<string, string>>
   /** Ports that are published on the host's loopback address. */
-  readonly publish?: readonly number[]
+  readonly publish?: readonly Port[]
   readonly files?: readonly File[]
   readonly folders?: readonly Folder[]
   /** UID and GID of the container's processes. Defaults to root. */
@@ -166,11 +171,14 @@ export class Container {
   }
 
   /** Returns the address at which this host reaches a port of the container. */
-  async endpoint(port: number): Promise<Endpoint> {
+  async endpoint(port: Port): Promise<Endpoint> {
     const { Ports, Networks } = (await this.raw.inspect()).NetworkSettings
-    const published = Ports?.[`${port}/tcp`]?.[0]?.HostPort
+    const published = Ports?.[formatPort(port)]?.[0]?.HostPort
     if (published !== undefined) return { host: '127.0.0.1', port: Number(published) }
-    return { host: Object.values(Networks)[0]?.IPAddress ?? '', port }
+    return {
+      host: Object.values(Networks)[0]?.IPAddress ?? '',
+      port: Number.parseInt(String(port), 10),
+    }
   }
 
   /**
@@ -338,14 +346,13 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     ...(spec.command && { Cmd: [...spec.command] }),
     // Default to root, because the image's own user could not write to a new volume.
     User: `${spec.user ?? 0}:${spec.user ?? 0}`,
-    // systemd sends SIGTERM too. The stop signal of HAProxy's image would leave connections open.
     StopSignal: 'SIGTERM',
     Env: formatEnv(spec.env),
     Labels: { ...spec.labels },
     Healthcheck: NO_HEALTH_CHECK,
     ...(spec.hostname && { Hostname: spec.hostname }),
     ...(spec.hasInput && { OpenStdin: true, StdinOnce: true }),
-    ExposedPorts: Object.fromEntries(publish.map((port) => [`${port}/tcp`, {}])),
+    ExposedPorts: Object.fromEntries(publish.map((port) => [formatPort(port), {}])),
     HostConfig: {
       NetworkMode: 'of' in network ? `container:${network.of}` : network.name,
       ...(spec.endsWith && { PidMode: `container:${spec.endsWith}` }),
@@ -354,7 +361,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       ...(spec.dns && { Dns: [spec.dns] }),
       Mounts: toMounts(spec.volumes),
       PortBindings: Object.fromEntries(
-        publish.map((port) => [`${port}/tcp`, [{ HostIp: '127.0.0.1', HostPort: '' }]]),
+        publish.map((port) => [formatPort(port), [{ HostIp: '127.0.0.1', HostPort: '' }]]),
       ),
       // The binary in some Vault images, such as 2.0.1, does not start without IPC_LOCK.
       CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],

@@ -15,7 +15,8 @@ export type Engine = {
   readonly isLocal: boolean
   /** A rootless engine gives containers fewer privileges. */
   readonly isRootless: boolean
-  readonly version: string
+  /** The product and its version, such as `Docker 28.5.2` or `Podman 5.4.2`. */
+  readonly title: string
   /** The host's operating system, such as `Debian GNU/Linux 12 (bookworm)`. */
   readonly os: string
   /** The architecture in the form of `process.arch`: `x64`, `arm64`. */
@@ -65,7 +66,7 @@ export async function connectEngine(): Promise<Engine> {
       `Docker did not respond within ${RESPONSE_WITHIN_MS / 1000} s: restart it`,
     )
   }
-  const [{ Version, ApiVersion, Arch }, info] = response
+  const [{ Version, ApiVersion, Arch, Components }, info] = response
   if (Number(ApiVersion.split('.')[1]) < OLDEST_API) {
     throw new EngineMissing(`Docker ${Version} is too old: install version 20.10 or newer`)
   }
@@ -82,7 +83,7 @@ export async function connectEngine(): Promise<Engine> {
     isLocal:
       (!isRootless && isOnThisHost(info)) || (await inspectOwnContainer(docker)) !== undefined,
     isRootless,
-    version: Version,
+    title: `${/Podman/.test(Components?.[0]?.Name ?? '') ? 'Podman' : 'Docker'} ${Version}`,
     os: info.OperatingSystem,
     arch: Arch === 'amd64' ? 'x64' : Arch,
     cores: info.NCPU,
@@ -103,6 +104,7 @@ function createClient(): Dockerode {
     '/var/run/docker.sock',
     `${process.env.XDG_RUNTIME_DIR}/docker.sock`,
     join(homedir(), '.docker/run/docker.sock'),
+    `${process.env.XDG_RUNTIME_DIR}/podman/podman.sock`,
   ]
   const socket = sockets.find((path) => existsSync(path))
   const host = process.env.DOCKER_HOST || readContextHost() || (socket && `unix://${socket}`)

@@ -3,8 +3,10 @@ import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
+import { settleAll } from '../../lib/all-or-none.ts'
+import { say } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
-import { pause } from '../../lib/until.ts'
+import { getErrorMessage, pause } from '../../lib/until.ts'
 import { Container, ignore } from './containers.ts'
 
 /** Every resource of a run has these labels, so that it can be found and removed. */
@@ -26,7 +28,7 @@ export const buildRunLabels = (run: string): Readonly<Record<string, string>> =>
   [EXPIRES]: new Date(Date.now() + LIFETIME_MS).toISOString(),
 })
 
-/** Removes the containers, networks and volumes of one run. */
+/** Removes the containers, networks and volumes of one run. A failure is printed, not thrown. */
 export async function removeRun(docker: Dockerode, run: string): Promise<void> {
   await remove(docker, `${RUN}=${run}`, () => true)
 }
@@ -47,23 +49,34 @@ async function remove(
   const wanted = <T extends { Labels?: Labels | undefined }>(all: readonly T[]) =>
     all.filter((each) => isUnwanted(each.Labels ?? {}))
   const removed = new Set<string>()
-  // Docker may still be creating what a killed run requested, so one pass is not enough.
-  for (let pass = 1; pass <= 20; pass++) {
+  /** Returns how many resources it has found. */
+  const removeOnce = async () => {
     const containers = wanted(await docker.listContainers({ all: true, filters }))
-    await Promise.all(containers.map(({ Id }) => new Container(docker, Id).remove()))
+    for (const { Names } of containers) removed.add(Names[0]?.slice(1) ?? '')
+    await settleAll(containers.map(({ Id }) => new Container(docker, Id).remove()))
     const networks = wanted(await docker.listNetworks({ filters }))
     for (const { Id } of networks) await disconnectContainers(docker.getNetwork(Id))
     const volumes = wanted((await docker.listVolumes({ filters })).Volumes)
-    await Promise.all([
-      ...networks.map(({ Id }) => docker.getNetwork(Id).remove().catch(ignore(403, 404))),
-      ...volumes.map(({ Name }) => docker.getVolume(Name).remove().catch(ignore(404, 409))),
+    await settleAll([
+      ...networks.map(({ Id }) => docker.getNetwork(Id).remove().catch(ignore(404))),
+      ...volumes.map(({ Name }) => docker.getVolume(Name).remove().catch(ignore(404))),
     ])
-    for (const { Names } of containers) removed.add(Names[0]?.slice(1) ?? '')
     for (const { Name } of [...networks, ...volumes]) removed.add(Name)
-    if (containers.length + networks.length + volumes.length === 0) break
-    if (pass > 1) await pause(250)
+    return containers.length + networks.length + volumes.length
   }
-  return [...removed]
+  // One pass is not enough. Docker may still be creating what a killed run requested, and Podman
+  // removes the owner of a namespace only after its members.
+  let problem = 'new ones keep appearing'
+  for (let pass = 1; pass <= 10; pass++) {
+    try {
+      if ((await removeOnce()) === 0) return [...removed]
+    } catch (error) {
+      problem = getErrorMessage(error)
+    }
+    if (pass > 1) await pause(500)
+  }
+  say(`some containers or volumes were not removed, and the next run tries again: ${problem}`)
+  return []
 }
 
 /**

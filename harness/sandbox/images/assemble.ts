@@ -1,45 +1,48 @@
 import { spawn } from 'node:child_process'
-import { hash } from 'node:crypto'
-import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
+import { hash, randomUUID } from 'node:crypto'
+import { chmod, cp, mkdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { allOrNone } from '../../lib/all-or-none.ts'
 import { lockBuild } from '../../lib/packages/build-lock.ts'
 import { collect } from '../../lib/packages/packages.ts'
-import {
-  buildImageTag,
-  composeFolder,
-  findBaseImage,
-  type ImageName,
-} from '../../lib/packages/recipe.ts'
+import { composeFolder, findBaseImage, type ImageName } from '../../lib/packages/recipe.ts'
 import { say } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
 import { formatMs } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { ignore } from '../engine/containers.ts'
+import { createContainer, ignore } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
+import { buildRunLabels } from '../engine/sweep.ts'
 
 const BUILDS = join(STATE, 'build')
+
+/** The label that names the image from which a program was copied, with its digests. */
+export const SOURCE_LABEL = 'vault-drill.source'
+
+type Source = { readonly reference: string; readonly path: string }
 
 type Assembly = {
   readonly name: ImageName
   readonly version: string
   readonly signal: AbortSignal
+  readonly tag: string
+  /** A foreign image that supplies the program. If unset, the program comes from packages. */
+  readonly source?: Source
   /** Pulls or builds the base image. */
   readonly getBase: (name: ImageName, stop: AbortSignal) => Promise<{ readonly reference: string }>
 }
 
 /**
- * Builds an image from packages and returns its tag. One process on this host builds it, and the
+ * Builds one of our images, and returns its tag. One process on this host builds it, and the
  * others wait. The last step sets the tag, so an interrupted build never looks finished.
  * @throws {Error} with the reason and the fix
  */
 export async function assemble(
   { docker, arch }: Engine,
-  { name, version, signal, getBase }: Assembly,
+  { name, version, tag, source, signal, getBase }: Assembly,
 ): Promise<string> {
-  const tag = buildImageTag(name, version)
   const sayWait = () => {
     // Stay silent for the base image: the builds of one run routinely wait for it.
     if (name !== 'base') say(`${name}: waiting for another build of this image`)
@@ -49,7 +52,8 @@ export async function assemble(
   try {
     if (await docker.getImage(tag).inspect().catch(ignore(404))) return tag
     const usual = name === 'k6' ? 5 : 2
-    say(`${name}: assembling ${version} from packages; this takes about ${usual} min`)
+    const from = source?.reference ?? `packages; this takes about ${usual} min`
+    say(`${name}: assembling ${version} from ${from}`)
     const startMs = performance.now()
     // A killed build leaves its files, and maybe a compiler that still writes to them.
     await rm(folder, { recursive: true, force: true })
@@ -61,7 +65,10 @@ export async function assemble(
         const below = findBaseImage(name)
         return below && (await getBase(below, stop)).reference
       },
-      async (stop) => collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
+      async (stop) =>
+        source
+          ? copyProgram(docker, source, context)
+          : collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
     ])
     await build(docker, context, { name, tag, base, signal })
     say(`${name}: assembled in ${formatMs(performance.now() - startMs)}`)
@@ -70,6 +77,29 @@ export async function assemble(
     await rm(folder, { recursive: true, force: true })
     unlock()
   }
+}
+
+/**
+ * Fills a build context with one file of a foreign image, which never runs. Its user, volumes,
+ * entrypoint and file capabilities therefore have no effect on a drill.
+ */
+async function copyProgram(docker: Engine['docker'], { reference, path }: Source, context: string) {
+  const { Id, RepoDigests } = await docker.getImage(reference).inspect()
+  const run = `source-${randomUUID()}`
+  await using container = await createContainer(docker, {
+    name: `drill-${run}`,
+    image: { reference: Id, entrypoint: [path] },
+    labels: buildRunLabels(run),
+    network: { name: 'none' },
+  })
+  if (!(await container.has(path))) throw new Error(`${reference} has no ${path}`)
+  const file = join(context, 'program')
+  await writeFile(file, await container.openFile(path))
+  if ((await stat(file)).size === 0) throw new Error(`${path} of ${reference} must not be a link`)
+  await chmod(file, 0o755)
+  const origin = JSON.stringify([reference, ...(RepoDigests ?? [])].join(', '))
+  const recipe = `ARG BASE\nFROM $BASE\nCOPY program ${path}\nLABEL ${SOURCE_LABEL}=${origin}\n`
+  await writeFile(join(context, 'Dockerfile'), recipe)
 }
 
 /**

@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   appendFileSync,
   cpSync,
@@ -12,12 +13,12 @@ import type { AddressInfo } from 'node:net'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { runProgram } from '../../lib/command.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import { connectEngine, type Engine } from '../engine/engine.ts'
-import { waitForProgressEnd } from './assemble.ts'
+import { addTools, SOURCE_LABEL, waitForProgressEnd } from './assemble.ts'
 import { resolveImages } from './images.ts'
 
 /**
@@ -79,10 +80,11 @@ const getToxiproxy = ({ offline = false } = {}) => resolveImages(engine, ['toxip
 test('an image is pulled with the login of "docker login"', async () => {
   process.env.DRILL_IMAGE_TOXIPROXY = image('127.0.0.1', '1')
   const { toxiproxy } = await getToxiproxy()
-  expect(toxiproxy).toMatchObject({
-    reference: image('127.0.0.1', '1'),
-    entrypoint: ['/toxiproxy'],
-  })
+  const ours = engine.docker.getImage(toxiproxy.reference)
+  const { Labels } = (await ours.inspect()).Config
+  await ours.remove()
+  expect(toxiproxy.reference).toMatch(/^vault-drill\/toxiproxy:1-/)
+  expect(Labels[SOURCE_LABEL]).toContain(`127.0.0.1:${port}/mirror/toxiproxy@sha256:`)
 })
 
 test.for([
@@ -115,7 +117,7 @@ test('a user who is not root gets an image that is built on the public Debian', 
     {
       cwd: copy,
       encoding: 'utf8',
-      env: { ...process.env, DRILL_REGISTRY: `127.0.0.1:${port}/mirror`, HOME: folder },
+      env: { ...process.env, DRILL_REGISTRY: `127.0.0.1:${port}/mirror/`, HOME: folder },
       ...(process.getuid?.() === 0 && { uid: 65534, gid: statSync('/var/run/docker.sock').gid }),
     },
   )
@@ -124,6 +126,26 @@ test('a user who is not root gets an image that is built on the public Debian', 
   expect(images).toHaveLength(names.length)
   expect(stderr).toContain('dns: assembled in')
   expect(stderr).not.toContain('debian: assembling')
+})
+
+test('a build gets its packages through the proxy of this host', async () => {
+  const { base } = await resolveImages(engine, ['base'])
+  let requests = ''
+  await using proxy = createServer((socket) =>
+    socket
+      .on('error', () => {})
+      .once('data', (request) => {
+        requests += request
+        socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n')
+      }),
+  ).listen(await freePort(), '127.0.0.1')
+  await once(proxy, 'listening')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  for (const name of ['http_proxy', 'https_proxy']) {
+    vi.stubEnv(name, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`)
+  }
+  await expect(addTools(engine, base, ['hello'])).rejects.toThrow('403')
+  expect(requests).toMatch(/^(GET http|CONNECT)/)
 })
 
 /** Only unpacks the registry's package, because installing it would start the service. */

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { products } from '../../cluster/vault/products.ts'
 import { allOrNone } from '../../lib/all-or-none.ts'
 import {
@@ -21,7 +22,7 @@ export type Image = {
   readonly reference: string
   readonly id: string
   readonly version: string
-  /** The command that starts the program, in a public image as in an assembled one. */
+  /** The command that starts the program. */
   readonly entrypoint: readonly string[]
 }
 
@@ -42,24 +43,25 @@ export type ImageOptions = {
   /** Forbids pulls. Images are still assembled, because a package cache may be reachable. */
   readonly offline?: boolean
   readonly signal?: AbortSignal
-  /** The server release: a version number, or `previous`. Defaults to the pinned release. */
+  /** The server release: a version number, `previous`, or an image. Defaults to the pinned one. */
   readonly version?: string | undefined
 }
 
-/**
- * Entrypoints that start the binary directly. The entrypoint scripts of the public Vault and
- * OpenBao images change owners and capabilities, and would receive the server's signals. For
- * `monitoring`, the command selects the binary. Unlisted images keep their own entrypoint.
- */
-const entrypoints: Readonly<Partial<Record<ImageName, readonly string[]>>> = {
+/** The images of which a public image supplies only the program, with its path in both. */
+const programs: Readonly<Partial<Record<ImageName, readonly [string]>>> = {
   openbao: ['/usr/bin/bao'],
   vault: ['/bin/vault'],
   awskms: ['/openbao-plugin-kms-aws'],
   toxiproxy: ['/toxiproxy'],
+  k6: ['/usr/bin/k6'],
+}
+
+/** For `monitoring`, the command selects the binary. Unlisted images keep their own entrypoint. */
+const entrypoints: Readonly<Partial<Record<ImageName, readonly string[]>>> = {
+  ...programs,
   haproxy: ['haproxy'],
   toolbox: ['sleep', 'infinity'],
   operator: ['sleep', 'infinity'],
-  k6: ['/usr/bin/k6'],
   monitoring: [],
   kubernetes: ['bash'],
 }
@@ -71,7 +73,8 @@ const findEntrypoint = (name: ImageName, version: string): readonly string[] | u
 /**
  * Gets images. The order of preference is: the image that `DRILL_IMAGE_<NAME>` names; a local
  * image; the public image, from the mirror `DRILL_REGISTRY` if that is set; an image assembled from
- * packages.
+ * packages. Only LocalStack and Debian are used as they are pulled. From the other public images,
+ * the program is copied into our base image.
  * @throws {ImageMissing} with every source that was tried
  */
 export async function resolveImages<N extends ImageName>(
@@ -105,12 +108,16 @@ async function resolveImage(
   const sources: [string, () => Promise<string>][] = []
   const getBase = (base: ImageName, stop: AbortSignal) =>
     resolveImage(engine, base, { offline, signal: stop, version: undefined })
-  if (reference !== undefined && offline) tried.push(`pull ${reference}: not allowed (offline)`)
-  else if (reference !== undefined) {
-    sources.push([`pull ${reference}`, () => pull(engine, reference, signal)])
+  const assembly = { name, version, signal, getBase, tag: buildImageTag(name, version) }
+  const getForeign = async (reference: string) => {
+    await provideImage(engine, reference, { offline, signal })
+    if (!(name in programs)) return reference
+    const source = { reference, path: findEntrypoint(name, version)?.[0] ?? '' }
+    const tag = chosen && (await tagCopy(engine, name, chosen))
+    return assemble(engine, { ...assembly, source, tag: tag ?? assembly.tag })
   }
+  if (reference !== undefined) sources.push([`pull ${reference}`, () => getForeign(reference)])
   if (chosen === undefined) {
-    const assembly = { name, version, signal, getBase }
     sources.push([`assemble ${name} from packages`, () => assemble(engine, assembly)])
   }
   for (const [source, get] of sources) {
@@ -151,13 +158,37 @@ export async function findLocalImage(
 ): Promise<Image | undefined> {
   const version = resolveRelease(name, wanted)
   const chosen = readImageOverride(name, wanted)
-  if (chosen !== undefined) return inspect(engine, name, chosen.reference, version)
-  const published = getPublicReference(name, version)
-  return (
-    (await inspect(engine, name, buildImageTag(name, version), version)) ??
-    (published === undefined ? undefined : inspect(engine, name, published, version))
-  )
+  const own = chosen ? await tagCopy(engine, name, chosen) : buildImageTag(name, version)
+  const foreign = chosen?.reference ?? getPublicReference(name, version)
+  for (const reference of name in programs ? [own] : [own, foreign]) {
+    const image = reference && (await inspect(engine, name, reference, version))
+    if (image) return image
+  }
+  return undefined
 }
+
+type Chosen = { readonly reference: string; readonly release: string }
+
+/** Returns the tag of our image with the program of a user's image, whose own tag may move. */
+async function tagCopy({ docker }: Engine, name: ImageName, { reference, release }: Chosen) {
+  const found = await docker.getImage(reference).inspect().catch(ignore(404))
+  return found && `${buildImageTag(name, release)}-${hash('sha256', found.Id).slice(0, 24)}`
+}
+
+/** Gets a user's server image, to run as it is, with its plugins. @throws if the pull fails */
+export async function getUserImage(
+  engine: Engine,
+  name: ImageName,
+  reference: string,
+  options: ImageOptions,
+): Promise<Image> {
+  await provideImage(engine, reference, options).catch((cause) => {
+    throw new Error(`${reference} cannot be pulled: ${getErrorMessage(cause)}`, { cause })
+  })
+  return (await inspect(engine, name, reference, readTag(reference))) as Image
+}
+
+const readTag = (reference: string): string => /:([\w.-]+)(@.*)?$/.exec(reference)?.[1] ?? 'latest'
 
 async function inspect(
   { docker }: Engine,
@@ -181,11 +212,15 @@ async function inspect(
 export const resolveRelease = (name: ImageName, wanted?: string): string =>
   readImageOverride(name, wanted)?.release ?? resolveImageVersion(name, wanted)
 
-/** Reads `DRILL_IMAGE_<NAME>`. Ignores it if its tag differs from the `wanted` release. */
-function readImageOverride(name: ImageName, wanted: string | undefined) {
+/**
+ * Returns the user's image: `wanted` if it is a reference, or else `DRILL_IMAGE_<NAME>`, unless its
+ * tag differs from the `wanted` release.
+ */
+function readImageOverride(name: ImageName, wanted: string | undefined): Chosen | undefined {
+  if (wanted?.includes(':')) return { reference: wanted, release: readTag(wanted) }
   const reference = process.env[`DRILL_IMAGE_${name.toUpperCase()}`]
   if (!reference) return undefined
-  const release = /:([\w.-]+)$/.exec(reference)?.[1] ?? 'latest'
+  const release = readTag(reference)
   const isWanted = wanted === undefined || resolveImageVersion(name, wanted) === release
   return isWanted ? { reference, release } : undefined
 }
@@ -217,11 +252,13 @@ export function getPublicReference(
     (isOnHub ? process.env.TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX : undefined)
   // Official images are below library/. Most mirrors, such as Harbor and ECR, find them only there.
   const onHub = path.length === 0 ? `library/${repository}` : repository
-  const source = mirror ? `${mirror}/${isOnHub ? onHub : path.join('/')}` : repository
+  const source = mirror
+    ? `${mirror.replace(/\/+$/, '')}/${isOnHub ? onHub : path.join('/')}`
+    : repository
   return `${source}:${version}`
 }
 
-/** Pulls a user's image, unless this host has it. @throws {Error} if the pull fails */
+/** Pulls an image, unless this host has it. @throws {Error} if the pull fails */
 export async function provideImage(
   engine: Engine,
   reference: string,
@@ -233,16 +270,19 @@ export async function provideImage(
   await pull(engine, /[:@][^/]+$/.test(reference) ? reference : `${reference}:latest`, signal)
 }
 
-async function pull({ docker }: Engine, reference: string, signal: AbortSignal): Promise<string> {
+/** Returns the name under which `docker login` stores the credentials for an image. */
+export function findRegistry(reference: string): string {
+  const [, host = 'docker.io'] = /^(localhost|[^/]*[.:][^/]*)\//.exec(reference) ?? []
+  return /^(index\.)?docker\.io$/.test(host) ? 'https://index.docker.io/v1/' : host
+}
+
+async function pull({ docker }: Engine, reference: string, signal: AbortSignal): Promise<void> {
   say(`pulling ${reference}`)
   // Imported lazily, because that takes 0.4 s. getAuthConfig reads what "docker login" stored.
   const { getAuthConfig } = await import('testcontainers/build/container-runtime/index.js')
-  const [first = ''] = reference.split('/')
-  const registry = /[.:]/.test(first) ? first : 'https://index.docker.io/v1/'
   // The lookup fails if Docker Desktop's credential helper was removed. Most images need no login.
-  const authconfig = await getAuthConfig(registry).catch(() => undefined)
+  const authconfig = await getAuthConfig(findRegistry(reference)).catch(() => undefined)
   await waitForProgressEnd(await docker.pull(reference, { authconfig, abortSignal: signal }))
-  return reference
 }
 
 export class ImageMissing extends Error {

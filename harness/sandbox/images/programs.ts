@@ -1,9 +1,10 @@
+import { randomUUID } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import type Dockerode from 'dockerode'
 import { KMS_PLUGIN } from '../../cluster/vault/config.ts'
 import { compareVersions } from '../../cluster/vault/products.ts'
 import type { File } from '../../lib/files.ts'
-import { Container, createContainer, ignore } from '../engine/containers.ts'
+import { Container, createContainer } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
 import type { SandboxStack } from '../stack.ts'
@@ -27,14 +28,14 @@ const WRITABLE = { [VOLUME]: FOLDER }
 export const REAL_PROGRAMS = '/opt/drill/real'
 
 /**
- * Copies the binary of a server image into the volume, unless it is there.
+ * Copies the binary of one of our server images into the volume, unless it is there.
  * @param viewer any container that mounts the volume; it need not run
  * @returns the ID of the image, and the path of the binary in each container
  */
 export async function provideProgram(
   docker: Dockerode,
   run: string,
-  { server, toolbox }: Readonly<Record<'server' | 'toolbox', ImageRef>>,
+  server: ImageRef,
   viewer: Container,
 ): Promise<{ readonly id: string; readonly path: string }> {
   const { Id: id } = await docker.getImage(server.reference).inspect()
@@ -42,31 +43,20 @@ export async function provideProgram(
   // The path has the full ID, because an attacker could build an image with the same short ID.
   const path = `${FOLDER}/${id.slice(7)}/${basename(source)}`
   if (await viewer.has(path)) return { id, path }
-  // Extract the binary by mounting a new volume over its folder: Docker copies the files into it.
-  const name = `drill-${run}-program-${id.slice(7, 19)}`
-  const labels = buildRunLabels(run)
-  await docker.createVolume({ Name: name, Labels: { ...labels } })
-  const common = { name, labels, network: { name: 'none' } }
-  const filler = await createContainer(docker, {
-    ...common,
-    image: { ...server, reference: id },
-    volumes: { [name]: dirname(source) },
-  })
-  await filler.remove()
-  const copier = await createContainer(docker, {
-    ...common,
-    image: toolbox,
-    volumes: { [name]: '/from', ...WRITABLE },
+  await using copier = await createContainer(docker, {
+    name: `drill-${run}-program-${randomUUID()}`,
+    labels: buildRunLabels(run),
+    network: { name: 'none' },
+    image: { reference: id, entrypoint: ['sleep', 'infinity'] },
+    volumes: WRITABLE,
   })
   await copier.start()
   // Copy, then rename atomically: runs may race, and one may be killed halfway.
   await copier.script(
     `cd ${FOLDER} && mkdir -p ${dirname(path)} && new=$(mktemp -p .) &&
-     cp /from/${basename(source)} $new && chmod 755 $new && mv $new ${path}`,
+     cp ${source} $new && chmod 755 $new && mv $new ${path}`,
     120_000,
   )
-  await copier.remove()
-  await docker.getVolume(name).remove().catch(ignore(404))
   return { id, path }
 }
 

@@ -1,12 +1,11 @@
-import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import tar from 'tar-stream'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { shell } from '../../../tests/support/run-shell.ts'
+import { buildTestImage } from '../../../tests/support/test-images.ts'
 import { type ImageName, resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { connectEngine } from '../engine/engine.ts'
-import { waitForProgressEnd } from './assemble.ts'
 import { resolveImages } from './images.ts'
 
 /**
@@ -22,6 +21,7 @@ USER nobody`,
   // In Alpine, /bin is a folder of its own.
   openbao: `RUN install -d -o nobody /openbao/file && rm -r /usr/bin/bash /usr/bin/python3* /usr/bin/curl
 RUN /usr/bin/rm /bin && /usr/bin/mkdir /bin && /usr/bin/ln -s /usr/bin/dash /bin/sh
+VOLUME /openbao/file
 USER nobody`,
   awskms: `RUN chmod 644 /openbao-plugin-kms-aws
 FROM scratch
@@ -34,34 +34,53 @@ COPY --from=own /toxiproxy /
 ENV LOG_LEVEL=info
 ENTRYPOINT ["/toxiproxy"]
 CMD ["-host=0.0.0.0"]`,
-  haproxy: `RUN mv /usr/sbin/haproxy /usr/local/sbin/ && rm -r /etc/haproxy /usr/bin/python3* /usr/bin/curl /usr/bin/pkill
-WORKDIR /var/lib/haproxy
-STOPSIGNAL SIGUSR1
-USER haproxy`,
 } satisfies Partial<Record<ImageName, string>>
 
-test('a run works with images like the public ones', async () => {
-  const engine = await connectEngine()
+const folder = mkdtempSync(join(tmpdir(), 'public-'))
+const DRILL = 'node "$CHECKOUT/harness/cli.ts"'
+let overrides = ''
+
+beforeAll(async () => {
   const names = Object.keys(SHAPES) as (keyof typeof SHAPES)[]
-  const own = await resolveImages(engine, names)
-  const env = { ...process.env }
+  const own = await resolveImages(await connectEngine(), names)
   for (const name of names) {
     if (!own[name].reference.startsWith('vault-drill/')) continue // it is the public one
-    const files = tar.pack()
-    files.entry({ name: 'Dockerfile' }, `FROM ${own[name].reference} AS own\n${SHAPES[name]}\n`)
-    files.finalize()
-    const t = `vault-drill/as-public-${name}:${resolveImageVersion(name)}`
-    const labels = { 'vault-drill.component': name }
-    const options = { t, labels, networkmode: 'host' }
-    await waitForProgressEnd(
-      await engine.docker.buildImage(files as unknown as NodeJS.ReadableStream, options),
+    writeFileSync(
+      join(folder, 'Dockerfile'),
+      `FROM ${own[name].reference} AS own\n${SHAPES[name]}\n`,
     )
-    env[`DRILL_IMAGE_${name.toUpperCase()}`] = t
+    const tag = await buildTestImage(`as-public-${name}:${resolveImageVersion(name)}`, folder)
+    overrides += `DRILL_IMAGE_${name.toUpperCase()}=${tag} `
   }
-  const out = mkdtempSync(join(tmpdir(), 'public-'))
-  onTestFinished(() => rmSync(out, { recursive: true }))
-  const command = [join(import.meta.dirname, '../../cli.ts'), 'run', 'leader-crash', '--offline']
-  const options = ['--product', 'both', '--parallel', '1', '--out', out]
-  const run = spawnSync(process.execPath, [...command, ...options], { env, encoding: 'utf8' })
-  expect(run.status, run.stdout + run.stderr).toBe(0)
+})
+afterAll(() => rmSync(folder, { recursive: true }))
+
+test.for([
+  ['vault', 'standby-loss quorum-loss:disks-lost'],
+  ['openbao', 'standby-loss'],
+])(
+  '%s keeps its data in a folder that its image declares as a volume',
+  async ([product, scenarios]) => {
+    await shell(
+      `cp -r "$CHECKOUT/fixtures/projects/image-volume" ${product}; cd ${product}
+    sed -i 's#/vault/#/${product}/#' vault.hcl
+    ${overrides} ${DRILL} run ${scenarios} --product ${product} --offline --parallel 1`,
+      folder,
+    )
+  },
+)
+
+test('snapshot test runs the image of --image as it is, and takes its CLI for the checks', async () => {
+  const image = `vault-drill/as-public-vault:${resolveImageVersion('vault')}`
+  writeFileSync(
+    join(folder, 'check.md'),
+    '# Check\n\n## Read\n\n```sh\nvault kv list secret\n```\n',
+  )
+  const printed = await shell(
+    `node "$CHECKOUT/tests/support/save-snapshot.ts"
+    ${DRILL} snapshot test backup.snap --image ${image} --procedure check.md --shares-fd 0 < keys`,
+    folder,
+  )
+  expect(printed).toContain(`vault image: ${image}`)
+  expect(printed).toContain(`program from ${image}`)
 })

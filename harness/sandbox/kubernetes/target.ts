@@ -27,7 +27,7 @@ export const KUBERNETES: SandboxTarget = {
     return settings || secondAudit ? 'a server configuration of its own' : undefined
   },
   obstacle({ isRootless, arch }) {
-    if (isRootless) return 'rootless Docker cannot run Kubernetes: run Docker as root'
+    if (isRootless) return 'a rootless engine cannot run Kubernetes: run Docker as root'
     return arch === 'x64'
       ? undefined
       : `Kubernetes needs an x86-64 Docker host, and yours is ${arch}`

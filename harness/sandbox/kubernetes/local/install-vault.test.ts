@@ -1,8 +1,9 @@
 import { relative } from 'node:path'
 import { expect, test } from 'vitest'
 import { buildServerConfig } from '../../../cluster/vault/config.ts'
-import { resolveClusterImages } from '../../../drill/clusters.ts'
-import type { ClusterOptions } from '../../../verdict/record/plan.ts'
+import { chooseServers } from '../../../drill/clusters.ts'
+import { resolveSystem } from '../../../drill/plan/system.ts'
+import { DEFAULT_PROJECT } from '../../../project/project.ts'
 import type { Engine } from '../../engine/engine.ts'
 import { buildPodSandbox, readFolderFiles } from './install-vault.ts'
 
@@ -24,14 +25,10 @@ test.each([
   ).toBe(isThere)
 })
 
-const kubernetes: ClusterOptions = { target: 'kubernetes', kubernetes: { values: '' } }
-
-test.each<[string, Partial<Engine>, ClusterOptions, string]>([
-  ['rootless', { isRootless: true }, kubernetes, 'rootless Docker cannot run Kubernetes'],
-  ['on ARM', { arch: 'arm64' }, kubernetes, 'Kubernetes needs an x86-64 Docker host'],
-  ['on macOS', { isLocal: false }, { secondRegion: true }, 'that clients cannot reach from here'],
-])('an engine %s is refused before images are made for it', async (_, engine, cluster, says) => {
-  const plans = [{ product: 'vault', version: '2.0.1', cluster }] as const
-  const images = resolveClusterImages(engine as Engine, plans, { offline: true })
-  await expect(images).rejects.toThrow(says)
+test.each<[string, Partial<Engine>, string]>([
+  ['that is rootless', { isRootless: true }, 'a rootless engine cannot run Kubernetes'],
+  ['on ARM', { arch: 'arm64' }, 'Kubernetes needs an x86-64 Docker host'],
+])('an engine %s is refused before images are made for it', async (_, engine, says) => {
+  const system = resolveSystem(DEFAULT_PROJECT, { on: 'kubernetes' }, undefined)
+  await expect(chooseServers(engine as Engine, system, {})).rejects.toThrow(says)
 })

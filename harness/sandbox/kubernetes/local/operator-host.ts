@@ -32,7 +32,7 @@ export async function createOperatorHost(cluster: KubernetesStack): Promise<Cont
     capabilities: ['NET_ADMIN'],
     files: [role.file, await readKubeconfig(cluster), ...(await collectOperatorFiles(cluster))],
   })
-  const { path } = await provideProgram(cluster.docker, run, images, container)
+  const { path } = await provideProgram(cluster.docker, run, images.server, container)
   for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
   await container.start()
   // A procedure must never reach anything outside the stack.

@@ -37,7 +37,7 @@ export async function publishPodImages(cluster: KubernetesStack): Promise<void> 
   const aws = defineAwsImage(usr, cluster.container('aws').name, cluster.names.region)
   const list = [BUSYBOX, aws]
   for (const server of listServerImages(cluster)) {
-    const { path } = await provideProgram(cluster.docker, run, { ...images, server }, worker)
+    const { path } = await provideProgram(cluster.docker, run, server, worker)
     const links = { [`/bin/${products[product].program}`]: path }
     const config = { Env: [PATH], Entrypoint: ['docker-entrypoint.sh'] }
     list.push({ ...BUSYBOX, repositories, tag: server.version, links, config })

@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Secret } from '../lib/secret.ts'
-import type { Container } from '../sandbox/engine/containers.ts'
-import { connectEngine } from '../sandbox/engine/engine.ts'
-import { removeRun } from '../sandbox/engine/sweep.ts'
-import { resolveImages } from '../sandbox/images/images.ts'
-import { startIsolatedServer, startShell } from './isolated-server.ts'
+import { Secret } from '../../lib/secret.ts'
+import type { Container } from '../../sandbox/engine/containers.ts'
+import { connectEngine } from '../../sandbox/engine/engine.ts'
+import { removeRun } from '../../sandbox/engine/sweep.ts'
+import { resolveImages } from '../../sandbox/images/images.ts'
+import { startIsolatedServer } from '../isolated-server.ts'
+import { isolateInContainers, startShell } from './containers.ts'
 
 const engine = await connectEngine()
 const run = `isolation-${process.pid}`
@@ -13,8 +14,9 @@ let shell: Container
 
 beforeAll(async () => {
   const { vault, ...helpers } = await resolveImages(engine, ['vault', 'toolbox', 'operator'])
-  const images = { ...helpers, server: vault }
-  await startIsolatedServer(engine, run, images, undefined, new AbortController().signal)
+  const images = { ...helpers, cli: vault }
+  const isolation = await isolateInContainers(engine, run, helpers.toolbox)
+  await startIsolatedServer(isolation, vault, undefined, new AbortController().signal)
   shell = await startShell(engine, run, images, new Secret(TOKEN))
 })
 afterAll(() => removeRun(engine.docker, run))

@@ -1,0 +1,55 @@
+import { createHash } from 'node:crypto'
+import { createReadStream, existsSync, readFileSync, realpathSync } from 'node:fs'
+import { basename, delimiter, dirname, join } from 'node:path'
+import { KMS_PLUGIN } from '../cluster/vault/config.ts'
+import { compareVersions, products } from '../cluster/vault/products.ts'
+import { runProgram } from '../lib/command.ts'
+import type { File } from '../lib/files.ts'
+import type { Image } from '../sandbox/images/images.ts'
+import type { Product } from '../verdict/record/plan.ts'
+
+/**
+ * Describes a server binary of this host as an image, whose ID is the SHA-256 of the file.
+ * @param program a path, or a name in the PATH
+ * @throws with a hint, unless it is a binary of this product
+ */
+export async function inspectBinary(program: string, product: Product): Promise<Image> {
+  const found = program.includes('/') ? program : findInPath(program)
+  if (!found || !existsSync(found)) throw new Error(`--binary ${program} does not exist`)
+  const path = realpathSync(found)
+  const [said, sha256] = await Promise.all([readVersionLine(path), hashFile(path)])
+  const [, name, version] = /^(Vault|OpenBao) v(\d[\w.+-]*)/m.exec(said) ?? []
+  if (version === undefined || name?.toLowerCase() !== product) {
+    throw new Error(
+      `${path} is not a binary of ${products[product].title}. To restore with another product, add --product`,
+    )
+  }
+  return { name: product, reference: path, id: `sha256:${sha256}`, version, entrypoint: [path] }
+}
+
+/** Returns the KMS plugin beside an OpenBao binary or in the PATH. @throws if it is needed and missing */
+export async function readHostPlugin({
+  name,
+  version,
+  reference,
+}: Image): Promise<File | undefined> {
+  if (name !== 'openbao' || compareVersions(version, '2.7') < 0) return undefined
+  const found = findInPath(basename(KMS_PLUGIN), dirname(reference))
+  if (found) return { path: KMS_PLUGIN, content: readFileSync(found), mode: 0o755 }
+  throw new Error(
+    `OpenBao ${version} needs ${basename(KMS_PLUGIN)} beside its binary, or in the PATH`,
+  )
+}
+
+const findInPath = (name: string, ...first: readonly string[]): string | undefined =>
+  [...first, ...(process.env.PATH ?? '').split(delimiter)]
+    .map((folder) => join(folder, name))
+    .find(existsSync)
+
+const readVersionLine = (path: string) => runProgram(path, ['version'], { withinMs: 60_000 })
+
+async function hashFile(path: string): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 })) hash.update(chunk)
+  return hash.digest('hex')
+}
