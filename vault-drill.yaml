@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=./vault-drill.schema.json
 #
 # The project of this checkout: a trading platform. Its numbers come from a disaster-recovery
-# runbook (RB) and a high-availability design (HLD). For your own system: ./drill init
+# runbook (RB) and a high-availability design (HLD). For your own system: vault-drill init
 
 # HLD leaves Raft at its defaults, where a failover takes about 10 s and misses HLD's own 5 s. This
-# is our correction (HLD-08); "./drill run documents:raft-timing" shows the design without it.
+# is our correction (HLD-08); "vault-drill run documents:raft-timing" shows the design without it.
 server:
   raft:
     performance-multiplier: 1 # default: 5
@@ -30,7 +30,7 @@ objectives:
   rpo: { limit: 1h, source: RB 1 }
   failover: { limit: 5s, source: "HLD, leader failure" }
   latency: { p99: 50ms, errors: 0.1%, source: "HLD, load testing" }
-  per-scenario:
+  overrides:
     - scenarios: [full-restore, old-backup]
       rto: { limit: 15min, source: "HLD, complete cluster loss" }
     - scenarios: [region:failover, region:failback]
@@ -83,11 +83,8 @@ objectives:
     - scenarios: [full-restore, namespace-lost, kubernetes-lost]
       target: kubernetes
       automated-rto: { limit: 3min, source: *guard }
-
-targets:
-  kubernetes:
     # After the election, the new leader labels its pod, and kube-proxy follows the Service.
-    objectives:
+    - target: kubernetes
       failover: { limit: 10s, source: *guard }
 
 requirements: source-documents/requirements.yaml

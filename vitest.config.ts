@@ -24,7 +24,7 @@ const PROJECTS = [
     isolate: false,
     maxWorkers: availableParallelism(), // by default one core stays idle: half of a CI runner
   },
-  // These mostly wait for servers. `./drill run` also runs two clusters on two cores.
+  // These mostly wait for servers. `vault-drill run` also runs two clusters on two cores.
   { name: 'e2e', include: ['tests/e2e/*.test.ts'], ...WITH_CLUSTERS, maxWorkers: 2 },
   {
     name: 'contract',

@@ -1,12 +1,18 @@
+import module from 'node:module'
 import { setFlagsFromString } from 'node:v8'
 import { runCommandLine } from './cli/command-line.ts'
 import { exitWhenIdle } from './lib/exit.ts'
 import { say } from './lib/say.ts'
+import { STATE } from './lib/state-folder.ts'
 
 if (Number.parseInt(process.versions.node, 10) < 24) {
   process.stderr.write(`vault-drill needs Node 24 or newer; this is ${process.versions.node}\n`)
   process.exit(10)
 }
+
+// The cache halves the time that a command needs to load, also in the clients' process.
+process.env.NODE_COMPILE_CACHE ??= `${STATE}/compile-cache`
+module.enableCompileCache()
 
 // Only garbage collection frees stream buffers. If V8's young generation may grow, collections
 // become rare, and the buffers take 100 MB more.

@@ -6,12 +6,19 @@ import { parse } from 'yaml'
 import { testCommand } from '../tests/runner/command.ts'
 import { deadLinksIn } from '../tests/support/dead-links.ts'
 import { loadProgram } from './cli/command-line.ts'
+import { formatCommandPath } from './cli/strict.ts'
 import { ProjectFile } from './project/schema.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 // runbook/built-in.test.ts checks the runbook's templates after rendering them.
 const files = globSync(['*.md', '{docs,source-documents}/**/*.md'], { cwd: ROOT })
 const read = (file: string) => readFileSync(join(ROOT, file), 'utf8')
+
+/** Returns the commands and the inline code of a page. In prose, "vault-drill" is no command. */
+const readCode = (file: string) =>
+  read(file)
+    .match(/```sh\n[^`]*|^\$ .*|`[^`\n]+`/gm)
+    ?.join('\n') ?? ''
 
 test('each relative link has a target', () => {
   expect(files.flatMap((file) => deadLinksIn(join(ROOT, file)))).toEqual([])
@@ -21,7 +28,7 @@ test('each command line has only commands and options that exist', async () => {
   const program = (await loadProgram()).addCommand(testCommand())
   program.command('benchmark')
   const wrong = files.flatMap((file) =>
-    [...read(file).matchAll(/\.\/drill ([^`#|<\n]+)/g)].flatMap(([line, args = '']) =>
+    [...read(file).matchAll(/\vault-drill ([^`#|<\n]+)/g)].flatMap(([line, args = '']) =>
       unknownWords(program, args.trim().split(/ +/)).map((word) => `${file}: ${line}: ${word}`),
     ),
   )
@@ -48,4 +55,25 @@ test('each excerpt of a project file is valid', () => {
     const whole = { ...rest, objectives: { rto: '1h', rpo: '1h', ...objectives } }
     expect(ProjectFile.safeParse(whole).error?.message, text).toBeUndefined()
   }
+})
+
+test('docs/cli.md is up to date (vitest --update writes it)', async () => {
+  const describe = (command: Command): readonly string[] => {
+    if (command.commands.length > 0) return command.commands.flatMap(describe)
+    let help = ''
+    const writeOut = (text: string) => (help += text)
+    command
+      .configureOutput({ writeOut, getOutHelpWidth: () => 90, getOutHasColors: () => false })
+      .outputHelp()
+    return [
+      `## ${formatCommandPath(command).replace('vault-drill ', '')}`,
+      `\`\`\`text\n${help}\`\`\``,
+    ]
+  }
+  const blocks = [
+    '# Commands',
+    '<!-- Generated from the help of each command. -->',
+    ...describe(await loadProgram()),
+  ]
+  await expect(`${blocks.join('\n\n')}\n`).toMatchFileSnapshot('../docs/cli.md')
 })

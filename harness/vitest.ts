@@ -9,6 +9,7 @@ import { describeVerdict } from './cli/print-verdict.ts'
 import { DRILL } from './drill/kind.ts'
 import type { Sandbox } from './drill/library/sandbox.ts'
 import { type StartOptions, startCluster } from './drill/library/start.ts'
+import { say } from './lib/say.ts'
 import { minutes } from './lib/time.ts'
 import { readRun } from './report/read-run.ts'
 import type { Verdict } from './verdict/record/verdict.ts'
@@ -19,10 +20,10 @@ export type ScenarioResult = { readonly verdict: Verdict; readonly report: strin
 type Fixtures = {
   /** Options for `vault` and `runScenario`. Set them with `test.extend({ drillOptions })`. */
   drillOptions: Omit<StartOptions, 'signal'>
-  /** A new cluster. It is removed after the test, also after a time-out. */
+  /** A new cluster. It is removed after the test, also after a time-out. A failure keeps its logs. */
   vault: Sandbox
   /**
-   * Runs a scenario on a cluster of its own, as `./drill run` does.
+   * Runs a scenario on a cluster of its own, as `vault-drill run` does.
    * @param args the name or file of the scenario, and further options of that command
    * @throws {ScenarioNotPassed} unless the result is PASSED
    */
@@ -48,7 +49,8 @@ export const test = base.extend<Fixtures>({
     // At a time-out, Vitest abandons a fixture that is still starting. It awaits only this hook.
     onTestFinished(async () => {
       finished.abort(new Error('the test has ended'))
-      await (await starting.catch(() => undefined))?.stop()
+      await using vault = await starting.catch(() => undefined)
+      if (vault && task.result?.state === 'fail') say(`server logs: ${await vault.saveLogs()}`)
     }, CLEAN_UP_MS)
     await use(await starting)
   },

@@ -1,4 +1,4 @@
-// Incidents that operators have reported publicly. docs/incidents.md has the results.
+// Incidents that operators have reported publicly.
 import { type Drill, noLostWrites, rto, runbook, type Scenario, scenario } from 'vault-drill'
 import { stops } from './support/failed-step.ts'
 import { damagedLease, dataOfRoot, rateLimited } from './support/incident-faults.ts'

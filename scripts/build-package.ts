@@ -1,39 +1,20 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { readCodeVersion } from '../harness/lib/code-version.ts'
 
 /**
  * Builds `dist` for `npm pack`. It has the layout of this checkout, with JavaScript in place of
- * TypeScript: Node strips no types below `node_modules`. After the pack, `--restore` runs.
+ * TypeScript: Node strips no types below `node_modules`.
  */
 
 const ROOT = join(import.meta.dirname, '..')
 const DIST = join(ROOT, 'dist')
-const PARTS = [
-  'harness',
-  'scenarios',
-  'runbook',
-  'load',
-  'compose',
-  'docs',
-  'SECURITY.md',
-  'vault-drill.schema.json',
-]
-const NOT_PACKED = /\.test\.|\/compose\/(files|compose\.yaml)/
+const PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose', 'vault-drill.schema.json']
+const NOT_PACKED = /\.test\.|\/__snapshots__/
 
-/** npm packs the README of the root and no other, so the package's is there during the pack. */
-const README = join(ROOT, 'README.md')
-const SAVED_README = join(ROOT, '.drill/README.md')
-const GENERATED = '<!-- Generated for the package by scripts/build-package.ts. -->\n'
-
-restoreReadme() // also after an interrupted pack
-if (!process.argv.includes('--restore')) build()
-
-function restoreReadme(): void {
-  if (readFileSync(README, 'utf8').startsWith(GENERATED)) cpSync(SAVED_README, README)
-}
+build()
 
 function build(): void {
   rmSync(DIST, { recursive: true, force: true })
@@ -43,12 +24,6 @@ function build(): void {
   }
   compile()
   writeFileSync(join(DIST, 'version.json'), JSON.stringify(readCodeVersion()))
-  for (const file of globSync('docs/**/*.md', { cwd: DIST })) {
-    const path = join(DIST, file)
-    writeFileSync(path, packedMarkdown(readFileSync(path, 'utf8'), dirname(path)))
-  }
-  cpSync(README, SAVED_README)
-  writeFileSync(README, GENERATED + packedMarkdown(readFileSync(README, 'utf8'), DIST, 'dist/'))
   // The package bundles its dependencies. This one is optional, and needs a compiler to install.
   rmSync(join(ROOT, 'node_modules/cpu-features'), { recursive: true, force: true })
 }
@@ -64,7 +39,7 @@ function compile(): void {
   const toJs = (text: string) => text.replaceAll(/(['"]\.\.?\/[\w./-]+)\.ts(?=['"])/g, '$1.js')
   for (const file of globSync('{harness,scenarios}/**/*.ts', { cwd: DIST })) {
     const path = join(DIST, file)
-    const text = renameCommand(readFileSync(path, 'utf8'))
+    const text = readFileSync(path, 'utf8')
     if (NOT_PACKED.test(`/${file}`)) rmSync(path)
     else if (file.endsWith('.d.ts')) writeFileSync(path, toJs(text))
     else {
@@ -73,20 +48,4 @@ function compile(): void {
       rmSync(path)
     }
   }
-}
-
-function renameCommand(text: string): string {
-  return text.replaceAll(/\.\/drill(?=[ '])/g, 'vault-drill')
-}
-
-/**
- * Markdown for the package. A link to a file that is not packed becomes plain text.
- * @param folder in which the links are resolved
- * @param prefix goes before each relative link
- */
-function packedMarkdown(text: string, folder: string, prefix = ''): string {
-  const link = /\[([^\]]*)\]\((?!\w+:)([^)#]+)(#[^)]*)?\)/g
-  return renameCommand(text).replaceAll(link, (_, label, target, anchor = '') =>
-    existsSync(join(folder, target)) ? `[${label}](${prefix}${target}${anchor})` : label,
-  )
 }

@@ -22,8 +22,11 @@ test.concurrent('shellcheck', async () => {
 
 /** Paths, relative to the repository, of all `*.sh` and all files whose `#!` line names a shell. */
 function findShellScripts(): readonly string[] {
-  const patterns = ['*', '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,tests}/**']
-  return globSync(patterns, { cwd: CHECKOUT, withFileTypes: true, exclude: ['compose/files'] })
+  const patterns = [
+    '*',
+    '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,scripts,tests}/**',
+  ]
+  return globSync(patterns, { cwd: CHECKOUT, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => resolve(CHECKOUT, parentPath, name))
     .filter((path) => path.endsWith('.sh') || /^#!.*\b(ba)?sh\b/.test(readFileSync(path, 'latin1')))

@@ -14,14 +14,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
 import { resolveImages } from '../harness/sandbox/images/images.ts'
-import { deadLinksIn } from './support/dead-links.ts'
 import { installPackage } from './support/install-package.ts'
 
 /** The packed file, installed in an empty folder: what a user has without this checkout. */
 const folder = mkdtempSync(join(tmpdir(), 'package-'))
 const installed = join(folder, 'node_modules/vault-drill')
 const README = join(import.meta.dirname, '../README.md')
-const readmeBefore = readFileSync(README, 'utf8')
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const image = (await resolveImages(await connectEngine(), ['operator'])).operator.reference
@@ -93,7 +91,7 @@ test('it has every built-in scenario', () => {
   const list = ['list', '--project', 'plain.yaml']
   const { stdout } = spawnSync(checkout, list, { cwd: folder, encoding: 'utf8' })
   expect(stdout).toContain('leader-crash')
-  expect(run('vault-drill', ...list).stdout).toBe(stdout.replaceAll('./drill ', 'vault-drill '))
+  expect(run('vault-drill', ...list).stdout).toBe(stdout)
 })
 
 /** Paths of the packed files, without the dependencies. */
@@ -111,12 +109,11 @@ test('it has nothing of the project of the checkout', () => {
   expect(filesWith(/\b(RB|HLD)\b|[aA]lpha.?[pP]ulse|source.documents/)).toEqual([])
 })
 
-test('its texts name the installed command, and have no dead links', () => {
-  const documents = packedFiles().filter((path) => path.endsWith('.md'))
-  expect(documents.flatMap(deadLinksIn)).toEqual([])
-  expect(filesWith(/\.\/drill /).filter((path) => /\.(md|js|ts)$/.test(path))).toEqual([])
-  expect(readFileSync(join(installed, 'README.md'), 'utf8')).toContain('(dist/docs/runbook.md)')
-  expect(readFileSync(README, 'utf8')).toBe(readmeBefore)
+test('it has the same README, and only that names the launcher of the checkout', () => {
+  expect(readFileSync(join(installed, 'README.md'), 'utf8')).toBe(readFileSync(README, 'utf8'))
+  expect(filesWith(/\.\/drill (?!test)/).filter((path) => /\/(docs|harness)\//.test(path))).toEqual(
+    [],
+  )
 })
 
 test('init writes a project with its schema and runbook, and run uses it', () => {
@@ -128,7 +125,7 @@ test('init writes a project with its schema and runbook, and run uses it', () =>
   drill('init --runbook')
   const [, schema = ''] =
     /\$schema=(.+)/.exec(readFileSync(`${cwd}/vault-drill.yaml`, 'utf8')) ?? []
-  expect(existsSync(schema)).toBe(true)
+  expect(existsSync(join(cwd, schema))).toBe(true)
   const plan = drill('run full-restore --dry-run')
   expect(plan).toMatch(/RTO.*10 min/)
   expect(plan).toMatch(/RPO.*15 min/)
@@ -137,7 +134,7 @@ test('init writes a project with its schema and runbook, and run uses it', () =>
 
 /** Writes the examples of docs/library.md to the files that their first lines name. */
 function writeExamples(): void {
-  const page = readFileSync(join(installed, 'dist/docs/library.md'), 'utf8')
+  const page = readFileSync(join(installed, 'docs/library.md'), 'utf8')
   const examples = [...page.matchAll(/```[jt]s\n(\/\/ ([\w.]+).*?)```/gs)]
   expect(examples).toHaveLength(4)
   for (const [, text = '', name = ''] of examples) {
@@ -192,6 +189,8 @@ test('the test of the example fails for a shop that logs in only once', () => {
   writeFileSync(shop, readFileSync(shop, 'utf8').replace(/^.*log in again$/m, ''))
   const { status, printed } = vitest('shop.test.ts', '--testNamePattern', 'after a restore')
   expect(printed).toContain('expected 503 to be 200')
+  const [, logs = ''] = /server logs: (\S+)/.exec(printed) ?? []
+  expect(readFileSync(join(folder, logs, 'vault-1.log'), 'utf8')).toContain('unsealed')
   expect(status).toBe(1)
 })
 

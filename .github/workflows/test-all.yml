@@ -1,7 +1,7 @@
 name: all tests
 on:
   schedule: [{ cron: '0 2 * * 6' }]
-  push: { tags: ['v*'] }
+  workflow_call:
   workflow_dispatch:
 permissions: { contents: read }
 jobs:

@@ -10,7 +10,7 @@ import type { Choice } from './record/expectations.ts'
 import { getFileTime, type ListedFile } from './record/listing.ts'
 
 /** Allows for a daily backup whose job takes up to an hour. */
-const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
+const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "vault-drill init"' }
 
 /** Whether the project is the user's own, and not the example in this repository. */
 const isUserProject = (project: Project): boolean =>

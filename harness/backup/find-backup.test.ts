@@ -103,7 +103,7 @@ test.each<[string, string, readonly unknown[]]>([
 test('a repository of restic says how to get the backup out', async () => {
   await ensureTool('restic', ['version'], ['restic'])
   await expect(findIn(outputOf('restic'))).rejects.toThrow(
-    /is a repository of restic: restic dump latest FILE \| \.\/drill snapshot test -$/,
+    /is a repository of restic: restic dump latest FILE \| vault-drill snapshot test -$/,
   )
 })
 

@@ -83,7 +83,8 @@ export async function findNewestBackup(
   if (first === undefined) throw new Error(`there is no file in ${place}`)
   if (all.some(({ name }) => isDataFolderFile(name))) throw new Error(`${place} has ${DATA_FOLDER}`)
   const [, is, command] = FOLDERS.find(([file]) => all.some(({ name }) => file.test(name))) ?? []
-  if (is !== undefined) throw new Error(`${place} is ${is}: ${command} | ./drill snapshot test -`)
+  if (is !== undefined)
+    throw new Error(`${place} is ${is}: ${command} | vault-drill snapshot test -`)
   if (wanted.length > sources.length) {
     throw new Error(
       `none of the ${MAX_SEARCHED_FILES} newest files in ${place} is a backup: name the file, or a folder that has only backups`,

@@ -53,7 +53,7 @@ export async function printWeaknesses(system: SandboxSystem): Promise<void> {
     const [name = ''] = command.split(' ')
     const scenario = scenarios.get(name)
     if (scenario === undefined || findSkipReason(name, scenario, lenient)) continue
-    print(`${chalk.yellow('warning')} ${text}. Test it with: ./drill run ${command}${on}`)
+    print(`${chalk.yellow('warning')} ${text}. Test it with: vault-drill run ${command}${on}`)
   }
 }
 
@@ -64,7 +64,7 @@ export function checkAlertEntries({ project, cluster }: System, scenarios: strin
   for (const [scenario, alert] of Object.entries(project.alerts?.scenarios ?? {})) {
     const place = project.citeKey(['alerts', 'scenarios', scenario])
     if (!scenarios.includes(scenario)) {
-      const hint = suggestName(scenario, scenarios, '"./drill list" shows all')
+      const hint = suggestName(scenario, scenarios, '"vault-drill list" shows all')
       throw new WrongInput(`${place}: there is no scenario "${scenario}"; ${hint}`)
     }
     if (!Object.hasOwn(withinMs, alert)) {
@@ -91,7 +91,7 @@ export async function checkFilesOffline(system: SandboxSystem, hasMonitoring: bo
   ]
   if (missing.length > 0) {
     print(
-      `Not all of your files were checked: images are missing on this host. Get them: ./drill images get ${missing.join(' ')}`,
+      `Not all of your files were checked: images are missing on this host. Get them: vault-drill images get ${missing.join(' ')}`,
     )
   }
 }

@@ -37,7 +37,7 @@ export async function chooseScenarios(
   const { project, target, runbook } = system
   const suite = options.suite ?? (named.length === 0 ? 'smoke' : undefined)
   const files = pickScenarioFiles(named)
-  const catalogue = await readCatalogue(files, project, target, options.durations)
+  const catalogue = await readCatalogue(files, project, target)
   const { scenarios, userScenarios, broken } = catalogue
   const lines = broken.map(({ file, why }) => `${chalk.yellow('not readable')} ${file}: ${why}`)
   const isNamed = broken.some(({ file }) => files.some((name) => resolve(name) === file))

@@ -18,7 +18,7 @@ test.each(commands.map(formatCommandPath))(
     expect(status).toBe(0)
     expect(stdout.match(/^Examples:$/gm)).toHaveLength(1)
     expect(stdout.split('\n').filter((line) => line.length > 100)).toEqual([])
-    const examples = stdout.split('Examples:')[1]?.match(/(?<=^ {2})\.\/drill [^#\n]*/gm) ?? []
+    const examples = stdout.split('Examples:')[1]?.match(/(?<=^ {2})vault-drill [^#\n]*/gm) ?? []
     expect(examples).not.toEqual([])
     for (const example of examples) {
       const command = commands.findLast((each) =>
@@ -51,7 +51,7 @@ test.each<[line: string, status: number, output: RegExp]>([
   ['run full-restore --limit rpo=45min --dry-run', 0, /RPO +target 45 min/],
   ['list snapshot', 0, /^ {2}full-restore /m],
   ['list --suite smoke', 0, /^ {2}leader-crash /m],
-  ['restore', 64, /"\.\/drill snapshot test" or "\.\/drill run full-restore"/],
+  ['restore', 64, /"vault-drill snapshot test" or "vault-drill run full-restore"/],
 ])('the guess "%s" works, or names the right command', async (line, status, output) => {
   const called = await drill(line)
   expect(called.stdout + called.stderr).toMatch(output)
@@ -59,11 +59,11 @@ test.each<[line: string, status: number, output: RegExp]>([
 })
 
 test.each([
-  ['rnu', 'unknown command "rnu". Did you mean "./drill run"'],
-  ['sign reports/latest', 'Did you mean "./drill evidence sign"?'],
-  ['snapshot verify a.snap', 'Did you mean "./drill snapshot inspect"?'],
-  ['evidence staus', 'Did you mean "./drill evidence status"?'],
-  ['constructor', 'unknown command "constructor". See ./drill --help'],
+  ['rnu', 'unknown command "rnu". Did you mean "vault-drill run"'],
+  ['sign reports/latest', 'Did you mean "vault-drill evidence sign"?'],
+  ['snapshot verify a.snap', 'Did you mean "vault-drill snapshot inspect"?'],
+  ['evidence staus', 'Did you mean "vault-drill evidence status"?'],
+  ['constructor', 'unknown command "constructor". See vault-drill --help'],
   ['run --dry', 'unknown option --dry. Did you mean "--dry-run"?'],
   ['run --version 2.0.1', 'Did you mean "--vault-version"?'],
   ['run --runbook team/', 'Set runbook.folder in vault-drill.yaml'],
@@ -72,8 +72,8 @@ test.each([
   ['gameday --nodes 5', 'Set server.nodes in vault-drill.yaml'],
   ['snapshot test --config vault.hcl', '"--vault-config"'],
   ['report --to all', 'Did you mean "--out"?'],
-  ['down --everything', 'unknown option --everything. See ./drill down --help'],
-  ['inject kill', 'name a target: ./drill inject kill leader'],
+  ['down --everything', 'unknown option --everything. See vault-drill down --help'],
+  ['inject kill', 'name a target: vault-drill inject kill leader'],
   ['list zebra', 'no scenario matches "zebra"'],
   ['list --suite smok', 'smoke'],
 ])('"%s" is refused with the way out', async (line, advice) => {

@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs'
-import module from 'node:module' // as a whole: an old Node lacks findPackageJSON
 import { Command, CommanderError } from 'commander'
 import { say } from '../lib/say.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { addExamples } from './examples.ts'
+import { readPackageVersion } from './package-version.ts'
 import { strict } from './strict.ts'
 
 type Commands = Readonly<Record<string, () => Promise<Command>>>
@@ -49,13 +48,12 @@ It starts a real Raft cluster, injects a failure, runs your runbook, and measure
 
 /**
  * Builds the command tree.
- * @param only the name of the one command to load; any other text loads all
+ * @param only the name of the one command to load; `--version` loads none, and any other text all
  */
 export async function loadProgram(only = ''): Promise<Command> {
-  const manifest = module.findPackageJSON(import.meta.url)
-  const program = new Command('./drill')
+  const program = new Command('vault-drill')
     .description(DESCRIPTION)
-    .version(manifest ? JSON.parse(readFileSync(manifest, 'utf8')).version : 'unknown')
+    .version(readPackageVersion())
     .enablePositionalOptions() // `run --version` must not print the version of vault-drill
     .helpCommand(false)
     .configureHelp({ subcommandTerm: (command) => command.name() })
@@ -63,7 +61,9 @@ export async function loadProgram(only = ''): Promise<Command> {
     Object.entries(commands).map(([name, load]) => ({ heading, name, load })),
   )
   const named = all.filter(({ name }) => name === only)
-  for (const { heading, load } of named.length > 0 ? named : all) {
+  for (const { heading, load } of named.length > 0 || ['--version', '-V'].includes(only)
+    ? named
+    : all) {
     program.addCommand((await load()).helpGroup(`${heading}:`), { hidden: heading === HIDDEN })
   }
   addExamples(program)

@@ -132,7 +132,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     `What the run shows: ${summarizeRun(run)}`,
     notCompared.length === 0
       ? `Read ${join(folder, FIRST_PAGE)} first.`
-      : `For a report with verified text: ./drill report ${folder} --out FOLDER`,
+      : `For a report with verified text: vault-drill report ${folder} --out FOLDER`,
   )
   if (notCompared.length > 0) process.exitCode = 2
 }

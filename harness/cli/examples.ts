@@ -17,6 +17,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['init --rto 10min --rpo 15min --backup-every 10min'],
     ['init --vault-config vault.hcl --helm-values vault-values.yaml'],
     ['init --runbook'],
+    ['init --ci github', 'run and sign a drill every night'],
   ],
   doctor: [['doctor']],
   watch: [
@@ -76,7 +77,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'runbook run': [
     ['runbook run replace-node --set node=vault-2'],
     ['runbook run restore-cluster --step'],
-    ['runbook run "DR.md#Everything is gone" --last-step 3'],
+    ['runbook run "DR.md#Everything is gone"'],
   ],
   gameday: [['gameday'], ['gameday --level 3 --operator "Ada Lovelace <ada@example.com>"']],
   explore: [['explore --for 8h'], ['explore --seed b --steps 6 --procedures']],
@@ -118,7 +119,7 @@ export function addExamples(command: Command): void {
   const examples = EXAMPLES[formatCommandPath(command).split(' ').slice(1).join(' ')] ?? []
   const lines = align(
     examples.map(([line, purpose]) => [line, purpose === undefined ? '' : `# ${purpose}`]),
-  ).map((line) => `  ./drill ${line}`)
+  ).map((line) => `  vault-drill ${line}`)
   if (lines.length > 0) command.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
   for (const subcommand of command.commands) addExamples(subcommand)
 }

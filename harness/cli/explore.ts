@@ -47,7 +47,7 @@ async function explore(options: Options): Promise<void> {
   const project = loadProject(options.project)
   if (project.server.nodes === 1) {
     throw new WrongInput(
-      'explore tests elections, so it needs at least 3 nodes, and your cluster has 1. Run what applies: ./drill run --suite nightly',
+      'explore tests elections, so it needs at least 3 nodes, and your cluster has 1. Run what applies: vault-drill run --suite nightly',
     )
   }
   const signal = createStopSignal()

@@ -6,7 +6,10 @@ import { strict } from './strict.ts'
 export const gamedayCommand = (): Command =>
   new Command('gameday')
     .description('practise an incident: diagnose and repair a hidden fault')
-    .argument('[options...]', 'options of ./drill run, such as --seed, --product and --operator')
+    .argument(
+      '[options...]',
+      'options of vault-drill run, such as --seed, --product and --operator',
+    )
     .addOption(
       new Option('--level <n>', '1: one fault; 2: two at once; 3: misleading symptoms')
         .choices(['1', '2', '3'])

@@ -176,7 +176,7 @@ test('the command to reproduce a run is one command of its kind', async () => {
   const run = writeRun(home, [readKeptRun<AnyPlan>('made-snapshot-test')], { options })
   const command = buildOverview(await readRun(run, KINDS)).rows[0]?.command
   const words = execFileSync('sh', ['-c', `printf '%s|' ${command}`], { encoding: 'utf8' })
-  expect(words).toBe(`./drill|snapshot|test|${options[2]}|`)
+  expect(words).toBe(`vault-drill|snapshot|test|${options[2]}|`)
 })
 
 const OUTSIDE = join(home, 'outside')

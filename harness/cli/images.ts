@@ -29,7 +29,7 @@ export function imagesCommand(): Command {
 
 const HELP = `
 For a CI cache, or an air-gapped host:
-  docker save $(./drill images list --names) | gzip > images.tar.gz
+  docker save $(vault-drill images list --names) | gzip > images.tar.gz
   docker load -i images.tar.gz
 Remove the built images:
   docker image prune --all --filter label=vault-drill.component`

@@ -1,4 +1,4 @@
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
@@ -20,10 +20,11 @@ const written = () => readFileSync('vault-drill.yaml', 'utf8')
 test('it writes the objectives that it is given, and no other fact', async () => {
   const { status, stdout } = await init('--rto 10min --rpo 15min')
   expect(status).toBe(0)
-  expect(stdout).toContain('./drill run full-restore')
+  expect(stdout).toContain('vault-drill run full-restore')
   expect(written().match(/^ *[a-z-]+: \S+/gm)).toEqual(['  rto: 10min', '  rpo: 15min'])
   expect(loadProject().objectives).toMatchObject({ rto: { limit: 600e3 }, rpo: { limit: 900e3 } })
-  expect(existsSync(/\$schema=(.+)/.exec(written())?.[1] ?? '')).toBe(true)
+  expect(written()).not.toContain('$schema') // vault-drill is not installed in this project
+  expect(readFileSync('.gitignore', 'utf8')).toBe('reports/\n')
 })
 
 test('objectives that are not given are marked as examples', async () => {

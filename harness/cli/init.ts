@@ -1,6 +1,6 @@
-import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { parse, parseDocument } from 'yaml'
 import { detectConfigSettings } from '../cluster/vault/config-findings.ts'
 import { resolveSystem } from '../drill/plan/system.ts'
@@ -21,7 +21,9 @@ import { provideRunbook } from '../runbook/built-in.ts'
 import { resolveRunbook } from '../runbook/user-runbook.ts'
 import { inferSettingsFromValues } from '../sandbox/targets.ts'
 import { printWeaknesses } from './check-system.ts'
+import { CI_FILES, type CiSystem, writeCiJob } from './ci/write-job.ts'
 import { print } from './print.ts'
+import { parseCount } from './run-options.ts'
 
 type Options = {
   readonly rto?: string
@@ -31,6 +33,8 @@ type Options = {
   readonly vaultConfig?: string
   readonly helmValues?: string
   readonly runbook?: true
+  readonly ci?: CiSystem
+  readonly shards?: number
 }
 
 const SCHEMA = join(import.meta.dirname, '../../vault-drill.schema.json')
@@ -48,6 +52,12 @@ export const initCommand = (): Command =>
     .option('--vault-config <file>', 'take settings from your server configuration')
     .option('--helm-values <file>', 'take settings from your values of the Helm chart')
     .option('--runbook', `copy the built-in runbook to ${COPY}, also into an existing project`)
+    .addOption(
+      new Option('--ci <system>', 'write a job that runs and signs the nightly suite').choices(
+        Object.keys(CI_FILES),
+      ),
+    )
+    .option('--shards <n>', 'spread that job over several runners', parseCount(20))
     .action(init)
 
 const duration = (option: string) => (text: string) => {
@@ -56,21 +66,25 @@ const duration = (option: string) => (text: string) => {
   return text
 }
 
-async function init({ runbook, ...options }: Options): Promise<void> {
+async function init({ runbook, ci, shards, ...options }: Options): Promise<void> {
+  if (shards && !ci) throw new WrongInput('--shards needs --ci')
   if (runbook && existsSync(COPY)) {
     throw new WrongInput(
       `${COPY} exists already. To use it, set runbook.folder in ${PROJECT_FILE}; for a new copy, move it away`,
     )
   }
   if (!existsSync(PROJECT_FILE)) await writeProject(options)
-  else if (!runbook || Object.keys(options).length > 0)
+  else if (!(runbook || ci) || Object.keys(options).length > 0)
     throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
   if (runbook) addRunbook()
+  const ignored = existsSync('.gitignore') ? readText('.gitignore') : ''
+  if (!/^\/?reports\b/m.test(ignored)) appendFileSync('.gitignore', `${ignored && '\n'}reports/\n`)
   const contradictions = findContradictions(loadProject(PROJECT_FILE))
   for (const each of contradictions) print(`warning: ${each}`)
+  if (ci) return print(writeCiJob(ci, loadProject(PROJECT_FILE), shards))
   print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
-  ./drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO
-  ./drill report --open`)
+  vault-drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO
+  vault-drill report --open`)
 }
 
 async function writeProject({ vaultConfig, helmValues, ...options }: Options) {
@@ -93,8 +107,8 @@ async function writeProject({ vaultConfig, helmValues, ...options }: Options) {
     'objectives.failover': options.failover,
     'backups.every': options.backupEvery,
   }
-  // If vault-drill is installed in the project, use a relative path: it works in every checkout.
-  const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
+  // Only the path of an installation in the project is the same on every machine.
+  const schema = /^(\.\.\/)?node_modules\/.*/.exec(relative('.', SCHEMA))?.[0]
   writeFileSync(PROJECT_FILE, formatProjectFile(settings, schema), { flag: 'wx' })
   try {
     const project = loadProject(PROJECT_FILE)

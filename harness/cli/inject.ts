@@ -18,7 +18,7 @@ import { createStopSignal } from './stop-signal.ts'
 export const injectCommand = (): Command =>
   new Command('inject')
     .description('inject a fault')
-    .argument('<fault>', 'a name from "./drill list --faults"')
+    .argument('<fault>', 'a name from "vault-drill list --faults"')
     .argument('[target]', 'leader, standby, a node, …; optional if only one target is possible')
     .addOption(buildPairsOption('--set <name=value>', 'a setting of the fault', 'how=timeout'))
     .action(inject)
@@ -30,7 +30,7 @@ async function inject(name: string, target: string | undefined, { set }: Options
   const { selectors } = kind
   if (target === undefined && selectors.length > 1) {
     throw new WrongInput(
-      `name a target: ./drill inject ${name} ${selectors[0]} (or ${selectors.slice(1).join(', ')})`,
+      `name a target: vault-drill inject ${name} ${selectors[0]} (or ${selectors.slice(1).join(', ')})`,
     )
   }
   const fault = aim(kind, target, set)
@@ -46,13 +46,13 @@ async function inject(name: string, target: string | undefined, { set }: Options
     await waitUntilFaultGone(cluster, planned, { withinMs, signal })
     sandbox.forget(planned)
     print(`the service manager has restarted ${[...restarted].join(', ')}`)
-  } else if (kind.heal !== undefined) print('undo it: ./drill heal')
+  } else if (kind.heal !== undefined) print('undo it: vault-drill heal')
   else if (kind.isRepairable) print(ONLY_REPAIR)
-  else print('./drill heal cannot undo this fault; see what happens: ./drill status')
+  else print('vault-drill heal cannot undo this fault; see what happens: vault-drill status')
 }
 
 const ONLY_REPAIR =
-  'only a procedure repairs this fault: ./drill runbook run PROCEDURE (see ./drill runbook list)'
+  'only a procedure repairs this fault: vault-drill runbook run PROCEDURE (see vault-drill runbook list)'
 
 export const healCommand = (): Command =>
   new Command('heal')

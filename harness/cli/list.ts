@@ -76,7 +76,7 @@ async function listScenarios(text: string, options: Options): Promise<void> {
     .filter((name) => found.includes(name))
     .map((name) => buildScenarioRow(name, catalogue, system))
   if (rows.length === 0)
-    throw new WrongInput(`no scenario matches "${text}"; ./drill list shows all`)
+    throw new WrongInput(`no scenario matches "${text}"; vault-drill list shows all`)
   if (json) return printJson(rows)
   for (const heading of HEADINGS) {
     const group = rows.filter((row) => row.group === heading)

@@ -26,19 +26,6 @@ test('each shard records the whole list of scenarios, wherever it writes', async
   expect(await headerOf({ shard: [2, 2], out: 'elsewhere', parallel: 3 })).toEqual(first)
 })
 
-test('the recorded durations decide which shard has a scenario', async () => {
-  const names = ['leader-crash', 'out-of-memory', 'standby-loss']
-  const durations = join(home, 'durations.json')
-  writeFileSync(durations, JSON.stringify({ docker: { 'standby-loss': 3600 } }))
-  const chosenBy = async (index: number) => {
-    const options = { ...OPTIONS, durations, shard: [index, 2] } as const
-    const { chosen } = await chooseScenarios(resolveSystem(loadProject()), names, options)
-    return [...chosen.keys()]
-  }
-  expect(await chosenBy(1)).toEqual(['standby-loss'])
-  expect(await chosenBy(2)).toEqual(['leader-crash', 'out-of-memory'])
-})
-
 test('a shard records its limits, and the content of its configuration', async () => {
   const config = join(home, 'vault.hcl')
   const project = join(home, 'vault-drill.yaml')

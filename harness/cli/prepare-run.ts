@@ -17,7 +17,13 @@ import { RunFolder, rememberPlans, requireOwnPlans } from '../drill/run-folder.t
 import type { Scenario } from '../drill/scenario.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import { formatBytes } from '../lib/bytes.ts'
-import { BUILT_IN_INPUTS, findChanged, hashInput, readCodeVersion } from '../lib/code-version.ts'
+import {
+  BUILT_IN_INPUTS,
+  findChanged,
+  hashInput,
+  readCodeVersion,
+  runGit,
+} from '../lib/code-version.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, loadProject } from '../project/project.ts'
@@ -142,6 +148,7 @@ export function buildRunHeader(
       bandwidth: options.bandwidth,
     }),
     code: readCodeVersion(),
+    projectCommit: project.file && runGit(dirname(project.file), 'rev-parse', 'HEAD'),
     inputs: Object.fromEntries(inputs.map((name) => [name, hashInput(name) ?? ''])),
   }
 }
@@ -215,7 +222,7 @@ export async function reopenRun(
   const surplus = names[0] ?? findGivenOption(command, (key) => !WITH_RESUME.includes(key))
   if (surplus !== undefined) {
     throw new WrongInput(
-      `${path} has its own scenarios and options; leave out ${surplus}: ./drill run --resume ${path}`,
+      `${path} has its own scenarios and options; leave out ${surplus}: vault-drill run --resume ${path}`,
     )
   }
   const folder = await RunFolder.resume(path, KINDS)

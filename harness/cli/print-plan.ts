@@ -33,7 +33,7 @@ export function describePlans({ project, target }: System, jobs: readonly Job[])
     ...(sumMs > 0 ? [`${bound} ${formatMs(sumMs)}${jobs.length > 1 ? ' one at a time' : ''}`] : []),
   ]
   return [
-    `Project: ${project.file ?? 'none, so the default objectives apply; "./drill init" writes one'}`,
+    `Project: ${project.file ?? 'none, so the default objectives apply; "vault-drill init" writes one'}`,
     ...jobs.flatMap((job) => [
       '',
       ...describeJob(job, target, { Cluster: [describeCluster(job.plan, target)] }),

@@ -22,7 +22,7 @@ export class RunScreen {
   constructor(kind: RunKind, jobs: readonly Job[], hasStatus: boolean) {
     printUserInputs(jobs)
     this.#kind = kind
-    this.#status = new StatusLine(jobs.length, hasStatus)
+    this.#status = new StatusLine(jobs, hasStatus)
     this.#nameWidth = jobs.length > 1 ? Math.max(...jobs.map(({ label }) => label.length)) : 0
   }
 

@@ -1,10 +1,11 @@
 import chalk from 'chalk'
 import { products } from '../cluster/vault/products.ts'
-import { align, wrap } from '../lib/columns.ts'
+import { wrap } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
-import { findAdvice } from '../report/advice.ts'
 import { listRunSections, listVerdictSections } from '../report/content.ts'
+import { listFailureSections } from '../report/failure.ts'
+import { buildOverview } from '../report/overview.ts'
 import { listMissingScenarios, type Run } from '../report/read-run.ts'
 import { renderTerminal, type Section } from '../report/section.ts'
 import { countSubstitutions, findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
@@ -21,12 +22,12 @@ const COLORS = {
 /**
  * Returns the lines of a verdict: the result, its reason unless it passed, and its sections.
  * @param name the name of the scenario or the snapshot
- * @param options `sections` replaces the common sections, and `next` the advice
+ * @param options `sections` replaces the common sections, and `next` the failure's details
  */
 export function describeVerdict(
   name: string,
   verdict: Verdict,
-  { sections = listVerdictSections(verdict), next = findAdvice(verdict) } = {},
+  { sections = listVerdictSections(verdict), next = '' } = {},
 ): readonly string[] {
   const { result, product, version, because, caveats } = verdict
   const server = version && ` (${products[product].title} ${version})`
@@ -34,8 +35,8 @@ export function describeVerdict(
   const title = `${formatResultWord(result)} ${chalk.bold(name)}${server}${substitutions && ` with ${substitutions}`}`
   const body = [
     ...(result === 'passed' ? [] : [because]),
+    ...(next ? [`Next: ${next}`] : renderTerminal(listFailureSections(verdict))),
     ...renderTerminal(sections),
-    ...(next === undefined ? [] : [`Next: ${next}`]),
   ]
   return [[title, ...listHeadlinePhrases(caveats)].join('; '), ...body.map((line) => `  ${line}`)]
 }
@@ -43,7 +44,7 @@ export function describeVerdict(
 const formatResultWord = (result: Verdict['result']): string =>
   COLORS[result].bold(result.toUpperCase())
 
-/** Returns the summary of a run: its sections, each scenario that did not pass, and the counts. */
+/** Returns the summary of a run. The worst failure is last, where a CI log opens. */
 export function describeTotals(run: Run): readonly string[] {
   const { scenarios, started, ended, notApplicable = [] } = run.file
   const missing = listMissingScenarios(run)
@@ -57,11 +58,13 @@ export function describeTotals(run: Run): readonly string[] {
   const others = notApplicable.flatMap((each) => each.scenarios).length
   return [
     ...renderTerminal(listRunSections(run).map(wrapSection)),
-    ...align(
-      run.scenarios
-        .filter(({ entry }) => entry.result !== 'passed')
-        .map(({ entry, verdict }) => [formatResultWord(entry.result), entry.name, verdict.because]),
-    ),
+    ...buildOverview(run)
+      .rows.toReversed()
+      .flatMap(({ scenario: { verdict }, name, failure }) => {
+        if (verdict.result === 'passed') return []
+        const details = renderTerminal(failure).map((line) => `  ${line}`)
+        return [`${formatResultWord(verdict.result)}  ${name}  ${verdict.because}`, ...details, '']
+      }),
     ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
     `${count(total, 'scenario')}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,
   ]

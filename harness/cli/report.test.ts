@@ -72,12 +72,10 @@ test('two shards are merged into one run with the same results', async () => {
     seed: 'a, b',
   })
   expect(readFileSync(join(all, 'junit.xml'), 'utf8')).toContain('tests="2"')
-  const durations = join(root, 'durations.json')
-  expect(await drill('report', all, '--durations', durations)).toMatchObject({
+  expect(await drill('report', all)).toMatchObject({
     status: 0,
     stderr: '',
   })
-  expect(JSON.parse(readFileSync(durations, 'utf8')).docker).toHaveProperty('again')
 })
 
 test.each<

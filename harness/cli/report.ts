@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
-import { recordDurations } from '../drill/durations.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import { isInvalid, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
@@ -20,7 +19,6 @@ type Options = {
   readonly open?: true
   readonly out?: string
   readonly metrics?: string
-  readonly durations?: string
   readonly notify?: true
   readonly expect?: readonly string[]
 }
@@ -35,12 +33,11 @@ export const reportCommand = (): Command =>
     .addOption(
       new Option('--metrics <file or URL>', 'write only Prometheus metrics').conflicts('open'),
     )
-    .option('--durations <file>', 'record how long each scenario took, for "run --durations"')
     .option('--expect <suite...>', 'exit with 0 only if these suites ran')
     .action(report)
 
 async function report(folders: readonly string[], options: Options): Promise<void> {
-  const { out, metrics, durations, notify, expect, open } = options
+  const { out, metrics, notify, expect, open } = options
   const address = notify ? readNotifyAddress() : undefined
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
   await RunFolder.endKilledRun(folder, KINDS)
@@ -51,7 +48,6 @@ async function report(folders: readonly string[], options: Options): Promise<voi
     print(...describeTotals(run), ...notes, `report ${path}`)
     if (open) await openInBrowser(path)
   } else await publishMetrics(metrics, renderMetrics(run))
-  if (durations !== undefined) recordDurations(durations, run.scenarios)
   await announce(run, address)
   for (const { text } of run.problems) say(`the run does not count: ${text}`)
   const { exitCode = 2 } = run.file

@@ -29,7 +29,7 @@ test.each([
 ])('a run that is resumed takes no other %s', async (more) => {
   const run = newRun()
   const { stderr, status } = await resume(run, ...more)
-  expect(stderr).toContain(`leave out ${more[0]}: ./drill run --resume ${run}`)
+  expect(stderr).toContain(`leave out ${more[0]}: vault-drill run --resume ${run}`)
   expect(status).toBe(64)
 })
 

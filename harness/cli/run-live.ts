@@ -38,7 +38,6 @@ const ONLY_IN_SANDBOX = [
   'parallel',
   'repeat',
   'shard',
-  'durations',
   'data',
   'bandwidth',
   'keep',

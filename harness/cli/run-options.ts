@@ -22,7 +22,6 @@ export type Options = Overrides & {
   readonly keep?: 'failed'
   readonly notify?: true
   readonly shard: readonly [number, number]
-  readonly durations?: string
   readonly resume?: string
   readonly yes?: string
 }
@@ -60,13 +59,13 @@ export const buildDurationOption = (flag: string, description: string, usual: st
 export const buildProductOption = (description: string, ...others: readonly string[]): Option =>
   new Option('--product <product>', description).choices(['openbao', 'vault', ...others])
 
-/** Builds `./drill run` with its options, but without an action. */
+/** Builds `vault-drill run` with its options, but without an action. */
 export const buildRunCommand = (): Command =>
   new Command('run')
     .description('inject a failure, run the runbook, and check the objectives')
     .argument(
       '[scenario...]',
-      'names from "./drill list", or files such as ./my.scenario.ts (default: the smoke suite)',
+      'names from "vault-drill list", or files such as ./my.scenario.ts (default: the smoke suite)',
     )
     .addOption(PROJECT)
     .option(
@@ -104,7 +103,6 @@ export const buildRunCommand = (): Command =>
         .argParser(parseShardOption)
         .default([1, 1], '1/1'),
     )
-    .option('--durations <file>', 'balance shards with the times from "report --durations"')
     .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
     .option('--fail-fast', 'start no further scenario after one that did not pass')
     .option('--offline', 'pull nothing from a container registry')

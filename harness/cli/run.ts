@@ -86,7 +86,7 @@ type Run = (signal: AbortSignal) => Promise<{ path: string; file: RunFile } | un
 async function runAndReport(options: Options, execute: Run, on?: string) {
   const address = options.notify ? readNotifyAddress() : undefined
   const signal = createStopSignal(
-    on && `the hosts undo their faults, and "./drill heal ${on}" does the rest`,
+    on && `the hosts undo their faults, and "vault-drill heal ${on}" does the rest`,
   )
   stayAwake()
   const ran = await execute(signal)
@@ -96,12 +96,12 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
   const run = await readRun(path, KINDS)
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeReport(run)
-  const hasTotals = asked.length > 1 || run.file.notApplicable !== undefined
+  const hasTotals = exitCode !== 0 || asked.length > 1 || run.file.notApplicable !== undefined
   print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
   if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
-    print(`to continue: ./drill run --resume ${path}`)
+    print(`to continue: vault-drill run --resume ${path}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
   const results = run.scenarios.map(({ entry, verdict }) => {
@@ -144,6 +144,6 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
 
 function keepFailed(cluster: Cluster): boolean {
   if (!keepCluster(cluster)) return false
-  print('The cluster stays: ./drill status, ./drill shell, ./drill down')
+  print('The cluster stays: vault-drill status, vault-drill shell, vault-drill down')
   return true
 }

@@ -49,7 +49,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
   const { file } = splitHeading(reference)
   if (isBuiltInFormat(readMarkdown(file))) {
     throw new WrongInput(
-      `${file} has the format of the built-in procedures; "./drill runbook show ${file}" checks it`,
+      `${file} has the format of the built-in procedures; "vault-drill runbook show ${file}" checks it`,
     )
   }
   const project = loadProject(options.project)
@@ -79,7 +79,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
   if (needsSection) {
     print(
       '',
-      `Choose one procedure: ./drill runbook import "${file}#TITLE". If all sections are steps of one, write "${file}#*".`,
+      `Choose one procedure: vault-drill runbook import "${file}#TITLE". If all sections are steps of one, write "${file}#*".`,
     )
     return
   }
@@ -97,10 +97,10 @@ async function printScenarios({ replaces }: FileImport, project: Project, { on }
     return findUnmetNeed(getTarget(on), scenario, runbook) === undefined
   })
   if (first === undefined) {
-    print('', `No scenario runs ${replaces}. In a sandbox: ./drill runbook run ${replaces}`)
+    print('', `No scenario runs ${replaces}. In a sandbox: vault-drill runbook run ${replaces}`)
     return
   }
-  const command = `./drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
+  const command = `vault-drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
   print('', `Next: "${command}" also checks the hosts, units and simulated commands.`)
   const { before, fault } = scenarios.get(first) as Scenario
   const steps = [
@@ -111,7 +111,7 @@ async function printScenarios({ replaces }: FileImport, project: Project, { on }
   ]
   print(
     'To correct failed steps as you go, in one sandbox:',
-    ...steps.map((each) => `  ./drill ${each}`),
+    ...steps.map((each) => `  vault-drill ${each}`),
   )
   if (others.length > 0) print(`Other scenarios with ${replaces}: ${others.slice(0, 5).join(', ')}`)
 }
@@ -161,10 +161,10 @@ function printFindings({ findings }: FileImport, file: string, options: Options)
 function write({ findings, needsSection }: FileImport, project: Project): void {
   const { file } = project
   if (file === undefined || isExample(project)) {
-    throw new WrongInput('--write needs a project file of your own; "./drill init" writes one')
+    throw new WrongInput('--write needs a project file of your own; "vault-drill init" writes one')
   }
   if (findings.some(({ entry }) => entry?.keys[2] === 'NAME')) {
-    throw new WrongInput('--write needs --as, with a name from "./drill runbook list"')
+    throw new WrongInput('--write needs --as, with a name from "vault-drill runbook list"')
   }
   if (!needsSection) writeFileSync(file, mergeProposedEntries(readFileSync(file, 'utf8'), findings))
 }

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
-import { Command, InvalidArgumentError } from 'commander'
+import { Command } from 'commander'
 import { align } from '../lib/columns.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -34,7 +34,6 @@ export function runbookCommand(): Command {
     .argument('<procedure>', PROCEDURE)
     .addOption(SET)
     .option('--step', 'wait for Enter before each step')
-    .option('--last-step <n>', 'stop after this step', parseStepNumber)
     .action(run)
   return runbook
 }
@@ -66,7 +65,7 @@ function show(name: string, { project, set, on }: Options & { readonly on?: stri
   for (const step of steps) print('', ...describeStep(step, procedure))
 }
 
-async function run(name: string, options: Options & { step?: true; lastStep?: number }) {
+async function run(name: string, options: Options & { step?: true }) {
   const runbook = resolveRunbook(loadProject(options.project))
   const sandbox = await openSandbox({ runbook })
   using terminal = createInterface({ input: process.stdin, output: process.stdout })
@@ -86,17 +85,11 @@ async function run(name: string, options: Options & { step?: true; lastStep?: nu
     correct:
       process.stdin.isTTY && getProcedureOrigin(name, runbook) === 'user' ? correct : undefined,
     values: options.set,
-    lastStep: options.lastStep,
     onStep: async (step, procedure) => {
       print(describeStep(step, procedure).join('\n'))
       const isManual = step.blocks.length === 0 && process.stdin.isTTY
       if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
     },
   })
-  print(isCorrected ? 'done, with corrections. Only "./drill run" gives a verdict' : 'done')
-}
-
-function parseStepNumber(text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Give the number of a step.')
-  return Number(text)
+  print(isCorrected ? 'done, with corrections. Only "vault-drill run" gives a verdict' : 'done')
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 
-/** `./drill up` and all that works with its cluster, in a copy of this checkout: yours may be up. */
+/** `vault-drill up` and all that works with its cluster, in a copy of this checkout: yours may be up. */
 
 const ROOT = join(import.meta.dirname, '../..')
 const checkout = mkdtempSync(join(tmpdir(), 'sandbox-'))
@@ -35,12 +35,12 @@ afterAll(() => {
 /** In this order: each line finds what the ones before have left. */
 test.each<[line: string, status: number, prints: RegExp]>([
   ['down', 0, /^no cluster was up$/m],
-  ['status', 1, /^no cluster is up: .\/drill up$/m],
+  ['status', 1, /^no cluster is up: vault-drill up$/m],
   ['up --product openbao', 0, /^openbao .* is up: vault-1, vault-2, vault-3; /m],
   ['up --json', 0, /^{.*"VAULT_ADDR": "https:.*^}$/ms],
   ['up', 0, /^A sandbox is already up/],
   ['status', 0, /^3 voters, healthy$/m],
-  ['inject disk-hangs leader', 0, /^undo it: .\/drill heal$/m],
+  ['inject disk-hangs leader', 0, /^undo it: vault-drill heal$/m],
   ['status', 1, /^active fault: "disk-hangs vault-\d" /m],
   ['heal', 0, /^healed: "disk-hangs vault-\d"$/m],
   ['status --json', 0, /"health": "leader".*"faults": \[\]/s],
@@ -49,7 +49,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['inject region-lost', 0, /^undo it/m],
   ['heal', 0, /^healed: "region-lost /m],
   ['inject job-fails', 64, /^"job-fails" needs .*up --monitoring$/m],
-  ['inject step-down', 0, /^.\/drill heal cannot undo this fault; see what happens/m],
+  ['inject step-down', 0, /^vault-drill heal cannot undo this fault; see what happens/m],
   ['inject host-destroyed standby', 0, /^only a procedure repairs this fault/m],
   ['status', 0, /^vault-\d +not running .*^active fault: "host-destroyed vault-\d" /ms],
   ['heal', 0, /^still active: "host-destroyed vault-\d"; only a procedure/m],
@@ -62,7 +62,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ],
   ['down', 0, /^removed$/m],
   ['status', 1, /^no cluster is up/m],
-])('./drill %s ends with %d', (line, status, prints) => {
+])('vault-drill %s ends with %d', (line, status, prints) => {
   const ended = drill(line)
   expect(ended.prints).toMatch(prints)
   expect(ended.status).toBe(status)

@@ -31,7 +31,7 @@ export async function findSandbox(options?: Options): Promise<Sandbox | undefine
   const cluster = loadCluster(docker, readFileSync(SANDBOX, 'utf8'))
   const sandbox = new Sandbox(cluster, { ...options, folder: FOLDER, onEvent: printEvent })
   if (await cluster.isUp()) return sandbox
-  print('The cluster of the last ./drill up has stopped, so it is removed')
+  print('The cluster of the last vault-drill up has stopped, so it is removed')
   await sandbox.stop()
   return undefined
 }
@@ -40,7 +40,7 @@ export async function findSandbox(options?: Options): Promise<Sandbox | undefine
 export async function openSandbox(options?: Options): Promise<Sandbox> {
   const sandbox = await findSandbox(options)
   if (sandbox !== undefined) return sandbox
-  throw Object.assign(new Error('no cluster is up: ./drill up'), { exitCode: 1 })
+  throw Object.assign(new Error('no cluster is up: vault-drill up'), { exitCode: 1 })
 }
 
 function printEvent(event: Event): void {

@@ -43,7 +43,7 @@ const OF_RUN = [
 export function scaleCommand(): Command {
   const command = new Command('scale')
     .description('find the amount of data at which an objective is missed')
-    .argument('[scenario...]', `names from "./drill list" (default: ${SCENARIOS.join(', ')})`)
+    .argument('[scenario...]', `names from "vault-drill list" (default: ${SCENARIOS.join(', ')})`)
     .option(
       '--sizes <sizes>',
       'snapshot sizes, such as 10MB,100MB,250MB (default: four sizes, up to your size or what this host can hold)',
@@ -79,7 +79,7 @@ async function scale(
   const { chosen } = await chooseScenarios(system, scenarios, options)
   const wanted = [...chosen].map(([name, { cluster }]): ClusterOptions => {
     if (cluster?.synthetic)
-      throw new WrongInput(`${name} has its own data; use ./drill run ${name}`)
+      throw new WrongInput(`${name} has its own data; use vault-drill run ${name}`)
     return { nodes, ...cluster }
   })
   const shape = own ?? DEFAULT_SHAPE

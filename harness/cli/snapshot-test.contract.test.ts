@@ -28,7 +28,7 @@ const SHARES = ['--shares-fd', '3']
 /** Ends a command together with all that it has started, as when its container is killed. */
 const AS_CONTAINER = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child']
 
-/** Starts `./drill snapshot test`. `keys` come through file descriptor 3. */
+/** Starts `vault-drill snapshot test`. `keys` come through file descriptor 3. */
 function start(
   cluster: DockerCluster,
   backup: string,

@@ -128,7 +128,7 @@ test.each<[string, readonly string[], RegExp]>([
   [
     'an address of another kind',
     ['sftp://backups'],
-    /pipe the file: COMMAND \| \.\/drill snapshot test -$/,
+    /pipe the file: COMMAND \| vault-drill snapshot test -$/,
   ],
   ['a procedure that is not there', [backup, '--procedure', 'nowhere.md'], /nowhere\.md/],
 ])('%s is a usage error', async (_, [file = '', ...options], sentence) => {

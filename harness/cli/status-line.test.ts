@@ -3,12 +3,13 @@ import { expect, test } from 'vitest'
 import type { Job } from '../drill/run.ts'
 import { StatusLine } from './status-line.ts'
 
-const job = { label: 'leader-crash' } as Job
+const job = { label: 'leader-crash', scenario: {} } as Job
+const load = { scenario: { load: {}, takesMs: 300_000 } } as Job
 
 function linesOf(isShown: boolean, columns: number): readonly string[] {
   const written: string[] = []
   const write = (text: string) => written.push(text) > 0
-  const status = new StatusLine(2, isShown, { columns, write })
+  const status = new StatusLine([job, load], isShown, { columns, write })
   status.follow(job, { at: 0, type: 'phase', name: 'hold' })
   status.above(() => write('kill vault-1\n'))
   status.finish(job, true)
@@ -21,7 +22,7 @@ test('a terminal shows below all other lines what each scenario does', () => {
   const status = '0 of 2 done · leader-crash: watching the service, 1 s'
   expect(linesOf(true, 80)).toEqual([
     ...['', 'kill vault-1\n', status],
-    ...['', 'PASSED\n', '1 of 2 done', ''],
+    ...['', 'PASSED\n', '1 of 2 done, about 5 min left', ''],
   ])
   expect(linesOf(true, 20)).toContain(status.slice(0, 19))
 })

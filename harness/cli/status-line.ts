@@ -1,4 +1,5 @@
 import chalk from 'chalk'
+import { UNKNOWN_MS } from '../drill/durations.ts'
 import type { Job } from '../drill/run.ts'
 import { formatMs, seconds } from '../lib/time.ts'
 import type { Event, Phase } from '../verdict/record/record.ts'
@@ -16,18 +17,24 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   end: 'judging',
 }
 
+const sumUsualMs = (jobs: readonly Job[]): number =>
+  jobs.reduce((sum, { scenario }) => sum + (scenario.takesMs ?? UNKNOWN_MS), 0)
+
 type Screen = Pick<NodeJS.WriteStream, 'columns' | 'write'>
 
 /** A line at the bottom of the terminal that shows the phase of each running scenario. */
 export class StatusLine {
   readonly #screen: Screen
-  readonly #total: number
+  readonly #jobs: readonly Job[]
+  readonly #from = performance.now()
   readonly #running = new Map<Job, { readonly doing: string; readonly from: number }>()
   readonly #timer: NodeJS.Timeout | undefined
-  #done = 0
+  readonly #done: Job[] = []
+  /** The estimated end of the run, from the pace of the finished scenarios. */
+  #end: number | undefined
 
-  constructor(total: number, isShown: boolean, screen: Screen = process.stdout) {
-    this.#total = total
+  constructor(jobs: readonly Job[], isShown: boolean, screen: Screen = process.stdout) {
+    this.#jobs = jobs
     this.#screen = screen
     if (isShown) this.#timer = setInterval(() => this.#draw(), seconds(1))
   }
@@ -40,7 +47,17 @@ export class StatusLine {
   /** Removes a job from the line. `isFinal` is false if the job will be retried. */
   finish(job: Job, isFinal: boolean): void {
     this.#running.delete(job)
-    if (isFinal) this.#done++
+    if (!isFinal) return
+    this.#done.push(job)
+    // On average, the other running scenarios are half done.
+    const doneMs = sumUsualMs(this.#done) + sumUsualMs([...this.#running.keys()]) / 2
+    const [usedMs, openJobs] = [
+      performance.now() - this.#from,
+      this.#jobs.filter((each) => !this.#done.includes(each)),
+    ]
+    // A load runs alone and for a fixed time, whatever the pace.
+    const loadsMs = sumUsualMs(openJobs.filter(({ scenario }) => scenario.load))
+    this.#end = this.#from + (usedMs * (sumUsualMs(this.#jobs) - loadsMs)) / doneMs + loadsMs
   }
 
   /** Lets `write` print whole lines above the status. */
@@ -67,7 +84,10 @@ export class StatusLine {
       const time = formatMs(seconds(Math.floor((performance.now() - from) / 1000) + 1))
       return `${label}: ${doing}, ${time}`
     })
-    const text = [`${this.#done} of ${this.#total} done`, ...now].join(' · ')
+    const leftMinutes =
+      this.#end && Math.max(1, Math.round((this.#end - performance.now()) / 60_000))
+    const left = leftMinutes ? `, about ${leftMinutes} min left` : ''
+    const text = [`${this.#done.length} of ${this.#jobs.length} done${left}`, ...now].join(' · ')
     // Truncate the text, because a line that wraps cannot be erased.
     this.#screen.write(`\r\u001b[K${chalk.dim(text.slice(0, this.#screen.columns - 1))}`)
   }

@@ -97,7 +97,7 @@ function explainCommand(parent: Command, word: string): string {
   const synonyms = COMMAND_SYNONYMS.filter(([words]) => words.split(' ').includes(word))
     .flatMap(([, ...commands]) => commands)
     .filter((command) => root || command.startsWith(`${parent.name()} `))
-    .map((command) => `./drill ${command}`)
+    .map((command) => `vault-drill ${command}`)
   const below = listVisibleCommands(parent)
   const names = below.map((command) => command.name())
   const similar = findSimilarNames(word, names).flatMap((name) =>
@@ -117,13 +117,13 @@ function explainOption(command: Command, flag: string): string {
   const names = known.map((long) => long.slice(2))
   const similar = findSimilarNames(flag.replace(/^-+/, ''), names).map((name) => `--${name}`)
   const advice = [
-    key && `Set ${key} in vault-drill.yaml ("./drill init" writes one).`,
+    key && `Set ${key} in vault-drill.yaml ("vault-drill init" writes one).`,
     didYouMean(key || synonyms.length > 0 ? synonyms : similar),
   ].filter((sentence) => sentence !== undefined)
   return `unknown option ${flag}. ${advice.join(' ') || `See ${formatCommandPath(command)} --help`}`
 }
 
-/** Returns the full name of a command: `./drill snapshot test`. */
+/** Returns the full name of a command: `vault-drill snapshot test`. */
 export const formatCommandPath = (command: Command): string =>
   command.parent === null
     ? command.name()

@@ -1,20 +1,15 @@
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import { CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
-import { resolveSiteNames } from '../cluster/cluster.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { prepareSandbox, type StartOptions, startSandbox } from '../drill/library/start.ts'
 import { align } from '../lib/columns.ts'
-import { composeFolder } from '../lib/packages/recipe.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { SANDBOX } from '../sandbox/engine/sweep.ts'
-import { COMPOSE_USAGE, writeCompose } from '../sandbox/targets.ts'
-import type { ClusterOptions } from '../verdict/record/plan.ts'
 import { print, printResultAsJson } from './print.ts'
 import { buildProductOption, ON, PROJECT, VERSION } from './run-options.ts'
 import { FOLDER, findSandbox, keepCluster } from './sandbox.ts'
 import { createStopSignal } from './stop-signal.ts'
 
-type UpOptions = StartOptions & { readonly json?: true; readonly compose?: true | string }
+type UpOptions = StartOptions & { readonly json?: true }
 
 export const upCommand = (): Command =>
   new Command('up')
@@ -23,27 +18,19 @@ export const upCommand = (): Command =>
     .addOption(VERSION)
     .option('--offline', 'pull nothing from a container registry')
     .option('--monitoring', 'add Prometheus and Alertmanager; built-in alerts fire 10 times sooner')
-    .option('--compose [folder]', 'start nothing, and write the stack for Docker Compose')
     .addOption(ON)
     .addOption(PROJECT)
-    .addOption(new Option('--json', 'print the addresses as JSON').conflicts('compose'))
+    .option('--json', 'print the addresses as JSON')
     .action(async (options: UpOptions) => {
       await (options.json ? printResultAsJson(() => up(options)) : up(options))
     })
 
 /** @returns the output of `--json` */
-async function up({ compose, ...given }: UpOptions) {
+async function up(given: UpOptions) {
   const options = { ...given, signal: createStopSignal() }
-  if (compose !== undefined) {
-    const { engine, parts, cluster } = await prepareSandbox(options, print, checkCompose)
-    const folder = compose === true ? composeFolder : compose
-    const path = await writeCompose(engine, folder, parts, resolveSiteNames(cluster))
-    print(`cd ${path}`, COMPOSE_USAGE)
-    return undefined
-  }
   const present = await findSandbox()
   if (present !== undefined) {
-    print('A sandbox is already up. For a new one: ./drill down, then ./drill up')
+    print('A sandbox is already up. For a new one: vault-drill down, then vault-drill up')
     return printAccess(present)
   }
   const prepared = await prepareSandbox(options, print)
@@ -56,13 +43,6 @@ async function up({ compose, ...given }: UpOptions) {
   }
   await operator.close()
   return printAccess(sandbox)
-}
-
-function checkCompose(cluster: ClusterOptions): void {
-  const { target, seal = 'awskms' } = cluster
-  if (target !== undefined) throw new WrongInput(`--compose does not work with --on ${target}`)
-  if (cluster.synthetic) throw new WrongInput('"data" does not work with --compose')
-  if (seal !== 'awskms') throw new WrongInput(`"seal: ${seal}" does not work with --compose`)
 }
 
 /** Prints the next commands and the environment for clients. The root token stays in its file. */
@@ -86,11 +66,11 @@ function printAccess({ cluster, env: { VAULT_ADDR, VAULT_CACERT } }: Sandbox) {
     `${product} ${version} is up: ${nodes.join(', ')}; snapshots are in s3://${names.bucket}`,
     '',
     ...align([
-      ['Inject a fault', `./drill inject ${fault}`],
-      ['Repair it', `./drill runbook run ${procedure}`],
-      ['Operator shell', `./drill shell  # ${tools}`],
-      ['Check it', './drill status'],
-      ['Remove it', './drill down'],
+      ['Inject a fault', `vault-drill inject ${fault}`],
+      ['Repair it', `vault-drill runbook run ${procedure}`],
+      ['Operator shell', `vault-drill shell  # ${tools}`],
+      ['Check it', 'vault-drill status'],
+      ['Remove it', 'vault-drill down'],
     ]),
     '',
     'From this host:',

@@ -71,7 +71,8 @@ async function run(name: string, options: Options): Promise<void> {
   )
   const screen = new WatchScreen()
   const timer = setTimeout(screen.end, options.for)
-  const afterwards = 'the probe secrets then stay in Vault, and "./drill report" gives the verdict'
+  const afterwards =
+    'the probe secrets then stay in Vault, and "vault-drill report" gives the verdict'
   const path = await watch({
     ...request,
     name,

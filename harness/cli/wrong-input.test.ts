@@ -118,7 +118,7 @@ test.each<[string, () => readonly string[], RegExp]>([
     () => ['leader-crash', 'out-of-memory', '--shard', '3/3'],
     /^more shards than scenarios: use at most --shard N\/2$/,
   ],
-  ['a name that is like no other', () => ['database'], /"database"; \.\/drill list shows all$/],
+  ['a name that is like no other', () => ['database'], /"database"; vault-drill list shows all$/],
 ])('run refuses %s in one sentence', async (_, args, sentence) => {
   const { stdout, stderr, status } = await drill('run', '--dry-run', ...args())
   expect(stderr.trim()).toMatch(sentence)

@@ -1,5 +1,7 @@
+import { parseDocument } from 'yaml'
 import { z } from 'zod'
 import { formatMs } from '../lib/time.ts'
+import { flattenSettings } from '../project/user-config.ts'
 import { collectManualSteps } from '../report/overview.ts'
 import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
 import type { Section } from '../report/section.ts'
@@ -17,6 +19,7 @@ export const DRILL: RunKind<Plan> = {
   name: 'drill',
   schema: Plan.extend({ kind: z.literal('drill') }),
   judge: judgeDrill,
+  listInputLines,
   listArguments: listDrillArguments,
   listSections: listDrillSections,
   listRunSections: listGrowthSections,
@@ -30,6 +33,22 @@ export const DRILL: RunKind<Plan> = {
     ],
   },
 }
+
+function listInputLines({ cluster: { config, alerts }, run }: Plan) {
+  const settings = flattenSettings(config).flatMap(({ name, value, line }) =>
+    value === undefined ? [] : { place: `${config?.file}:${line}`, text: `${name} = ${value}` },
+  )
+  const groups = (parseDocument(alerts?.rules ?? '').toJS() as Rules | null)?.groups ?? []
+  const rules = groups
+    .flatMap(({ rules = [] }) => rules)
+    .map((rule) => ({
+      place: `${run?.settings.alerts}, ${rule.alert ?? rule.record}`,
+      text: `${rule.expr} for ${rule.for ?? 0}`.replaceAll(/\s+/g, ' '),
+    }))
+  return [...settings, ...rules]
+}
+
+type Rules = { groups?: { rules?: Readonly<Record<string, string>>[] }[] }
 
 /** Lists the manual steps of a drill, and the changes that its restore has undone. */
 export function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {

@@ -15,6 +15,7 @@ import { type Blame, type Event, hashPlan, type Phase } from '../verdict/record/
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import { buildErrorEvent } from './describe-error.ts'
+import { compareWithLastPass } from './last-pass.ts'
 import { RunFolder } from './run-folder.ts'
 
 /**
@@ -130,6 +131,8 @@ export async function recordTasks<State>(
   }
   events.add({ type: 'plan', format: FORMAT, sha256: hashPlan(folder) })
   addTime()
+  const lastPass = plan.run && compareWithLastPass(folder, kind)
+  if (lastPass) events.add(lastPass)
   if (signal.aborted) addStop()
   signal.addEventListener('abort', addStop)
   await runTasks<State>(tasks, { ...options, events, onError })

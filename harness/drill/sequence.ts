@@ -15,7 +15,7 @@ const REST_MS = seconds(11)
 /**
  * Creates a scenario from a list of steps, each a short command:
  *
- * - `kill leader`, `latency vault-2 ms=500`: a fault, as for `./drill inject`
+ * - `kill leader`, `latency vault-2 ms=500`: a fault, as for `vault-drill inject`
  * - `isolated standby + step-down leader`: at the same time
  * - `wait 200ms`, `heal`, `run rolling-restart`
  *

@@ -425,7 +425,7 @@ test('the first page says what was drilled, by whom, and the corrective actions'
   expect(text).toContain('rotate-kms-key, step 2: Decide skipped; 10 min assumed')
 })
 
-/** The holder of an allowed key changes files and makes a new list, without `./drill evidence sign`. */
+/** The holder of an allowed key changes files and makes a new list, without `vault-drill evidence sign`. */
 describe('finds what was forged before the signature:', () => {
   test.for<[forgery: string, act: (folder: string) => unknown, problem: string]>([
     [

@@ -12,7 +12,7 @@ import { DRILL } from '../drill/kind.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { writePages } from '../report/report.ts'
-import { listRegularFiles, signList } from '../verdict/record/signature.ts'
+import { signList } from '../verdict/record/signature.ts'
 import { toStoredVerdict } from '../verdict/record/verdict.ts'
 import { prepareEvidence, signRun } from './sign.ts'
 import { renderPages, verifyRun } from './verify.ts'
@@ -54,15 +54,6 @@ async function signAsOtherVersion(): Promise<string> {
   signList(folder, 'operator', key)
   return folder
 }
-
-test('a record from the package, whose command has another name, is verified in full', async () => {
-  const pages = listRegularFiles(signed).filter((file) =>
-    readFileSync(join(signed, file), 'utf8').includes('./drill '),
-  )
-  expect(pages).toEqual(['evidence.html', 'junit.xml', 'report.html', 'report.md'])
-  const verified = await verifyRun(signEdited(pages, './drill ', 'vault-drill '), [DRILL])
-  expect(verified).toMatchObject({ run: { problems: [] }, notCompared: [] })
-})
 
 test('code with other wording accepts a record, and names the pages that it cannot verify', async () => {
   const judge = (record: DrillRecord) => {

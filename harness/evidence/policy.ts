@@ -131,14 +131,17 @@ function listObjectives(project: Project, all: readonly Proof[]): readonly Deman
       shown: [`application-${name}`],
     }
   })
-  const specific = objectives['per-scenario'].flatMap(({ scenarios, target, ...limits }) =>
+  const specific = objectives.overrides.flatMap(({ scenarios = [], target, ...limits }) =>
     Object.entries(limits).flatMap(([key, limit]) => {
       if (typeof limit !== 'object' || ('informational' in limit && limit.informational)) return []
       const [, title, covered] = OBJECTIVES.find(([each]) => each === key) ?? []
       return scenarios.flatMap((name) => {
         const proofs = all
           .filter((each) => isNamed(each.name, name))
-          .filter(({ setup }) => !target || getPart(setup, 'sandbox')?.toLowerCase() === target)
+          .filter(
+            ({ setup, cluster }) =>
+              !target || (cluster ?? getPart(setup, 'sandbox')?.toLowerCase()) === target,
+          )
         const sample = proofs[0]?.objectives.find((each) => getKey(each) === key)
         if (sample === undefined || (key in objectives && name === covered?.[0])) return []
         const place = target ? `${name} on ${target}` : name
@@ -174,7 +177,11 @@ function buildRequirement(
     const needsCluster = there.length === 0 || name.startsWith('watch')
     const advice = needsCluster
       ? 'watch, watch:failover and watch:restore need "on" with a name below "clusters"'
-      : suggestName(name, [...new Set(there.map((each) => each.name))], '"./drill list" shows all')
+      : suggestName(
+          name,
+          [...new Set(there.map((each) => each.name))],
+          '"vault-drill list" shows all',
+        )
     throw new WrongInput(
       `${place}: there is no scenario "${name}"${on ? ` on ${on}` : ''}; ${advice}`,
     )
@@ -183,9 +190,8 @@ function buildRequirement(
   const isShown = (each: Objective) => limit === undefined || getLimit(each) === limit.value
   const proofs = named.filter(({ objectives }) => limit === undefined || objectives.some(isShown))
   if (proofs[0] === undefined) {
-    const key = on ? `clusters.${on}.objectives` : 'objectives.per-scenario'
     throw new WrongInput(
-      `${place}: ${name} enforces no limit of ${target}; set one below ${key} in the project file`,
+      `${place}: ${name} enforces no limit of ${target}; set one below objectives.overrides in the project file`,
     )
   }
   const shown = proofs[0].objectives.filter(isShown).map(({ id }) => id)

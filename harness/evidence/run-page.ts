@@ -44,7 +44,7 @@ ${renderHtml(await readSections(scenario))}`)
 <h1><span class="result ${!isPartial && result}">${title}</span> <span>${sentence} ${counts}</span></h1>
 <p>Operator: <b>${review.operator || 'none'}</b> · Approver: <b>${review.approver || 'none'}</b></p>
 <p>These names are not verified here, because this page is written before anyone signs it.
-<code>./drill evidence verify</code> shows whose keys have signed.
+<code>vault-drill evidence verify</code> shows whose keys have signed.
 <a href="report.html">Report of the run</a> · <a href="review.md">Review</a></p>
 ${renderTable(['Question', 'Answer'], answers)}
 ${renderHtml(listRunSections(run))}

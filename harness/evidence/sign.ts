@@ -46,7 +46,7 @@ async function openReview(folder: string, kinds: readonly RunKind[], operator?: 
   }
   const verified = await verifyRun(folder, kinds)
   const { run } = verified
-  const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --out FOLDER'] : []
+  const merge = run.file.missing ? ['merge all shards: vault-drill report SHARD… --out FOLDER'] : []
   refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
   await prepareReview(run, kinds, operator)
   return verified

@@ -317,12 +317,8 @@ export const listDifferentPages = (folder: string, pages: Readonly<Record<string
   })
 
 /**
- * Removes what differs between installations of one version: compression, the name of the command,
- * and the width of the columns that contain this name.
+ * Replaces embedded logs by their hash, because compression differs between installations. Inlining
+ * their text would let a forged log imitate markup.
  */
 const normalizePage = (page: string): string =>
-  page
-    // Compare embedded logs by hash. Inlining their text would let a forged log imitate markup.
-    .replaceAll(/(?<=class="packed">)[^<]*/g, (logs) => hash('sha256', unpackInline(logs)))
-    .replaceAll(/\.\/drill\b|Vault-drill/g, 'vault-drill')
-    .replaceAll(/ {2,}/g, '  ')
+  page.replaceAll(/(?<=class="packed">)[^<]*/g, (logs) => hash('sha256', unpackInline(logs)))

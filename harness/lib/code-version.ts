@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,17 +14,18 @@ type CodeVersion = { readonly commit: string; readonly isChanged: boolean }
 
 /** Returns the commit of this installation of vault-drill. */
 export function readCodeVersion(): CodeVersion {
-  const git = (...args: readonly string[]) =>
-    execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim()
-  try {
-    // version.json is filled in by build-package.ts, or by `git archive` (see .gitattributes).
-    const written = readFileSync(join(ROOT, 'version.json'), 'utf8')
-    if (!written.includes('$Format')) return JSON.parse(written)
-    const changes = git('status', '--porcelain', '--', ...PARTS.map((part) => `:/${part}`))
-    return { commit: git('rev-parse', 'HEAD'), isChanged: changes !== '' }
-  } catch {
-    return { commit: 'unknown', isChanged: true } // not a git checkout
-  }
+  // version.json is filled in by build-package.ts, or by `git archive` (see .gitattributes).
+  const path = join(ROOT, 'version.json')
+  const written = existsSync(path) ? readFileSync(path, 'utf8') : '$Format'
+  if (!written.includes('$Format')) return JSON.parse(written)
+  const changes = runGit(ROOT, 'status', '--porcelain', '--', ...PARTS.map((part) => `:/${part}`))
+  return { commit: runGit(ROOT, 'rev-parse', 'HEAD') ?? 'unknown', isChanged: changes !== '' }
+}
+
+/** Returns Git's output, or `undefined` without Git or outside of a repository. */
+export function runGit(cwd: string, ...args: readonly string[]): string | undefined {
+  const { status, stdout } = spawnSync('git', args, { cwd, encoding: 'utf8' })
+  return status === 0 ? stdout.trim() : undefined
 }
 
 /** Formats a version: `cc43d69a1f, with changes`. A merged run may list several commits. */

@@ -77,7 +77,7 @@ export async function heal(name: string, project: Project, options: Options): Pr
       const mayBeStale = i === 0 || step.verb === 'halt_sealed_server'
       if (mayBeStale && (await observe()).code !== code) {
         throw new WrongInput(
-          `the state of ${name} has changed, so the plan was abandoned. Run "./drill heal ${name}" again`,
+          `the state of ${name} has changed, so the plan was abandoned. Run "vault-drill heal ${name}" again`,
         )
       }
       say(describeStep(step))
@@ -94,7 +94,9 @@ export async function heal(name: string, project: Project, options: Options): Pr
   )
   const manual = [...plan.manual, ...failed].map((line) => `\n  ${line}`).join('')
   if (manual)
-    throw new Error(`${name} needs manual steps:${manual}\nThen run "./drill heal ${name}" again`)
+    throw new Error(
+      `${name} needs manual steps:${manual}\nThen run "vault-drill heal ${name}" again`,
+    )
 
   const secrets = await findLeftoverSecrets(name, project)
   const close = { verb: 'close_aside', hosts: plan.hosts.filter(({ oldData }) => oldData) } as const
@@ -149,7 +151,7 @@ async function applyStep(infrastructure: SshHosts, step: HealStep): Promise<void
 async function findLeftoverSecrets(name: string, project: Project) {
   const refuse = (cause: unknown): never => {
     throw new WrongInput(
-      `all nodes of ${name} serve, but the drill's secrets cannot be removed: ${describeLastSeen(cause)}\nCorrect that, and run "./drill heal ${name}" again`,
+      `all nodes of ${name} serve, but the drill's secrets cannot be removed: ${describeLastSeen(cause)}\nCorrect that, and run "vault-drill heal ${name}" again`,
       { cause },
     )
   }

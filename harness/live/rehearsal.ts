@@ -33,7 +33,7 @@ export function planRehearsal(
   if (nodes === 1) {
     if (!faults.some(({ kind }) => END_THE_SERVER.includes(kind.name))) return undefined
     throw new WrongInput(
-      `${rule}, but this cluster has no standby. Stop the server yourself, and measure that with "./drill watch"`,
+      `${rule}, but this cluster has no standby. Stop the server yourself, and measure that with "vault-drill watch"`,
     )
   }
   if (seal !== 'shamir') return {}

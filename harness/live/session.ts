@@ -72,7 +72,7 @@ export async function enter(
       const remove = () => removeSecrets(api, folder, id)
       const wait = { withinMs: seconds(20), everyMs: 1000 }
       await until('the test secrets are removed', remove, wait).catch((error) => {
-        const why = `${describeLastSeen(error)}; run "./drill heal ${name}"`
+        const why = `${describeLastSeen(error)}; run "vault-drill heal ${name}"`
         events.add({ type: 'left-behind', path: `${folder.mount}${folder.path}/${id}/`, why })
       })
     },

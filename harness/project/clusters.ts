@@ -1,7 +1,7 @@
 import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NodeCount } from '../verdict/record/plan.ts'
-import type { Project } from './project.ts'
+import { applyTargetObjectives, type Project } from './project.ts'
 
 /** One of the user's own clusters. */
 export type ClusterEntry = Project['clusters'][string]
@@ -20,14 +20,13 @@ export function getClusterEntry(name: string, { clusters, file }: Project): Clus
  * apply only to the sandbox.
  */
 export function applyClusterEntry(name: string, project: Project): Project {
-  const { nodes, objectives, backups, runbook } = getClusterEntry(name, project)
+  const { nodes, backups, runbook } = getClusterEntry(name, project)
   const hosts = Object.keys(nodes)
   const procedures = { ...project.runbook.procedures, ...runbook.procedures }
   return {
-    ...project,
+    ...applyTargetObjectives(name, project),
     server: { nodes: hosts.length as NodeCount },
     site: { ...project.site, hosts, 'node-ids': undefined },
-    objectives: Object.assign({}, project.objectives, objectives),
     backups: { ...project.backups, ...(backups && { location: backups }) },
     runbook: { ...project.runbook, ...runbook, procedures, 'logged-in': false },
     applications: {},

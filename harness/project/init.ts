@@ -48,7 +48,7 @@ export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
  * Returns the text of a new `vault-drill.yaml`. Keys without a setting are commented out.
  * @param schemaPath the path of the JSON Schema, for editors
  */
-export function formatProjectFile(settings: InitialSettings, schemaPath: string): string {
+export function formatProjectFile(settings: InitialSettings, schemaPath?: string): string {
   const isSet = (key: string) => settings[key] !== undefined || REQUIRED_KEYS.includes(key)
   const lines = KEYS.flatMap(([key, example, comment], i) => {
     const [previous = ''] = KEYS[i - 1] ?? []
@@ -62,9 +62,8 @@ export function formatProjectFile(settings: InitialSettings, schemaPath: string)
       return `${indent}${isSet(key) ? '' : '# '}${name}: ${value}${comment && ` # ${comment}`}`
     })
   })
-  return `# yaml-language-server: $schema=${schemaPath}
-#
-# Your Vault and its disaster recovery objectives. Lines that are commented out are examples.
+  const schema = schemaPath ? `# yaml-language-server: $schema=${schemaPath}\n#\n` : ''
+  return `${schema}# Your Vault and its disaster recovery objectives. Lines that are commented out are examples.
 # All keys: docs/project-file.md of vault-drill. Paths are relative to this file.
 ${lines.join('\n')}
 `

@@ -45,7 +45,7 @@ export function findStoreEndpoint(
 export function findLocationProblem(location: string): string | undefined {
   if (hasCredentials(location)) return NO_CREDENTIALS
   if (detectStore(location) !== undefined) return undefined
-  return `expected ${LOCATIONS}. From any other store, pipe the file: COMMAND | ./drill snapshot test -`
+  return `expected ${LOCATIONS}. From any other store, pipe the file: COMMAND | vault-drill snapshot test -`
 }
 
 /** Returns why `backups.location` is invalid: it has credentials, or is a malformed S3 URL. */

@@ -19,7 +19,7 @@ export type ProjectObjective = {
  */
 export type ScenarioObjective = Objective | ProjectObjective
 
-type Entry = Project['objectives']['per-scenario'][number]
+type Entry = Project['objectives']['overrides'][number]
 type Name = Exclude<keyof Entry, 'scenarios' | 'target' | 'backup-every' | 'alert'>
 type Limit = { readonly limit: number } & About
 type About = { readonly source?: string | undefined; readonly informational?: boolean | undefined }
@@ -37,7 +37,7 @@ export const TIMED = {
 } as const satisfies Record<Exclude<Name, 'latency'>, Partial<Objective>>
 
 /**
- * Resolves a scenario's objectives with the project's general limits. Entries of `per-scenario`
+ * Resolves a scenario's objectives with the project's general limits. Entries of `overrides`
  * then replace objectives or add new ones.
  * @param scenario the scenario's name, such as `region:failover`
  */
@@ -99,11 +99,15 @@ const NAMES = [...Object.keys(TIMED), 'latency'] as readonly Name[]
 export const hasAlertLimit = (scenario: string, project: Project): boolean =>
   [project.objectives, ...findEntries(scenario, project)].some(({ alert }) => alert !== undefined)
 
-const findEntries = (scenario: string, project: Project): readonly Entry[] =>
-  project.objectives['per-scenario'].filter(
-    ({ scenarios, target = project.target }) =>
-      target === project.target && scenarios.some((name) => isNamed(scenario, name)),
-  )
+/** Returns the entries that name a scenario, with the most specific one last. */
+function findEntries(scenario: string, project: Project): readonly Entry[] {
+  const rank = ({ scenarios = [], target }: Entry) =>
+    2 * Number(scenarios.includes(scenario)) + Number(target !== undefined)
+  return project.objectives.overrides
+    .filter(({ target = project.target }) => target === project.target)
+    .filter(({ scenarios = [] }) => scenarios.some((name) => isNamed(scenario, name)))
+    .sort((a, b) => rank(a) - rank(b))
+}
 
 /** Whether `name` selects the scenario. `region` also selects `region:failover`. */
 export const isNamed = (scenario: string, name: string): boolean =>

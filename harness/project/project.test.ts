@@ -39,7 +39,7 @@ describe('loadProject', () => {
     ],
     [
       'an unknown key in a list',
-      '  per-scenario:\n    - scenarios: [a]\n      failovr: 1s',
+      '  overrides:\n    - scenarios: [a]\n      failovr: 1s',
       /:6: .*\[0\].failovr: .*"failover"/,
     ],
     ['a duration without a unit', '  failover: 15', ':4: objectives.failover: expected a duration'],
@@ -112,7 +112,7 @@ test.each([
 })
 
 describe('objectivesOf', () => {
-  const entry = (text: string) => `  per-scenario: [{ ${text} }]`
+  const entry = (text: string) => `  overrides: [{ ${text} }]`
   const rto = { id: 'rto', withinMs: 600_000, source: 'vault-drill.yaml' }
 
   test.each([
@@ -160,7 +160,7 @@ describe('objectivesOf', () => {
 
   test('has a rate, and limits by operation, which an entry for the scenario replaces', () => {
     const project = load(
-      '  latency: { rate: 50, read: 20ms, list: 100ms }\n  per-scenario: [{ scenarios: [heavy], latency: { rate: 500, read: 30ms } }]',
+      '  latency: { rate: 50, read: 20ms, list: 100ms }\n  overrides: [{ scenarios: [heavy], latency: { rate: 500, read: 30ms } }]',
     )
     expect([findRate('light', project), findRate('heavy', project)]).toEqual([50, 500])
     const slo = applyProjectLimits('heavy', [{ kind: 'project', name: 'latency' }], project)

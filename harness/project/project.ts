@@ -35,7 +35,7 @@ export type Project = ProjectFile & {
   readonly target?: string
 }
 
-const source = 'default; set yours with "./drill init"'
+const source = 'default; set yours with "vault-drill init"'
 
 /** The project that applies if there is no project file. */
 export const DEFAULT_PROJECT: Project = {
@@ -69,14 +69,16 @@ export function loadProject(named?: string): Project {
   }
   const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
   const file = isFolder ? join(named, PROJECT_FILE) : named
-  if (!existsSync(file)) throw new WrongInput(`there is no ${file}; "./drill init" writes one`)
+  if (!existsSync(file)) throw new WrongInput(`there is no ${file}; "vault-drill init" writes one`)
   return readProject(file)
 }
 
-/** Returns the project with a target's own objectives applied. */
+/** Returns the project with the general limits of a sandbox target or of a live cluster. */
 export function applyTargetObjectives(target: string, project: Project): Project {
-  const { objectives } = project.targets[target as keyof Project['targets']]
-  return { ...project, target, objectives: Object.assign({}, project.objectives, objectives) }
+  const limits = project.objectives.overrides.flatMap(({ target: on, scenarios, ...own }) =>
+    on === target && scenarios === undefined ? own : [],
+  )
+  return { ...project, target, objectives: Object.assign({}, project.objectives, ...limits) }
 }
 
 const listProjectCandidates = (folder: string): readonly string[] => [
@@ -113,6 +115,12 @@ function readProject(file: string): Project {
     entry.ca &&= existing(entry.ca, ['clusters', name, 'ca'], 'file')
     if (ssh) ssh.config &&= existing(ssh.config, ['clusters', name, 'ssh', 'config'], 'file')
     entry.backups &&= locateStore(entry.backups)
+  }
+  const places = ['docker', 'kubernetes', ...Object.keys(value.clusters)]
+  for (const [i, { target }] of value.objectives.overrides.entries()) {
+    if (target === undefined || places.includes(target)) continue
+    const key = citeKey(['objectives', 'overrides', i, 'target'])
+    throw new WrongInput(`${key}: expected one of ${places.join(', ')}`)
   }
   server.nodes ??= value.site.hosts?.length as NodeCount | undefined
   server.config &&= existing(server.config, ['server', 'config'], 'file')

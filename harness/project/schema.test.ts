@@ -30,13 +30,13 @@ const INTRODUCTION = `# The project file
 
 <!-- Generated from harness/project/schema.ts. -->
 
-\`vault-drill.yaml\` describes your Vault and your objectives. \`./drill init\` writes one. Commands look for it in the working directory and its parents; \`--project FILE\` names another. Only \`objectives.rto\` and \`objectives.rpo\` are required.
+\`vault-drill.yaml\` describes your Vault and your objectives. \`vault-drill init\` writes one. Commands look for it in the working directory and its parents; \`--project FILE\` names another. Only \`objectives.rto\` and \`objectives.rpo\` are required.
 
 \`\`\`yaml
 objectives:
   rto: { limit: 10min, source: DR policy 4.2 }
   rpo: 15min
-  per-scenario:
+  overrides:
     - { scenarios: [leader-crash], failover: 5s }
 backups: { every: 10min }
 server: { product: vault, version: 1.21.4, nodes: 5 }
@@ -71,8 +71,12 @@ function rowsOf(shape: Shape, prefix: string): readonly string[] {
 
 const TYPES: Readonly<Record<string, string>> = { object: 'mapping', array: 'list', string: 'text' }
 
-const typeOf = ({ title, enum: choices, type }: Shape): string =>
-  title ?? choices?.map((each) => `\`${each}\``).join(' or ') ?? TYPES[`${type}`] ?? `${type}`
+const typeOf = ({ title, enum: choices, anyOf, type }: Shape): string =>
+  title ??
+  anyOf?.map(typeOf).join(' or ') ??
+  choices?.map((each) => `\`${each}\``).join(' or ') ??
+  TYPES[`${type}`] ??
+  `${type}`
 
 test.for<[string | 0, number]>([
   ['1h30m', 5_400_000],

@@ -227,31 +227,20 @@ const OBJECTIVES = {
 
 const ScenarioNames = z.array(Text).min(1).meta({ title: 'list of scenarios' })
 
-const TargetObjectives = z
-  .strictObject(OBJECTIVES)
-  .partial()
-  .default({})
-  .describe('Limits that replace the general ones on this target.')
-
 /** The settings of each sandbox target. */
 const TARGETS = {
-  docker: z
-    .strictObject({ objectives: TargetObjectives })
-    .prefault({})
-    .describe('The default target.'),
   kubernetes: z
     .strictObject({
       values: Path.optional().describe('All your values of the Helm chart, in one file.'),
       chart: Text.optional().describe(
         'A folder with the official chart, or the address of its repository. Default: a small built-in chart.',
       ),
-      objectives: TargetObjectives,
     })
     .prefault({})
     .describe('For `--on kubernetes`.'),
 }
 
-const PerScenario = z
+const Override = z
   .strictObject({
     ...OBJECTIVES,
     'automated-rto': limit('The recovery time without manual steps and provisioning.'),
@@ -268,22 +257,29 @@ const PerScenario = z
   })
   .partial()
   .extend({
-    scenarios: ScenarioNames.describe('Names of scenarios. `region` means each `region:…`.'),
-    target: z
-      .enum(Object.keys(TARGETS))
-      .optional()
-      .describe('The entry applies only on this target.'),
+    scenarios: ScenarioNames.optional().describe(
+      'The entry applies only to these scenarios. `region` means each `region:…`.',
+    ),
+    target: Text.optional().describe(
+      'The entry applies only on `docker`, on `kubernetes`, or on one of your `clusters`.',
+    ),
   })
+  .refine(({ scenarios, target }) => scenarios ?? target, 'an entry needs "scenarios" or "target"')
+  .refine(
+    ({ scenarios, target: _, ...limits }) =>
+      scenarios ?? Object.keys(limits).every((key) => key in OBJECTIVES),
+    `without "scenarios", an entry can set only ${Object.keys(OBJECTIVES).join(', ')}`,
+  )
 
 const Objectives = z
   .strictObject(OBJECTIVES)
   .partial({ failover: true, latency: true, application: true, alert: true })
   .extend({
-    'per-scenario': z
-      .array(PerScenario)
+    overrides: z
+      .array(Override)
       .default([])
       .describe(
-        'Objectives for individual scenarios. An enforced objective replaces the general objective of the same name; an informational objective is added.',
+        'Other limits for some scenarios, or for one target. The more specific entry wins: a scenario over its group, either over a target alone, and with a target over without. An informational limit for a scenario is added to the enforced one.',
       ),
   })
 
@@ -429,7 +425,6 @@ const ClusterEntry = z.strictObject({
   'stop-command': Text.optional().describe(
     'For `run`: a command that runs every 5 s. When it fails, the drill undoes its fault and injects no further one.',
   ),
-  objectives: TargetObjectives,
   runbook: z
     .strictObject({
       procedures: Procedures.describe('Entries that replace those of `runbook.procedures`.'),

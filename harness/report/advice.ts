@@ -41,7 +41,7 @@ export const ADVICE: readonly Advice[] = [
     reasons: ['no-schedule'],
     cause: 'The project has no backup schedule, so the RPO is unknown.',
     action:
-      'Add your schedule to vault-drill.yaml, such as backups: { every: 30min }. Without that file, run ./drill init --backup-every 30min.',
+      'Add your schedule to vault-drill.yaml, such as backups: { every: 30min }. Without that file, run vault-drill init --backup-every 30min.',
   },
   {
     reasons: ['too-few-requests'],
@@ -109,7 +109,7 @@ export const ADVICE: readonly Advice[] = [
   {
     reasons: ['stopped'],
     cause: 'You or CI stopped the run.',
-    action: 'Continue with ./drill run --resume FOLDER. A snapshot test starts over.',
+    action: 'Continue with vault-drill run --resume FOLDER. A snapshot test starts over.',
   },
 ]
 

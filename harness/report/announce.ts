@@ -6,6 +6,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { addEarlierResults } from './news.ts'
 import { buildOverview } from './overview.ts'
 import type { Run } from './read-run.ts'
+import { renderPlainText } from './section.ts'
 
 /**
  * Reads the URL of the Slack-compatible webhook for `--notify`. The URL is a secret, so it comes
@@ -30,7 +31,12 @@ export async function announce(run: Run, address: string | undefined): Promise<v
   if (env.GITHUB_ACTIONS === 'true') {
     const annotations = [
       ...run.problems.map(({ kind, text }) => ({ name: `${kind} run`, because: text })),
-      ...rows.filter(({ result }) => result !== 'passed'),
+      ...rows
+        .filter(({ result }) => result !== 'passed')
+        .map(({ name, because, failure }) => ({
+          name,
+          because: `${because}\n${renderPlainText(failure)}`,
+        })),
     ]
     for (const { name, because } of annotations) {
       const heading = escapeControls(name).replace(/[%\n:,]/g, encodeURIComponent)

@@ -37,7 +37,11 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
 /** Lists the objectives, conditions and caveats of a verdict. */
 export function listVerdictSections(verdict: Verdict): readonly Section[] {
   const { objectives, data, clusterUsedBy, procedures, caveats } = verdict
-  const enforced = objectives.filter(({ isInformational }) => !isInformational)
+  const isBrokenOff = verdict.result === 'failed' && verdict.reasons[0] === 'cluster-error'
+  const { consequences = [], enforced = [] } = Object.groupBy(
+    objectives.filter(({ isInformational }) => !isInformational),
+    ({ result }) => (isBrokenOff && result === 'inconclusive' ? 'consequences' : 'enforced'),
+  )
   const informational = objectives.filter(({ isInformational }) => isInformational)
   const tabulate = (some: readonly ObjectiveResult[]) => ({
     columns: ['Objective', 'Measured', 'Target', 'Result', 'Source'],
@@ -51,6 +55,13 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
   ]
   return [
     { style: 'objectives', ...tabulate(enforced) },
+    {
+      ...tabulate(consequences),
+      title: `Not measured after this failure: ${consequences.map(({ label }) => label).join(', ')}`,
+      isFolded: true,
+      style: 'objectives',
+      lines: undefined,
+    },
     {
       title: `${count(informational.length, 'informational objective')}, not enforced`,
       // Expand this section if the headline mentions skipped checks, because it has the details.

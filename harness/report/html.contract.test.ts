@@ -81,6 +81,14 @@ test('the filter of the logs leaves the lines of one source that have all its wo
   expect(new Set(await shown.locator('b').allTextContents())).toEqual(new Set(['operator']))
 })
 
+test('a click on a step shows its output', async () => {
+  const run = writeRun(join(folder, 'steps'), [readKeptRun('full-restore')])
+  const page = await openReport({ path: await writeReport(await readExampleRun(run)) })
+  expect(await page.locator('.steps pre:visible').count()).toBe(0)
+  await page.locator('[data-step]:has(span:visible)').last().click()
+  expect(await page.locator('.steps pre:visible').count()).toBe(1)
+})
+
 test('informational objectives are collapsed until they are opened', async () => {
   const run = writeRun(join(folder, 'informational'), [readKeptRun('vault-leader-crash')])
   const path = await writeReport(await readExampleRun(run))
@@ -100,7 +108,8 @@ test('a filter above more than ten rows leaves those with all its words', async 
   const page = await openReport({
     path: await writeReport(await readExampleRun(run)),
   })
-  await page.locator('.filter').fill('FAILED crash-1')
-  expect(await page.locator('.overview tbody tr:visible a').allTextContents()).toEqual(['crash-10'])
+  await page.getByRole('button', { name: /^Failed/ }).click()
+  await page.locator('.filter').fill('CRASH-1')
+  expect(await page.locator('.groups li:visible a').allTextContents()).toEqual(['crash-10'])
   expect(await page.locator('.scenario:visible').count()).toBe(1)
 })

@@ -42,16 +42,16 @@ async function readTestCases(run: Run): Promise<readonly TestCase[]> {
   const cases = run.problems.map(({ kind, text }): TestCase => {
     return { name: text, classname: 'run', element: 'error', message: text, type: kind }
   })
-  for (const { name, result, because, command, scenario } of buildOverview(run).rows) {
-    const { product, version, timeline } = scenario.verdict
+  for (const { name, result, because, failure, tookMs, scenario } of buildOverview(run).rows) {
+    const { product, version } = scenario.verdict
     cases.push({
       name,
       classname: `${product} ${version}`,
-      time: (timeline.phases.at(-1)?.to ?? 0) / 1000,
+      time: tookMs / 1000,
       element: result === 'passed' ? undefined : result === 'failed' ? 'failure' : 'error',
       message: because,
       type: result,
-      output: `${renderPlainText(await readSections(scenario))}\nReproduce: ${command}`,
+      output: renderPlainText([...failure, ...(await readSections(scenario))]),
     })
   }
   for (const name of listMissingScenarios(run)) {

@@ -16,6 +16,13 @@ export async function renderMarkdownReport(run: Run): Promise<string> {
   const blocks = [
     `## ${MARKS[result]} ${escaped(title)}`,
     ...renderMarkdown([{ paragraphs: [sentence, counts, about] }]),
+    ...rows
+      .slice(0, MAX_DETAILED)
+      .flatMap(({ name, because, failure }) =>
+        failure.length > 0
+          ? renderMarkdown([{ title: name, paragraphs: [because] }, ...failure])
+          : [],
+      ),
     renderMarkdownTable(columns, rows.map(formatOverviewRow)),
     ...renderMarkdown(listRunSections(run)),
   ]

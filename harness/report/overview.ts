@@ -11,11 +11,12 @@ import {
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson, parsePersonName } from '../verdict/record/signature.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
-import { findAdvice } from './advice.ts'
 import { listFurtherCaveats } from './content.ts'
+import { listFailureSections } from './failure.ts'
 import { compareWithEarlier, type News } from './news.ts'
 import { collectCaveats, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
+import type { Section } from './section.ts'
 
 /** What the first screen of every report says. */
 type Headline = {
@@ -36,13 +37,16 @@ export type OverviewRow = {
   readonly name: string
   /** The release, such as `vault 2.0.1`. Unset if no server was started. */
   readonly server: string | undefined
-  /** The reason for the result, with advice if it is inconclusive. */
+  /** The reason for the result, or the title of a scenario that passed. */
   readonly because: string
   readonly news: News
   readonly recovery: Figure | undefined
   readonly lostWrites: Figure | undefined
   /** The command that repeats the scenario. */
   readonly command: string
+  /** What explains the result, unless the scenario passed. */
+  readonly failure: readonly Section[]
+  readonly tookMs: number
 }
 
 /** A measured value and its target, as text. */
@@ -216,10 +220,12 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
   const because = result === 'passed' && (outage || lostWrites) ? verdict.title : verdict.because
   const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
   const more = [
-    findAdvice(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
     caveats > 0 ? `With ${count(caveats, 'caveat')}.` : undefined,
   ].filter((text) => text !== undefined)
+  const command = ['vault-drill', ...kind.listArguments(scenario, inputs).map(quoteIfNeeded)].join(
+    ' ',
+  )
   return {
     scenario,
     result,
@@ -229,7 +235,9 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
     recovery: outage && buildFigure(outage, result, verdict.data?.text),
     lostWrites: loss && buildFigure(loss, result),
-    command: ['./drill', ...kind.listArguments(scenario, inputs).map(quoteIfNeeded)].join(' '),
+    command,
+    failure: listFailureSections(verdict, command),
+    tookMs: verdict.timeline.phases.at(-1)?.to ?? 0,
   }
 }
 

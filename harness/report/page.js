@@ -8,15 +8,26 @@ const GAP = 4
 const PRINTED_WIDTH = 680
 
 const filter = document.querySelector('.filter')
-if (filter !== null) {
-  filter.hidden = false
-  filter.oninput = () => {
-    const words = filter.value.toLowerCase().split(/\s+/)
-    for (const row of document.querySelectorAll('.overview tbody tr')) {
-      const text = row.textContent.toLowerCase()
-      row.hidden = !words.every((word) => text.includes(word))
-      document.getElementById(row.dataset.folder).hidden = row.hidden
-    }
+const statusButtons = document.querySelectorAll('.filters button')
+filter?.addEventListener('input', filterScenarios)
+for (const button of statusButtons) {
+  button.onclick = () => {
+    for (const each of statusButtons)
+      each.ariaPressed = each === button && each.ariaPressed !== 'true'
+    filterScenarios()
+  }
+}
+
+/** Shows the scenarios that have the chosen result and all words of the filter. */
+function filterScenarios() {
+  const words = filter.value.toLowerCase().split(/\s+/)
+  const result = document.querySelector('[aria-pressed=true]')?.value
+  const shown = [...document.querySelectorAll('.overview tbody tr')]
+    .filter((row) => words.every((word) => row.textContent.toLowerCase().includes(word)))
+    .filter((row) => result === undefined || row.dataset.result === result)
+    .map((row) => row.dataset.folder)
+  for (const each of document.querySelectorAll('[data-folder]')) {
+    each.hidden = !shown.includes(each.dataset.folder)
   }
 }
 
@@ -48,6 +59,15 @@ async function start(scenario) {
     scrollTo(closest(visible, at))
   }
   for (const moment of moments) moment.onclick = () => choose(Number(moment.dataset.at))
+  for (const bar of scenario.querySelectorAll('[data-step]')) {
+    const step = document.getElementById(`${scenario.id}-step-${bar.dataset.step}`)
+    if (step === null) continue
+    bar.onclick = () => {
+      step.parentElement.open = true
+      step.open = true
+      step.scrollIntoView({ block: 'center' })
+    }
+  }
   if (figure !== null) drawTimeline(figure, choose)
   lines = await showLogs(scenario)
   const first = scenario.querySelector('.fault button') ?? scenario.querySelector('.bad button')
@@ -112,7 +132,7 @@ const inSeconds = (at, digits) => `${at < 0 ? '−' : '+'}${Math.abs(at).toFixed
  * a scale that keeps it inside its own band.
  */
 function drawTimeline(figure, choose) {
-  const { from, to, responses, latency } = JSON.parse(figure.dataset.series)
+  const { from, to, responses, latency, latencyLimit, host } = JSON.parse(figure.dataset.series)
   const holder = figure.querySelector('.plot')
   const bars = figure.querySelector('.chosen-at')
   const [hint, reset] = figure.nextElementSibling.children
@@ -122,7 +142,10 @@ function drawTimeline(figure, choose) {
     return getComputedStyle(holder).color
   }
   const responseAxis = buildResponseAxis(responses)
-  const latencyAxis = buildLatencyAxis(latency)
+  const latencyAxis = buildLatencyAxis(latency, latencyLimit)
+  const percents = [0, 50, 100].map((value) => ({ value, label: `${value} %` }))
+  const hostAxis = { scale: 'cpu', place: 2, ticks: percents }
+  const axes = [responseAxis, latencyAxis, ...(host.length > 0 ? [hostAxis] : [])]
   const band = ({ place, ticks }) => ({
     range: () => {
       const [low, high] = [ticks[0].value, ticks.at(-1).value]
@@ -159,6 +182,7 @@ function drawTimeline(figure, choose) {
         x: { time: false, min: from, max: to },
         responses: band(responseAxis),
         ms: band(latencyAxis),
+        cpu: band(hostAxis),
       },
       axes: [
         {
@@ -177,9 +201,12 @@ function drawTimeline(figure, choose) {
         area('responses', '--succeeded'),
         line('ms', '--quiet'),
         line('ms', '--accent'),
+        area('cpu', '--line'),
+        area('cpu', '--unsure'),
+        { ...line('ms', '--bad'), dash: [6, 4], points: { show: false } },
       ],
       hooks: {
-        drawAxes: [(plot) => drawTicks(plot, [responseAxis, latencyAxis], colour)],
+        drawAxes: [(plot) => drawTicks(plot, axes, colour)],
         setScale: [
           ({ scales: { x } }, key) => {
             if (key !== 'x') return
@@ -203,6 +230,8 @@ function drawTimeline(figure, choose) {
         column(latency, 1).map(log10),
         column(latency, 2).map(log10),
       ],
+      [0, 1, 2].map((i) => column(host, i)),
+      [[from, to], [from, to].map(() => log10(latencyLimit ?? null))],
     ]),
     holder,
   )
@@ -233,8 +262,9 @@ function buildResponseAxis(responses) {
 }
 
 /** Builds a logarithmic latency axis, because an election takes 1,000 times as long as a read. */
-function buildLatencyAxis(latency) {
+function buildLatencyAxis(latency, limit) {
   const values = latency.flatMap(([, p50, p99]) => (p99 === null ? [] : [log10(p50), log10(p99)]))
+  if (limit !== undefined) values.push(log10(limit))
   const low = Math.floor(Math.min(1, ...values))
   const high = Math.ceil(Math.max(low + 1, ...values))
   const ticks = Array.from({ length: high - low + 1 }, (_, i) => {

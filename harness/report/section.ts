@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
 import { align } from '../lib/columns.ts'
-import { escapeMarkdown } from '../lib/escape.ts'
-import { type Html, html, renderList, renderTable } from './template.ts'
+import { escapeMarkdown, escapeMarkup } from '../lib/escape.ts'
+import { type Html, html, renderCode, renderList, renderTable } from './template.ts'
 
 /**
  * One part of a report, independent of the output format. The parts of a section are rendered in
@@ -15,12 +15,14 @@ export type Section = {
   readonly style?: string
   readonly paragraphs?: readonly string[]
   readonly items?: readonly string[]
+  /** Preformatted text, such as the output of a command. */
+  readonly code?: string | undefined
   /** A chart for HTML, and optionally for the terminal. The table must have the same information. */
   readonly figure?: { readonly html: Html; readonly lines?: readonly string[] } | undefined
   readonly columns?: readonly string[]
   readonly rows?: readonly (readonly Cell[])[]
   /** A denser layout that replaces the whole section in plain text. */
-  readonly lines?: readonly string[]
+  readonly lines?: readonly string[] | undefined
 }
 
 /** `style` is a class in `page.css`, and `notes` are printed smaller than the value. */
@@ -28,8 +30,8 @@ export type Cell =
   | string
   | { readonly value: string; readonly style?: string; readonly notes?: readonly string[] }
 
-const hasContent = ({ paragraphs, items, rows, figure }: Section): boolean =>
-  figure !== undefined || [paragraphs, items, rows].some((part) => part?.length)
+const hasContent = ({ paragraphs, items, rows, figure, code }: Section): boolean =>
+  figure !== undefined || [paragraphs, items, rows, code].some((part) => part?.length)
 
 const formatCell = (cell: Cell): string =>
   typeof cell === 'string' ? cell : [cell.value, ...(cell.notes ?? [])].join('; ')
@@ -41,7 +43,8 @@ export const renderTerminal = (sections: readonly Section[]): readonly string[] 
     if (lines !== undefined) return lines
     if (isFolded) return `${title}: see the report`
     const table = align(rows.map((row) => row.map(formatCell)))
-    const body = [...paragraphs, ...items, ...(figure?.lines ?? []), ...table]
+    const code = section.code?.split('\n') ?? []
+    const body = [...paragraphs, ...items, ...code, ...(figure?.lines ?? []), ...table]
     return title === undefined ? body : [`${title}:`, ...body.map((line) => `  ${line}`)]
   })
 
@@ -58,6 +61,7 @@ export const renderHtml = (sections: readonly Section[]): readonly Html[] =>
     const body = [
       paragraphs.map((text) => html`<p>${text}</p>`),
       renderList(items),
+      section.code && renderCode(section.code),
       figure?.html,
       renderTable(columns, cells),
     ]
@@ -79,6 +83,7 @@ export const renderMarkdown = (sections: readonly Section[]): readonly string[] 
     const blocks = [
       ...paragraphs.map(escapeMarkdown),
       items.map((item) => `- ${escapeMarkdown(item)}`).join('\n'),
+      section.code && `<pre>${escapeMarkup(section.code).replaceAll('\n', '&#10;')}</pre>`,
       rows.length > 0 && renderMarkdownTable(columns, cells),
     ]
     const [heading, body] = [escapeMarkdown(title), blocks.filter(Boolean).join('\n\n')]

@@ -20,6 +20,9 @@ function asHtml(part: Part): string {
   return escapeMarkup(String(part)).replace(/(\d) (?=(ms|s|min|h|%)\b)/g, '$1\u00a0') // a number and its unit stay on one line
 }
 
+/** Renders text as it is, so that a command can be copied. */
+export const renderCode = (text: string): Html => raw(`<pre>${escapeMarkup(text)}</pre>`)
+
 /** Renders a list, or nothing if there are no items. */
 export const renderList = (items: readonly Part[]): Part =>
   items.length > 0 && html`<ul>${items.map((item) => html`<li>${item}</li>`)}</ul>`

@@ -3,7 +3,7 @@ import { formatMs } from '../lib/time.ts'
 import { formatFaultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
-import { LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
+import { HostSample, LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
 import type { FaultOnTimeline, InstanceOnTimeline, Timeline } from '../verdict/record/verdict.ts'
 import { findTimeOrigin, INSTANCE_NAMES, joinOutages } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
@@ -22,15 +22,23 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
   if (service.length + seconds.length === 0) return undefined
   const inSeconds = (at: number) => Math.round(at - zero) / 1000
   const end = Math.max(watched.to, ...steps.map(({ to }) => to), samples.at(-1)?.at ?? 0)
-  const draw = ({ from, to, text, tone }: Bar): Html =>
-    html`<span class="bar ${tone}" style="--from:${inSeconds(from)};--to:${inSeconds(to)}"><span>${text}</span></span>`
-  // In a pure load test, only k6 sends requests.
-  const responses = service.length > 0 ? service : seconds
+  const draw = ({ from, to, text, tone, step }: Bar): Html =>
+    html`<span class="bar ${tone}"${step !== undefined && html` data-step="${step}" title="${text}"`} style="--from:${inSeconds(from)};--to:${inSeconds(to)}"><span>${text}</span></span>`
+  const responses = sender === 'k6' || service.length === 0 ? seconds : service
+  const host = await Array.fromAsync(readLines(join(scenario.folder, 'host.jsonl'), HostSample))
+  const slo = scenario.verdict.objectives.find(({ id }) => id === 'p99')
+  const inPercent = (share: number) => Math.round(100 * share)
   const data = {
     from: inSeconds(watched.from),
     to: inSeconds(end),
     responses: responses.map(({ at, good, bad }) => [inSeconds(at), good, bad]),
     latency: seconds.map(({ at, p50, p99 }) => [inSeconds(at), p50, p99]),
+    latencyLimit: slo?.limit,
+    host: host.map(({ at, from = at - 1000, idle, steal = 0, foreign = 0 }) => [
+      inSeconds(from),
+      inPercent(1 - idle),
+      inPercent(steal + foreign),
+    ]),
   }
   const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
   const limit =
@@ -44,12 +52,13 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
         html`<div class="row"><span title="${name}">${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
     ),
   )}
-    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 · successful requests of ${sender}, log scale</span></div>
-    <div class="row tall"><span>Responses/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed</span></div>
+    ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>the drill <i class="foreign"></i>other programs and the hypervisor</span></div>`}
+    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${slo && html`<i class="target"></i>p99 target ${slo.target} `}· successful requests of ${sender}, log scale</span></div>
+    <div class="row tall"><span>Responses/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed · requests of ${sender}</span></div>
     <div class="row axis"><span>Since the ${faults.length > 0 ? 'fault' : 'start'}</span></div>
   </div>
 </figure>
-<p class="hint"><span>Drag to zoom. Click to see the logs of that moment.</span> <button hidden>Reset zoom</button></p>`
+<p class="hint"><span>Drag to zoom. Click a step for its commands, or a moment for its logs.</span> <button hidden>Reset zoom</button></p>`
 }
 
 type Sample = Omit<LoadSample, 'operation'>
@@ -95,7 +104,7 @@ function aggregateBySecond(samples: readonly Sample[], zero: number) {
 }
 
 const bar = (from: number, to: number, text: string, tone: string) => ({ from, to, text, tone })
-type Bar = ReturnType<typeof bar>
+type Bar = ReturnType<typeof bar> & { readonly step?: number }
 
 /** Returns the bars of the timeline, keyed by the name of their row. */
 function buildBars(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
@@ -112,9 +121,10 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
     Faults: faults.map((fault) =>
       bar(fault.issued, findEnd(fault), formatFaultName(fault), 'fault'),
     ),
-    Runbook: steps.map(({ number, title, from, to, outcome }) =>
-      bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
-    ),
+    Runbook: steps.map(({ number, title, from, to, outcome }, step) => ({
+      ...bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
+      step,
+    })),
     Notes: remarks.map(({ at, text }, i) => bar(at, remarks[i + 1]?.at ?? end, text, 'step')),
     Leader: leaders.map(({ node, from, to }) =>
       bar(from, to, node, `node-${nodes.indexOf(node) % 3}`),

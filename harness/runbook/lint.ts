@@ -110,6 +110,6 @@ function lintVariables(procedure: Procedure, site: RunbookSite): readonly string
 
 export const ENVIRONMENT = [
   ...['HOME', 'PATH', 'PWD', 'USER', 'SECONDS', 'RANDOM', 'HOSTNAME', 'EPOCHSECONDS'],
-  ...['VAULT_ADDR', 'VAULT_TOKEN', 'VAULT_CACERT'], // `./drill snapshot test` sets them
+  ...['VAULT_ADDR', 'VAULT_TOKEN', 'VAULT_CACERT'], // `vault-drill snapshot test` sets them
   ...['AWS_ENDPOINT_URL', 'AWS_DEFAULT_REGION', 'AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'],
 ]

@@ -2,7 +2,7 @@ import { STEP_LIMIT_MS } from '../cluster/shell.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { type BlockOutput, findDifference } from './expected.ts'
 import { type Failure, findDeclared, formatMayFailEntry } from './failures.ts'
-import { type Procedure, readMarkdown, type Step } from './procedure.ts'
+import { type Procedure, readMarkdown, type Step, shortenPath } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
 import { ShellClosed, type Terminal } from './terminal.ts'
 
@@ -11,6 +11,8 @@ export type BlockResult = {
   readonly ran: BlockOutput
   /** Why the step has failed. Further lines are advice. */
   readonly why: string | undefined
+  /** The line of the procedure's file that has failed, if it is known. */
+  readonly line?: number | undefined
   /** A version of `why` for restricted records, which quotes nothing from the procedure. */
   readonly summary: string
   /** Failures that the project declares as harmless. */
@@ -56,9 +58,10 @@ export async function runBlock(
         .replaceAll(/\s*\n\s*/g, ' ')
         .slice(0, 200)
       const advice =
-        findFailureAdvice(failure.command, ran.output) ??
+        findFailureAdvice(failure.command, ran.output, mayHaveToken(procedure, step)) ??
         adviseMayFail({ ...failure, command: masked })
-      return result(ran, `\`${command}\` ${ending}\n${advice}`.trimEnd(), `a command ${ending}`)
+      const why = `\`${command}\` ${ending}\n${advice}`.trimEnd()
+      return { ...result(ran, why, `a command ${ending}`), line }
     }
     const status = ran.exitCode || (exitCode ?? 0)
     const difference = findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode)
@@ -81,17 +84,30 @@ export function adviseMayFail(failure: Failure): string {
   return `If this failure is harmless, add to runbook.may-fail in the project file: ${entry}`
 }
 
+/** Whether the project or a step so far has given the operator a token. */
+function mayHaveToken({ shell, steps, before, isFreeForm }: Procedure, { number }: Step): boolean {
+  const blocks = steps.flatMap((step) => (step.number <= number ? step.blocks : []))
+  const logsIn = /export (VAULT|BAO)_TOKEN|\b(vault|bao) login\b/.test(
+    [...before, ...blocks].join(),
+  )
+  return !isFreeForm || logsIn || shell?.isLoggedIn === true
+}
+
 /** Returns advice for a well-known failure, if there is any. */
-export const findFailureAdvice = (failed: string, printed: string): string | undefined =>
-  ADVICE.find(({ command = /^/, output = /^/ }) => {
-    return command.test(failed) && output.test(printed.slice(-1000))
+export const findFailureAdvice = (
+  failed: string,
+  printed: string,
+  hasToken = false,
+): string | undefined =>
+  ADVICE.find(({ command = /^/, output = /^/, needsToken }) => {
+    return command.test(failed) && output.test(printed.slice(-1000)) && (hasToken || !needsToken)
   })?.says
 
 // Matches a refused token. A 403 from the `vault kv` preflight check may only mean a missing mount.
 const REFUSED = /Code: 403(?!.*\s+\* preflight)|missing client token/
 
 /** Advice for failures, matched by command and output. The first match wins. */
-const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
+const ADVICE: readonly { command?: RegExp; output?: RegExp; needsToken?: true; says: string }[] = [
   {
     command: /^drill-value /,
     says: 'An operator would not have this secret at this step. Let an earlier step print it, or name another secret in the project file',
@@ -105,6 +121,15 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
     command: /\b(docker|podman)\b.* exec /,
     output: REFUSED,
     says: 'The server has refused the token. "exec" passes no variable to the container without -e, such as "-e VAULT_TOKEN"',
+  },
+  {
+    output: /Code: 403[\s\S]*invalid token/,
+    says: 'The server has refused the token as unknown. After "init", only the new root token works; after a restore, only the tokens of the snapshot',
+  },
+  {
+    output: REFUSED,
+    needsToken: true,
+    says: 'The server has refused the token. Check which token the command has on its host, and what that token may do',
   },
   {
     output: REFUSED,
@@ -136,4 +161,18 @@ function findLineInFile(path: string, step: Step, line?: number): number | undef
     if (at === -1) return undefined
   }
   return at + 1
+}
+
+/** Quotes a line of a file with its neighbours. `mask` hides the secrets of the file's text. */
+export function quoteSource(path: string, line: number, mask: (text: string) => string): string {
+  const text = readMarkdown(path)
+  const lines = mask(text).split('\n')
+  const place = `${shortenPath(path)}:${line}`
+  // Masking a secret of several lines moves the others.
+  if (lines.length !== text.split('\n').length) return place
+  const numbered = lines.map(
+    (each, i) =>
+      `${i + 1 === line ? '>' : ' '} ${String(i + 1).padStart(3)} | ${each.slice(0, 160)}`,
+  )
+  return [place, ...numbered.slice(Math.max(0, line - 3), line + 2)].join('\n')
 }

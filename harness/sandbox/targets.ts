@@ -15,7 +15,6 @@ import { reinstallVault, startKubernetesCluster } from './kubernetes/local/start
 import { KUBERNETES } from './kubernetes/target.ts'
 import type { SandboxOptions } from './stack.ts'
 
-export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { inferSettingsFromValues } from './kubernetes/values-findings.ts'
 
 /** A target, with the functions that create its clusters. */

@@ -89,11 +89,11 @@ const CAVEATS = {
   ),
   'rpo-assumed': important(
     () =>
-      'the RPO assumes the backup schedule of the project file; "./drill snapshot rpo" measures the real one',
+      'the RPO assumes the backup schedule of the project file; "vault-drill snapshot rpo" measures the real one',
   ),
   'rpo-from-one-backup': important(
     () =>
-      'this run measured the age of one backup; "./drill snapshot rpo" measures the gaps between all backups',
+      'this run measured the age of one backup; "vault-drill snapshot rpo" measures the gaps between all backups',
   ),
 
   // Caveats about applications

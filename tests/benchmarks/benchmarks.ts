@@ -1,5 +1,5 @@
 /**
- * What `./drill benchmark` measures; docs/performance.md has its output. A time that misses its goal
+ * What `./drill benchmark` measures; tests/benchmarks/README.md has its output. A time that misses its goal
  * fails nothing, because it depends on the host. A scenario that does not pass does. It needs Linux.
  */
 

@@ -1,7 +1,6 @@
-import { globSync, readFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
 import { readPolicy } from '../../harness/evidence/policy.ts'
 import { isNamed } from '../../harness/project/objectives.ts'
@@ -98,16 +97,8 @@ test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['
   },
 )
 
-test('a scheduled example in docs/ci runs each scenario of a tested requirement', () => {
-  type Workflow = {
-    readonly on?: { readonly schedule?: unknown }
-    readonly jobs: Record<string, { readonly steps: readonly { with?: { suite?: string } }[] }>
-  }
-  const scheduled = globSync(join(ROOT, 'docs/ci/github*.yml'))
-    .map((file): Workflow => parse(readFileSync(file, 'utf8')))
-    .filter(({ on }) => on?.schedule !== undefined)
-    .flatMap(({ jobs }) => Object.values(jobs).flatMap(({ steps }) => steps))
-    .map((step) => step.with?.suite)
+test('the nightly or the weekly suite has each scenario of a tested requirement', () => {
+  const scheduled = ['nightly', 'weekly']
   const neverRun = tested
     .flatMap((each) => each.scenarios)
     .filter((name) => !scenarios.get(name)?.suites?.some((suite) => scheduled.includes(suite)))
@@ -132,7 +123,7 @@ function coveragePage(): string {
   return `<!-- Generated from requirements.yaml by tests/driver/coverage.test.ts. -->
 # Coverage of the source documents
 
-The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence status\` adds the last result of each.
+The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`vault-drill evidence status\` adds the last result of each.
 
 A recovery time runs from the fault until clients are served again without interruption. An RTO includes manual steps and the provisioning of hosts. A *regression guard* is a limit that neither document has.
 

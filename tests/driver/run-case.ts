@@ -38,7 +38,7 @@ export async function runCase(run: CaseRun): Promise<void> {
     ? await startCommand(run, copy)
     : await callCommand(run, copy)
 
-  const context = `${run.title ?? run.about}\n${copy}: ./drill ${run.command}\n${printed}`
+  const context = `${run.title ?? run.about}\n${copy}: vault-drill ${run.command}\n${printed}`
   const output = printed.replaceAll(/\s+/g, ' ')
   const missing = run.prints.filter((choices) => !choices.some((text) => output.includes(text)))
   expect({ status, missing }, context).toEqual({ status: EXIT_CODES[run.result], missing: [] })

@@ -9,7 +9,7 @@ import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 
 /** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
 const MISSING_EVENTS: Readonly<Record<string, string>> = {
-  'check/after-restore': './drill run old-backup',
+  'check/after-restore': 'vault-drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'cron-jobs': 'the case kubernetes-restore',
   'game-day': 'cli/gameday.contract.test.ts',

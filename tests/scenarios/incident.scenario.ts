@@ -1,4 +1,4 @@
-/** Public reports that test the guards of the built-in procedures. See docs/incidents.md. */
+/** Public reports that test the guards of the built-in procedures. */
 
 import { hostDestroyed, runbook, seconds } from 'vault-drill'
 import { checkStops, incident } from '../../scenarios/incident.scenario.ts'

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../vault-drill.schema.json
 #
 # Every scenario of this repository. Those in this folder test the harness or the built-in runbook:
-#   ./drill run interrupted:replace-node --project tests/scenarios
+#   vault-drill run interrupted:replace-node --project tests/scenarios
 # The limits include those of the example project. project.test.ts keeps the two files in step.
 
 scenarios: [../../source-documents, .]
@@ -25,7 +25,7 @@ objectives:
   rpo: { limit: 1h, source: RB 1 }
   failover: { limit: 5s, source: "HLD, leader failure" }
   latency: { p99: 50ms, errors: 0.1%, source: "HLD, load testing" }
-  per-scenario:
+  overrides:
     - scenarios: [full-restore, old-backup]
       rto: { limit: 15min, source: "HLD, complete cluster loss" }
     - scenarios: [region:failover, region:replication-lag, region:failback]
@@ -81,11 +81,8 @@ objectives:
     - scenarios: [full-restore, namespace-lost, kubernetes-lost]
       target: kubernetes
       automated-rto: { limit: 3min, source: *guard }
-
-targets:
-  kubernetes:
     # After the election, the new leader labels its pod, and kube-proxy follows the Service.
-    objectives:
+    - target: kubernetes
       failover: { limit: 10s, source: *guard }
 
 server:

@@ -4,7 +4,7 @@ import { runCommandLine } from '../../harness/cli/command-line.ts'
 type Called = { readonly stdout: string; readonly stderr: string; readonly status: number }
 
 /**
- * Runs `./drill ARGS` in this process, which saves the 0.4 s that Node needs to load the harness.
+ * Runs `vault-drill ARGS` in this process, which saves the 0.4 s that Node needs to load the harness.
  * Output comes without colours. Only one call may run at a time. Start a real process to test
  * signals, terminals, standard input or `cli.ts` itself.
  * @param env changes the environment during the call; `undefined` removes a variable

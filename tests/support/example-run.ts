@@ -40,7 +40,7 @@ export function readExampleRun(folder: string) {
   return readRun(folder, [{ ...DRILL, judge }])
 }
 
-/** Writes a run folder as `./drill run` leaves it, and returns its path. */
+/** Writes a run folder as `vault-drill run` leaves it, and returns its path. */
 export function writeExampleRun(
   reports: string,
   scenarios: readonly ExampleScenario[],

@@ -11,7 +11,7 @@ import { SUPERVISED } from './run-shell.ts'
 const ROOT = join(import.meta.dirname, '../..')
 
 /**
- * Runs `./drill run ARGS` for one scenario, in a process of its own. Its record is removed after the
+ * Runs `vault-drill run ARGS` for one scenario, in a process of its own. Its record is removed after the
  * test. `printed` has both output streams.
  */
 export async function runDrill(

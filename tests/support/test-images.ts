@@ -31,15 +31,15 @@ export async function buildTestImage(
 export const buildNodeImage = (): Promise<string> =>
   inNewFolder(async (folder) => {
     const { base } = await resolveImages(await connectEngine(), ['base'])
-    await shell(
-      `mkdir -p local/bin local/lib/node_modules; cp "$(command -v node)" local/bin/
-      cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." local/lib/node_modules/npm
-      ln -s ../lib/node_modules/npm/bin/npm-cli.js local/bin/npm`,
-      folder,
-    )
+    await shell(COPY_NODE, folder)
     writeFileSync(join(folder, 'Dockerfile'), `FROM ${base.reference}\nCOPY local /usr/local\n`)
     return buildTestImage('like-node', folder)
   })
 
 /** A script that packs the checkout into the current folder. */
 export const PACK = '(cd "$CHECKOUT" && npm pack --loglevel error --pack-destination "$OLDPWD")'
+
+/** A script that copies this host's Node and npm to `local/`, where any user can run them. */
+export const COPY_NODE = `mkdir -p local/bin local/lib/node_modules; cp "$(command -v node)" local/bin/
+  cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." local/lib/node_modules/npm
+  ln -s ../lib/node_modules/npm/bin/npm-cli.js local/bin/npm`

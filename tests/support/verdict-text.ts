@@ -4,10 +4,14 @@ import type { Judgement } from '../../harness/verdict/judge/judgement.ts'
 import type { Reason, Verdict } from '../../harness/verdict/record/verdict.ts'
 
 /** Returns a whole verdict as text, with one line for each field or item, so that a diff is readable. */
-export function formatVerdict({ timeline: { service, ...timeline }, ...verdict }: Verdict): string {
+export function formatVerdict({
+  timeline: { service, ...timeline },
+  cause,
+  ...verdict
+}: Verdict): string {
   const chart = service.map(({ at, good, bad }) => `${Math.round(at)}:${good}/${bad}`).join(' ')
   const caveats = verdict.caveats.map((each) => `${each.code}: ${describeCaveat(each)}`)
-  return listFields({ ...verdict, ...timeline, caveats, service: chart })
+  return listFields({ ...verdict, ...cause, ...timeline, caveats, service: chart })
     .flatMap(([key, value]) => [value ?? []].flat().map((item) => `${key}: ${formatValue(item)}`))
     .join('\n')
 }

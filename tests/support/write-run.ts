@@ -22,7 +22,7 @@ export const HEADER = {
   host: HOST,
 }
 
-/** Writes a run with these records, as `./drill run` does, and returns its folder. */
+/** Writes a run with these records, as `vault-drill run` does, and returns its folder. */
 export function writeRun(
   out: string,
   records: readonly RunRecord[],

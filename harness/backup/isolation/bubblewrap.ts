@@ -153,7 +153,10 @@ function listArguments(binary: string): readonly string[] {
     ['--unshare-all', '--unshare-user', '--die-with-parent', '--new-session'],
     // Root would regain the capabilities that `inside.ts` drops for the server.
     ['--uid', '1000', '--gid', '1000', '--cap-drop', 'ALL'],
-    ['NET_ADMIN', 'NET_BIND_SERVICE', 'DAC_OVERRIDE'].flatMap((name) => ['--cap-add', `CAP_${name}`]),
+    ['NET_ADMIN', 'NET_BIND_SERVICE', 'DAC_OVERRIDE'].flatMap((name) => [
+      '--cap-add',
+      `CAP_${name}`,
+    ]),
     SYSTEM.flatMap((path) => ['--ro-bind-try', path, path]),
     ['/dev/null', '/dev/urandom'].flatMap((path) => ['--dev-bind', path, path]),
     ['--dir', '/memory/data', '--dir', '/etc', '--chdir', '/memory'],

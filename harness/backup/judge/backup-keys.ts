@@ -9,8 +9,8 @@ type BackupKey =
   | Exclude<keyof Backups, 'location' | 'endpoint' | 'kms-alias' | 'expect'>
   | `expect.${keyof NonNullable<Backups['expect']>}`
 
-const BY_RPO = '"./drill snapshot rpo" measures that in backups.location'
-const BY_TEST = '"./drill snapshot test" checks that with your keys'
+const BY_RPO = '"vault-drill snapshot rpo" measures that in backups.location'
+const BY_TEST = '"vault-drill snapshot test" checks that with your keys'
 
 /** For each key: the objective without which a run cannot judge it, and what to tell the user. */
 const KEYS: Readonly<Record<BackupKey, { readonly needs?: string; readonly why: string }>> = {

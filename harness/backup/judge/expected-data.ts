@@ -49,7 +49,7 @@ export function judgeNewestData(_: ObjectiveOf<'expected-data'>, { events }: Run
   const stated = compareWithProject(found, expected).filter(isMiss)
   const changes = [...older.flat(), ...compareWithTests(found, expected)].slice(-1)
   const detail = `the newest snapshot was compared with ${count(older.length, 'older file')}; ${describeComparison(expected)}`
-  const hint = '. If this is intended, run "./drill snapshot test", and again with --accept RUN'
+  const hint = '. If this is intended, run "vault-drill snapshot test", and again with --accept RUN'
   return conclude(found, [...stated, ...changes], detail, stated.length > 0 ? '' : hint)
 }
 

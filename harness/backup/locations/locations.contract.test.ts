@@ -40,7 +40,7 @@ beforeAll(async () => {
   writeFileSync(at('cut.snap.gz'), packed.subarray(0, packed.length - 100))
 })
 
-/** Runs `./drill snapshot test` with the key shares, and the passphrase as file descriptor 4. */
+/** Runs `vault-drill snapshot test` with the key shares, and the passphrase as file descriptor 4. */
 async function testSnapshot(args: readonly string[], env: Store['env']) {
   const out = mkdtempSync(at('reports-'))
   const cli = [process.execPath, join(import.meta.dirname, '../../cli.ts'), 'snapshot', 'test']

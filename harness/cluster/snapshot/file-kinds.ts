@@ -70,7 +70,7 @@ const BINARIES: readonly Row[] = [
   [/^fd377a585a00/, 'compressed with xz', { command: 'xz -dc' }],
   [/^425a68/, 'compressed with bzip2', { command: 'bzip2 -dc' }],
   [/^04224d18/, 'compressed with lz4', { command: 'lz4 -dc' }],
-  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill snapshot test -', LOCKED],
+  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | vault-drill snapshot test -', LOCKED],
   [/^(84..|85....|c1..|c1....)03/, 'encrypted with GPG', GPG_ENCRYPTED],
   [/^(8c|c3)..0[4-6]/, 'encrypted with GPG and a passphrase', GPG_SYMMETRIC],
   [/^a30[0-3]/, 'signed with GPG', GPG],
@@ -108,7 +108,7 @@ const TEXTS: readonly Row[] = [
   [
     // age reads a passphrase only from a terminal. The second pattern matches its armored form.
     /^age-encryption\.org\/v1\n-> scrypt|^-----BEGIN AGE.*\sYWdlLWVuY3J5cHRpb24ub3JnL3YxCi0\+IHNjcnlw/,
-    'encrypted with age and a passphrase: age --decrypt FILE | ./drill snapshot test -',
+    'encrypted with age and a passphrase: age --decrypt FILE | vault-drill snapshot test -',
     LOCKED,
   ],
   [/^age-encryption\.org|^-----BEGIN AGE/, 'encrypted with age', AGE],
@@ -119,7 +119,7 @@ const TEXTS: readonly Row[] = [
   ],
   [
     /^\{.*"ENC\[AES256_GCM/s,
-    'encrypted with SOPS: sops --decrypt FILE | ./drill snapshot test -',
+    'encrypted with SOPS: sops --decrypt FILE | vault-drill snapshot test -',
     LOCKED,
   ],
   [

@@ -208,7 +208,7 @@ async function* unpackZip(
       const how = entry.isEncrypted()
         ? 'encrypted with a password'
         : 'compressed with an unsupported method'
-      const command = `unzip -p FILE ${quoteIfNeeded(fileName)} | ./drill snapshot test -`
+      const command = `unzip -p FILE ${quoteIfNeeded(fileName)} | vault-drill snapshot test -`
       yield { name: `${name}: ${fileName}`, is: `${how}: ${command}`, isLocked: true }
     }
   }

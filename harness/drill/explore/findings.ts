@@ -136,7 +136,7 @@ const describeProblem = ([, problem]: readonly [string, Problem]): readonly stri
   const shortest = forms?.[0]?.join(', ') || 'no fault at all'
   return [
     `  ${times} × ${title}`,
-    `      see it: ${command ?? `./drill report ${run}   # round ${firstRound}`}`,
+    `      see it: ${command ?? `vault-drill report ${run}   # round ${firstRound}`}`,
     ...(again ? [`      ${again}`] : []),
     ...(forms ? [`      shortest steps so far: ${shortest}`] : []),
   ]

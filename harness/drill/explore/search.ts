@@ -219,7 +219,7 @@ export class Search {
       const { product, project, vaultVersion } = this.#options
       const release = vaultVersion === undefined ? '' : ` --vault-version ${this.#version}`
       const ofProject = project === undefined ? '' : ` --project ${project}`
-      failure.command = `./drill run ${best.file} --product ${product}${release}${ofProject}`
+      failure.command = `vault-drill run ${best.file} --product ${product}${release}${ofProject}`
       failure.again = `the failure was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(await readRun(best.path, [DRILL]))}`
     }
     this.#save()

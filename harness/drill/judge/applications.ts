@@ -203,8 +203,8 @@ function judgeDowntime(
       ? `the limit is ${formatMs(delayMs)}`
       : `the RTO is ${formatMs(rto?.withinMs ?? 0)}`
   if (isOpen) {
-    const about = { ...unended(total), detail: `still down ${lag}` }
-    const because = `was still down ${lag}; ${explain(instance, facts)}`
+    const about = { ...unended(total), detail: `still down ${lag}; ${limit}` }
+    const because = `was still down ${lag}; ${limit}; ${explain(instance, facts)}`
     return overMs > 0
       ? { result: 'missed', reason: 'no-recovery', ...about, because }
       : { result: 'inconclusive', reason: 'short-watch', ...about, because }

@@ -7,6 +7,7 @@ import {
 } from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { say } from '../../lib/say.ts'
+import { maskSecrets } from '../../lib/secret.ts'
 import { Clock, minutes } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -163,7 +164,7 @@ export class Sandbox {
     const { origin, steps } = findProcedure(procedure, { runbook, values, ...place })
     const last = steps.at(-1)?.number ?? 0
     if (lastStep !== undefined && lastStep > last) {
-      throw new WrongInput(`--last-step ${lastStep}: ${procedure} has steps 1 to ${last}`)
+      throw new WrongInput(`lastStep ${lastStep}: ${procedure} has steps 1 to ${last}`)
     }
     if (origin === 'built-in' && runbook?.folder !== undefined) {
       const text = `Your runbook has no procedure for ${procedure}, so the built-in one runs`
@@ -219,6 +220,15 @@ export class Sandbox {
       .withExtraHosts(Object.entries(hosts).map(([host, ipAddress]) => ({ host, ipAddress })))
       .withEnvironment({ ...variables })
       .withCopyContentToContainer(contents)
+  }
+
+  /** Writes the logs of the servers and the load balancer, with secrets masked. Returns the folder. */
+  async saveLogs(folder = join('reports/logs', this.cluster.data.run)): Promise<string> {
+    mkdirSync(folder, { recursive: true })
+    for (const [name, log] of Object.entries(await this.cluster.logs())) {
+      writeFileSync(join(folder, `${name}.log`), maskSecrets(log, this.cluster.secrets))
+    }
+    return folder
   }
 
   /** Removes the cluster, and ends all calls that are in progress. Idempotent. */

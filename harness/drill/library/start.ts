@@ -62,16 +62,10 @@ type Prepared = Awaited<ReturnType<typeof prepareSandbox>>
 /**
  * Reads the project and fetches the images, without starting the cluster.
  * @param tell is called with a line for each difference from the user's files
- * @param check may throw to reject the cluster before any image is built
  */
-export async function prepareSandbox(
-  options: StartOptions,
-  tell: (line: string) => void,
-  check?: (cluster: ClusterOptions) => void,
-) {
+export async function prepareSandbox(options: StartOptions, tell: (line: string) => void) {
   const { offline = false, signal } = options
   const { cluster, system } = await readOptions(options)
-  check?.(cluster)
   for (const caveat of listInputCaveats({ cluster })) tell(describeCaveat(caveat))
   const engine = await connectEngine()
   checkCapacity(cluster, measureFreeResources(engine))

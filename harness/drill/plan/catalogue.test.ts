@@ -83,7 +83,7 @@ test('a project can have scenarios, and name them in its suites', async () => {
 
 test.each([
   ['suites:\n  mine:\n    - step-down\n    - leader-crsh', 7],
-  ['  per-scenario:\n    - scenarios: [leader-crsh]\n      rto: 1min', 5],
+  ['  overrides:\n    - scenarios: [leader-crsh]\n      rto: 1min', 5],
 ])('a project that names an unknown scenario is refused: %j', async (text, line) => {
   await expect(readCatalogue([], projectWith(text))).rejects.toThrow(
     new RegExp(`vault-drill.yaml:${line}: .*"leader-crsh"; did you mean "leader-crash"`),
@@ -94,8 +94,7 @@ test.each([
   ['alert: 1min', 'alert: "leader-crash" waits for no alert'],
   ['latency: { p99: 9ms }', 'latency: "leader-crash" has no load'],
 ])('a limit that its scenario would not judge is refused: %s', async (limit, message) => {
-  const entry = (name: string) =>
-    projectWith(`  per-scenario: [{ scenarios: [${name}], ${limit} }]`)
+  const entry = (name: string) => projectWith(`  overrides: [{ scenarios: [${name}], ${limit} }]`)
   await expect(readCatalogue([], entry('leader-crash'))).rejects.toThrow(message)
   await readCatalogue([], entry(limit.startsWith('alert') ? 'monitoring' : 'load-slo'))
 })
@@ -104,8 +103,8 @@ const known = await readCatalogue()
 
 test.each([
   ['leader-crsh', 'there is no scenario "leader-crsh"; did you mean "leader-crash"?'],
-  ['coffee-spilt', 'there is no scenario "coffee-spilt"; ./drill list shows all'],
-  ['nightly', './drill run --suite nightly'],
+  ['coffee-spilt', 'there is no scenario "coffee-spilt"; vault-drill list shows all'],
+  ['nightly', 'vault-drill run --suite nightly'],
   ['failover', '  leader-crash '],
   ['failover', '  region:failover '],
   ['snapshot-restore', '  full-restore '],

@@ -37,16 +37,14 @@ export type Catalogue = {
 /**
  * Reads the built-in scenarios, those of the project, and further files. A file exports one scenario
  * as its default, named after the file, or several by name: `kms-outage:refused`.
- * @param durations path of the user's recorded durations
  * @throws {WrongInput} when the project names a scenario that does not exist
  */
 export async function readCatalogue(
   more: readonly string[] = [],
   project = DEFAULT_PROJECT,
   target?: Target,
-  durations?: string,
 ): Promise<Catalogue> {
-  const findDuration = readDurations(target?.name, durations)
+  const findDuration = readDurations(target?.name)
   const files = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
   const builtIn = files.map((file) => join(FOLDER, file))
   const paths = [...builtIn, ...[...project.scenarios, ...more].map((file) => resolve(file))]
@@ -96,8 +94,8 @@ function checkNames(project: Project, { scenarios, broken }: Found): void {
     ...Object.entries(project.applications).map(([name, { scenarios: names = [] }]) => {
       return { keys: ['applications', name, 'scenarios'], names }
     }),
-    ...project.objectives['per-scenario'].map(({ scenarios: names }, i) => {
-      return { keys: ['objectives', 'per-scenario', i, 'scenarios'], names }
+    ...project.objectives.overrides.map(({ scenarios: names = [] }, i) => {
+      return { keys: ['objectives', 'overrides', i, 'scenarios'], names }
     }),
   ]
   for (const { keys, names } of lists) {
@@ -112,12 +110,12 @@ function checkNames(project: Project, { scenarios, broken }: Found): void {
 
 /** Rejects an alert or latency limit for a scenario that does not measure it. */
 function checkEntries({ objectives, citeKey }: Project, scenarios: Catalogue['scenarios']): void {
-  for (const [i, entry] of objectives['per-scenario'].entries()) {
-    for (const name of entry.scenarios) {
+  for (const [i, entry] of objectives.overrides.entries()) {
+    for (const name of entry.scenarios ?? []) {
       const named = expandName(name, scenarios).flatMap((each) => scenarios.get(each) ?? [])
       if (named.length === 0) continue // its file is unreadable
       const refuse = (key: string, why: string): never => {
-        const place = citeKey(['objectives', 'per-scenario', i, key])
+        const place = citeKey(['objectives', 'overrides', i, key])
         throw new WrongInput(`${place}: "${name}" ${why}, so nothing would judge this limit`)
       }
       const hasAlert = named.some((each) => each.objectives.some(({ kind }) => kind === 'alert'))
@@ -182,7 +180,8 @@ export function select(
   const named = names.flatMap((name) => {
     const found = expandName(name, scenarios)
     if (found.length > 0) return found
-    if (suites.has(name)) throw new WrongInput(`"${name}" is a suite: ./drill run --suite ${name}`)
+    if (suites.has(name))
+      throw new WrongInput(`"${name}" is a suite: vault-drill run --suite ${name}`)
     throw new WrongInput(describeUnknown(name, scenarios))
   })
   return [...new Set([...ofSuite, ...named])]
@@ -209,13 +208,14 @@ function describeUnknown(name: string, scenarios: Catalogue['scenarios']): strin
   const found = search(name, scenarios)
   const near = found.length > 0 ? found : findSimilarNames(name, [...new Set(names)])
   const unknown = `there is no scenario "${name}"`
-  if (near.length === 0) return `${unknown}; ./drill list shows all`
+  if (near.length === 0) return `${unknown}; vault-drill list shows all`
   if (near.length === 1) return `${unknown}; did you mean "${near[0]}"?`
   const shown = near.slice(0, MAX_SUGGESTIONS)
   const width = Math.max(...shown.map(({ length }) => length))
   const lines = shown.map((each) =>
     `  ${each.padEnd(width)}  ${scenarios.get(each)?.title ?? ''}`.trimEnd(),
   )
-  const more = found.length > shown.length ? [`  All ${found.length}: ./drill list ${name}`] : []
+  const more =
+    found.length > shown.length ? [`  All ${found.length}: vault-drill list ${name}`] : []
   return [`${unknown}; did you mean one of these?`, ...lines, ...more].join('\n')
 }

@@ -173,8 +173,7 @@ objectives:
   rto: 30min
   rpo: 1h
   failover: 5s
-  per-scenario: [{ scenarios: [step-down], target: kubernetes, failover: 7s }]
-targets: { kubernetes: { objectives: { failover: 10s } } }`)
+  overrides: [{ scenarios: [step-down], target: kubernetes, failover: 7s }, { target: kubernetes, failover: 10s }]`)
   for (const [name, failover] of Object.entries(limits)) {
     expect(limitsOf(plan(name, project, {}, target))).toEqual({ failover })
   }

@@ -117,7 +117,7 @@ export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
   if (Object.hasOwn(EXAMPLES, unused) || Object.hasOwn(TIMED, unused)) {
     const hint = EXAMPLES[unused]
       ? `${EXAMPLES[unused]} has it`
-      : 'add it to objectives.per-scenario in the project file'
+      : 'add it to objectives.overrides in the project file'
     throw new WrongInput(
       `--limit ${unused}: no chosen scenario has this objective; ${hint}. ${theirs}`,
     )

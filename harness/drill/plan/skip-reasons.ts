@@ -58,7 +58,7 @@ export function findSkipReason(
 
 /** Returns the error message for skipped scenarios that the user asked for by name. */
 export function explainSkip(scenarios: readonly string[], { why, hint }: SkipReason): string {
-  return `${describeNotApplicable({ scenarios, why })}. ${hint ?? './drill list shows which scenarios apply'}`
+  return `${describeNotApplicable({ scenarios, why })}. ${hint ?? 'vault-drill list shows which scenarios apply'}`
 }
 
 function checkTarget(scenario: Scenario, { target, runbook }: System) {
@@ -71,7 +71,7 @@ function checkTarget(scenario: Scenario, { target, runbook }: System) {
 
 function checkEngine(scenario: Scenario, lacks: MissingFeatures) {
   const missing = listEngineFeatures(scenario).find((feature) => lacks[feature] !== undefined)
-  const hint = '"./drill doctor" shows the error of this engine'
+  const hint = '"vault-drill doctor" shows the error of this engine'
   return missing && { why: `needs a container engine that can ${FEATURES[missing].title}`, hint }
 }
 

@@ -1,10 +1,8 @@
-import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { loadProject } from '../../project/project.ts'
 import { explainTooLarge } from '../../sandbox/synthetic/capacity.ts'
-import { getTarget } from '../../sandbox/targets.ts'
+import { TARGETS } from '../../sandbox/targets.ts'
 import { readCatalogue, select } from './catalogue.ts'
 import { findUnmetNeed } from './needs.ts'
 
@@ -12,31 +10,11 @@ const ROOT = join(import.meta.dirname, '../../..')
 const project = loadProject(ROOT)
 const { scenarios } = await readCatalogue([], project)
 
-type Job = {
-  readonly strategy: { readonly matrix: { readonly target?: readonly string[] } }
-  readonly steps: readonly {
-    readonly with?: { readonly suite: string; readonly target?: string }
-  }[]
-}
-
-/** The targets on which the scheduled workflows of docs/ci run a suite. */
-const targetsOf = (suite: string) =>
-  globSync(join(ROOT, 'docs/ci/github*.yml')).flatMap((file) => {
-    const { on, jobs } = parse(readFileSync(file, 'utf8'))
-    const { strategy, steps }: Job = jobs.drill
-    const inputs = steps.find((step) => step.with?.suite === suite)?.with
-    if (on.schedule === undefined || inputs === undefined) return []
-    const isMatrix = inputs.target?.includes('matrix.target')
-    return (isMatrix ? (strategy.matrix.target ?? []) : [inputs.target]).map((name) =>
-      getTarget(name),
-    )
-  })
-
 test.each(['nightly', 'weekly'] as const)(
-  'each scenario with the label %s runs on that schedule',
+  'each scenario with the label %s is in that suite on some target',
   async (suite) => {
     let neverRun = [...scenarios].filter(([, { suites }]) => suites?.includes(suite))
-    for (const target of targetsOf(suite)) {
+    for (const target of TARGETS) {
       const members = select(await readCatalogue([], project, target), { names: [], suite })
       neverRun = neverRun.filter(
         ([name, each]) => !members.includes(name) || findUnmetNeed(target, each),

@@ -34,7 +34,7 @@ export class SshHosts {
     const { ssh, nodes } = getClusterEntry(name, project)
     if (!ssh) {
       throw new WrongInput(
-        `${project.citeKey(['clusters', name])}: a live drill needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
+        `${project.citeKey(['clusters', name])}: a live drill needs "ssh": see docs/own-cluster.md. In Kubernetes, run "vault-drill watch ${name}" and delete the pod yourself`,
       )
     }
     const site = resolveSiteNames(project)

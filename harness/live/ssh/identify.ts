@@ -77,7 +77,7 @@ export function checkHost(
   }
   if (state.runningDrill) refuse(`another drill runs there: ${state.runningDrill}`)
   if (state.hasUndo || state.oldData) {
-    refuse('an earlier drill has left a fault or old data; run "./drill heal" for this cluster')
+    refuse('an earlier drill has left a fault or old data; run "vault-drill heal" for this cluster')
   }
   if (!(skewMs < MAX_SKEW_MS)) refuse('its clock differs from the local clock; synchronize both')
   // Validate the addresses, because root puts them into firewall rules on the other hosts.

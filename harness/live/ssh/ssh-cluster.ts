@@ -278,7 +278,7 @@ export class SshCluster extends Cluster {
   }
 
   get #healHint(): string {
-    return `run "./drill heal ${this.data.options.live?.cluster}"`
+    return `run "vault-drill heal ${this.data.options.live?.cluster}"`
   }
 
   #getHost(node: string): ProvenHost {

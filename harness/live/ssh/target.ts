@@ -18,7 +18,7 @@ export const SSH: Target = {
     'link-cut': `drops Vault's connections between the two nodes, ${RULES}`,
     'one-way': `drops the connections that the node opens to Vault on its peers, ${RULES}`,
     'host-destroyed':
-      'kills the server, stops its unit, and moves its Raft data aside. The host stays, and nothing is deleted. Once the repair has begun, only "./drill heal" puts the data back',
+      'kills the server, stops its unit, and moves its Raft data aside. The host stays, and nothing is deleted. Once the repair has begun, only "vault-drill heal" puts the data back',
   },
   warnings: [
     'A step on a node uses the same ssh login as the drill. A step that reboots its own host fails.',

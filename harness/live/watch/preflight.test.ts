@@ -51,8 +51,9 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-function writeProject(entry: object) {
-  const objectives = { rto: '30min', rpo: '1h', failover: '15s' }
+function writeProject({ objectives: own, ...entry }: Readonly<Record<string, unknown>>) {
+  const overrides = [{ target: 'own', ...(own as object) }]
+  const objectives = { rto: '30min', rpo: '1h', failover: '15s', overrides }
   const clusters = { own: { path: 'apps/drill', ...entry } }
   return loadProject(write('vault-drill.yaml', stringify({ objectives, clusters })))
 }

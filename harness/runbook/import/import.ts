@@ -192,7 +192,7 @@ export function refuseToRun(findings: readonly ImportFinding[], context: ImportC
     ...yaml.filter((line) => !/^ *# Line /.test(line)),
   ]
   const reference = [shortenPath(source.path), source.heading ?? []].flat().join('#')
-  const more = `./drill runbook import ${JSON.stringify(reference)} shows how each line is read, and asks for the values.`
+  const more = `vault-drill runbook import ${JSON.stringify(reference)} shows how each line is read, and asks for the values.`
   throw new WrongInput(
     [...places, ...(yaml.length > 0 ? advice : []), ...(source.run ? [] : [more])].join('\n'),
   )

@@ -29,7 +29,7 @@ export const estimateNodeDiskBytes = (amounts: Amounts): number =>
 
 const countServers = ({ nodes = 3, secondRegion }: ClusterOptions) => nodes * (secondRegion ? 2 : 1)
 
-/** Estimates a cluster's peak memory and disk use. docs/performance.md has the measurements. */
+/** Estimates a cluster's peak memory and disk use. tests/benchmarks/README.md has the measurements. */
 export function estimateResources(amounts: Amounts, options: ClusterOptions): Resources {
   const { bytes, secrets, leases, entities } = amounts
   const nodes = countServers(options)
@@ -95,6 +95,6 @@ export function explainTooLarge(options: ClusterOptions, free: Resources): strin
   const hint =
     largest === 0
       ? 'Use a larger host'
-      : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: ./drill scale`
+      : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: vault-drill scale`
   return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(countServers(options), 'node')} may need ${lacks.join(' and ')}. ${hint}`
 }

@@ -4,6 +4,7 @@ import { FORMAT } from '../record/files.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import { isAboutData, type ObjectiveResult, type Verdict } from '../record/verdict.ts'
+import { findCause } from './cause.ts'
 import { listCheckCaveats } from './checks.ts'
 import { describeObjective } from './describe-objective.ts'
 import type { Doubt } from './doubts.ts'
@@ -55,6 +56,9 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
     ended: times.at(-1) ?? '',
     ...assessment.details,
     ...conclusion,
+    ...(conclusion.result !== 'passed' && {
+      cause: findCause(record, conclusion, assessment.ending),
+    }),
     objectives,
     timeline,
     numbers: {

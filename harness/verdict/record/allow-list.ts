@@ -131,6 +131,7 @@ const EVENTS: EventRules<CommonEvent> = {
     // Hide the titles of the user's steps: they are derived from text that may contain secrets.
     title: (title, { origin, line }) => (origin === 'built-in' ? title : `[title in line ${line}]`),
     why: 'omit',
+    excerpt: 'omit',
     output: 'omit',
     written: 'omit',
     executed: 'omit',
@@ -138,6 +139,7 @@ const EVENTS: EventRules<CommonEvent> = {
       all.map((each, i) => filterSubstitution(each, `[text ${i + 1} at ${procedure}:${line}]`)),
   },
   wait: {},
+  'last-pass': { run: 'name', changes: 'sentence' },
   'game-day': {},
   skipped: { step: 'name', why: 'sentence' },
   unresponsive: { node: 'name', dump: 'omit' },
@@ -201,7 +203,16 @@ export const PLAN_RULES = {
   objectives: names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
   setup: names('part', 'value'),
   run: {
-    ...names('id', 'suite', 'leftOut', 'userScenarios', 'operator', 'seed', 'inputs'),
+    ...names(
+      'id',
+      'suite',
+      'leftOut',
+      'userScenarios',
+      'operator',
+      'seed',
+      'inputs',
+      'projectCommit',
+    ),
     // No option takes a secret: keys and tokens arrive through descriptors, prompts and commands.
     options: (options) => options.map(omitQuery),
     settings: (settings) => mapFields(settings, omitQuery),

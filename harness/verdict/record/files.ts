@@ -6,7 +6,7 @@ import { formatBytes } from '../../lib/bytes.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
-/** Version of the files of a run. Raise it when a field is removed or changes its meaning. */
+/** The version of a run's files. It is frozen: fields may be added, but not removed or changed. */
 export const FORMAT = 2
 
 export const Format = z.literal(FORMAT, {

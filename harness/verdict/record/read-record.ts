@@ -20,6 +20,8 @@ export type RecordKind<Planned extends AnyPlan = AnyPlan> = {
   }
   /** Derives the verdict from the record alone. */
   judge(record: RunRecord<Planned>): Verdict
+  /** Lists the lines of the user's files that a plan holds, to show what has changed. */
+  listInputLines?(plan: Planned): readonly { readonly place: string; readonly text: string }[]
   /** Why `--resume` refuses such a run. The text follows the path of the run's folder. */
   readonly resumeRefusal?: string
   /** Whether `report` judges the partial record of a killed run, because it cannot be repeated. */

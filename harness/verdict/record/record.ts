@@ -184,6 +184,8 @@ export const DOUBTS = [
 export const CommonEvent = z.discriminatedUnion('type', [
   /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
   event('plan', { format: Format, sha256: z.string() }),
+  /** The newest earlier run in which the scenario passed, and how this run's plan differs. */
+  event('last-pass', { run: z.string(), changes: list(z.string()) }),
   event('phase', { name: Phase }),
   /** The wall-clock time, which aligns server logs and k6 samples with the run's clock. */
   event('clock', { utc: z.iso.datetime() }),
@@ -215,10 +217,13 @@ export const CommonEvent = z.discriminatedUnion('type', [
     ...PerformedStep.shape,
     /** The line of the procedure's file on which the step begins. */
     line: z.int().optional(),
+    /** Why the step has failed. Further lines are advice. */
     why: z.string().optional(),
+    /** The file and the numbered lines around a failure, with secrets masked. */
+    excerpt: z.string().optional(),
     /** What the terminal showed, without secrets. */
     output: z.string().optional(),
-    /** The commands of a user's step, before and after substitution, with secrets masked. */
+    /** The commands of the step, before and after substitution, with secrets masked. */
     written: z.string().optional(),
     executed: z.string().optional(),
     substitutions: list(Substitution).optional(),

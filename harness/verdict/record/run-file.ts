@@ -38,11 +38,11 @@ const ScenarioEntry = z.strictObject({
 const Names = list(z.string())
 
 /**
- * The contents of `run.json`. One call of `./drill run` creates `reports/<UTC time>-<name>/`, with
+ * The contents of `run.json`. One call of `vault-drill run` creates `reports/<UTC time>-<name>/`, with
  * this file, the reports, and a folder for each scenario (see `record.ts`). `buildRunFile` derives
  * the file from the plans and verdicts of the scenarios.
  */
-const RunFile = z.strictObject({
+export const RunFile = z.strictObject({
   format: Format,
   ...RunHeader.pick({
     id: true,
@@ -99,7 +99,7 @@ export const readAttempts = <Kind extends RecordKind>(
       return { kind, folder, plan: plan as BegunPlan, outcome }
     })
 
-/** Returns a key that identifies the call of `./drill run` that planned an attempt. */
+/** Returns a key that identifies the call of `vault-drill run` that planned an attempt. */
 export const getCallKey = ({ plan }: Attempt): string => {
   const { id, options, seed, shard } = plan.run
   return JSON.stringify([id, options, seed, shard])
@@ -173,7 +173,7 @@ export function buildRunFile(attempts: readonly Attempt[], isOver: boolean): Run
   }
 }
 
-/** Lists the calls of `./drill run` that made these attempts. */
+/** Lists the calls of `vault-drill run` that made these attempts. */
 export const listRunParts = (attempts: readonly Attempt[]): readonly RunPart[] =>
   [...Map.groupBy(groupByScenario(attempts).flat(), getCallKey).values()].map((same) => {
     const header = (same[0] as Attempt).plan.run
@@ -324,6 +324,7 @@ export function mergeRuns(
     ...buildRunFile(attempts, isOver),
     ...(leaks.length > 0 && { leaks }),
   })
+  linkLatest(to)
 }
 
 /** Makes `reports/latest` a link to this run. A file or folder of that name stays as it is. */

@@ -33,7 +33,7 @@ export const RunHeader = z.strictObject({
   shard: Shard.optional(),
   /** What all shards together have to run. */
   selection: z.strictObject({ scenarios: Names, servers: list(Server) }),
-  /** Scenarios of this shard that the engine of this host cannot run. */
+  /** Scenarios of this shard whose data does not fit this host. */
   leftOut: Names.optional(),
   /**
    * Scenarios of all shards that do not apply to the project or the target. The run is complete without
@@ -51,6 +51,8 @@ export const RunHeader = z.strictObject({
   /** The seed of each scenario. Repetitions of a scenario append a number. */
   seed: z.string(),
   code: Code,
+  /** The commit of the user's repository, if the project file is in one. */
+  projectCommit: z.string().optional(),
   /** SHA-256 of the built-in files and, by their paths, of the user's. */
   inputs: z.record(z.string(), z.string()),
   host: z.strictObject({

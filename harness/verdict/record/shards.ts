@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { formatMs, hours } from '../../lib/time.ts'
 import type { RunHeader } from './run-header.ts'
 
-/** One call of `./drill run`: a shard, or a whole suite. A merged run has several. */
+/** One call of `vault-drill run`: a shard, or a whole suite. A merged run has several. */
 export type RunPart = {
   readonly header: RunHeader
   /** Names of the scenarios that have a plan. */

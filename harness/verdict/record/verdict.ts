@@ -280,6 +280,19 @@ export const StoredVerdict = z.strictObject({
 })
 export type StoredVerdict = z.infer<typeof StoredVerdict>
 
+const Cause = z.strictObject({
+  /** The file and the numbered lines of a failed step. */
+  excerpt: z.string().optional(),
+  /** The last lines that the failed command has printed, or the rest of an error. */
+  output: z.string().optional(),
+  /** The load of the host, if that has prevented a result. */
+  host: z.string().optional(),
+  lastPass: z.strictObject({ run: z.string(), changes: list(z.string()) }).optional(),
+  /** Advice that is known to apply to this failure. */
+  hint: z.string().optional(),
+})
+export type Cause = z.infer<typeof Cause>
+
 /** The result of a run, with its wording and timeline. It is derived from the record alone. */
 export const Verdict = StoredVerdict.extend({
   title: z.string(),
@@ -288,6 +301,8 @@ export const Verdict = StoredVerdict.extend({
   procedures: z.string().optional(),
   /** The sentence for the headline: why the run did not pass, or its main results. */
   because: z.string(),
+  /** What explains `because`. Unset if the run passed. */
+  cause: Cause.optional(),
   timeline: Timeline,
   /** The amount of data, such as `500 MB: 106,000 secrets`. Unset if no recovery was measured. */
   data: z.strictObject({ text: z.string(), setting: z.string().optional() }).optional(),

@@ -7,7 +7,7 @@ runs:
   - title: a configuration without the setting gets a warning
     command: run leader-crash --project defaults.yaml --dry-run
     result: passed
-    prints: [performance_multiplier is 5, "Test it with: ./drill run leader-crash"]
+    prints: [performance_multiplier is 5, "Test it with: vault-drill run leader-crash"]
   - name: corrected
     edits:
       - [

@@ -1,0 +1,45 @@
+name: release
+on:
+  push: { tags: ['v*'] }
+permissions: { contents: read }
+jobs:
+  test:
+    uses: ./.github/workflows/test-all.yml
+  publish:
+    needs: [test]
+    runs-on: ubuntu-latest
+    permissions: { contents: write, packages: write, id-token: write, attestations: write }
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with: { node-version: 24, registry-url: 'https://registry.npmjs.org' }
+      - name: Pack
+        run: |
+          test "v$(jq -r .version package.json)" = "$GITHUB_REF_NAME"
+          npm ci --ignore-scripts
+          # npm accepts provenance only from the repository that the package names.
+          npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+          npm pack
+          npm run site && tar -czf docs.tar.gz site
+      - name: Build and push the image
+        id: image
+        env: { TOKEN: '${{ github.token }}' }
+        run: |
+          name=ghcr.io/${GITHUB_REPOSITORY,,}
+          tag=$name:${GITHUB_REF_NAME#v}
+          docker build -f compose/vault-drill/Dockerfile -t "$tag" .
+          docker run --rm "$tag" --version
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          docker push "$tag"
+          digest=$(docker inspect --format '{{ index .RepoDigests 0 }}' "$tag")
+          printf 'name=%s\ndigest=%s\n' "$name" "${digest#*@}" >> "$GITHUB_OUTPUT"
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-name: ${{ steps.image.outputs.name }}
+          subject-digest: ${{ steps.image.outputs.digest }}
+          push-to-registry: true
+      - name: Publish the package
+        env: { NODE_AUTH_TOKEN: '${{ secrets.NPM_TOKEN }}', GH_TOKEN: '${{ github.token }}' }
+        run: |
+          npm publish --provenance --access public ./vault-drill-*.tgz
+          gh release create "$GITHUB_REF_NAME" --notes-file CHANGELOG.md vault-drill-*.tgz docs.tar.gz

@@ -1,0 +1,78 @@
+import { basename, dirname, join, resolve } from 'node:path'
+import { describeVersion } from '../lib/code-version.ts'
+import { listRunFolders } from '../report/history.ts'
+import { describeObjective } from '../verdict/judge/describe-objective.ts'
+import type { BegunPlan } from '../verdict/record/plan.ts'
+import { type RecordKind, readPlan } from '../verdict/record/read-record.ts'
+import type { EventBody } from '../verdict/record/record.ts'
+import { readRunFile } from '../verdict/record/run-file.ts'
+
+/** How many of the newest runs are searched. */
+const SEARCHED = 200
+
+/**
+ * Compares a scenario's plan with its last pass in the neighbouring run folders. The result is
+ * recorded, so that a signed report shows it without those folders.
+ */
+export function compareWithLastPass(folder: string, kind: RecordKind): EventBody | undefined {
+  const read = (path: string) => readPlan(path, [kind]).plan as BegunPlan
+  const own = dirname(resolve(folder))
+  const others = listRunFolders(dirname(own)).filter((each) => each !== own)
+  for (const run of others.sort().slice(-SEARCHED).reverse()) {
+    try {
+      const plan = read(folder)
+      const before = readRunFile(run)
+        .scenarios.filter(({ name, result }) => name === plan.name && result === 'passed')
+        .map((entry) => read(join(run, entry.folder)))
+        .find((each) => identifySubject(each) === identifySubject(plan))
+      if (before === undefined) continue
+      return { type: 'last-pass', run: basename(run), changes: listChanges(before, plan, kind) }
+    } catch {
+      // An unreadable earlier run must not end this one.
+    }
+  }
+  return undefined
+}
+
+const identifySubject = ({ product, run: { settings } }: BegunPlan): string =>
+  [product, settings.on, settings.location].join()
+
+/** Lists how two plans differ: in the lines of files, in limits and versions, and in whole files. */
+function listChanges(before: BegunPlan, now: BegunPlan, kind: RecordKind): string[] {
+  const listOnlyIn = (one: BegunPlan, other: BegunPlan, sign: string) => {
+    const known = new Set(kind.listInputLines?.(other).map(({ text }) => text))
+    const lines = kind.listInputLines?.(one).filter(({ text }) => !known.has(text)) ?? []
+    return lines.slice(0, 3).map(({ place, text }) => `${sign} ${place}: ${text}`)
+  }
+  const [old, current] = [listFacts(before), listFacts(now)]
+  const facts = listDifferentKeys(old, current).map(
+    (key) => `${key}: ${old[key] ?? 'none'} → ${current[key] ?? 'none'}`,
+  )
+  const files = listDifferentKeys(before.run.inputs, now.run.inputs)
+  return [
+    ...listOnlyIn(before, now, '-'),
+    ...listOnlyIn(now, before, '+'),
+    ...(files.length > 0 ? [`files: ${files.join(', ')}`] : []),
+    ...facts,
+  ]
+}
+
+type Facts = Readonly<Record<string, string | undefined>>
+
+const listDifferentKeys = (a: Facts, b: Facts): readonly string[] =>
+  Object.keys({ ...a, ...b }).filter((key) => a[key] !== b[key])
+
+function listFacts({ product, version, objectives, setup = [], run }: BegunPlan): Facts {
+  const limits = objectives.filter((each) => !each.isInformational).map(describeObjective)
+  const readable = setup.filter(({ value }) => !value.startsWith('sha256:'))
+  return {
+    ...Object.fromEntries(limits.map(({ label, target }) => [`${label} target`, target])),
+    ...Object.fromEntries(readable.map(({ part, value }) => [part, value])),
+    '--data': run.settings.data,
+    '--bandwidth': run.settings.bandwidth,
+    [product]: version,
+    'your commit': run.projectCommit?.slice(0, 10),
+    'vault-drill': describeVersion(run.code),
+    host: `${run.host.cores} cores, ${run.host.engine}`,
+  }
+}

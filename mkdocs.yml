@@ -1,0 +1,29 @@
+site_name: vault-drill
+theme:
+  name: material
+  font: false
+  features: [navigation.sections, content.code.copy]
+use_directory_urls: false
+hooks: [scripts/site-links.py]
+markdown_extensions: [pymdownx.superfences, { toc: { permalink: true } }]
+validation: { omitted_files: warn }
+not_in_nav: runbook/*
+nav:
+  - Overview: README.md
+  - concepts.md
+  - Tutorials: [tutorials/backup.md, tutorials/disaster.md, tutorials/nightly.md, tutorials/evidence.md]
+  - How-to guides:
+      - Backups: [snapshots.md, scheduled-tests.md, rpo.md, locations.md, seals.md, keys.md]
+      - Your runbook: [runbook.md, shell.md, names.md, side-effects.md, stubs.md]
+      - Your system: [configuration.md, kubernetes.md, applications.md, alerts.md, size.md]
+      - Real clusters: [watch.md, own-cluster.md]
+      - CI and audits: [ci.md, inconclusive.md, noise.md, images.md, container.md, evidence.md]
+      - More drills: [first-scenario.md, library.md, gameday.md, bugs.md]
+  - Reference:
+      - cli.md
+      - project-file.md
+      - reference.md
+      - postconditions.md
+      - record.md
+      - The built-in runbook: runbook/README.md
+      - platforms.md

@@ -1,0 +1,83 @@
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { KINDS } from '../../harness/cli/kinds.ts'
+import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
+import { verifyRun } from '../../harness/evidence/verify.ts'
+import { FORMAT } from '../../harness/verdict/record/files.ts'
+import { AnyPlan } from '../../harness/verdict/record/plan.ts'
+import { CommonEvent, HostSample, Operation } from '../../harness/verdict/record/record.ts'
+import { RunFile } from '../../harness/verdict/record/run-file.ts'
+import { StoredVerdict } from '../../harness/verdict/record/verdict.ts'
+import { CHECKOUT } from '../support/checkout.ts'
+import { shell } from '../support/run-shell.ts'
+
+// Never write these files again. If a change breaks one, it breaks the evidence that users keep.
+test.for(KINDS)('a signed $name of version 1.0.0 is still valid', ({ name }) =>
+  inNewFolder(async (folder) => {
+    await shell(`tar -xzf "$CHECKOUT/fixtures/signed/1.0.0/${name}.tar.gz"`, folder)
+    const signers = join(CHECKOUT, 'fixtures/signed/allowed_signers')
+    const { run, isSigned } = await verifyRun(folder, KINDS, { signers })
+    expect([isSigned, run.problems, run.scenarios[0]?.kind.name]).toEqual([true, [], name])
+  }),
+)
+
+const SOURCES = globSync(join(CHECKOUT, 'harness/verdict/record/*.ts')).map((path) =>
+  readFileSync(path, 'utf8'),
+)
+
+/** Returns the comment before the line that begins with `start`, in the definition of a schema. */
+function findComment(schema: string, start: string): string {
+  const source = SOURCES.map((text) => text.split(`const ${schema} = `)[1]).find(Boolean) ?? ''
+  const pattern = new RegExp(String.raw`/\*\*((?:(?!\*/).)*)\*/\n  ${RegExp.escape(start)}`, 's')
+  const [, comment = ''] = pattern.exec(source.split('\n\n')[0] ?? '') ?? []
+  return comment.replaceAll(/\s*\n\s*\*?\s*/g, ' ').trim()
+}
+
+function describeFile(file: string, name: string, schema: z.ZodType): string {
+  const { properties = {}, required } = z.toJSONSchema(schema, { unrepresentable: 'any' })
+  const rows = Object.entries(properties).map(([key, shape]) => {
+    const { type = 'text', enum: choices } = shape as z.core.JSONSchema.JSONSchema
+    const meaning =
+      findComment(name, `${key}:`) ||
+      (name === 'RunFile' ? findComment('RunHeader', `${key}:`) : '')
+    return `| \`${key}\` | ${choices?.join(', ') ?? type}${required?.includes(key) ? '' : ', optional'} | ${meaning} |`
+  })
+  return [`## ${file}\n`, '| Field | Type | Meaning |', '|---|---|---|', ...rows].join('\n')
+}
+
+test('docs/record.md is up to date (vitest --update writes it)', async () => {
+  const all = [...CommonEvent.options, ...KINDS.flatMap(({ events }) => events?.schemas ?? [])]
+  const events = [...new Set(all)].map(({ shape: { type, at: _, ...fields } }) => {
+    const meaning = findComment('CommonEvent', `event('${type.value}'`)
+    return `| \`${type.value}\` | ${Object.keys(fields).join(', ')} | ${meaning} |`
+  })
+  const page = `# The record
+
+<!-- Generated from the schemas in harness/verdict/record. -->
+
+Each run leaves a folder in \`reports/\`, with \`run.json\` and the reports. Each scenario has a subfolder with the other files of this page, its \`logs/\`, and the samples of k6. Times are milliseconds since the start of the scenario.
+
+This is format ${FORMAT}. Later versions may add fields and events, and verify the signed records of earlier versions.
+
+${describeFile('run.json', 'RunFile', RunFile)}
+
+${describeFile('plan.json', 'AnyPlan', AnyPlan)}
+
+${describeFile('verdict.json', 'StoredVerdict', StoredVerdict)}
+
+${describeFile('history.jsonl', 'Operation', Operation)}
+
+${describeFile('host.jsonl', 'HostSample', HostSample)}
+
+## events.jsonl
+
+Each line has a \`type\`, its time in \`at\`, and these fields.
+
+| Type | Fields | Meaning |
+|---|---|---|
+${events.join('\n')}
+`
+  await expect(page).toMatchFileSnapshot('../../docs/record.md')
+})
