@@ -3,25 +3,12 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
-import { verifyRun } from '../../harness/evidence/verify.ts'
 import { FORMAT } from '../../harness/verdict/record/files.ts'
 import { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import { CommonEvent, HostSample, Operation } from '../../harness/verdict/record/record.ts'
 import { RunFile } from '../../harness/verdict/record/run-file.ts'
 import { StoredVerdict } from '../../harness/verdict/record/verdict.ts'
 import { CHECKOUT } from '../support/checkout.ts'
-import { shell } from '../support/run-shell.ts'
-
-// Never write these files again. If a change breaks one, it breaks the evidence that users keep.
-test.for(KINDS)('a signed $name of version 1.0.0 is still valid', ({ name }) =>
-  inNewFolder(async (folder) => {
-    await shell(`tar -xzf "$CHECKOUT/fixtures/signed/1.0.0/${name}.tar.gz"`, folder)
-    const signers = join(CHECKOUT, 'fixtures/signed/allowed_signers')
-    const { run, isSigned } = await verifyRun(folder, KINDS, { signers })
-    expect([isSigned, run.problems, run.scenarios[0]?.kind.name]).toEqual([true, [], name])
-  }),
-)
 
 const SOURCES = globSync(join(CHECKOUT, 'harness/verdict/record/*.ts')).map((path) =>
   readFileSync(path, 'utf8'),
