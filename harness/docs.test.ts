@@ -20,6 +20,8 @@ const readCode = (file: string) =>
     .match(/```sh\n[^`]*|^\$ .*|`[^`\n]+`/gm)
     ?.join('\n') ?? ''
 
+const COMMAND_LINE = /(?:\.\/drill|(?<![\w/-])vault-drill) ([^`#|<\n]+)/g
+
 test('each relative link has a target', () => {
   expect(files.flatMap((file) => deadLinksIn(join(ROOT, file)))).toEqual([])
 })
@@ -27,10 +29,12 @@ test('each relative link has a target', () => {
 test('each command line has only commands and options that exist', async () => {
   const program = (await loadProgram()).addCommand(testCommand())
   program.command('benchmark')
-  const wrong = files.flatMap((file) =>
-    [...read(file).matchAll(/\vault-drill ([^`#|<\n]+)/g)].flatMap(([line, args = '']) =>
-      unknownWords(program, args.trim().split(/ +/)).map((word) => `${file}: ${line}: ${word}`),
-    ),
+  const lines = files.flatMap((file) =>
+    [...readCode(file).matchAll(COMMAND_LINE)].map(([line, args = '']) => ({ file, line, args })),
+  )
+  expect(lines.length).toBeGreaterThan(100)
+  const wrong = lines.flatMap(({ file, line, args }) =>
+    unknownWords(program, args.trim().split(/ +/)).map((word) => `${file}: ${line}: ${word}`),
   )
   expect(wrong).toEqual([])
 })

@@ -2,10 +2,10 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Sandbox, startCluster } from '../harness/index.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CREDENTIALS, createS3Client, REGION } from '../harness/cluster/aws/aws.ts'
 import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
+import { type Sandbox, startCluster } from '../harness/index.ts'
 import { minutes } from '../harness/lib/time.ts'
 import type { Container } from '../harness/sandbox/engine/containers.ts'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'

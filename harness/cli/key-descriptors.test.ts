@@ -34,7 +34,7 @@ function observe(command: string, programs: Readonly<Record<string, string>>) {
 describe.runIf(process.platform === 'linux')('the descriptor of the key shares', () => {
   test.each([0, 3, 9, 10, 63])('passes through the launcher to Node alone, as %i', (fd) => {
     const cli = `mkdir harness; echo 'console.log(require("fs").readFileSync(${fd}, "utf8"))' > harness/cli.ts`
-    const command = `${cli}; vault-drill snapshot test --shares-fd ${fd} ${fd}< key-shares`
+    const command = `${cli}; ./drill snapshot test --shares-fd ${fd} ${fd}< key-shares`
     const { stdout, inherited } = observe(command, { npm: '', id: 'echo 1000' })
     expect(inherited).not.toContain('key-shares')
     expect(stdout).toBe('a b c\n')

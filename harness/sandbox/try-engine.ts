@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { fetchDirect } from '../lib/http.ts'
 import { getErrorMessage, until } from '../lib/until.ts'
-import { createNetwork } from './docker/start.ts'
 import {
   type Container,
   type ContainerSpec,
@@ -12,6 +11,7 @@ import {
   ExecTimeoutError,
 } from './engine/containers.ts'
 import type { Engine } from './engine/engine.ts'
+import { createNetwork } from './engine/network.ts'
 import { buildRunLabels, removeRun } from './engine/sweep.ts'
 import { type ImageOptions, resolveImages } from './images/images.ts'
 

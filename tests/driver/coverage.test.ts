@@ -129,7 +129,7 @@ A recovery time runs from the fault until clients are served again without inter
 
 ## Tested
 
-Each requirement has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. \`./drill test controls/NAME\` runs one. The [scheduled examples](../docs/ci/) run all these scenarios.
+Each requirement has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. \`./drill test controls/NAME\` runs one. \`./drill test --all\` runs all these scenarios and controls.
 
 | Requirement | Limit | Source | Scenarios | Controls |
 |---|---|---|---|---|
