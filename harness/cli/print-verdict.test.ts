@@ -70,6 +70,9 @@ test('totals name what did not pass, and count each result', async () => {
     describeTotals(await readRun(writeRun(out, records), KINDS)).map(stripVTControlCharacters),
   ).toEqual([
     expect.stringMatching(/^FAILED {2}b {2}\S/),
+    '  Reproduce:',
+    '    vault-drill run b --product openbao --seed a',
+    '',
     expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),
   ])
 })
