@@ -20,7 +20,8 @@ const readCode = (file: string) =>
     .match(/```sh\n[^`]*|^\$ .*|`[^`\n]+`/gm)
     ?.join('\n') ?? ''
 
-const COMMAND_LINE = /(?:\.\/drill|(?<![\w/-])vault-drill) ([^`#|<\n]+)/g
+/** Matches our command where a shell would run it, and captures its arguments. */
+const COMMAND_LINE = /(?<=^|[`(]|[$|&] |npx )(?:\.\/drill|vault-drill) ([^`#|<)\n]+)/gm
 
 test('each relative link has a target', () => {
   expect(files.flatMap((file) => deadLinksIn(join(ROOT, file)))).toEqual([])

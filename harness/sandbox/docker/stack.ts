@@ -61,7 +61,7 @@ export type DockerClusterData = StackData & {
 }
 
 /** The folder with the Vault CLI on the operator's host. */
-export const CLI = '/opt/cli'
+const CLI = '/opt/cli'
 /** User name and password of the PostgreSQL administrator. */
 export const DATABASE_ADMIN = ['dba', 'drill'] as const
 

@@ -228,7 +228,7 @@ export async function startAws(
   return { awsUrl, sealKeyId }
 }
 
-export const buildNetnsSpec = (
+const buildNetnsSpec = (
   engine: Engine,
   { run, images }: SandboxOptions,
   { name, ip, port, hosts, dns }: NetnsLayout,
