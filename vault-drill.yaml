@@ -22,9 +22,6 @@ backups:
   # backup is damaged.
   every: 20min
 
-runbook:
-  reviewed: 2025-11-14
-
 objectives:
   rto: { limit: 30min, source: RB 1 }
   rpo: { limit: 1h, source: RB 1 }

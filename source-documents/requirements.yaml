@@ -373,7 +373,7 @@
 
 - title: The runbook is reviewed every 90 days
   source: RB, Document Status
-  not-tested: "`vault-drill evidence report` shows the date of the last review"
+  not-tested: a duty of people, which no drill can show
 
 - title: Audit logs are retained for 90 days
   source: HLD, log storage

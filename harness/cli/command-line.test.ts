@@ -62,7 +62,7 @@ test.each([
   ['rnu', 'unknown command "rnu". Did you mean "vault-drill run"'],
   ['sign reports/latest', 'Did you mean "vault-drill evidence sign"?'],
   ['snapshot verify a.snap', 'Did you mean "vault-drill snapshot inspect"?'],
-  ['evidence staus', 'Did you mean "vault-drill evidence status"?'],
+  ['evidence reprot', 'Did you mean "vault-drill evidence report"?'],
   ['constructor', 'unknown command "constructor". See vault-drill --help'],
   ['run --dry', 'unknown option --dry. Did you mean "--dry-run"?'],
   ['run --version 2.0.1', 'Did you mean "--vault-version"?'],

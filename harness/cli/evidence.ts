@@ -65,23 +65,17 @@ export function evidenceCommand(): Command {
     .argument('<path>', 'a signed run, or an archive of "evidence report"')
     .addOption(signers().makeOptionMandatory())
     .action(verify)
-  const addAuditCommand = (name: string) =>
-    evidence
-      .command(name)
-      .addOption(FROM)
-      .addOption(PROJECT)
-      .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
-      .addOption(buildUntilOption())
-      .addOption(signers())
-  addAuditCommand('report')
-    .description('write the audit report of a period; exit with 1 unless each row is met')
+  evidence
+    .command('report')
+    .description('print and write the audit report of a period; exit with 1 unless each row is met')
+    .addOption(FROM)
+    .addOption(PROJECT)
+    .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
+    .addOption(buildUntilOption())
+    .addOption(signers())
     .option('--out <file>', 'where to write the report', 'audit-report.html')
     .addOption(new Option('--archive <file>', 'write a .tar.gz with its runs').conflicts('out'))
     .action(report)
-  addAuditCommand('status')
-    .description('print the table of the audit report; exit with 1 unless each row is met')
-    .argument('[scenario]', 'demand only this scenario')
-    .action(async (scenario, options) => printAudit(await readAudit(options, scenario)))
   return evidence
 }
 
@@ -168,13 +162,13 @@ async function report(options: Runs & Readonly<{ out: string; archive?: string }
   print(archive ? `archive ${archive}, SHA-256 ${hashFile(archive)}` : `report ${out}`)
 }
 
-async function readAudit({ from, project, signers, since, until }: Runs, scenario?: string) {
+async function readAudit({ from, project, signers, since, until }: Runs) {
   const today = new Date().toISOString().slice(0, 10)
   if (since > today) throw new WrongInput(`--since ${since} is in the future`)
   checkPeriod({ since, until })
   const { drills, unreadable } = await readDrills(from, KINDS, { signers })
   for (const { why } of unreadable) say(`skipped: ${why}`)
-  const policy = await readPolicy(loadProject(project), scenario)
+  const policy = await readPolicy(loadProject(project))
   if (signers === undefined) say('The signers are not verified: any key counts without --signers.')
   return buildAudit(drills, policy, { since, until: until < today ? until : today }, unreadable)
 }

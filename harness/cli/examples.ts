@@ -102,7 +102,6 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['evidence report --since 2026-10-01 --until 2026-12-31 --out q4.html'],
     ['evidence report --signers allowed_signers --archive q4.tar.gz'],
   ],
-  'evidence status': [['evidence status --signers allowed_signers']],
   up: [['up'], ['up --product openbao --monitoring'], ['up --on kubernetes']],
   status: [['status'], ['status --json']],
   inject: [['inject kill leader'], ['inject host-destroyed standby']],

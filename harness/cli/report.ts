@@ -20,7 +20,6 @@ type Options = {
   readonly out?: string
   readonly metrics?: string
   readonly notify?: true
-  readonly expect?: readonly string[]
 }
 
 export const reportCommand = (): Command =>
@@ -33,15 +32,14 @@ export const reportCommand = (): Command =>
     .addOption(
       new Option('--metrics <file or URL>', 'write only Prometheus metrics').conflicts('open'),
     )
-    .option('--expect <suite...>', 'exit with 0 only if these suites ran')
     .action(report)
 
 async function report(folders: readonly string[], options: Options): Promise<void> {
-  const { out, metrics, notify, expect, open } = options
+  const { out, metrics, notify, open } = options
   const address = notify ? readNotifyAddress() : undefined
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
   await RunFolder.endKilledRun(folder, KINDS)
-  const { run, notCompared } = await verifyRun(folder, KINDS, { suites: expect })
+  const { run, notCompared } = await verifyRun(folder, KINDS)
   if (metrics === undefined) {
     const path = await writeReport(run, out).catch(suggestFolder)
     const notes = notCompared.map((file) => `${file} differs: another version wrote it`)

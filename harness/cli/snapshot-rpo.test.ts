@@ -412,5 +412,11 @@ test('a signed record verifies, and is in the audit report, but is no drill', as
   const { stdout } = await evidence('report', ...runs, '--out', audit)
   expect(stdout).toContain('RPO: not measured')
   expect(readFileSync(audit, 'utf8')).toContain('Real backups in')
-  expect(await evidence('status', 'snapshot-rpo', ...runs)).toMatchObject({ status: 0 })
+
+  writeFileSync(
+    join(root, 'plan.yaml'),
+    '- { title: Backups, source: a, scenarios: [snapshot-rpo] }',
+  )
+  appendFileSync(project, '\nrequirements: plan.yaml\n')
+  expect((await evidence('report', ...runs, '--out', audit)).stdout).toContain('✓ Backups: met')
 })

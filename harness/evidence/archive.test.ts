@@ -127,7 +127,8 @@ test.each([
     sh(`mkdir old && echo '{ "format": 1, "started": "${day}T09:00:00Z" }' > old/run.json`, reports)
     if (state !== 'unsigned') signList(join(reports, 'old'), 'operator', join(home, 'ada'))
     if (state === 'changed') sh('echo >> old/run.json', reports)
-    expect(await callDrill(['evidence', 'status', ...options.with(1, reports)])).toMatchObject({
+    const args = [...options.with(1, reports), '--out', `${reports}.html`]
+    expect(await callDrill(['evidence', 'report', ...args])).toMatchObject({
       status,
       stdout: expect.stringMatching(/(run|as) old\b/),
     })

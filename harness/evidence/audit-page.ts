@@ -74,7 +74,6 @@ export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Opti
     ['Requirement', 'Status', 'Latest result', 'Required drill', 'Evidence'],
     rows.map((row) => tabulateRow(row, link)),
   )}</div>
-<p>${policy.duties.join(' ')}</p>
 ${renderPart('Requirements that no drill tests', ['Requirement', 'Source', 'Reason'], policy.untested)}
 ${renderPart(
   'Findings',

@@ -33,8 +33,8 @@ async function drill(
 }
 
 /** Returns each row of the third quarter as `status: sentences`, by the first word of its title. */
-async function audit(drills: readonly VerifiedRun[], settings?: Settings, only?: string) {
-  const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), only))
+async function audit(drills: readonly VerifiedRun[], settings?: Settings) {
+  const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings))))
   const { rows } = buildAudit(drills, JSON.parse(policy), {
     since: '2026-07-01',
     until: '2026-09-30',
@@ -130,8 +130,8 @@ describe('after a restore', async () => {
     ['backup interval was 30 min and is now 1 h', { backups: { every: '1h' } }],
     ['was 30 min and is now 10 min', { objectives: { ...OBJECTIVES, rto: '10min' } }],
   ])('the row says: %s', async (says, change) => {
-    const rows = await audit(drills, { ...team, ...change }, 'full-restore')
-    expect(rows['full-restore']).toMatch(new RegExp(`^system changed: .*${says}`))
+    const rows = await audit(drills, { ...team, ...change })
+    expect(rows.RTO).toMatch(new RegExp(`^system changed: .*${says}`))
   })
 
   test('Helm values count by their meaning', async () => {

@@ -1,4 +1,4 @@
-/** Decides the audit table. The page, `evidence status` and their exit codes only display it. */
+/** Decides the audit table. The page, the terminal and the exit code only display it. */
 
 import { count } from '../lib/count.ts'
 import { toSentence } from '../lib/sentence.ts'

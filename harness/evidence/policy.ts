@@ -11,8 +11,6 @@ import { getLimit, getPart, listProofs, type Proof, prefer } from './proofs.ts'
 export type Policy = {
   readonly standards: readonly string[]
   readonly backupEveryMs: number | undefined
-  /** Sentences about the manual duties whose dates the project file records. */
-  readonly duties: readonly string[]
   readonly proofs: readonly Proof[]
   readonly demands: readonly Demand[]
   /** What the project states, and no drill judges: the title, the source and the reason. */
@@ -52,26 +50,14 @@ const OBJECTIVES = [
 
 /**
  * Derives the rows of the audit table from a project.
- * @param only a scenario; the table then has its requirements, or else one row for it
  * @throws {WrongInput} for a requirement whose scenario does not exist or does not enforce its limit
  */
-export async function readPolicy(project: Project, only?: string): Promise<Policy> {
+export async function readPolicy(project: Project): Promise<Policy> {
   const proofs = await listProofs(project)
   const expand = (requirement: Requirement) =>
     requirement.scenarios.map((name) => buildRequirement(requirement, name, proofs, project))
   const requirements = readRequirements(project)
   const tested = requirements.filter((each) => !each['not-tested']).flatMap(expand)
-  const { site, runbook, evidence, backups } = project
-  const duties = Object.entries({
-    'recovery keys were last rotated': site['keys-rotated'],
-    'runbook was last reviewed': runbook.reviewed,
-  }).flatMap(([what, day]) => (day ? `The project file states that the ${what} on ${day}.` : []))
-  const common = { proofs, duties, standards: evidence.standards, backupEveryMs: backups.every }
-  if (only !== undefined) {
-    const own = tested.filter((each) => each.proofs[0]?.name === only)
-    const alone = { title: only, source: '', scenarios: [only], controls: [], place: 'status' }
-    return { ...common, demands: own.length > 0 ? own : expand(alone), untested: [] }
-  }
   const objectives = listObjectives(project, proofs)
   // The first two rows, RTO and RPO, exist even if nothing can prove them.
   const judged = objectives.filter(({ proofs }, i) => i < 2 || proofs.length > 0)
@@ -81,7 +67,9 @@ export async function readPolicy(project: Project, only?: string): Promise<Polic
       why ? [[title, source, why]] : [],
     ),
   ]
-  return { ...common, demands: [...judged, ...tested], untested }
+  const { evidence, backups } = project
+  const demands = [...judged, ...tested]
+  return { proofs, standards: evidence.standards, backupEveryMs: backups.every, demands, untested }
 }
 
 /** Whether the first two rows of an untrusted policy judge a restore by the RTO and RPO that they show. */

@@ -111,11 +111,7 @@ test.each(Object.entries(QUARTERS))(
     const path = join(OUT, name)
     const options = await writeQuarter(path, quarter)
     const report = await callDrill(['evidence', 'report', ...options, '--out', `${path}.html`])
-    const status = await callDrill(['evidence', 'status', ...options])
-    expect([report.status, status.status], status.stdout + status.stderr).toEqual([
-      quarter.exitCode,
-      quarter.exitCode,
-    ])
+    expect(report.status, report.stdout + report.stderr).toBe(quarter.exitCode)
 
     const page = await openPage(browser, `${path}.html`, { viewport: { width: 1280, height: 800 } })
     await page.screenshot({ path: `${path}.png` })

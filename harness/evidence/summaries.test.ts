@@ -89,12 +89,11 @@ async function sign(folder: string): Promise<string> {
 describe('report', () => {
   async function report(folders: readonly string[]) {
     const [to, metrics] = [join(newFolder(), 'all'), join(newFolder(), 'metrics')]
-    const expected = ['--expect', 'nightly']
-    const called = await callDrill(['report', ...folders, '--out', to, ...expected], {
+    const called = await callDrill(['report', ...folders, '--out', to], {
       GITHUB_ACTIONS: 'true',
     })
     const run = folders.length > 1 ? to : (folders[0] as string)
-    const { status } = await callDrill(['report', run, '--metrics', metrics, ...expected])
+    const { status } = await callDrill(['report', run, '--metrics', metrics])
     const read = (path: string) => readFileSync(path, 'utf8')
     const green = {
       exitCode: called.status === 0,
@@ -132,11 +131,6 @@ describe('report', () => {
 
   test.each<[attack: string, make: (out: string) => readonly string[], why: string]>([
     ['one shard of two', (out) => [shard(out, 1)], 'shard 2/2 is missing'],
-    [
-      'only the Kubernetes job',
-      (out) => [write(out, 'k', { suite: 'kubernetes' })],
-      'the suite nightly did not run',
-    ],
     [
       'another suite in place of a shard',
       (out) => [shard(out, 1), write(out, 'two', { suite: 'kubernetes' })],
@@ -349,10 +343,9 @@ describe('beside a good drill, the audit report and the status', () => {
     const [file, day] = [join(reports, 'page.html'), ago(2).slice(0, 10)]
     const runs = ['--from', reports, '--signers', signers, '--project', project, '--since', day]
     const page = await callDrill(['evidence', 'report', ...runs, '--out', file])
-    const age = await callDrill(['evidence', 'status', ...runs])
     const drills = readFileSync(file, 'utf8').match(/SHA-256 /g)?.length
     const isGreen = readFileSync(file, 'utf8').includes('class="result passed"')
-    return { page, age, isGreen, drills }
+    return { page, isGreen, drills }
   }
   const other = (reports: string, made: Made = {}) =>
     write(reports, 'two', { ...later, seed: 'b', ...made })
@@ -382,7 +375,6 @@ describe('beside a good drill, the audit report and the status', () => {
       isGreen: true,
       drills,
       page: { status: 0 },
-      age: { status: 0 },
     })
   })
 
@@ -466,15 +458,14 @@ describe('beside a good drill, the audit report and the status', () => {
   ])('are not green with %s', async (_, add, why) => {
     expect(await summarize(add)).toMatchObject({
       isGreen: false,
-      page: { status: 1 },
-      age: { status: 1, stdout: expect.stringContaining(why) },
+      page: { status: 1, stdout: expect.stringContaining(why) },
     })
   })
 
   test('do not take one pass of a repeated scenario for a good drill', async () => {
     const records = [false, true].map((holds) => checkRecord('one', { holds, started: ago(1) }))
-    const { age } = await summarize((reports) => writeRun(reports, records))
-    expect(age.status).toBe(1)
+    const { page } = await summarize((reports) => writeRun(reports, records))
+    expect(page.status).toBe(1)
   })
 
   test.each<[string, readonly string[], status: number, says: string]>([

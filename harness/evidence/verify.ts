@@ -54,8 +54,6 @@ export type VerifiedRun = {
 type Demands = {
   /** Path of a list of allowed signers. Without it, any key counts. */
   readonly signers?: string | undefined
-  /** Suites that must be in the run. */
-  readonly suites?: readonly string[] | undefined
 }
 
 /**
@@ -73,7 +71,7 @@ type Demands = {
 export async function verifyRun(
   folder: string,
   kinds: readonly RunKind[],
-  { signers, suites = [] }: Demands = {},
+  { signers }: Demands = {},
 ): Promise<VerifiedRun> {
   const changes = isSigned(folder) ? findChanges(folder) : []
   const { stored, attempts } = readStored(folder, kinds, changes)
@@ -84,7 +82,7 @@ export async function verifyRun(
   // Stop at the first check that finds problems: later checks would only repeat them.
   let problems = changes.map(invalid)
   if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
-  if (problems.length === 0) problems = findOmissions(run.file, attempts, suites)
+  if (problems.length === 0) problems = findOmissions(run.file, attempts)
   const notCompared = judged.flatMap((each) => each.notCompared ?? [])
   if (problems.length === 0 && isSigned(folder)) {
     const pages = await comparePages(run)
@@ -186,16 +184,9 @@ function findContradictions(
 }
 
 /** Finds the reasons why valid records do not form one complete run. */
-function findOmissions(
-  file: RunFile,
-  attempts: readonly Attempt[],
-  suites: readonly string[],
-): RunProblem[] {
-  const parts = listRunParts(attempts)
-  const absent = suites.filter((suite) => !parts.some(({ header }) => header.suite === suite))
+function findOmissions(file: RunFile, attempts: readonly Attempt[]): RunProblem[] {
   const omissions = [
-    ...absent.map((suite) => `the suite ${suite} did not run`),
-    ...findDisagreements(parts),
+    ...findDisagreements(listRunParts(attempts)),
     ...(file.leftOut ? [`no runner could run ${file.leftOut.join(', ')}`] : []),
   ]
   return [...omissions.map(incomplete), ...listAdmittedProblems(file)]

@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { applyProjectLimits, findRate } from './objectives.ts'
-import { DEFAULT_PROJECT, findContradictions, loadProject, resolveSiteNames } from './project.ts'
+import {
+  applyTargetObjectives,
+  DEFAULT_PROJECT,
+  findContradictions,
+  loadProject,
+  resolveSiteNames,
+} from './project.ts'
 
 beforeEach(() => {
   const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'project-'))]
@@ -148,6 +154,26 @@ describe('objectivesOf', () => {
   ] as const)('gives a scenario %s', (_, name, more, expected) => {
     const listed = [{ kind: 'project', name }] as const
     expect(applyProjectLimits('region:failover', listed, load(more))).toMatchObject(expected)
+  })
+
+  const BY_SPECIFICITY = [
+    'scenarios: ["region:failover"], target: docker',
+    'scenarios: ["region:failover"]',
+    'scenarios: [region], target: docker',
+    'scenarios: [region]',
+    'target: docker',
+  ]
+  test.each(BY_SPECIFICITY)('{ %s } wins over each less specific entry, in any order', (winner) => {
+    const entries = [winner, ...BY_SPECIFICITY.slice(BY_SPECIFICITY.indexOf(winner) + 1)]
+      .map((each, i) => `{ ${each}, rto: ${i + 1}s }`)
+      .concat('{ scenarios: ["region:failover"], target: kubernetes, rto: 9s }')
+    for (const ordered of [entries, entries.toReversed()]) {
+      const project = applyTargetObjectives('docker', load(`  overrides: [${ordered}]`))
+      const listed = [{ kind: 'project', name: 'rto' }] as const
+      expect(applyProjectLimits('region:failover', listed, project)).toMatchObject([
+        { withinMs: 1000 },
+      ])
+    }
   })
 
   test('an informational limit for alerts leaves the enforced one in force', () => {

@@ -63,7 +63,6 @@ const Value = z
   ])
   .meta({ title: 'text, or { secret: text }' })
 const Path = Text.meta({ title: 'path' })
-const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
 
 export const Interval = z.enum(['day', 'week', 'month', 'quarter', 'half-year', 'year'])
 
@@ -583,7 +582,6 @@ export const ProjectFile = z.strictObject({
       ),
       'incident-commander': Text.optional().describe('Who makes the decisions in manual steps.'),
       operator: Text.optional().describe('Who does the other manual steps.'),
-      'keys-rotated': Day.optional().describe('When the recovery keys were last rotated.'),
     })
     .prefault({})
     .describe('Your host and key names, roles, and provisioning time.'),
@@ -702,7 +700,6 @@ export const ProjectFile = z.strictObject({
         .describe(
           'The allowed side effects of each procedure: `backup: [removes backups]`. The verdict lists those that occurred.',
         ),
-      reviewed: Day.optional().describe('When the runbook was last reviewed.'),
     })
     .prefault({})
     .describe('Your runbook. Where it has no procedure, the built-in one runs.'),

@@ -123,7 +123,7 @@ function coveragePage(): string {
   return `<!-- Generated from requirements.yaml by tests/driver/coverage.test.ts. -->
 # Coverage of the source documents
 
-The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`vault-drill evidence status\` adds the last result of each.
+The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`vault-drill evidence report\` adds the last result of each.
 
 A recovery time runs from the fault until clients are served again without interruption. An RTO includes manual steps and the provisioning of hosts. A *regression guard* is a limit that neither document has.
 

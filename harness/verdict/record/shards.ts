@@ -95,8 +95,7 @@ function compare(a: RunPart, b: RunPart, areSiblings: boolean): readonly string[
     inputs.length > 0 && `read different versions of ${inputs.join(', ')}`,
     areSiblings && fields.length > 0 && `differ in ${fields.join(', ')}`,
     isTwice && 'are the same shard',
-    inBoth.length > 0 &&
-      `both ran ${[...new Set(inBoth)].join(', ')}; give all shards the same --durations`,
+    inBoth.length > 0 && `both ran ${[...new Set(inBoth)].join(', ')}`,
   ].filter((text) => text !== false)
 }
 

@@ -7,4 +7,4 @@ drill evidence sign reports/latest --key key --operator ada@example.com
 # The run is evidence for its own project, also in another folder.
 mkdir moved
 cp vault-drill.yaml moved
-drill evidence status --project moved
+drill evidence report --project moved
