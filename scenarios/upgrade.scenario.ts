@@ -29,7 +29,8 @@ const upgrade = async (drill: Drill) => {
   await runUpgrade(drill)
 }
 
-const undo = (drill: Drill) => {
+/** Rolls the upgraded nodes back to the release that the cluster began with. */
+export const undo = (drill: Drill) => {
   const { product, version } = drill.cluster.data
   return drill.runProcedure('undo-upgrade', { values: { package: product, version } })
 }

@@ -22,6 +22,8 @@ export async function runTests(
     watch: false,
     update: 'none',
     allowOnly: false,
+    // One file has all cases, so a filter skips hundreds. The summary names each skipped test.
+    hideSkippedTests: true,
     reporters: ['default', recorder],
     onUnhandledError: (error) => recorder.onUnhandledError(error),
   })

@@ -5,9 +5,29 @@ import { awaitFailedStep } from '../../scenarios/support/failed-step.ts'
 import builtIn, {
   backup,
   runUpgrade,
+  undo,
   upgradeAndRollBack,
 } from '../../scenarios/upgrade.scenario.ts'
 import { letNewNodeLead } from './support/upgrade.ts'
+
+const abandoned = scenario(
+  'The standbys are upgraded, and rolled back before one of them has led',
+  {
+    upgradeTo: 'current',
+    deadlineMs: minutes(12),
+    requires: ['release'],
+    objectives: [plannedRestart(), noLostWrites()],
+    procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
+    async body(drill) {
+      const { steps } = drill.findProcedure('upgrade')
+      const standbys = steps.find(({ title }) => title.startsWith('Upgrade the standbys'))
+      if (standbys === undefined) throw new Error('no step of upgrade upgrades the standbys')
+      await drill.runProcedure('backup')
+      await drill.runProcedure('upgrade', { values: drill.upgrade, lastStep: standbys.number })
+      await undo(drill)
+    },
+  },
+)
 
 export default {
   shamir: {
@@ -38,6 +58,9 @@ export default {
       await runUpgrade(drill)
     },
   }),
+
+  abandoned,
+  'abandoned-shamir': { ...abandoned, cluster: { seal: 'shamir' } },
 
   // Since 2.7, OpenBao needs a plugin for AWS KMS. Without one, this is what happens.
   'cannot-start': scenario('The new version does not start, and the node is rolled back', {
