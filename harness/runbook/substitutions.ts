@@ -56,6 +56,8 @@ export const NAMED_VALUES = {
   leader: 'the host name of the active node',
   'failed-node': 'the host name of the node that the fault has hit',
   'failed-node-id': 'the Raft ID of that node',
+  survivor: 'the host name of a node that the fault has spared',
+  'survivor-id': 'the Raft ID of the survivor',
   'deleted-secret': 'the path of the deleted secret, below the mount secret/',
   'root-token': 'the root token of the original cluster',
   'key-share-N': 'an unseal or recovery key of the original cluster',

@@ -142,7 +142,17 @@ const FACTS: Readonly<Record<string, FindFact>> = {
     state(createKnowledge)
       .incident?.failedNodes.map((node) => getNodeId(node, cluster.names))
       .join(' '),
+  survivor: findSurvivor,
+  'survivor-id'(context) {
+    const survivor = findSurvivor(context)
+    return survivor && getNodeId(survivor, context.cluster.names)
+  },
   'deleted-secret': ({ state }) => state(createKnowledge).incident?.deletedSecret,
+}
+
+function findSurvivor({ state, cluster }: Context<Cluster>): string | undefined {
+  const { incident } = state(createKnowledge)
+  return incident && cluster.nodes.find((node) => !incident.failedNodes.includes(node))
 }
 
 const findNewest = async ({ cluster }: Context<Cluster>) =>
