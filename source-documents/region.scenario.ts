@@ -7,6 +7,7 @@ import { common } from '../scenarios/region.scenario.ts'
 export default {
   'not-ready': scenario('The procedure destroys nothing when the second region cannot take over', {
     ...common,
+    requires: [...common.requires, 'freezer'],
     suites: ['weekly'],
     takesMs: seconds(143),
     objectives: [],

@@ -70,7 +70,7 @@ export async function prepareRun(
     (stop) => resolveImages(engine, early, { ...options, signal: stop }),
   ])
   const needed = asked.all.flatMap((name) =>
-    listEngineFeatures(asked.scenarios.get(name) as Scenario),
+    listEngineFeatures(asked.scenarios.get(name) as Scenario, system.target),
   )
   const lacks = await findMissingFeatures(engine, needed, { ...options, signal })
   const selection = skipUnavailable(system, asked, { servers, lacks })

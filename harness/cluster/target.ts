@@ -72,6 +72,8 @@ export type Target = {
   lacks(options: ClusterOptions): string | undefined
   /** If set, the `nightly` suite has only these scenarios, and the others move to `weekly`. */
   readonly nightly?: readonly string[]
+  /** Set if the container engine itself freezes servers, limits their memory and blocks writes. */
+  readonly usesEngineFeatures?: true
   /** How many cores of this host one cluster keeps busy. */
   readonly cores?: number
 }

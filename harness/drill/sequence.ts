@@ -6,7 +6,8 @@ import type { CheckTitle } from '../verdict/record/record.ts'
 import type { Drill } from './drill.ts'
 import { getFaultKind } from './faults/catalogue.ts'
 import { aim, type Fault } from './faults/fault.ts'
-import { stepDown } from './faults/processes.ts'
+import { freeze, stepDown } from './faults/processes.ts'
+import { listFaultRequirements } from './plan/needs.ts'
 import { type Scenario, scenario } from './scenario.ts'
 
 /** The pause before testing a step-down: a node that has stepped down cannot lead for 10 s. */
@@ -39,7 +40,7 @@ export const sequence = (
     procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
     selectors: faults.map(({ selector }) => selector),
     // `letLead` freezes a node.
-    requires: ['process', ...faults.flatMap(({ kind }) => kind.needs ?? [])],
+    requires: listFaultRequirements([freeze(), ...faults]),
     isSequence: true,
     cluster: { nodes: 3 }, // `letLead` needs three nodes
     deadlineMs: minutes(10) + steps.length * seconds(20),

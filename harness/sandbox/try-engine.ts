@@ -4,48 +4,56 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { fetchDirect } from '../lib/http.ts'
 import { getErrorMessage, until } from '../lib/until.ts'
-import {
-  type Container,
-  type ContainerSpec,
-  createContainer,
-  ExecTimeoutError,
-} from './engine/containers.ts'
-import type { Engine } from './engine/engine.ts'
+import { type Container, type ContainerSpec, createContainer } from './engine/containers.ts'
+import { type Engine, EngineMissing } from './engine/engine.ts'
 import { createNetwork } from './engine/network.ts'
 import { buildRunLabels, removeRun } from './engine/sweep.ts'
 import { type ImageOptions, resolveImages } from './images/images.ts'
 
-/** What only some scenarios need. Rootless engines often lack it. `attempt` throws if so. */
+/**
+ * What only some scenarios need. Rootless engines often lack it. `attempt` throws if the feature
+ * does not work, and `lack` matches the errors that prove that it never will.
+ */
 export const FEATURES = {
   freezer: {
     title: 'freeze a container',
     attempt: (container: Container) => container.pause().then(() => container.unpause()),
+    lack: /freezer not supported|cgroups not configured|without a cgroup|with cgroup V1/i,
   },
   hangingWrites: {
     title: 'make writes hang (userfaultfd)',
     async attempt(container: Container) {
       const content = readFileSync(`${import.meta.dirname}/docker/hang-writes.py`)
       await container.put([{ path: '/hang-writes.py', content }])
-      await container.script('python3 /hang-writes.py /mnt')
+      await container.script('python3 /hang-writes.py /mnt', 60_000)
     },
+    lack: /userfaultfd is not available \((Operation not permitted|Function not implemented)\)/,
   },
   memory: {
     title: "limit a container's memory",
     async attempt(container: Container) {
       await container.limitMemory(32 * 2 ** 20)
       const allocate = ['python3', '-c', '"x" * 2**27']
-      const { exitCode } = await container.exec(allocate, { withinMs: 60_000 })
+      const { exitCode, output } = await container.exec(allocate, { withinMs: 60_000 })
       if (exitCode === 0) throw new Error('the engine ignores the limit')
+      if (exitCode !== KILLED) throw new Error(`the test ended with ${exitCode}: ${output.trim()}`)
     },
+    lack: /ignores the limit|could not join or create cgroup|memory\.(swap\.)?max.*(no such file|permission denied)/i,
   },
 }
+
+/** The exit status after SIGKILL. */
+const KILLED = 137
 
 export type Feature = keyof typeof FEATURES
 
 /** The engine's error for each feature that it lacks. */
 export type MissingFeatures = Partial<Record<Feature, string>>
 
-/** Tries these features, in about 1 s. @throws if the engine runs no container, or is too slow */
+/**
+ * Tries these features, in about 1 s.
+ * @throws {EngineMissing} if an attempt fails for another reason than a lack of the feature
+ */
 export async function findMissingFeatures(
   engine: Engine,
   wanted: readonly Feature[],
@@ -58,15 +66,28 @@ export async function findMissingFeatures(
     isUnconfined: true,
   })
   const missing: MissingFeatures = {}
-  for (const feature of (Object.keys(FEATURES) as Feature[]).filter((each) =>
-    wanted.includes(each),
-  )) {
+  // The memory limit comes last, because it stays.
+  for (const feature of Object.keys(FEATURES) as Feature[]) {
+    if (!wanted.includes(feature)) continue
     await FEATURES[feature].attempt(container).catch((error) => {
-      if (error instanceof ExecTimeoutError) throw error // a busy host must not skip a scenario
-      missing[feature] = getErrorMessage(error)
+      missing[feature] = requireLack(feature, error)
     })
   }
   return missing
+}
+
+/**
+ * Returns the message of an error that proves the lack of a feature.
+ * @throws {EngineMissing} for any other error, because a passing fault must not skip a scenario
+ */
+export function requireLack(feature: Feature, cause: unknown): string {
+  const { title, lack } = FEATURES[feature]
+  const message = getErrorMessage(cause).trim()
+  if (lack.test(message)) return message
+  throw new EngineMissing(
+    `the container engine failed to ${title}: ${message}. Run the command again, or name only scenarios that do not need this`,
+    { cause },
+  )
 }
 
 /**

@@ -27,7 +27,7 @@ export default {
   // All nodes report that they are healthy. The canary writes every 5 s, waits 5 s, and is missed after
   // 15 s.
   'disk-hangs': scenario('The disk of the leader hangs, and only the canary notices', {
-    requires: ['disk'],
+    requires: ['disk', 'hangingWrites'],
     cluster,
     objectives: [fires('VaultWritesFail', minutes(1), seconds(15)), rto(), noLostWrites()],
     procedures: { 'writes-fail': {}, 'start-nodes': {} },

@@ -1,9 +1,16 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
-import { kill } from '../faults/processes.ts'
+import { freeze, kill } from '../faults/processes.ts'
+import { type Scenario, scenario } from '../scenario.ts'
+import { sequence } from '../sequence.ts'
 import { readCatalogue } from './catalogue.ts'
-import { checkDeclared, findUnmetNeed, listNeededCapabilities } from './needs.ts'
+import {
+  checkDeclared,
+  findUnmetNeed,
+  listEngineFeatures,
+  listNeededCapabilities,
+} from './needs.ts'
 
 const { scenarios } = await readCatalogue()
 
@@ -16,6 +23,23 @@ test('needs follow from the cluster, the faults and the load, and from the decla
     load,
   })
   expect(needs).toEqual(['database', 'process', 'disk', 'load'])
+})
+
+test.for<[string, Scenario | undefined, string, string[]]>([
+  ['a crash', scenarios.get('leader-crash'), 'docker', []],
+  ['a freeze', scenario('', { objectives: [], fault: freeze() }), 'docker', ['freezer']],
+  ['a freeze', scenario('', { objectives: [], fault: freeze() }), 'kubernetes', []],
+  ['a memory limit', scenarios.get('out-of-memory'), 'docker', ['memory']],
+  ['a hung disk in its code', scenarios.get('leader-hangs:disk'), 'docker', ['hangingWrites']],
+  ['any sequence', sequence('', ['kill leader']), 'docker', ['freezer']],
+  [
+    'a hung disk in a sequence',
+    sequence('', ['disk-hangs']),
+    'docker',
+    ['freezer', 'hangingWrites'],
+  ],
+])('%s needs these features of the engine (row %#)', ([, each, target, features]) => {
+  expect(listEngineFeatures(each as Scenario, getTarget(target))).toEqual(features)
 })
 
 test('a fault whose need the scenario has not declared is refused', () => {

@@ -7,7 +7,7 @@ import type { ScenarioObjective } from '../../project/objectives.ts'
 import { findMissingPrerequisite } from '../../runbook/find-procedure.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
-import type { Feature } from '../../sandbox/try-engine.ts'
+import { FEATURES, type Feature } from '../../sandbox/try-engine.ts'
 import { type ClusterOptions, type NodeCount, Product } from '../../verdict/record/plan.ts'
 import { type Fault, needsPeers } from '../faults/fault.ts'
 import type { Scenario } from '../scenario.ts'
@@ -36,16 +36,23 @@ export function listNeededCapabilities(
   return [...new Set([...ofCluster, ...ofFaults, ...declared, ...ofClients.flat()])]
 }
 
-/** Lists the optional features of the container engine that a scenario uses. */
-export function listEngineFeatures(scenario: Scenario): readonly Feature[] {
+/** Lists the optional features of the container engine that a scenario uses on a target. */
+export function listEngineFeatures(scenario: Scenario, target: Target): readonly Feature[] {
+  if (!target.usesEngineFeatures) return []
   const { requires = [], fault = [] } = scenario
-  const faults = [fault].flat().map(({ kind }) => kind.name)
-  const isUsed: Readonly<Record<Feature, boolean>> = {
-    freezer: requires.includes('freezer') || faults.includes('freeze'),
-    hangingWrites: requires.includes('hangingWrites') || faults.includes('disk-hangs'),
-    memory: listNeededCapabilities(scenario).includes('memory'),
-  }
-  return (Object.keys(isUsed) as Feature[]).filter((feature) => isUsed[feature])
+  const used = [...requires, ...listFaultRequirements([fault].flat())]
+  return (Object.keys(FEATURES) as Feature[]).filter((feature) => used.includes(feature))
+}
+
+/** Lists what a scenario has to declare in `requires` if its code injects these faults. */
+export const listFaultRequirements = (
+  faults: readonly Fault[],
+): readonly (Capability | Feature)[] =>
+  faults.flatMap(({ kind }) => [...(kind.needs ?? []), ...(FEATURES_BY_FAULT[kind.name] ?? [])])
+
+const FEATURES_BY_FAULT: Readonly<Record<string, readonly Feature[]>> = {
+  freeze: ['freezer'],
+  'disk-hangs': ['hangingWrites'],
 }
 
 /**

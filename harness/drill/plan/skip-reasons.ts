@@ -46,7 +46,7 @@ export function findSkipReason(
       scenario,
       servers?.map(({ product }) => product),
     ) ??
-    checkEngine(scenario, lacks) ??
+    checkEngine(scenario, system, lacks) ??
     checkSize(scenario, system) ??
     checkSite(scenario, system) ??
     checkHasApplication(name, scenario, system) ??
@@ -69,8 +69,10 @@ function checkTarget(scenario: Scenario, { target, runbook }: System) {
   return { why: `needs what ${target.title} lacks: ${missing}`, hint }
 }
 
-function checkEngine(scenario: Scenario, lacks: MissingFeatures) {
-  const missing = listEngineFeatures(scenario).find((feature) => lacks[feature] !== undefined)
+function checkEngine(scenario: Scenario, { target }: System, lacks: MissingFeatures) {
+  const missing = listEngineFeatures(scenario, target).find(
+    (feature) => lacks[feature] !== undefined,
+  )
   const hint = '"vault-drill doctor" shows the error of this engine'
   return missing && { why: `needs a container engine that can ${FEATURES[missing].title}`, hint }
 }

@@ -53,6 +53,7 @@ export const DOCKER: SandboxTarget = {
   adaptNames: (site) => site,
   listNodeNames: (_, options) => resolveSiteNames(options).hosts,
   lacks: () => undefined,
+  usesEngineFeatures: true,
   images: [],
   cores: 1,
 }
