@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { compareVersions } from '../cluster/vault/products.ts'
 import { resolveImageVersion } from '../lib/packages/recipe.ts'
@@ -131,12 +132,13 @@ export async function describeImages(
 
 /** Asks the binary for its version, because the tag of a user's image may be `prod`. */
 async function readImageVersion(engine: Engine, image: Image): Promise<string> {
+  const run = `version-${randomUUID()}`
   await using program = await createContainer(engine.docker, {
-    name: `drill-version-${process.pid}`,
+    name: `drill-${run}`,
     image,
     ...restrictPrivileges(image),
     command: ['version'],
-    labels: buildRunLabels(`version-${process.pid}`),
+    labels: buildRunLabels(run),
     network: { name: 'none' },
   })
   await program.start()

@@ -291,7 +291,8 @@ type LoadGenerator = {
   logs(tail?: number): Promise<string>
   /** Streams a file of the generator, even after it has exited. */
   openFile(path: string): Promise<Readable>
-  remove(): Promise<void>
+  /** Removes the generator. A failure is printed, not thrown. */
+  discard(): Promise<void>
 }
 
 /** Which traffic of a node is dropped: to and from `peers`, only to `peers`, or all of it. */

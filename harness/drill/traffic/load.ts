@@ -127,7 +127,7 @@ export async function startLoad(
         createGzip(),
         createWriteStream(join(folder, 'load.jsonl.gz')),
       )
-      await generator.remove()
+      await generator.discard()
     },
   }
 }

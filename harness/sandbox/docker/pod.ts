@@ -20,6 +20,7 @@ import {
   ignore,
   NO_DNS,
   NO_HEALTH_CHECK,
+  sayNotRemoved,
   toMounts,
 } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
@@ -89,9 +90,16 @@ async function createConfinedPod(
     containers,
     balancer: { ...stack.endpoint('balancer'), ...relay },
     async remove() {
-      await Promise.all(containers.values().map((container) => container.remove()))
-      await netns.remove() // Podman refuses this while the namespace has members
-      for (const name of volumes) await docker.getVolume(name).remove().catch(ignore(404, 409))
+      try {
+        await Promise.all(containers.values().map((container) => container.remove()))
+        await netns.remove() // Podman refuses this while the namespace has members
+        for (const name of volumes) await docker.getVolume(name).remove().catch(ignore(404, 409))
+      } catch (error) {
+        // The application must end. What remains of it is removed with the cluster.
+        await Promise.all(containers.values().map((container) => container.stop(0)))
+        stack.isReusable = false
+        sayNotRemoved(error)
+      }
     },
   }
 }

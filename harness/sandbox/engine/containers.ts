@@ -5,8 +5,9 @@ import tar from 'tar-stream'
 import type { ExecOptions, OpenOptions } from '../../cluster/shell.ts'
 import type { File, Folder } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
+import { say } from '../../lib/say.ts'
 import { formatMs } from '../../lib/time.ts'
-import { NotYet, until } from '../../lib/until.ts'
+import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
 
 const HEADER_BYTES = 8
 
@@ -248,9 +249,16 @@ export class Container {
 
   /** Whether a path exists, also in a stopped container. */
   async has(path: string): Promise<boolean> {
+    return (await this.resolvePath(path)) !== undefined
+  }
+
+  /** Returns a path, or its final target if it is a symlink; `undefined` if it does not exist. */
+  async resolvePath(path: string): Promise<string | undefined> {
     const response = await this.raw.infoArchive({ path }).catch(ignore(404))
-    response?.resume() // an unread response keeps its socket, and so this process, alive
-    return response !== undefined
+    if (response === undefined) return undefined
+    response.resume() // an unread response keeps its socket, and so this process, alive
+    const stat = Buffer.from(response.headers['x-docker-container-path-stat'], 'base64')
+    return JSON.parse(String(stat)).linkTarget || path
   }
 
   /** Replaces a file with a symlink. A process that runs the old file is not affected. */
@@ -314,8 +322,17 @@ export class Container {
     await until(`${this.name} is removed`, isGone, { withinMs: 30_000 })
   }
 
-  [Symbol.asyncDispose] = (): Promise<void> => this.remove()
+  /** Removes a container that has done its work. A failure is printed, not thrown. */
+  discard = (): Promise<void> => this.remove().catch(sayNotRemoved);
+
+  [Symbol.asyncDispose] = this.discard
 }
+
+/** Reports a failed clean-up, which must not change a verdict. */
+export const sayNotRemoved = (problem: unknown): void =>
+  say(
+    `some containers or volumes were not removed, and the next run tries again: ${getErrorMessage(problem)}`,
+  )
 
 const buildExecOptions = (command: readonly string[], { env, cwd }: Partial<OpenOptions>) => ({
   Cmd: [...command],

@@ -4,10 +4,9 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { settleAll } from '../../lib/all-or-none.ts'
-import { say } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
-import { getErrorMessage, pause } from '../../lib/until.ts'
-import { Container, ignore } from './containers.ts'
+import { pause } from '../../lib/until.ts'
+import { Container, ignore, sayNotRemoved } from './containers.ts'
 
 /** Every resource of a run has these labels, so that it can be found and removed. */
 export const RUN = 'vault-drill.run'
@@ -66,16 +65,16 @@ async function remove(
   }
   // One pass is not enough. Docker may still be creating what a killed run requested, and Podman
   // removes the owner of a namespace only after its members.
-  let problem = 'new ones keep appearing'
+  let problem: unknown = 'new ones keep appearing'
   for (let pass = 1; pass <= 10; pass++) {
     try {
       if ((await removeOnce()) === 0) return [...removed]
     } catch (error) {
-      problem = getErrorMessage(error)
+      problem = error
     }
     if (pass > 1) await pause(500)
   }
-  say(`some containers or volumes were not removed, and the next run tries again: ${problem}`)
+  sayNotRemoved(problem)
   return []
 }
 

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
 import { buildServerConfig, buildSiteOverrides } from '../../cluster/vault/config.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
@@ -84,7 +85,7 @@ async function createServer(
   env: Readonly<Record<string, string>>,
   files: readonly File[] = [],
 ): Promise<Container> {
-  const run = `check-config-${process.pid}`
+  const run = `check-config-${randomUUID()}`
   const path = `/etc/vault.d/user.${/^\s*\{/.test(config) ? 'json' : 'hcl'}`
   return createContainer(engine.docker, {
     name: `drill-${run}`,
@@ -118,7 +119,7 @@ export async function checkRules(
   image: ImageRef,
   rules: string,
 ): Promise<string | undefined> {
-  const run = `check-rules-${process.pid}`
+  const run = `check-rules-${randomUUID()}`
   await using tool = await createContainer(engine.docker, {
     name: `drill-${run}`,
     image,
