@@ -6,6 +6,7 @@ import { connectEngine } from '../sandbox/engine/engine.ts'
 import {
   findLocalImage,
   type ImageName,
+  listUsableImages,
   resolveImages,
   resolveRelease,
 } from '../sandbox/images/images.ts'
@@ -36,12 +37,12 @@ Remove the built images:
 
 async function list({ names }: { names?: true }): Promise<void> {
   const engine = await connectEngine()
+  if (names) return print(...(await listUsableImages(engine)))
   const previous = Object.keys(products).map((name) => [name as ImageName, 'previous'] as const)
   for (const [name, release] of [...imageNames.map((name) => [name] as const), ...previous]) {
     const image = await findLocalImage(engine, name, release)
     const where = image?.reference ?? 'missing; it is pulled or built when a run needs it'
-    if (!names) print(`${name.padEnd(11)} ${resolveRelease(name, release).padEnd(8)} ${where}`)
-    else if (image !== undefined) print(image.reference)
+    print(`${name.padEnd(11)} ${resolveRelease(name, release).padEnd(8)} ${where}`)
   }
 }
 

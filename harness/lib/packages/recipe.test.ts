@@ -8,6 +8,7 @@ import {
   findBaseImage,
   type ImageName,
   imageNames,
+  isCurrentTag,
   resolveImageVersion,
 } from './recipe.ts'
 
@@ -92,4 +93,15 @@ test.for([
   ['localhost/vault', 'localhost'],
 ] as const)('%s is pulled with the login for %s', ([reference, registry]) => {
   expect(findRegistry(reference)).toBe(registry)
+})
+
+test.for([
+  ['the pinned release', buildImageTag('vault'), true],
+  ['another release', buildImageTag('vault', '1.19.0-rc1'), true],
+  ["a copy of a user's program", `${buildImageTag('openbao', 'prod')}-${'a'.repeat(24)}`, true],
+  ['the operator with more tools', `${buildImageTag('operator')}-tools-${'b'.repeat(12)}`, true],
+  ['an older recipe', `vault-drill/vault:2.0.1-${'c'.repeat(12)}`, false],
+  ['an image of the tests', `vault-drill/staging:1-${'c'.repeat(12)}`, false],
+] as const)('whether the tag of %s is current', ([, tag, isCurrent]) => {
+  expect(isCurrentTag(tag)).toBe(isCurrent)
 })

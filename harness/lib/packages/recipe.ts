@@ -58,6 +58,13 @@ const REVISION = 1
 export const buildImageTag = (name: ImageName, version = resolveImageVersion(name)): string =>
   `vault-drill/${name}:${version}-${hashRecipe(name, version)}`
 
+/** Whether a tag names a build of the current recipes, in any release, or a variant of one. */
+export function isCurrentTag(tag: string): boolean {
+  const [, repository, version] = /^vault-drill\/(\w+):(.+?)-[0-9a-f]{12}(-|$)/.exec(tag) ?? []
+  const name = imageNames.find((each) => each === repository)
+  return name !== undefined && tag.startsWith(buildImageTag(name, version))
+}
+
 function hashRecipe(name: ImageName, version: string): string {
   const hash = createHash('sha256')
   const add = (text: string) => hash.update(`${text.length}:${text}`)

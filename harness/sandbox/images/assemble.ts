@@ -1,18 +1,23 @@
 import { spawn } from 'node:child_process'
 import { hash, randomUUID } from 'node:crypto'
-import { chmod, cp, mkdir, rm, stat, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { chmod, cp, mkdir, rm, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { allOrNone } from '../../lib/all-or-none.ts'
 import { lockBuild } from '../../lib/packages/build-lock.ts'
 import { collect } from '../../lib/packages/packages.ts'
-import { composeFolder, findBaseImage, type ImageName } from '../../lib/packages/recipe.ts'
+import {
+  buildImageTag,
+  composeFolder,
+  findBaseImage,
+  type ImageName,
+} from '../../lib/packages/recipe.ts'
 import { say } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
 import { formatMs } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { createContainer, ignore } from '../engine/containers.ts'
+import { type Container, createContainer, ignore } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
 
@@ -21,6 +26,10 @@ const BUILDS = join(STATE, 'build')
 /** The label that names the image from which a program was copied, with its digests. */
 export const SOURCE_LABEL = 'vault-drill.source'
 
+/** The PATH that engines give to a container whose image sets none. */
+const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+
+/** `path` is the program's place in our image. */
 type Source = { readonly reference: string; readonly path: string }
 
 type Assembly = {
@@ -84,22 +93,35 @@ export async function assemble(
  * entrypoint and file capabilities therefore have no effect on a drill.
  */
 async function copyProgram(docker: Engine['docker'], { reference, path }: Source, context: string) {
-  const { Id, RepoDigests } = await docker.getImage(reference).inspect()
-  const run = `source-${randomUUID()}`
-  await using container = await createContainer(docker, {
-    name: `drill-${run}`,
-    image: { reference: Id, entrypoint: [path] },
-    labels: buildRunLabels(run),
-    network: { name: 'none' },
-  })
-  if (!(await container.has(path))) throw new Error(`${reference} has no ${path}`)
+  const { Id, RepoDigests, Config } = await docker.getImage(reference).inspect()
+  await using container = await createUnstarted(docker, Id)
+  const places = listPlaces(path, Config.Env ?? [])
+  const targets = await Promise.all(places.map((place) => container.resolvePath(place)))
+  const found = targets.find((target) => target !== undefined)
+  if (found === undefined) throw new Error(`${reference} has no ${basename(path)} in its PATH`)
   const file = join(context, 'program')
-  await writeFile(file, await container.openFile(path))
-  if ((await stat(file)).size === 0) throw new Error(`${path} of ${reference} must not be a link`)
+  await writeFile(file, await container.openFile(found))
   await chmod(file, 0o755)
   const origin = JSON.stringify([reference, ...(RepoDigests ?? [])].join(', '))
   const recipe = `ARG BASE\nFROM $BASE\nCOPY program ${path}\nLABEL ${SOURCE_LABEL}=${origin}\n`
   await writeFile(join(context, 'Dockerfile'), recipe)
+}
+
+/** Lists where an image may have a program: in its PATH, or where our own image has it. */
+function listPlaces(path: string, env: readonly string[]): readonly string[] {
+  const folders = env.find((each) => each.startsWith('PATH='))?.slice('PATH='.length) ?? USUAL_PATH
+  return [...folders.split(':').map((folder) => `${folder}/${basename(path)}`), path]
+}
+
+/** Creates a container from which the files of an image can be read. It is never started. */
+export function createUnstarted(docker: Engine['docker'], reference: string): Promise<Container> {
+  const run = `source-${randomUUID()}`
+  return createContainer(docker, {
+    name: `drill-${run}`,
+    image: { reference, entrypoint: ['none'] }, // Docker requires a command
+    labels: buildRunLabels(run),
+    network: { name: 'none' },
+  })
 }
 
 /**
@@ -114,7 +136,7 @@ export async function addTools<Image extends { readonly reference: string; reado
 ): Promise<Image> {
   if (packages.length === 0) return image
   const list = packages.toSorted().join(' ')
-  const tag = `vault-drill/operator:tools-${hash('sha256', image.id + list).slice(0, 12)}`
+  const tag = `${buildImageTag('operator')}-tools-${hash('sha256', image.id + list).slice(0, 12)}`
   if (!(await docker.getImage(tag).inspect().catch(ignore(404)))) {
     say(`operator: adding ${list}; later runs reuse this image`)
     const context = join(BUILDS, `tools-${process.pid}`)

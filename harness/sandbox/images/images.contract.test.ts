@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { runProgram } from '../../lib/command.ts'
+import { resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import { connectEngine, type Engine } from '../engine/engine.ts'
@@ -51,6 +52,7 @@ beforeAll(async () => {
   const own = await resolveImages(engine, ['toxiproxy', 'debian'])
   for (const [name, path, tag] of [
     ['toxiproxy', 'toxiproxy', '1'],
+    ['toxiproxy', 'shopify/toxiproxy', resolveImageVersion('toxiproxy')],
     ['debian', 'library/debian', 'trixie-slim'],
   ] as const) {
     const repo = `127.0.0.1:${port}/mirror/${path}`
@@ -98,7 +100,7 @@ test.for([
   expect(error).toMatchObject({ message: expect.stringContaining(image(registry, tag)) })
 })
 
-test('a user who is not root gets an image that is built on the public Debian', async () => {
+test('a user who is not root gets Debian and a program from a mirror, with a login', async () => {
   const copy = join(folder, 'copy')
   const root = join(import.meta.dirname, '../../..')
   for (const part of ['harness', 'compose', 'package.json']) {
@@ -110,7 +112,7 @@ test('a user who is not root gets an image that is built on the public Debian', 
     appendFileSync(join(copy, 'compose', name, 'Dockerfile'), `\n# ${folder}\n`)
   }
   execFileSync('chmod', ['-R', 'a+rwX', folder])
-  const names = ['dns', 'base', 'debian']
+  const names = ['toxiproxy', 'base', 'debian']
   const { stdout, stderr } = spawnSync(
     process.execPath,
     ['harness/cli.ts', 'images', 'get', ...names],
@@ -122,9 +124,11 @@ test('a user who is not root gets an image that is built on the public Debian', 
     },
   )
   const images = stdout.trim().split('\n')
-  for (const each of images) await engine.docker.getImage(each).remove()
+  const source = `127.0.0.1:${port}/mirror/shopify/toxiproxy:${resolveImageVersion('toxiproxy')}`
+  for (const each of [source, ...images]) await engine.docker.getImage(each).remove()
   expect(images).toHaveLength(names.length)
-  expect(stderr).toContain('dns: assembled in')
+  expect(stderr).toMatch(/toxiproxy: assembling \S+ from 127\.0\.0\.1:\d+\/mirror\/shopify\//)
+  expect(stderr).not.toMatch(/toxiproxy: assembling \S+ from packages/)
   expect(stderr).not.toContain('debian: assembling')
 })
 

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { basename } from 'node:path'
 import { products } from '../../cluster/vault/products.ts'
 import { allOrNone } from '../../lib/all-or-none.ts'
 import {
@@ -6,6 +7,7 @@ import {
   getPinned,
   type ImageName,
   imageNames,
+  isCurrentTag,
   resolveImageVersion,
 } from '../../lib/packages/recipe.ts'
 import { say } from '../../lib/say.ts'
@@ -36,7 +38,10 @@ export type ImageRef = Pick<Image, 'reference' | 'entrypoint'>
  */
 export const restrictPrivileges = ({ entrypoint }: ImageRef) => ({
   dropsPrivileges: true as const,
-  capabilities: ['DAC_OVERRIDE', ...(entrypoint[0]?.endsWith('/vault') ? ['IPC_LOCK'] : [])],
+  capabilities: [
+    'DAC_OVERRIDE',
+    ...(basename(entrypoint[0] ?? '') === 'vault' ? ['IPC_LOCK'] : []),
+  ],
 })
 
 export type ImageOptions = {
@@ -47,7 +52,7 @@ export type ImageOptions = {
   readonly version?: string | undefined
 }
 
-/** The images of which a public image supplies only the program, with its path in both. */
+/** The images of which a public image supplies only the program, with its path in our image. */
 const programs: Readonly<Partial<Record<ImageName, readonly [string]>>> = {
   openbao: ['/usr/bin/bao'],
   vault: ['/bin/vault'],
@@ -65,10 +70,6 @@ const entrypoints: Readonly<Partial<Record<ImageName, readonly string[]>>> = {
   monitoring: [],
   kubernetes: ['bash'],
 }
-
-/** @param version from the tag of an image, so it may also be `v2.5.3`, `prod` or a checksum */
-const findEntrypoint = (name: ImageName, version: string): readonly string[] | undefined =>
-  name === 'openbao' && /^v?2\.[0-5]\b/.test(version) ? ['/bin/bao'] : entrypoints[name]
 
 /**
  * Gets images. The order of preference is: the image that `DRILL_IMAGE_<NAME>` names; a local
@@ -112,7 +113,7 @@ async function resolveImage(
   const getForeign = async (reference: string) => {
     await provideImage(engine, reference, { offline, signal })
     if (!(name in programs)) return reference
-    const source = { reference, path: findEntrypoint(name, version)?.[0] ?? '' }
+    const source = { reference, path: programs[name]?.[0] ?? '' }
     const tag = chosen && (await tagCopy(engine, name, chosen))
     return assemble(engine, { ...assembly, source, tag: tag ?? assembly.tag })
   }
@@ -167,6 +168,22 @@ export async function findLocalImage(
   return undefined
 }
 
+/** Lists the local images that runs can use, in any release. An offline host needs the same. */
+export async function listUsableImages({ docker }: Engine): Promise<readonly string[]> {
+  const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
+  // Podman puts a registry before each name.
+  const own = tags.map((tag) => tag.replace(/^(docker\.io|localhost)\//, '')).filter(isCurrentTag)
+  const foreign = imageNames.map(async (name) => {
+    // The copy of a user's program is found by the ID of its source, so the source is needed too.
+    const reference =
+      readImageOverride(name, undefined)?.reference ??
+      (name in programs ? undefined : getPublicReference(name))
+    const found = reference && (await docker.getImage(reference).inspect().catch(ignore(404)))
+    return found ? [reference] : []
+  })
+  return [...new Set([...own, ...(await Promise.all(foreign)).flat()])].sort()
+}
+
 type Chosen = { readonly reference: string; readonly release: string }
 
 /** Returns the tag of our image with the program of a user's image, whose own tag may move. */
@@ -185,7 +202,9 @@ export async function getUserImage(
   await provideImage(engine, reference, options).catch((cause) => {
     throw new Error(`${reference} cannot be pulled: ${getErrorMessage(cause)}`, { cause })
   })
-  return (await inspect(engine, name, reference, readTag(reference))) as Image
+  const image = (await inspect(engine, name, reference, readTag(reference))) as Image
+  // The program's folder differs between images and releases, so the engine searches the PATH.
+  return { ...image, entrypoint: image.entrypoint.map((path) => basename(path)) }
 }
 
 const readTag = (reference: string): string => /:([\w.-]+)(@.*)?$/.exec(reference)?.[1] ?? 'latest'
@@ -204,7 +223,7 @@ async function inspect(
     reference,
     id: found.Id,
     version,
-    entrypoint: findEntrypoint(name, version) ?? own,
+    entrypoint: entrypoints[name] ?? own,
   }
 }
 

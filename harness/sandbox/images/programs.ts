@@ -4,10 +4,11 @@ import type Dockerode from 'dockerode'
 import { KMS_PLUGIN } from '../../cluster/vault/config.ts'
 import { compareVersions } from '../../cluster/vault/products.ts'
 import type { File } from '../../lib/files.ts'
-import { Container, createContainer } from '../engine/containers.ts'
+import { type Container, createContainer } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
 import type { SandboxStack } from '../stack.ts'
+import { createUnstarted } from './assemble.ts'
 import { type ImageRef, resolveImages } from './images.ts'
 
 /**
@@ -97,10 +98,7 @@ export async function loadKmsPlugin(product: string, version: string): Promise<F
   const read = async (): Promise<File> => {
     const engine = await connectEngine()
     const { awskms } = await resolveImages(engine, ['awskms'])
-    // The container is never started, but Docker requires a command.
-    const Entrypoint = [...awskms.entrypoint]
-    const { id } = await engine.docker.createContainer({ Image: awskms.reference, Entrypoint })
-    await using container = new Container(engine.docker, id)
+    await using container = await createUnstarted(engine.docker, awskms.id)
     const content = await container.read(awskms.entrypoint[0] ?? '')
     return { path: KMS_PLUGIN, content, mode: 0o755 }
   }

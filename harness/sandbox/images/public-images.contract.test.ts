@@ -2,10 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { shell } from '../../../tests/support/run-shell.ts'
+import { runShell, shell } from '../../../tests/support/run-shell.ts'
 import { buildTestImage } from '../../../tests/support/test-images.ts'
 import { type ImageName, resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { connectEngine } from '../engine/engine.ts'
+import { SOURCE_LABEL } from './assemble.ts'
 import { resolveImages } from './images.ts'
 
 /**
@@ -29,6 +30,10 @@ COPY --from=own /openbao-plugin-kms-aws /`,
   localstack: `VOLUME /var/lib/localstack
 HEALTHCHECK --interval=1s CMD false
 ENTRYPOINT ["sh", "-c", "echo WARNING; exec python3 -m localstack.runtime.main"]`,
+  k6: `RUN useradd --uid 12345 --create-home k6 && rm -r /usr/bin/bash /usr/bin/python3* /usr/bin/curl
+USER 12345
+WORKDIR /home/k6
+ENTRYPOINT ["k6"]`,
   toxiproxy: `FROM scratch
 COPY --from=own /toxiproxy /
 ENV LOG_LEVEL=info
@@ -69,6 +74,49 @@ test.for([
     )
   },
 )
+
+test('a load runs with the program of the k6 image, which is there before the first cluster', async () => {
+  const { docker } = await connectEngine()
+  const filters = { label: [SOURCE_LABEL], reference: ['vault-drill/k6'] }
+  for (const { RepoTags } of await docker.listImages({ filters })) {
+    // An earlier test run has left its copy. The pinned tag has no suffix.
+    for (const tag of RepoTags ?? []) if (/-\w{24}$/.test(tag)) await docker.getImage(tag).remove()
+  }
+  // The limits are wide, because this test is not about the speed of the host.
+  const limits = '--limit p99=1s --limit errors=5%'
+  const printed = await shell(
+    `${overrides} ${DRILL} run balancer-lost load-slo:small ${limits} --product vault --offline --parallel 1`,
+    folder,
+  )
+  expect(printed).toMatch(/k6: assembled in.*PASSED balancer-lost.*PASSED load-slo:small/s)
+})
+
+test('the images for an offline host include the sources of the programs', async () => {
+  const names = await shell(`${overrides} ${DRILL} images list --names`, folder)
+  for (const override of overrides.trim().split(' ')) {
+    expect(names.split('\n')).toContain(override.split('=')[1])
+  }
+})
+
+test.for([
+  [
+    'in another folder of its PATH',
+    'RUN mv /toxiproxy /usr/local/bin/',
+    'toxiproxy-server version',
+  ],
+  ['behind a link', 'RUN mv /toxiproxy /opt/ && ln -s opt/toxiproxy /', 'toxiproxy-server version'],
+  ['nowhere', 'RUN rm /toxiproxy', 'has no toxiproxy in its PATH'],
+] as const)('an image with the tag "prod" has its program %s', async ([, change, says]) => {
+  const { toxiproxy } = await resolveImages(await connectEngine(), ['toxiproxy'])
+  writeFileSync(join(folder, 'Dockerfile'), `FROM ${toxiproxy.reference}\n${change}\n`)
+  const source = await buildTestImage('as-public-toxiproxy:prod', folder)
+  const { printed } = await runShell(
+    `copy=$(DRILL_IMAGE_TOXIPROXY=${source} ${DRILL} images get toxiproxy)
+    docker run --rm --network none --entrypoint /toxiproxy $copy -version; docker rmi $copy`,
+    folder,
+  )
+  expect(printed).toContain(says)
+})
 
 test('snapshot test runs the image of --image as it is, and takes its CLI for the checks', async () => {
   const image = `vault-drill/as-public-vault:${resolveImageVersion('vault')}`
