@@ -1,6 +1,9 @@
-/** Plants one cause after a green run. The first screen and the end of the log must name it. */
+/**
+ * Plants one cause after a green run. The first screen and the end of the log must name it. No
+ * planted failure is a narrow miss of a time limit, which a busy host would make inconclusive.
+ */
 
-import { mkdirSync, rmSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { openPage, startBrowser } from './support/browser.ts'
@@ -10,16 +13,20 @@ import { runShell, shell } from './support/run-shell.ts'
 const folder = join(CHECKOUT, 'reports/red-night')
 const RUN = 'node "$CHECKOUT/harness/cli.ts" run --parallel 1'
 const COMMIT = 'git -c user.name=Ada -c user.email=ada@example.com commit -qam change --allow-empty'
-/** Takes all cores for 2 of every 4 s, until its shell has ended. Real-time priority needs root. */
-const NEIGHBOUR = `for i in $(seq 200); do kill -0 $$ || break; for core in $(seq $(nproc)); do
-  chrt -f 2 timeout 2 chrt -f 1 sh -c 'while :; do :; done' & done; sleep 4; done &> /dev/null &`
+/** Takes all cores for 3 s after the fault of each attempt. Real-time priority needs root. */
+const NEIGHBOUR = `exec > >(while IFS= read -r line; do
+  echo "$line"
+  [[ $line == *'seen: '* ]] && for core in $(seq $(nproc)); do
+    chrt -f 2 timeout 3 chrt -f 1 sh -c 'while :; do :; done' &
+  done
+done)`
 
 beforeAll(async () => {
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   await shell(
     `cp "$CHECKOUT"/fixtures/projects/red-night/* .; git init -q; git add .; ${COMMIT}; git tag green
-    ${RUN} leader-crash quorum-loss:disks-kept monitoring:sealed`,
+    ${RUN} quorum-loss:disks-kept monitoring:sealed`,
     folder,
   )
 })
@@ -28,37 +35,38 @@ test.for([
   [
     'a procedure',
     "sed -i 's#^hostname#sudo cat /opt/vault/data/raft.db#' start-nodes.md",
-    'leader-crash',
+    'quorum-loss:disks-kept',
     ['> 6 | sudo cat', 'No such file or directory', 'files: start-nodes.md', 'your commit: '],
   ],
   [
     'a configuration',
-    "sed -i 's/multiplier = 1/multiplier = 10/' vault.hcl",
-    'leader-crash',
-    ['the target is 9 s', '+ vault.hcl:6: performance_multiplier = 10'],
+    "sed -i '/^seal/,/^}/d' vault.hcl",
+    'quorum-loss:disks-kept',
+    ['sealed', '- vault.hcl:17: kms_key_id', 'seal: awskms → shamir'],
   ],
   [
     'an objective',
-    "sed -i 's/failover: 9s/failover: 500ms/' vault-drill.yaml",
-    'leader-crash',
-    ['Failover target: 9 s → 500 ms'],
+    "sed -i 's/rto: 30min/rto: 5min/' vault-drill.yaml",
+    'quorum-loss:disks-kept',
+    ['the target is 5 min', 'RTO target: 30 min → 5 min'],
   ],
   [
     'an application',
     "sed -i 's/continue/exit 1/' shop.sh",
     'quorum-loss:disks-kept',
-    ['The application shop', 'it has exited', 'the limit is 10 s'],
+    ['The application shop', 'it has exited', 'the limit is 20 s', 'application shop: changed'],
   ],
   [
     'an alert rule',
-    "sed -i 's/== 0/== 2/' alerts.yml",
+    "sed -i 's/job=.vault/&-prod/' alerts.yml",
     'monitoring:sealed',
-    ['VaultSealed was not delivered', '+ alerts.yml, VaultSealed: vault_core_unsealed == 2'],
+    ['VaultSealed was not delivered', '+ alerts.yml, VaultSealed: up{job="vault-prod"}'],
   ],
-  ['a starved host', NEIGHBOUR, 'standby-loss', ['The host was short of CPU time']],
-] as const)('a red night names %s', async ([, plant, scenario, texts]) => {
+  ['a starved host', NEIGHBOUR, 'standby-loss', ['The host was busy: it stalled']],
+] as const)('a red night names %s', async ([cause, plant, scenario, texts]) => {
   const script = `git reset -q --hard green\n${plant}\n${COMMIT}; ${RUN} ${scenario}`
   const { status, printed } = await runShell(script, folder)
+  writeFileSync(join(folder, `${cause}.log`), printed)
   expect(status, printed).toBe(plant === NEIGHBOUR ? 2 : 1)
 
   await using browser = await startBrowser()

@@ -1,6 +1,7 @@
 import chalk from 'chalk'
 import { listInputCaveats } from '../drill/judge/user-inputs.ts'
 import type { Job } from '../drill/run.ts'
+import { listFailureSections } from '../report/failure.ts'
 import { toMoment } from '../report/moments.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
@@ -15,6 +16,7 @@ export class RunScreen {
   readonly #kind: RunKind
   readonly #status: StatusLine
   readonly #nameWidth: number
+  readonly #isAlone: boolean
   readonly #from = performance.now()
   readonly #alerts = new Map<string, string>()
 
@@ -23,7 +25,8 @@ export class RunScreen {
     printUserInputs(jobs)
     this.#kind = kind
     this.#status = new StatusLine(jobs, hasStatus)
-    this.#nameWidth = jobs.length > 1 ? Math.max(...jobs.map(({ label }) => label.length)) : 0
+    this.#isAlone = jobs.length <= 1
+    this.#nameWidth = this.#isAlone ? 0 : Math.max(...jobs.map(({ label }) => label.length))
   }
 
   event = (job: Job, event: Event): void => {
@@ -47,10 +50,13 @@ export class RunScreen {
   }
 
   verdict = (job: Job, verdict: Verdict, isFinal: boolean): void => {
-    this.#status.finish(job, isFinal)
-    const options = isFinal ? {} : { next: 'This host was busy, so the scenario runs again alone.' }
+    this.#status.finish(job, isFinal ? verdict.result : undefined)
+    const again = 'Next: This host was busy, so the scenario runs again alone.'
+    // The totals explain each failure. After an only scenario, they follow at once.
+    const details = this.#isAlone ? [] : listFailureSections(verdict)
+    const failure = isFinal ? details : [{ paragraphs: [again] }]
     // Print only the common sections. The drill-specific ones repeat events already printed.
-    this.above(() => print(...describeVerdict(job.plan.name, verdict, options)))
+    this.above(() => print(...describeVerdict(job.plan.name, verdict, { failure })))
   }
 
   /** Runs `write`, which prints whole lines above the status line. */

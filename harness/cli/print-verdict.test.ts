@@ -70,6 +70,7 @@ test('totals name what did not pass, and count each result', async () => {
     describeTotals(await readRun(writeRun(out, records), KINDS)).map(stripVTControlCharacters),
   ).toEqual([
     expect.stringMatching(/^FAILED {2}b {2}\S/),
+    expect.stringMatching(/^ {2}Next: .* --keep failed/),
     '  Reproduce:',
     '    vault-drill run b --product openbao --seed a',
     '',

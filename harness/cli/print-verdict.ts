@@ -22,12 +22,12 @@ const COLORS = {
 /**
  * Returns the lines of a verdict: the result, its reason unless it passed, and its sections.
  * @param name the name of the scenario or the snapshot
- * @param options `sections` replaces the common sections, and `next` the failure's details
+ * @param options `sections` replaces the common sections, and `failure` the failure's details
  */
 export function describeVerdict(
   name: string,
   verdict: Verdict,
-  { sections = listVerdictSections(verdict), next = '' } = {},
+  { sections = listVerdictSections(verdict), failure = listFailureSections(verdict) } = {},
 ): readonly string[] {
   const { result, product, version, because, caveats } = verdict
   const server = version && ` (${products[product].title} ${version})`
@@ -35,8 +35,7 @@ export function describeVerdict(
   const title = `${formatResultWord(result)} ${chalk.bold(name)}${server}${substitutions && ` with ${substitutions}`}`
   const body = [
     ...(result === 'passed' ? [] : [because]),
-    ...(next ? [`Next: ${next}`] : renderTerminal(listFailureSections(verdict))),
-    ...renderTerminal(sections),
+    ...renderTerminal([...failure, ...sections]),
   ]
   return [[title, ...listHeadlinePhrases(caveats)].join('; '), ...body.map((line) => `  ${line}`)]
 }
@@ -56,15 +55,16 @@ export function describeTotals(run: Run): readonly string[] {
   const total = scenarios.length + missing.length
   const time = ended === undefined ? '' : ` in ${formatMs(Date.parse(ended) - Date.parse(started))}`
   const others = notApplicable.flatMap((each) => each.scenarios).length
+  const { failures } = buildOverview(run)
   return [
     ...renderTerminal(listRunSections(run).map(wrapSection)),
-    ...buildOverview(run)
-      .rows.toReversed()
-      .flatMap(({ scenario: { verdict }, name, failure }) => {
-        if (verdict.result === 'passed') return []
-        const details = renderTerminal(failure).map((line) => `  ${line}`)
-        return [`${formatResultWord(verdict.result)}  ${name}  ${verdict.because}`, ...details, '']
-      }),
+    ...failures.toReversed().flatMap(({ scenario: { verdict }, names, because, failure }) => {
+      const details = renderTerminal(failure).map((line) => `  ${line}`)
+      return [`${formatResultWord(verdict.result)}  ${names}  ${because}`, ...details, '']
+    }),
+    ...(failures.length > 1
+      ? [`not passed: ${failures.map(({ names }) => names).join(', ')}`]
+      : []),
     ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
     `${count(total, 'scenario')}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,
   ]

@@ -185,9 +185,13 @@ describe('--notify', () => {
     const second = writeRun(join(root, 'c'), [tonight(FAILED)], nightly(2, 'c'))
     const { messages, stdout } = await send([first, second], { GITHUB_ACTIONS: 'true' })
     expect(messages).toEqual([
-      expect.stringMatching(/^{"text":"Failed: nightly · .*returned version 0/),
+      expect.stringMatching(
+        /^{"text":"Failed: nightly · .*returned version 0.*```.*vault-drill run leader-hangs/,
+      ),
     ])
-    expect(stdout).toMatch(/^::error title=leader-hangs%3Afrozen::The balancer returned version 0/m)
+    expect(stdout).toMatch(
+      /^::error title=leader-hangs%3Afrozen::The balancer returned version 0.*%0AReproduce:/m,
+    )
   })
 
   test('says that a shard is missing', async () => {

@@ -12,8 +12,8 @@ function linesOf(isShown: boolean, columns: number): readonly string[] {
   const status = new StatusLine([job, load], isShown, { columns, write })
   status.follow(job, { at: 0, type: 'phase', name: 'hold' })
   status.above(() => write('kill vault-1\n'))
-  status.finish(job, true)
-  status.above(() => write('PASSED\n'))
+  status.finish(job, 'failed')
+  status.above(() => write('FAILED\n'))
   status.close()
   return written.map((text) => stripVTControlCharacters(text).replace('\r', ''))
 }
@@ -22,11 +22,11 @@ test('a terminal shows below all other lines what each scenario does', () => {
   const status = '0 of 2 done · leader-crash: watching the service, 1 s'
   expect(linesOf(true, 80)).toEqual([
     ...['', 'kill vault-1\n', status],
-    ...['', 'PASSED\n', '1 of 2 done, about 5 min left', ''],
+    ...['', 'FAILED\n', '1 of 2 done, 1 not passed, about 5 min left', ''],
   ])
   expect(linesOf(true, 20)).toContain(status.slice(0, 19))
 })
 
 test('a log gets only whole lines', () => {
-  expect(linesOf(false, 80)).toEqual(['kill vault-1\n', 'PASSED\n'])
+  expect(linesOf(false, 80)).toEqual(['kill vault-1\n', 'FAILED\n'])
 })

@@ -3,6 +3,7 @@ import { UNKNOWN_MS } from '../drill/durations.ts'
 import type { Job } from '../drill/run.ts'
 import { formatMs, seconds } from '../lib/time.ts'
 import type { Event, Phase } from '../verdict/record/record.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
 
 const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   start: 'starting the cluster',
@@ -22,7 +23,7 @@ const sumUsualMs = (jobs: readonly Job[]): number =>
 
 type Screen = Pick<NodeJS.WriteStream, 'columns' | 'write'>
 
-/** A line at the bottom of the terminal that shows the phase of each running scenario. */
+/** A line at the bottom of the terminal that shows the progress, and each running scenario's phase. */
 export class StatusLine {
   readonly #screen: Screen
   readonly #jobs: readonly Job[]
@@ -30,6 +31,7 @@ export class StatusLine {
   readonly #running = new Map<Job, { readonly doing: string; readonly from: number }>()
   readonly #timer: NodeJS.Timeout | undefined
   readonly #done: Job[] = []
+  #notPassed = 0
   /** The estimated end of the run, from the pace of the finished scenarios. */
   #end: number | undefined
 
@@ -44,10 +46,11 @@ export class StatusLine {
     this.#running.set(job, { doing: PHASE_LABELS[event.name], from: performance.now() })
   }
 
-  /** Removes a job from the line. `isFinal` is false if the job will be retried. */
-  finish(job: Job, isFinal: boolean): void {
+  /** Removes a job from the line. `result` is unset if the job will be retried. */
+  finish(job: Job, result: Verdict['result'] | undefined): void {
     this.#running.delete(job)
-    if (!isFinal) return
+    if (result === undefined) return
+    if (result !== 'passed') this.#notPassed++
     this.#done.push(job)
     // On average, the other running scenarios are half done.
     const doneMs = sumUsualMs(this.#done) + sumUsualMs([...this.#running.keys()]) / 2
@@ -87,7 +90,10 @@ export class StatusLine {
     const leftMinutes =
       this.#end && Math.max(1, Math.round((this.#end - performance.now()) / 60_000))
     const left = leftMinutes ? `, about ${leftMinutes} min left` : ''
-    const text = [`${this.#done.length} of ${this.#jobs.length} done${left}`, ...now].join(' · ')
+    const bad = this.#notPassed > 0 ? `, ${this.#notPassed} not passed` : ''
+    const text = [`${this.#done.length} of ${this.#jobs.length} done${bad}${left}`, ...now].join(
+      ' · ',
+    )
     // Truncate the text, because a line that wraps cannot be erased.
     this.#screen.write(`\r\u001b[K${chalk.dim(text.slice(0, this.#screen.columns - 1))}`)
   }

@@ -1,9 +1,12 @@
+import { existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
+import { maskSecrets } from '../lib/secret.ts'
 import { getErrorMessage, isBug, TimedOut } from '../lib/until.ts'
 import { StepFailed } from '../runbook/operator.ts'
+import { quoteSource } from '../runbook/run-block.ts'
 import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
 import type { Blame, EventBody } from '../verdict/record/record.ts'
 import { ApplicationFailed } from './applications/instance.ts'
@@ -15,10 +18,13 @@ import { ProcessFailed } from './traffic/child-process.ts'
  * @param blame who is at fault, unless the type of the error says otherwise
  */
 export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
-  const place = isBug(error) ? findScenarioFrame(error as Error) : undefined
+  const frame = isBug(error) ? findScenarioFrame(error as Error) : undefined
+  const place = frame && `${relative('.', frame.path)}:${frame.line}`
+  const source = frame &&
+    existsSync(frame.path) && { excerpt: quoteSource(frame.path, frame.line, maskSecrets) }
   if (place !== undefined && (error as Error).name === 'AssertionError') {
     const message = `${place}: ${getErrorMessage(error).replaceAll(/\s+/g, ' ').trim()}`
-    return { type: 'error', blame: 'cluster', kind: 'assertion', message }
+    return { type: 'error', blame: 'cluster', kind: 'assertion', message, ...source }
   }
   if (error instanceof ApplicationFailed) {
     return { type: 'error', blame: 'input', kind: 'other', message: error.message }
@@ -34,6 +40,7 @@ export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
     blame: isHarness ? 'harness' : blame,
     kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
     message: `${place === undefined ? '' : `${place}: `}${message}`,
+    ...source,
   }
 }
 
@@ -44,13 +51,13 @@ const isTimeout = (error: unknown): boolean =>
 
 const HARNESS = join(import.meta.dirname, '..')
 
-/** Returns the innermost stack frame outside the harness and libraries, as `my.scenario.ts:12`. */
-function findScenarioFrame({ stack = '' }: Error): string | undefined {
+/** Returns the innermost stack frame outside the harness and libraries. */
+function findScenarioFrame({ stack = '' }: Error) {
   const frames = stack.matchAll(/^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm)
   for (const [, file = '', line] of frames) {
     const path = file.startsWith('file:') ? fileURLToPath(file) : file
     if (path.startsWith(HARNESS) || path.includes('/node_modules/')) continue
-    return `${relative('.', path)}:${line}`
+    return { path, line: Number(line) }
   }
   return undefined
 }

@@ -20,6 +20,8 @@ export const DRILL: RunKind<Plan> = {
   schema: Plan.extend({ kind: z.literal('drill') }),
   judge: judgeDrill,
   listInputLines,
+  generalAdvice:
+    'To inspect the cluster, repeat the scenario with --keep failed, and run vault-drill shell.',
   listArguments: listDrillArguments,
   listSections: listDrillSections,
   listRunSections: listGrowthSections,

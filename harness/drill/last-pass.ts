@@ -1,5 +1,6 @@
 import { basename, dirname, join, resolve } from 'node:path'
 import { describeVersion } from '../lib/code-version.ts'
+import { count } from '../lib/count.ts'
 import { listRunFolders } from '../report/history.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { BegunPlan } from '../verdict/record/plan.ts'
@@ -16,11 +17,11 @@ const SEARCHED = 200
  */
 export function compareWithLastPass(folder: string, kind: RecordKind): EventBody | undefined {
   const read = (path: string) => readPlan(path, [kind]).plan as BegunPlan
+  const plan = read(folder)
   const own = dirname(resolve(folder))
   const others = listRunFolders(dirname(own)).filter((each) => each !== own)
   for (const run of others.sort().slice(-SEARCHED).reverse()) {
     try {
-      const plan = read(folder)
       const before = readRunFile(run)
         .scenarios.filter(({ name, result }) => name === plan.name && result === 'passed')
         .map((entry) => read(join(run, entry.folder)))
@@ -37,23 +38,30 @@ export function compareWithLastPass(folder: string, kind: RecordKind): EventBody
 const identifySubject = ({ product, run: { settings } }: BegunPlan): string =>
   [product, settings.on, settings.location].join()
 
-/** Lists how two plans differ: in the lines of files, in limits and versions, and in whole files. */
+/** How many removed lines are quoted, and how many added ones. */
+const QUOTED = 3
+
+/** Lists how two plans differ. The most specific difference is first, and whole files are last. */
 function listChanges(before: BegunPlan, now: BegunPlan, kind: RecordKind): string[] {
   const listOnlyIn = (one: BegunPlan, other: BegunPlan, sign: string) => {
     const known = new Set(kind.listInputLines?.(other).map(({ text }) => text))
     const lines = kind.listInputLines?.(one).filter(({ text }) => !known.has(text)) ?? []
-    return lines.slice(0, 3).map(({ place, text }) => `${sign} ${place}: ${text}`)
+    const quoted = lines.slice(0, QUOTED).map(({ place, text }) => `${sign} ${place}: ${text}`)
+    const more = lines.length - QUOTED
+    return more > 0 ? [...quoted, `${sign} ${count(more, 'more line')}`] : quoted
   }
   const [old, current] = [listFacts(before), listFacts(now)]
-  const facts = listDifferentKeys(old, current).map(
-    (key) => `${key}: ${old[key] ?? 'none'} → ${current[key] ?? 'none'}`,
-  )
+  const facts = listDifferentKeys(old, current).map((key) => {
+    const values = [old[key] ?? 'none', current[key] ?? 'none']
+    const isHash = values.some((value) => value.startsWith('sha256:'))
+    return `${key}: ${isHash ? 'changed' : values.join(' → ')}`
+  })
   const files = listDifferentKeys(before.run.inputs, now.run.inputs)
   return [
     ...listOnlyIn(before, now, '-'),
     ...listOnlyIn(now, before, '+'),
-    ...(files.length > 0 ? [`files: ${files.join(', ')}`] : []),
     ...facts,
+    ...(files.length > 0 ? [`files: ${files.join(', ')}`] : []),
   ]
 }
 
@@ -64,15 +72,14 @@ const listDifferentKeys = (a: Facts, b: Facts): readonly string[] =>
 
 function listFacts({ product, version, objectives, setup = [], run }: BegunPlan): Facts {
   const limits = objectives.filter((each) => !each.isInformational).map(describeObjective)
-  const readable = setup.filter(({ value }) => !value.startsWith('sha256:'))
   return {
     ...Object.fromEntries(limits.map(({ label, target }) => [`${label} target`, target])),
-    ...Object.fromEntries(readable.map(({ part, value }) => [part, value])),
+    ...Object.fromEntries(setup.map(({ part, value }) => [part, value])),
     '--data': run.settings.data,
     '--bandwidth': run.settings.bandwidth,
     [product]: version,
-    'your commit': run.projectCommit?.slice(0, 10),
     'vault-drill': describeVersion(run.code),
     host: `${run.host.cores} cores, ${run.host.engine}`,
+    'your commit': run.projectCommit?.slice(0, 10),
   }
 }

@@ -117,6 +117,7 @@ test.each([
     blame,
     kind,
     message: expect.stringMatching(`/my drill.scenario.mjs:2: .*${says}`),
+    excerpt: expect.stringContaining(`>   2 | ${lines[1]}`),
   })
 })
 

@@ -21,22 +21,20 @@ export function readNotifyAddress(): string {
 
 /**
  * Sends the result of a run to the webhook. On GitHub Actions, also prints an annotation for each
- * problem and for each scenario that did not pass.
+ * problem and for each reason why scenarios did not pass.
  */
 export async function announce(run: Run, address: string | undefined): Promise<void> {
-  const { title, sentence, counts, about, rows } = buildOverview(
+  const { title, sentence, counts, about, failures } = buildOverview(
     address ? addEarlierResults(run) : run,
   )
   const { env } = process
   if (env.GITHUB_ACTIONS === 'true') {
     const annotations = [
       ...run.problems.map(({ kind, text }) => ({ name: `${kind} run`, because: text })),
-      ...rows
-        .filter(({ result }) => result !== 'passed')
-        .map(({ name, because, failure }) => ({
-          name,
-          because: `${because}\n${renderPlainText(failure)}`,
-        })),
+      ...failures.map(({ names, because, failure }) => ({
+        name: names,
+        because: `${because}\n${renderPlainText(failure)}`,
+      })),
     ]
     for (const { name, because } of annotations) {
       const heading = escapeControls(name).replace(/[%\n:,]/g, encodeURIComponent)
@@ -48,12 +46,20 @@ export async function announce(run: Run, address: string | undefined): Promise<v
   const job = env.GITHUB_RUN_ID
     ? `${env.GITHUB_SERVER_URL}/${env.GITHUB_REPOSITORY}/actions/runs/${env.GITHUB_RUN_ID}`
     : (env.CI_JOB_URL ?? '')
-  const text = [`${title}: ${about}`, `${sentence} ${counts}`, job].join('\n').trim()
+  // The sentence has the reason of the first failure. A fence in the output would end the block.
+  const details = failures
+    .slice(0, 1)
+    .map(
+      ({ failure }) => `${FENCE}\n${renderPlainText(failure).replaceAll(FENCE, "'''")}\n${FENCE}`,
+    )
+  const text = [`${title}: ${about}`, `${sentence} ${counts}`, ...details, job].join('\n').trim()
   // Slack would interpret `<!channel>` and `<address|text>`.
   await send(address, escapeControls(text).replaceAll('<', '&lt;')).catch((error) => {
     say(`the message was not sent: ${getErrorMessage(error.cause ?? error)}`)
   })
 }
+
+const FENCE = '```'
 
 async function send(address: string, text: string): Promise<void> {
   const response = await fetchOutside(address, {

@@ -5,15 +5,20 @@ import type { Section } from './section.ts'
 /**
  * Lists the block that follows the reason of a failure in every output: the source, the output, what
  * has changed, and the next step. It is empty for a run that passed.
- * @param command repeats the scenario
+ * @param options `command` repeats the scenario, and `generalAdvice` is that of its kind of run
  */
-export function listFailureSections(verdict: Verdict, command?: string): readonly Section[] {
+export function listFailureSections(
+  verdict: Verdict,
+  { command, generalAdvice }: Partial<Record<'command' | 'generalAdvice', string | undefined>> = {},
+): readonly Section[] {
   if (verdict.cause === undefined) return []
   const { excerpt, output, host, lastPass, hint } = verdict.cause
-  const next = findAdvice(verdict) ?? hint ?? describeLimitSource(verdict)
+  const afterFailure =
+    verdict.result === 'failed' ? (describeLimitSource(verdict) ?? generalAdvice) : undefined
+  const next = findAdvice(verdict) ?? hint ?? afterFailure
   const changes = lastPass && (lastPass.changes.join('\n') || 'no recorded file, limit or version')
   return [
-    { code: excerpt },
+    { title: 'Source', code: excerpt },
     { title: 'Output', code: output },
     { paragraphs: host ? [host] : [] },
     { title: `Changed since the last pass (${lastPass?.run})`, code: changes },
@@ -22,10 +27,12 @@ export function listFailureSections(verdict: Verdict, command?: string): readonl
   ]
 }
 
+/** Another target can help only where a measurement has ended, and was too slow. */
 function describeLimitSource({ objectives, reasons: [first] }: Verdict): string | undefined {
   const missed = objectives.find(
     ({ reason, isInformational }) => reason === first && !isInformational,
   )
-  if (!missed?.target || !missed.source || missed.kind === 'application') return undefined
+  if (!missed?.target || !missed.source || missed.limit === undefined) return undefined
+  if (missed.hasEnded === false || missed.kind === 'application') return undefined
   return `Correct the system, or review the target of ${missed.target} (source: ${missed.source}).`
 }

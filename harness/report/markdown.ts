@@ -11,18 +11,18 @@ const MAX_DETAILED = 50
 
 /** Renders the summary of a CI job. Only scenarios that did not pass have a list of events. */
 export async function renderMarkdownReport(run: Run): Promise<string> {
-  const { result, title, sentence, counts, about, rows } = buildOverview(run)
+  const { result, title, sentence, counts, about, rows, failures } = buildOverview(run)
   const columns = ['Scenario', 'Recovery time (RTO)', 'Data loss (RPO)', 'Reproduce']
   const blocks = [
     `## ${MARKS[result]} ${escaped(title)}`,
     ...renderMarkdown([{ paragraphs: [sentence, counts, about] }]),
-    ...rows
+    ...failures
       .slice(0, MAX_DETAILED)
-      .flatMap(({ name, because, failure }) =>
-        failure.length > 0
-          ? renderMarkdown([{ title: name, paragraphs: [because] }, ...failure])
-          : [],
-      ),
+      .flatMap(({ names, because, failure, ...row }) => [
+        `### ${MARKS[row.result]} ${escaped(names)}`,
+        ...renderMarkdown([{ paragraphs: [because] }, ...failure]),
+      ]),
+    ...(failures.length > 0 ? ['### All scenarios'] : []),
     renderMarkdownTable(columns, rows.map(formatOverviewRow)),
     ...renderMarkdown(listRunSections(run)),
   ]

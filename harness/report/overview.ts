@@ -70,7 +70,7 @@ export const resultNames: Readonly<Record<Result, string>> = {
   passed: 'Passed',
 }
 
-/** Returns the headline, a line `about` the run, and its `rows`, sorted from worst to best. */
+/** Returns the headline, a line `about` the run, its `rows` from worst to best, and its `failures`. */
 export function buildOverview(run: Run) {
   const order = Object.keys(resultNames)
   const rows = run.scenarios
@@ -79,7 +79,28 @@ export function buildOverview(run: Run) {
       const newFirst = Number(a.news.newSince === undefined) - Number(b.news.newSince === undefined)
       return order.indexOf(a.result) - order.indexOf(b.result) || newFirst
     })
-  return { ...buildHeadline(run, rows), about: describeRunContext(run), rows }
+  return {
+    ...buildHeadline(run, rows),
+    about: describeRunContext(run),
+    rows,
+    failures: groupFailures(rows),
+  }
+}
+
+/** The first row that did not pass for one reason, with the names of all that share the reason. */
+export type Failure = OverviewRow & { readonly names: string }
+
+/** Groups the rows by their reason, because one broken procedure can fail half of a night. */
+function groupFailures(rows: readonly OverviewRow[]): readonly Failure[] {
+  const groups = Map.groupBy(
+    rows.filter(({ result }) => result !== 'passed'),
+    ({ result, scenario }) => `${result} ${scenario.verdict.because}`,
+  )
+  return [...groups.values()].map((same) => {
+    const [first] = same as [OverviewRow]
+    const names = [...new Set(same.map(({ name }) => name))].join(', ')
+    return { ...first, names, because: first.scenario.verdict.because }
+  })
 }
 
 function buildHeadline({ file, problems, scenarios }: Run, rows: readonly OverviewRow[]): Headline {
@@ -236,7 +257,7 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
     recovery: outage && buildFigure(outage, result, verdict.data?.text),
     lostWrites: loss && buildFigure(loss, result),
     command,
-    failure: listFailureSections(verdict, command),
+    failure: listFailureSections(verdict, { command, generalAdvice: kind.generalAdvice }),
     tookMs: verdict.timeline.phases.at(-1)?.to ?? 0,
   }
 }

@@ -13,6 +13,8 @@ import type { Section } from './section.ts'
 export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   /** The limitations of this kind of run, for the audit report. */
   readonly limitations: Section
+  /** The next step after a failure for which no specific advice is known. */
+  readonly generalAdvice?: string
   /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
   describeSubject?(plan: Planned): string
   /** Describes one of the kind's own events, for the terminal and the timeline. */

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { formatMs } from '../lib/time.ts'
+import { STALL_MS } from '../verdict/judge/cause.ts'
 import { formatFaultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
@@ -10,7 +11,8 @@ import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
 /**
- * Renders faults, steps, leaders, outages, latency and throughput on one time axis, for `page.js`.
+ * Renders faults, steps, leaders, outages, the host's load, latency and throughput on one time
+ * axis, for `page.js`.
  * @returns `undefined` when no client sent a request
  */
 export async function renderTimeline(scenario: ScenarioRun): Promise<Html | undefined> {
@@ -40,13 +42,17 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
       inPercent(steal + foreign),
     ]),
   }
+  const stalls = host
+    .filter(({ delayMs }) => delayMs >= STALL_MS)
+    .map(({ at, delayMs }) => bar(at - delayMs, at, formatMs(delayMs), 'stall'))
+  const rows = { ...buildBars(timeline, end), 'Host stalls': stalls }
   const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
   const limit =
     limitMs !== undefined &&
     html`<span class="limit" style="--at:${limitMs / 1000}">target ${formatMs(limitMs)}</span>`
   return html`<figure class="timeline${timeline.instances ? ' with-instances' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
   <div class="plot"></div><div class="chosen-at">${limit}</div>
-  <div class="rows">${Object.entries(buildBars(timeline, end)).map(([name, bars]) =>
+  <div class="rows">${Object.entries(rows).map(([name, bars]) =>
     stackBars(bars).map(
       (line, i) =>
         html`<div class="row"><span title="${name}">${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,

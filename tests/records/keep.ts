@@ -20,9 +20,11 @@ const { result, because } = kind.judge(record)
 const kept = {
   ...record,
   folder: undefined,
-  // No judge reads the description of the host, or what a step has printed.
+  // No judge reads the description of the host, or what a successful step has printed.
   plan: { ...record.plan, run: undefined },
-  events: record.events.map((event) => ({ ...event, output: undefined })),
+  events: record.events.map((event) =>
+    event.type === 'step' && event.outcome !== 'failed' ? { ...event, output: undefined } : event,
+  ),
   verdict: { result, because },
 }
 const places = [resolve(folder, '../../..'), process.cwd(), homedir(), tmpdir()]

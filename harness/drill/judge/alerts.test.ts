@@ -46,6 +46,16 @@ test.each([
   expectJudgement(judged, 'late-alert')
 })
 
+test.each([
+  ['vault_core_unsealed == 0', true],
+  ['vault_core_active == 0', false],
+])('an early alert on %s is blamed on the series from the start: %s', (expr, isBlamed) => {
+  const alerts = { rules: `- alert: Sealed\n  expr: ${expr}`, withinMs: {}, labels: {} }
+  const events = [FAULT, alert(999, 'pending')]
+  const { because } = judge({ events, plan: { product: 'vault', cluster: { alerts } } })
+  expect(because?.includes('cluster=""')).toBe(isBlamed)
+})
+
 test.each<[string, readonly Event[], Outcome]>([
   ['a resolved alert', [alert(1, 'resolved')], 'met'],
   ['a pending alert', [alert(1, 'pending')], 'false-alert'],

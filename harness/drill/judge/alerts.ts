@@ -14,7 +14,7 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
   const own = alerts.filter(({ name }) => name === alert)
   const early = own.find(({ at }) => at < fault.issued)
   if (early !== undefined) {
-    const because = `the alert ${alert} was ${early.status} before the first fault`
+    const because = `the alert ${alert} was ${early.status} before the first fault${explainEarlyAlert(alert, facts.plan)}`
     return { result: 'missed', reason: 'false-alert', measured: 'too early', because }
   }
   const first = own.find(({ status }) => status === 'firing')
@@ -31,6 +31,13 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
   const delayMs =
     first === undefined ? 0 : estimateHostDelay(facts, { from: fault.issued, to: first.at })
   return applyBestCase(missed, afterMs - withinMs, delayMs)
+}
+
+/** Explains the most common false alert. It was seen on Vault 2.0.1. */
+function explainEarlyAlert(alert: string, { product, cluster }: Facts['plan']): string {
+  const rule = new RegExp(`alert: ${RegExp.escape(alert)}\\s+expr: \\W*vault_core_unsealed *== *0`)
+  if (product !== 'vault' || !rule.test(cluster.alerts?.rules ?? '')) return ''
+  return '; an unsealed server still shows vault_core_unsealed{cluster=""} 0 from its start, for prometheus_retention_time. Write instead: up{job="vault"} unless on (instance) vault_core_unsealed == 1'
 }
 
 /** Names the user's settings that can keep an alert from firing. */

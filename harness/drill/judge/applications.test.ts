@@ -151,7 +151,7 @@ const ADVICE: Readonly<Record<Symptom, string>> = {
   'login-refused': 'refuses its login',
   'secret-id-missing': 'remove_secret_id_file_after_reading',
   'token-refused': 'which the restore has lost',
-  exited: 'retry its login',
+  exited: 'retry while Vault is unavailable',
   'backing-off': 'max_backoff',
 }
 

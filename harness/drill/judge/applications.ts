@@ -199,9 +199,9 @@ function judgeDowntime(
   const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : 'the fault'}`
   const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
   const limit =
-    to - since > delayMs
-      ? `the limit is ${formatMs(delayMs)}`
-      : `the RTO is ${formatMs(rto?.withinMs ?? 0)}`
+    rto !== undefined && total > rto.withinMs && to - since <= delayMs
+      ? `the RTO is ${formatMs(rto.withinMs)}`
+      : `the limit is ${formatMs(delayMs)}`
   if (isOpen) {
     const about = { ...unended(total), detail: `still down ${lag}; ${limit}` }
     const because = `was still down ${lag}; ${limit}; ${explain(instance, facts)}`
@@ -236,7 +236,7 @@ const CAUSES: Readonly<Record<Symptom, (lost: Losses, facts: Facts) => string>> 
   'login-refused': () => 'Vault refuses its login. Check its role, and sys/locked-users',
   'token-refused': ({ token }, { plan }) =>
     `Vault refuses its token, ${token ? 'which the restore has lost' : 'which may have expired'}. Log in again after a 403. ${AGENT_ADVICE[plan.product]}`,
-  exited: () => 'it has exited, and nothing restarts it. Let it retry its login',
+  exited: () => 'it has exited, and nothing restarts it. Let it retry while Vault is unavailable',
   'backing-off': () =>
     'its back-off between logins has grown during the outage. In an Agent or a Proxy, set max_backoff = "5s"',
 }

@@ -3,45 +3,84 @@ import { toSentence } from '../../lib/sentence.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { HostSample } from '../record/record.ts'
-import type { Cause, Verdict } from '../record/verdict.ts'
+import type { Cause, Reason, Verdict } from '../record/verdict.ts'
 import type { Ending } from './ending.ts'
 import { ofType } from './timeline.ts'
 
-const OUTPUT_LINES = 8
-
 /** Collects what a record has about the first reason why a run did not pass. */
 export function findCause(
-  { events, host }: RunRecord,
-  { result, because }: Pick<Verdict, 'result' | 'because'>,
+  record: RunRecord,
+  { result, because, reasons: [reason] }: Pick<Verdict, 'result' | 'because' | 'reasons'>,
   ending: Ending | undefined,
 ): Cause {
-  const [last] = ofType(events, 'last-pass')
-  const common = {
+  const [last] = ofType(record.events, 'last-pass')
+  const isTimeout = reason === ending?.reason && ending?.kind === 'timeout'
+  const mayBeHost = result !== 'failed' && (isTimeout || HOST_REASONS.includes(reason))
+  return {
     lastPass: last && { run: last.run, changes: last.changes },
-    host: result === 'failed' ? undefined : describeStarvedHost(host),
+    host: mayBeHost ? describeBusyHost(record.host) : undefined,
+    ...(ending && toSentence(ending.because) === because && quoteEnding(record, ending)),
   }
-  if (ending === undefined || toSentence(ending.because) !== because) return common
+}
+
+/** Reasons that a busy host can cause. For any other, its load would be a false lead. */
+const HOST_REASONS: readonly (Reason | undefined)[] = [
+  'busy-host',
+  'clients-silent',
+  'early-election',
+  'early-outage',
+  'few-responses',
+  'few-samples',
+  'few-writes',
+  'limit-inside',
+  'unexplained-outage',
+]
+
+/** Returns the source, the output and the advice of the error that has ended a run. */
+function quoteEnding({ events }: RunRecord, ending: Ending): Cause {
+  const [, ...rest] = ending.because.split('\n')
   const isOfStep = ending.kind === 'step-failed' || ending.reason === 'wrong-input'
   const step = isOfStep ? ofType(events, 'step').at(-1) : undefined
-  const rest = ending.because.split('\n').slice(1)
   if (step?.outcome !== 'failed' || step.output === undefined) {
-    return { ...common, output: rest.slice(0, OUTPUT_LINES).join('\n') || undefined }
+    const error = ofType(events, 'error').find(({ message }) => ending.because.endsWith(message))
+    return { excerpt: error?.excerpt, output: quoteLines(rest.slice(0, OUTPUT_LINES)) }
   }
   const printed = step.output.split('\n').filter((line) => line.trim())
   // The error of a step repeats the end of its output, and then has the advice.
-  const hint = rest
-    .filter((line) => !step.output?.includes(line.trim()))
-    .map(toSentence)
-    .join(' ')
-  const output = printed.slice(-OUTPUT_LINES).join('\n')
-  return { ...common, excerpt: step.excerpt, output: output || undefined, hint: hint || undefined }
+  const advice = rest.filter((line) => !step.output?.includes(line.trim()))
+  return {
+    excerpt: step.excerpt,
+    output: quoteLines(printed.slice(-OUTPUT_LINES)),
+    hint: advice.map(toSentence).join(' ') || undefined,
+  }
 }
 
-/** Describes the host's load, if it had a stall of 0.25 s, or less than 10 % of idle time. */
-function describeStarvedHost(samples: readonly HostSample[]): string | undefined {
-  const getPercent = (key: 'idle' | 'steal' | 'foreign') =>
-    Math.round((100 * samples.reduce((sum, each) => sum + (each[key] ?? 0), 0)) / samples.length)
+/** With these limits, the whole block fits the first screen and the last 30 lines of a log. */
+const OUTPUT_LINES = 8
+const LINE_CHARS = 300
+
+const quoteLines = (lines: readonly string[]): string | undefined =>
+  lines.map((line) => (line[LINE_CHARS] ? `${line.slice(0, LINE_CHARS)}…` : line)).join('\n') ||
+  undefined
+
+/** A timer that is this late shows that the host stood still. */
+export const STALL_MS = 250
+
+/** Names each sign of a busy host. Returns `undefined` if the samples show none. */
+export function describeBusyHost(samples: readonly HostSample[]): string | undefined {
+  const countSeconds = (isBusy: (sample: HostSample) => boolean, what: string) => {
+    const busy = samples.filter(isBusy)
+    const ms = busy.reduce((sum, { at, from = at - 1000 }) => sum + at - from, 0)
+    return ms >= 1000 && `${what} for ${formatMs(Math.round(ms / 1000) * 1000)}`
+  }
   const stallMs = findMax(samples.map(({ delayMs }) => delayMs))
-  if (samples.length === 0 || (stallMs < 250 && getPercent('idle') >= 10)) return undefined
-  return `The host was short of CPU time: ${getPercent('idle')} % was idle, other programs took ${getPercent('foreign')} %, and the hypervisor ${getPercent('steal')} %. Its longest stall was ${formatMs(stallMs)}.`
+  const diskMs = findMax(samples.map((sample) => sample.diskMs))
+  const signs = [
+    stallMs >= STALL_MS && `it stalled for up to ${formatMs(stallMs)}`,
+    countSeconds(({ idle }) => idle < 0.1, 'its CPUs were saturated'),
+    countSeconds(({ foreign = 0 }) => foreign > 0.1, 'other programs took over 10 % of the CPUs'),
+    countSeconds(({ steal = 0 }) => steal > 0.03, 'the hypervisor took over 3 % of the CPUs'),
+    diskMs > 50 && `a disk write took up to ${formatMs(diskMs)}`,
+  ].filter((sign) => sign !== false)
+  return signs.length > 0 ? `The host was busy: ${signs.join('; ')}.` : undefined
 }

@@ -165,7 +165,7 @@ const EVENTS: EventRules<CommonEvent> = {
   note: { text: 'sentence' },
   diagnosis: { text: 'sentence' },
   doubt: { kind: 'name', text: 'sentence' },
-  error: { ...names('blame', 'kind'), message: 'sentence' },
+  error: { ...names('blame', 'kind'), message: 'sentence', excerpt: 'omit' },
 }
 
 /**

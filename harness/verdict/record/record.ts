@@ -282,6 +282,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
     blame: Blame,
     kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'other']),
     message: z.string(),
+    /** The numbered lines around the statement of a scenario file that has thrown. */
+    excerpt: z.string().optional(),
   }),
 ])
 export type CommonEvent = z.infer<typeof CommonEvent>

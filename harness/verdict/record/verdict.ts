@@ -281,11 +281,11 @@ export const StoredVerdict = z.strictObject({
 export type StoredVerdict = z.infer<typeof StoredVerdict>
 
 const Cause = z.strictObject({
-  /** The file and the numbered lines of a failed step. */
+  /** The file and the numbered lines of a failed step or assertion. */
   excerpt: z.string().optional(),
   /** The last lines that the failed command has printed, or the rest of an error. */
   output: z.string().optional(),
-  /** The load of the host, if that has prevented a result. */
+  /** The signs of a busy host, if that can have prevented a result. */
   host: z.string().optional(),
   lastPass: z.strictObject({ run: z.string(), changes: list(z.string()) }).optional(),
   /** Advice that is known to apply to this failure. */

@@ -1,0 +1,81 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import { readUserConfig } from '../project/user-config.ts'
+import type { RunHeader } from '../verdict/record/run-header.ts'
+import { DRILL } from './kind.ts'
+import { compareWithLastPass } from './last-pass.ts'
+import type { Plan } from './record/plan.ts'
+
+type Night = {
+  readonly holds?: boolean
+  readonly plan?: Partial<Plan>
+  readonly header?: Partial<RunHeader>
+  readonly config?: string
+}
+
+/** Writes a run for each night, and compares the last one with the others. */
+function compare(nights: readonly Night[], damage = (_: string) => {}) {
+  const out = mkdtempSync(join(tmpdir(), 'last-pass-'))
+  onTestFinished(() => rmSync(out, { recursive: true }))
+  const runs = nights.map(({ holds = true, header, config = '', ...night }, i) => {
+    const record = checkRecord('a', { holds })
+    const text = `storage "raft" { path = "/data" }\nlistener "tcp" {}\n${config}`
+    const cluster = { ...record.plan.cluster, config: readUserConfig(text, 'vault.hcl') }
+    const plan = { ...record.plan, cluster, ...night.plan }
+    return writeRun(out, [{ ...record, plan }], { suite: `night-${i}`, ...header })
+  })
+  damage(runs.at(-2) ?? '')
+  return compareWithLastPass(join(runs.at(-1) ?? '', 'a'), DRILL)
+}
+
+const failover = (withinMs: number): Night => ({
+  plan: {
+    objectives: [{ id: 'failover', kind: 'recovery', withinMs, includesManualSteps: false }],
+  },
+})
+const shop = (value: string): Night => ({ plan: { setup: [{ part: 'application shop', value }] } })
+
+test.each<[string, Night, Night, unknown[]]>([
+  ['nothing', {}, {}, []],
+  [
+    'a setting, with its line',
+    { config: 'ui = true' },
+    { config: '\nui = false' },
+    ['- vault.hcl:3: ui = true', '+ vault.hcl:4: ui = false'],
+  ],
+  [
+    'the number of further settings',
+    {},
+    { config: 'a = 1\nb = 2\nc = 3\nd = 4\ne = 5' },
+    [...Array(3).fill(expect.any(String)), '+ 2 more lines'],
+  ],
+  ['no secret', { config: 'token = "one"' }, { config: 'token = "two"' }, []],
+  ['a new target', {}, failover(500), [expect.stringMatching(/ target: none → 500 ms$/)]],
+  ['an application', shop('sha256:1'), shop('sha256:2'), ['application shop: changed']],
+  [
+    "the user's commit and files",
+    { header: { projectCommit: 'a'.repeat(40), inputs: { 'a.md': '1', 'b.md': '1' } } },
+    { header: { projectCommit: 'b'.repeat(40), inputs: { 'a.md': '2', 'b.md': '1' } } },
+    ['your commit: aaaaaaaaaa → bbbbbbbbbb', 'files: a.md'],
+  ],
+])('the comparison with the last pass names %s', (_, before, now, changes) => {
+  expect(compare([before, now])).toMatchObject({ changes })
+})
+
+test.each<[string, Night]>([
+  ['a failure', { holds: false }],
+  ['a pass of the other product', { plan: { product: 'vault' } }],
+  ['a pass on another target', { header: { settings: { on: 'kubernetes' } } }],
+])('%s is not the last pass', (_, between) => {
+  expect(compare([{}, {}, between, {}])).toMatchObject({ run: expect.stringMatching(/night-1$/) })
+  expect(compare([between, {}])).toBeUndefined()
+})
+
+test('an unreadable run is skipped', () => {
+  const found = compare([{}, {}, {}], (run) => writeFileSync(join(run, 'run.json'), '{'))
+  expect(found).toMatchObject({ run: expect.stringMatching(/night-0$/) })
+})

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest'
+import { checkRecord } from '../../../tests/support/check-record.ts'
+import type { HostSample } from '../record/record.ts'
+import { describeBusyHost, findCause } from './cause.ts'
+
+const threeSeconds = (sample: Partial<HostSample>): HostSample[] =>
+  [1000, 2000, 3000].map((at) => ({ at, delayMs: 2, idle: 0.5, diskMs: 1, ...sample }))
+
+test.each([
+  [{}, undefined],
+  [{ delayMs: 900 }, 'it stalled for up to 900 ms'],
+  [{ idle: 0.05 }, 'its CPUs were saturated for 3 s'],
+  [{ foreign: 0.3 }, 'other programs took over 10 % of the CPUs for 3 s'],
+  [{ steal: 0.2 }, 'the hypervisor took over 3 % of the CPUs for 3 s'],
+  [{ diskMs: 400 }, 'a disk write took up to 400 ms'],
+])('a host with the samples %o is described only by what they show', (sample, sign) => {
+  expect(describeBusyHost(threeSeconds(sample))).toBe(sign && `The host was busy: ${sign}.`)
+})
+
+test.each([
+  ['inconclusive', 'busy-host', true],
+  ['inconclusive', 'no-duration', false],
+  ['inconclusive', 'stopped', false],
+  ['error', 'wrong-input', false],
+  ['failed', 'unexplained-outage', false],
+] as const)('a result %s for the reason %s names a busy host: %s', (result, reason, isNamed) => {
+  const record = { ...checkRecord('a'), host: threeSeconds({ idle: 0 }) }
+  const { host } = findCause(record, { result, because: '', reasons: [reason] }, undefined)
+  expect(host !== undefined).toBe(isNamed)
+})
