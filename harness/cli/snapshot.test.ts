@@ -25,6 +25,16 @@ test('a folder gives one line for each backup, and fails when one is invalid', a
   expect(status).toBe(1)
 })
 
+test('a truncated file gets its problem, and no counts', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'snapshots-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'cut.snap'), readFileSync(fixture).subarray(0, -2000))
+  expect(await drill(['inspect', join(folder, 'cut.snap')])).toMatchObject({
+    stdout: expect.stringMatching(/^.*is truncated.*\n$/),
+    status: 1,
+  })
+})
+
 test('a valid snapshot names the keys that unseal it', async () => {
   const { stdout, status } = await drill(['inspect', fixtures])
   expect([...stdout.matchAll(/ago, needs (.*)/g)].map(([, keys]) => keys)).toEqual([

@@ -93,14 +93,15 @@ function summarize({ problem, warning, savedAt, seal }: Snapshot): string {
 function describeInFull(snapshot: Snapshot): string {
   const { product, version, peers, mounts, policies, amounts } = snapshot
   const { bytes, secrets, leases, entities } = amounts
-  if (product === undefined) return summarize(snapshot)
+  // The counts of a damaged file cover only the part that could be read.
+  if (product === undefined || snapshot.problem !== undefined) return summarize(snapshot)
   const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
   const contents = mounts.map(({ id, entries, items: { secrets } }) => {
     const kv = secrets ? `, ${count(secrets, 'KV v2 secret')}` : ''
     return `\n            ${id}: ${count(entries, 'entry', 'entries')}${kv}`
   })
   return `${summarize(snapshot)}
-  server    ${products[product].title} ${version}
+  server    ${products[product].title} ${version ?? 'of an unknown version'}
   peers     ${names.join(', ')}
   policies  ${policies.join(', ')}
   data      { bytes: ${formatBytes(bytes)}, secrets: ${secrets}, leases: ${leases}, entities: ${entities} }
