@@ -1,22 +1,25 @@
-/** Executes docs/tutorials against the packed file, in one empty folder. */
+/**
+ * Executes docs/tutorials in one folder, which starts with the packed file, a snapshot and its keys.
+ * When a page is out of date, the failure shows what the command prints now.
+ */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { CHECKOUT } from './support/checkout.ts'
-import { installPackage } from './support/install-package.ts'
 import { shell } from './support/run-shell.ts'
+import { PACK } from './support/test-images.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'tutorials-'))
 const project = join(home, 'dr')
-const type = (command: string) =>
-  shell(`export HOME=${home} PATH=${home}/node_modules/.bin:$PATH\n${command}`, project)
+const ENVIRONMENT = `export HOME=${home} PATH=${home}/bin:$PATH npm_config_prefix=${home} npm_config_offline=true`
+const type = (command: string) => shell(`${ENVIRONMENT}\n${command}`, project)
 
 beforeAll(async () => {
-  await installPackage(home)
   mkdirSync(project)
-  await shell('node "$CHECKOUT/tests/support/save-snapshot.ts"', project)
+  await shell(`${PACK}; node "$CHECKOUT/tests/support/save-snapshot.ts"`, project)
 })
 afterAll(async () => {
   await type('vault-drill down')
@@ -28,7 +31,7 @@ const normalize = (line: string): string =>
   line
     .replaceAll(/\S*\d\S*( (ms|s|min|kB)\b)?/g, '#')
     .replaceAll(/\s+/g, ' ')
-    .replaceAll(/#( #)+/g, '#')
+    .replaceAll(/#( ?#)+/g, '#')
     .trim()
 
 test.for(['backup', 'disaster', 'nightly', 'evidence'])(
@@ -48,6 +51,11 @@ test.for(['backup', 'disaster', 'nightly', 'evidence'])(
     }
   },
 )
+
+test('the CI job finds the package in the folder', () => {
+  const { env } = parse(readFileSync(join(project, '.github/workflows/vault-drill.yml'), 'utf8'))
+  expect(existsSync(join(project, env.PACKAGE))).toBe(true)
+})
 
 test('another installation verifies the archive', async () => {
   const verify = '"$CHECKOUT/drill" evidence verify quarter.tar.gz --signers allowed_signers'
