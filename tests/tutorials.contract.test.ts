@@ -31,7 +31,7 @@ const normalize = (line: string): string =>
   line
     .replaceAll(/\S*\d\S*( (ms|s|min|kB)\b)?/g, '#')
     .replaceAll(/\s+/g, ' ')
-    .replaceAll(/#( ?#)+/g, '#')
+    .replaceAll(/#(( | – )?#)+/g, '#')
     .trim()
 
 test.for(['backup', 'disaster', 'nightly', 'evidence'])(
