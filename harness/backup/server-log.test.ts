@@ -1,6 +1,7 @@
+import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import { removeMarks } from '../lib/foreign-text.ts'
-import { parseAuditCollectors, parseSetupFailures, trackLoading } from './server-log.ts'
+import { keepLog, parseAuditCollectors, parseSetupFailures, trackLoading } from './server-log.ts'
 
 const START = '[INFO]  core: post-unseal setup starting'
 const SERVES = '[INFO]  core: post-unseal setup complete'
@@ -63,4 +64,16 @@ test('the collectors that cannot be reached are found', () => {
   | \\t* error connecting to "tcp" address "logs.internal:9090": dial tcp: lookup logs.internal: no such host
   | \\t* error connecting to "tcp" address "10.0.0.7:601": dial tcp 10.0.0.7:601: connect: connection refused`
   expect(parseAuditCollectors(log)).toEqual(['logs.internal:9090', '10.0.0.7:601'])
+})
+
+test('a flooded log stays small, and its follower misses no line', async () => {
+  const output = new PassThrough()
+  const { logs, followLog } = keepLog(output)
+  const followed = Array.fromAsync(followLog(1))
+  for (let i = 0; i < 100; i++) output.write('x'.repeat(100_000))
+  output.end(`\n${'audit\n'.repeat(50_000)}last\n`)
+  const lines = await followed
+  expect([lines.length, lines[0]?.length]).toEqual([50_002, 8000])
+  expect((await logs()).split('\n')).toHaveLength(2000)
+  expect(await logs(2)).toBe('audit\nlast')
 })

@@ -1,3 +1,5 @@
+import { EventEmitter, on } from 'node:events'
+import type { Readable } from 'node:stream'
 import { markForeign } from '../lib/foreign-text.ts'
 
 /** How far a server has loaded its data, according to its log. */
@@ -51,3 +53,33 @@ export const parseAuditCollectors = (log: string): readonly string[] => [
     ),
   ),
 ]
+
+/** An audit device can write to the log, so a snapshot chooses its size. */
+const MAX_LINES = 2000
+const MAX_LINE_LENGTH = 8000
+
+/** Reads a server's output, and keeps the beginnings of its last lines. */
+export function keepLog(output: Readable) {
+  const kept: string[] = []
+  const news = new EventEmitter()
+  let rest = ''
+  output.setEncoding('utf8').on('data', (text: string) => {
+    const lines = `${rest}${text}`.split('\n').map((line) => line.slice(0, MAX_LINE_LENGTH))
+    rest = lines.pop() ?? ''
+    for (const line of lines) {
+      // The copy lets V8 free the chunk of which the line is a slice.
+      kept.push(Buffer.from(line).toString())
+      news.emit('line', line)
+    }
+    kept.splice(0, kept.length - MAX_LINES)
+  })
+  output.on('close', () => news.emit('close'))
+  return {
+    logs: async (tail = MAX_LINES) => kept.slice(-tail).join('\n'),
+    async *followLog(tail: number): AsyncGenerator<string> {
+      const later = output.closed ? [] : on(news, 'line', { close: ['close'] })
+      yield* kept.slice(-tail)
+      for await (const [line] of later) yield line
+    },
+  }
+}

@@ -1,24 +1,41 @@
 import { spawn } from 'node:child_process'
-import { on, once } from 'node:events'
+import { once } from 'node:events'
+import { closeSync, openSync, statSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
-import { extname } from 'node:path'
-import { createInterface } from 'node:readline'
+import { dirname, extname } from 'node:path'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { readHostPlugin } from '../host-binary.ts'
+import { keepLog } from '../server-log.ts'
 import type { Operations, Reply } from './inside.ts'
 import type { Isolation } from './isolation.ts'
 
-/** All that the server sees of this host, read-only: its libraries and the trusted CAs. */
-const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib64', '/etc/ssl/certs', '/etc/pki/ca-trust']
+/**
+ * All that the server sees of this host, read-only: programs, libraries and the trusted CAs. There
+ * is no device, because a device cannot be mounted read-only, and an audit device changes the mode
+ * of its file. There is no /proc, because a pod or a hardened service may not mount one.
+ */
+const SYSTEM = [
+  ...['/bin', '/sbin', '/lib', '/lib64'].flatMap((path) => [path, `/usr${path}`]),
+  ...['/usr/share', '/etc/ssl/certs', '/etc/pki/ca-trust'],
+]
 const SERVER = '/drill/server'
 
 /**
+ * The user and group that replace root. Neither Debian nor systemd assigns this ID. Other daemons
+ * run as `nobody`, and could read the memory of a server with that ID.
+ */
+const UNASSIGNED_ID = 65_530
+
+const START_MS = 60_000
+
+/**
  * Isolates a binary of this host with bubblewrap. It gets a network namespace with only loopback,
- * and a root file system in memory. This needs no privilege, only user namespaces.
+ * and a root file system in memory. This needs only user namespaces, and never runs as root.
  * @param stack ends the namespaces and their connections
  * @throws with a hint, if this host cannot create them
  */
@@ -27,9 +44,9 @@ export async function isolateOnHost(
   stack: AsyncDisposableStack,
 ): Promise<Isolation> {
   const { call, output } = startInside(binary, stack)
-  await call('prepare').catch((cause) => {
+  await call('prepare', SYSTEM).catch((cause) => {
     throw new Error(
-      `the server cannot be isolated: ${getErrorMessage(cause)}. --binary needs Linux with bubblewrap, iproute2 and user namespaces: see docs/scheduled-tests.md`,
+      `the server cannot be isolated: ${getErrorMessage(cause)}. --binary needs Linux with user namespaces, and the packages bubblewrap and iproute2: see docs/scheduled-tests.md`,
       { cause },
     )
   })
@@ -69,32 +86,23 @@ export async function isolateOnHost(
     },
     async findLeak() {
       const { port } = await serveOnHost((socket) => socket.destroy())
-      if (!(await isRefused(call('connect', port)))) return 'the server can connect to this host'
-      return (await isRefused(call('requireWritable', '/usr'))) ? undefined : '/usr is writable'
+      return call('connect', port).then(
+        () => 'the server can connect to this host',
+        ({ message }) => (message.includes('ECONNREFUSED') ? undefined : message),
+      )
     },
     async start(_, { command, env, files }) {
       for (const file of files) await write(file)
-      const log: string[] = []
-      const lines = createInterface({ input: output }).on('line', (line) => log.push(line))
-      const all = on(lines, 'line', { close: ['close'] })
+      // A supervisor that has disappeared was killed, and the server with it.
       const exit = call('run', [SERVER, ...command], env).catch(() => 137)
       return {
-        wait: () => exit,
-        logs: async (tail = 0) => log.slice(-tail).join('\n'),
-        async *followLog() {
-          for await (const [line] of all) yield line
-        },
+        ...keepLog(output),
+        wait: async () => setImmediate(await exit), // the log's last lines may arrive a moment later
         stop: async () => void (await Promise.all([call('stop'), exit])),
       }
     },
   }
 }
-
-const isRefused = (attempt: Promise<unknown>): Promise<boolean> =>
-  attempt.then(
-    () => false,
-    (error) => /ECONNREFUSED|EROFS|EACCES/.test(getErrorMessage(error)),
-  )
 
 function splice(a: Socket, b: Socket): void {
   for (const [from, to] of [
@@ -110,18 +118,15 @@ function splice(a: Socket, b: Socket): void {
 
 /** Starts `inside.ts` in new namespaces. `call` runs one of its operations. */
 function startInside(binary: string, stack: AsyncDisposableStack) {
-  const child = spawn('bwrap', listArguments(binary), {
-    // The server must not see this process's credentials.
-    env: { PATH: `${process.env.PATH}:/usr/sbin:/usr/bin:/sbin:/bin` },
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    serialization: 'advanced',
-    detached: true, // Ctrl-C must reach only the harness
-  })
+  const child = spawnBubblewrap(binary)
   const ended = Promise.all([text(child.stderr as Readable), once(child, 'exit')]).then(
-    ([said]) => markForeign(said.trim()) || 'bubblewrap has exited',
-    () => 'bwrap is not installed',
+    ([said]) => markForeign(said.trim()) || 'bubblewrap has exited or did not respond',
+    (error) => `bwrap cannot be started (${error.code})`,
   )
+  const late = setTimeout(() => child.kill('SIGKILL'), START_MS)
+  child.once('message', () => clearTimeout(late))
   stack.defer(async () => {
+    clearTimeout(late)
     child.kill('SIGKILL')
     await ended
   })
@@ -129,40 +134,62 @@ function startInside(binary: string, stack: AsyncDisposableStack) {
   child.on('message', ({ id, ...reply }: Reply, handle) =>
     waiting.get(id)?.({ value: handle, ...reply }),
   )
+  let lastId = 0
   async function call<Name extends keyof Operations>(
     name: Name,
     ...args: Parameters<Operations[Name]>
   ): Promise<Awaited<ReturnType<Operations[Name]>>> {
+    const id = ++lastId
     const { value, error } = await new Promise<Omit<Reply, 'id'>>((resolve) => {
-      const id = waiting.size
       waiting.set(id, resolve)
       void ended.then((error) => resolve({ error }))
       child.send({ id, name, args }, () => {})
-    })
+    }).finally(() => waiting.delete(id))
     if (error !== undefined) throw new Error(error)
     return value as Awaited<ReturnType<Operations[Name]>>
   }
   return { call, output: child.stdout as Readable }
 }
 
-/** There is no /proc, because a pod or a hardened service may not mount one. */
-function listArguments(binary: string): readonly string[] {
+function spawnBubblewrap(binary: string) {
+  const isRoot = process.geteuid?.() === 0
   const source = fileURLToPath(new URL('./inside.ts', import.meta.url))
   const script = `/drill/inside.m${extname(source).slice(1)}`
-  return [
+  const stdio: ('ignore' | 'pipe' | 'ipc' | number)[] = ['ignore', 'pipe', 'pipe', 'ipc']
+  /** Mounts a program. If only root can reach it, bubblewrap copies it from a descriptor. */
+  const provide = (path: string, inside: string) => {
+    if (!isRoot || isPublic(path)) return ['--ro-bind', path, inside]
+    const descriptor = stdio.push(openSync(path, 'r')) - 1
+    return ['--perms', '0555', '--ro-bind-data', String(descriptor), inside]
+  }
+  const args = [
     ['--unshare-all', '--unshare-user', '--die-with-parent', '--new-session'],
-    // Root would regain the capabilities that `inside.ts` drops for the server.
+    // With the ID 0, the server would regain the capabilities that `inside.ts` drops for it.
     ['--uid', '1000', '--gid', '1000', '--cap-drop', 'ALL'],
-    ['NET_ADMIN', 'NET_BIND_SERVICE', 'DAC_OVERRIDE'].flatMap((name) => [
-      '--cap-add',
-      `CAP_${name}`,
-    ]),
+    ['--cap-add', 'CAP_NET_ADMIN', '--cap-add', 'CAP_NET_BIND_SERVICE'],
+    ['--cap-add', 'CAP_DAC_OVERRIDE'],
     SYSTEM.flatMap((path) => ['--ro-bind-try', path, path]),
-    ['/dev/null', '/dev/urandom'].flatMap((path) => ['--dev-bind', path, path]),
-    ['--dir', '/memory/data', '--dir', '/etc', '--chdir', '/memory'],
-    ['--ro-bind', binary, SERVER],
-    ['--ro-bind', process.execPath, '/drill/node'],
-    ['--ro-bind', source, script],
+    ['/memory/data', '/etc', '/dev'].flatMap((path) => ['--dir', path]),
+    ['--chdir', '/memory', '--setenv', 'PATH', '/usr/sbin:/usr/bin:/sbin:/bin'],
+    provide(binary, SERVER),
+    provide(process.execPath, '/drill/node'),
+    provide(source, script),
     ['/drill/node', '--disable-sigusr1', script],
-  ].flat()
+  ]
+  try {
+    return spawn('bwrap', args.flat(), {
+      ...(isRoot && { uid: UNASSIGNED_ID, gid: UNASSIGNED_ID }),
+      env: { PATH: process.env.PATH }, // the server must not see this process's credentials
+      cwd: '/',
+      stdio,
+      serialization: 'advanced',
+      detached: true, // Ctrl-C must reach only the harness
+    })
+  } finally {
+    for (const each of stdio) if (typeof each === 'number') closeSync(each)
+  }
 }
+
+/** Whether every user can read and run this file, and enter the folders above it. */
+const isPublic = (path: string): boolean =>
+  path === '/' || ((statSync(path).mode & 0o005) === 0o005 && isPublic(dirname(path)))

@@ -6,20 +6,41 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { accessSync, appendFileSync, constants, mkdirSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  rmdirSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs'
 import { connect, createServer, isIPv4, Server, Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { dirname } from 'node:path'
+
+const TMPFS_MAGIC = 0x01021994
 
 /** The address of each name in /etc/hosts. */
 const addresses = new Map<string, string>()
 let server: ChildProcess | undefined
 
 const operations = {
-  /** Makes every IPv4 address local, so that a seal keeps its address, and all else is refused. */
-  prepare() {
+  /**
+   * Verifies the namespaces before it changes anything in them. Then makes every IPv4 address local,
+   * so that a seal keeps its address, and all else is refused.
+   * @param mounted the folders of the host, which must be read-only
+   */
+  prepare(mounted: readonly string[]) {
     const interfaces = Object.keys(networkInterfaces()).join(', ')
-    if (interfaces !== 'lo') throw new Error(`the server would have the interfaces ${interfaces}`)
+    if (interfaces !== 'lo') throw new Error(`it would have the interfaces ${interfaces}`)
+    if (statfsSync('/').type !== TMPFS_MAGIC || existsSync('/dev/null')) {
+      throw new Error("it would have the host's files")
+    }
+    const writable = mounted.find((path) => existsSync(path) && !isReadOnly(path))
+    if (writable !== undefined) throw new Error(`${writable} would not be read-only`)
+
+    writeFileSync('/dev/null', '') // Node and Go open it to start a program
+    execFileSync('setpriv', ['--version'], { stdio: 'pipe' })
     execFileSync('ip', ['route', 'add', 'local', 'default', 'dev', 'lo'], { stdio: 'pipe' })
     writeFileSync('/etc/hosts', '127.0.0.1 localhost\n')
     addresses.set('localhost', '127.0.0.1')
@@ -48,8 +69,6 @@ const operations = {
     writeFileSync(path, content, { mode })
   },
 
-  requireWritable: (path: string) => accessSync(path, constants.W_OK),
-
   /** Runs the server, and resolves to its exit status. */
   async run(command: readonly string[], env: object): Promise<number> {
     // Vault creates the folders of an audit file with the mode 0600.
@@ -65,8 +84,18 @@ const operations = {
   stop: () => void server?.kill(),
 }
 
+/** Linux checks the mount before it looks for the name or checks a permission. */
+function isReadOnly(folder: string): boolean {
+  try {
+    rmdirSync(`${folder}/.vault-drill-probe`)
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS'
+  }
+}
+
 export type Operations = typeof operations
-export type Request = { readonly id: number; readonly name: keyof Operations; readonly args: [] }
+type Request = { readonly id: number; readonly name: keyof Operations; readonly args: [] }
 export type Reply = { readonly id: number; readonly value?: unknown; readonly error?: string }
 
 process.on('disconnect', () => process.exit())
