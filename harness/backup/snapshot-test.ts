@@ -268,17 +268,17 @@ async function startServer(context: Context): Promise<void> {
 }
 
 async function restoreFile(context: Context): Promise<void> {
-  const { backup, server, file, seal, shares, image, limits, events, step } = context
+  const { backup, server, file, seal, shares, limits, events, step } = context
   const { version } = server
   const from = events.clock.now()
   await step('Restore the snapshot', (progress) =>
     restore(server, file.path, { ...backup.snapshot, seal }, shares, progress).catch((cause) => {
       // Another release may refuse good data, and so may a server without Enterprise.
-      const isSameRelease = image !== undefined || version === backup.snapshot.version
+      const isSameRelease = isUsersServer(context) || version === backup.snapshot.version
       const isConclusive = isSameRelease && !getErrorMessage(cause).includes('no namespace')
       if (isConclusive || !(cause instanceof RestoreFailed)) throw cause
       throw new Error(
-        `${version} cannot restore the snapshot, but your own servers might be able to. Name their image with --image NAME. ${getErrorMessage(cause)}`,
+        `${version} cannot restore the snapshot, but your own servers might be able to. Name theirs with --image or --binary. ${getErrorMessage(cause)}`,
         { cause },
       )
     }),
@@ -314,10 +314,14 @@ async function recordContents(
   return contents
 }
 
-/** Lists the failures to excuse. Without `--image`, the user's edition or release may differ. */
-function listExcuses({ backup, image, upgradeTo, release: server }: Context): readonly Excuse[] {
+/** Whether the user has named the program of their servers. If not, their edition may differ. */
+const isUsersServer = ({ image, binary }: Context): boolean => (image ?? binary) !== undefined
+
+/** Lists the failures that the user's own servers might not have. */
+function listExcuses(context: Context): readonly Excuse[] {
+  const { backup, upgradeTo, release: server } = context
   const { product = 'vault', version } = backup.snapshot
-  if (image !== undefined || server.name !== product) return []
+  if (isUsersServer(context) || server.name !== product) return []
   const isSubstitute = upgradeTo === undefined && server.version !== version
   return isSubstitute ? ['missing-plugin', 'refused-policy'] : ['missing-plugin']
 }
