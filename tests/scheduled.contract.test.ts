@@ -1,16 +1,19 @@
-/** Runs the files of docs/scheduled as they are, and asks a real Prometheus for their alert. */
+/** Runs the files of docs/scheduled as they are, and asks a real Prometheus for their alerts. */
 
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CREDENTIALS, createS3Client, REGION } from '../harness/cluster/aws/aws.ts'
 import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
-import { type Sandbox, startCluster } from '../harness/index.ts'
+import { startCluster } from '../harness/index.ts'
 import { minutes } from '../harness/lib/time.ts'
 import type { Container } from '../harness/sandbox/engine/containers.ts'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
-import { resolveImages } from '../harness/sandbox/images/images.ts'
+import { resolveImages, resolveRelease } from '../harness/sandbox/images/images.ts'
+import { loadKmsPlugin } from '../harness/sandbox/images/programs.ts'
+import { REPOSITORIES } from '../harness/sandbox/kubernetes/local/pod-images.ts'
 import type { SandboxStack } from '../harness/sandbox/stack.ts'
+import type { Product } from '../harness/verdict/record/plan.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { shell } from './support/run-shell.ts'
 import { Staging } from './support/staging.ts'
@@ -24,123 +27,164 @@ const PROMETHEUS = `global: { scrape_interval: 1s, evaluation_interval: 1s }
 rule_files: [/alerts.yml]
 scrape_configs: [{ job_name: push, honor_labels: true, static_configs: [{ targets: ['localhost:9091'] }] }]`
 
-const resources = new AsyncDisposableStack()
-const backups = new Map<string, { snapshot: Buffer; keys: string; option: string }>()
-let sandbox: Sandbox
-let stack: SandboxStack
-let host: Container
-let monitoring: Container
-
-beforeAll(async () => {
-  const engine = await connectEngine()
-  const tool = await inNewFolder(async (folder) => {
-    await shell(`${PACK}; cp "$CHECKOUT/compose/vault-drill/Dockerfile" .`, folder)
-    return buildTestImage('tool', folder, { NODE: await buildNodeImage() })
-  })
-  const staging = resources.use(await Staging.start('vault'))
-  await staging.ada('vault kv put apps/a b=c; vault operator raft snapshot save ~/a.snap')
-  backups.set('shares', {
-    snapshot: await staging.host('desk').read('/home/ada/a.snap'),
-    keys: await staging.ada('cat ~/keys.json'),
-    option: '--shares-fd',
-  })
-  sandbox = resources.use(await startCluster({ on: 'kubernetes', product: 'vault' }))
-  stack = sandbox.cluster as SandboxStack
-  const keys = sandbox.env.VAULT_TOKEN
-  const { body: snapshot } = await stack.vault('balancer').http.send({
-    ...{ method: 'GET', path: '/v1/sys/storage/raft/snapshot', withinMs: minutes(1) },
-    headers: { 'X-Vault-Token': keys },
-  })
-  backups.set('kms', { snapshot, keys, option: '--token-fd' })
-  monitoring = await stack.launch('alerts', {
-    image: (await resolveImages(engine, ['monitoring'])).monitoring,
-    entrypoint: ['sh', '-c', 'prometheus-pushgateway & prometheus --config.file=/config.yml'],
-    files: [...SHIPPED, { path: '/config.yml', content: PROMETHEUS }],
-  })
-
-  host = staging.host('kv-c')
-  const ctr = `docker exec -i ${stack.container('worker-1').name} ctr -n k8s.io images`
-  await shell(
-    `docker network connect ${stack.data.network} ${host.name}
-    docker run --rm --entrypoint tar ${tool} -C / -c usr/local | docker cp - ${host.name}:/
-    docker save ${tool} | ${ctr} import -
-    ${ctr} tag docker.io/${tool}:latest ${IMAGE}`,
-    CHECKOUT,
-  )
-  for (const each of [host, stack.container('control')]) await each.put(SHIPPED)
-  // HashiCorp's package gives the binary this capability.
-  await host.script(`set -e; setcap cap_ipc_lock=+ep /usr/bin/vault; useradd --system vault-drill
-    cp /vault-drill.* /etc/systemd/system/; systemctl daemon-reload`)
-  const apply = 'kubectl cordon worker-2 worker-3 && kubectl apply -f /cronjob.yaml'
-  await stack.container('control').script(apply, minutes(1))
-})
-afterAll(() => resources.disposeAsync())
-
 /** Makes the timer catch up on a missed day. `curl` takes the place of node_exporter. */
 const RUN_TIMER = `systemctl stop vault-drill.timer; systemctl reset-failed
   metrics=/var/lib/vault-drill/snapshot-test.prom; rm -f $metrics
   mkdir -p /var/lib/systemd/timers; touch -d '2 days ago' /var/lib/systemd/timers/stamp-vault-drill.timer
-  since=$(date +%s); systemctl start vault-drill.timer
+  journalctl -n 1 --cursor-file /cursor > /dev/null; systemctl start vault-drill.timer
   until [ -e $metrics ] || systemctl is-failed -q vault-drill; do sleep 1; done
   while [ $(systemctl is-active vault-drill) = activating ]; do sleep 1; done
-  . /etc/vault-drill/env; curl -fsS -X PUT --data-binary @$metrics $METRICS
-  journalctl -u vault-drill -o cat --since @$since`
+  . /etc/vault-drill/env
+  curl -fsS -X PUT --data-binary @$metrics $PUSHGATEWAY/metrics/job/node/cluster/$CLUSTER
+  journalctl --sync; journalctl -u vault-drill -o cat --cursor-file /cursor`
 
 const RUN_JOB = `kubectl delete job,secret,configmap vault-drill --ignore-not-found
   kubectl create secret generic vault-drill --from-file /etc/vault-drill/keys
   kubectl create configmap vault-drill --from-env-file /etc/vault-drill/env
   kubectl create job vault-drill --from cronjob/vault-drill
-  kubectl wait job/vault-drill --for 'jsonpath={.status.conditions[0].type}' --timeout 4m || kubectl describe pods
+  kubectl wait job/vault-drill --for 'jsonpath={.status.conditions[0].type}' --timeout 2m || kubectl describe pods -l job-name
   kubectl logs job/vault-drill --all-containers`
 
-describe.for([
-  ['timer', 'shares'],
-  ['timer', 'kms'],
-  ['CronJob', 'shares'],
-  ['CronJob', 'kms'],
-] as const)('the %s with %s', ([scheduler, seal]) => {
-  const name = `${scheduler}-${seal}`
+const engine = await connectEngine()
+const { monitoring: image } = await resolveImages(engine, ['monitoring'])
 
-  async function testBackup(file: string, change: (snapshot: Buffer) => Buffer) {
-    const { snapshot, keys, option } = backups.get(seal) ?? expect.fail()
-    const { network, awsUrl } = stack.data
-    const object = { Bucket: stack.names.bucket, Key: `${name}/${file}`, Body: change(snapshot) }
-    await (await createS3Client(awsUrl)).putObject(object)
-    const env = `LOCATION=s3://${object.Bucket}/${name}/
-KEYS=${option}
-METRICS=http://${await monitoring.readIp(network)}:9091/metrics/job/${name}
-AWS_ENDPOINT_URL=http://${await stack.container('aws').readIp(network)}:4566
-AWS_REGION=${REGION}
-AWS_ACCESS_KEY_ID=${CREDENTIALS.accessKeyId}
-AWS_SECRET_ACCESS_KEY=${CREDENTIALS.secretAccessKey}`
-    const place = scheduler === 'timer' ? host : stack.container('control')
-    await place.put([
-      { path: '/etc/vault-drill/env', content: env },
-      { path: '/etc/vault-drill/keys', content: keys, mode: 0o600 },
-    ])
-    const script = scheduler === 'timer' ? RUN_TIMER : RUN_JOB
-    return (await place.exec(['sh', '-c', script], { withinMs: minutes(5) })).output
-  }
+test('the rules notice a killed test, and a cluster that stops reporting beside another', () =>
+  shell(
+    `docker run --rm --network none -v "$PWD:/checkout:ro" --entrypoint promtool ${image.reference} \\
+      test rules /checkout/tests/scheduled-alerts.yml`,
+    CHECKOUT,
+  ))
 
-  const query = (text: string) =>
-    monitoring.script(`promtool query instant http://localhost:9090 '${text}'`)
-  const readAlerts = () => query(`ALERTS{job="${name}",alertstate="firing"}`)
-  const patient = { timeout: minutes(1), interval: 1000 }
+describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
+  const resources = new AsyncDisposableStack()
+  const backups = new Map<string, { snapshot: Buffer; keys: string; option: string }>()
+  let stack: SandboxStack
+  let host: Container
+  let monitoring: Container
 
-  test('passes a good backup', async () => {
-    expect(await testBackup('vault-1.snap', (all) => all)).toMatch(
-      /^PASSED.*✓ its secrets can be read/ms,
+  beforeAll(async () => {
+    const tool = await buildToolImage(product)
+    const staging = resources.use(await Staging.start(product))
+    await staging.ada('vault kv put apps/a b=c; vault operator raft snapshot save ~/a.snap')
+    backups.set('shares', {
+      snapshot: await staging.host('desk').read('/home/ada/a.snap'),
+      keys: await staging.ada('cat ~/keys.json'),
+      option: '--shares-fd',
+    })
+    const sandbox = resources.use(await startCluster({ on: 'kubernetes', product }))
+    stack = sandbox.cluster as SandboxStack
+    const keys = sandbox.env.VAULT_TOKEN
+    const { body: snapshot } = await stack.vault('balancer').http.send({
+      ...{ method: 'GET', path: '/v1/sys/storage/raft/snapshot', withinMs: minutes(1) },
+      headers: { 'X-Vault-Token': keys },
+    })
+    backups.set('kms', { snapshot, keys, option: '--token-fd' })
+    monitoring = await stack.launch('alerts', {
+      image,
+      entrypoint: ['sh', '-c', 'prometheus-pushgateway & prometheus --config.file=/config.yml'],
+      files: [...SHIPPED, { path: '/config.yml', content: PROMETHEUS }],
+    })
+
+    host = staging.host('kv-c')
+    const ctr = `docker exec -i ${stack.container('worker-1').name} ctr -n k8s.io images`
+    await shell(
+      `docker network connect ${stack.data.network} ${host.name}
+      docker run --rm --entrypoint tar ${tool} -C / -c usr/local | docker cp - ${host.name}:/
+      docker save ${tool} | ${ctr} import -
+      ${ctr} tag docker.io/${tool} ${IMAGE}`,
+      CHECKOUT,
     )
-    await expect
-      .poll(() => query(`vault_drill_result{job="${name}"} == 1`), patient)
-      .toContain('passed')
-    expect(await readAlerts()).not.toContain('ALERTS')
+    for (const each of [host, stack.container('control')]) await each.put(SHIPPED)
+    // HashiCorp's package gives the binary this capability.
+    await host.script(`set -e; setcap cap_ipc_lock=+ep /usr/bin/vault; useradd --system vault-drill
+      cp /vault-drill.* /etc/systemd/system/; systemctl daemon-reload`)
+    const server = `${REPOSITORIES[product]}:${resolveRelease(product)}`
+    const apply = `kubectl cordon worker-2 worker-3
+      sed 's|hashicorp/vault:[0-9.]*|${server}|' /cronjob.yaml | kubectl apply -f -`
+    await stack.container('control').script(apply, minutes(1))
   })
+  afterAll(() => resources.disposeAsync())
 
-  test('fires the alert for a damaged backup, and has kept the baseline', async () => {
-    const log = await testBackup('vault-2.snap', (all) => all.subarray(0, -500))
-    expect(log).toMatch(/^FAILED/m)
-    await expect.poll(readAlerts, patient).toMatch(/VaultSnapshotTestFailed.*result="failed"/)
-    expect(log).toMatch(/✓.*\d{8}T\d{6}Z-snapshot-test/)
+  describe.for([
+    ['timer', 'shares'],
+    ['timer', 'kms'],
+    ['CronJob', 'shares'],
+    ['CronJob', 'kms'],
+  ] as const)('the %s with %s', ([scheduler, seal]) => {
+    const name = `${scheduler}-${seal}`
+    let files = 0
+
+    /** Uploads a backup, has the scheduler test it, and returns the log. */
+    async function testBackup({ isDamaged = false, hasKeys = true } = {}) {
+      const { snapshot, keys, option } = backups.get(seal) ?? expect.fail()
+      const { network, awsUrl } = stack.data
+      const Body = isDamaged ? snapshot.subarray(0, -500) : snapshot
+      const object = { Bucket: stack.names.bucket, Key: `${name}/vault-${++files}.snap`, Body }
+      await (await createS3Client(awsUrl)).putObject(object)
+      const env = {
+        LOCATION: `s3://${object.Bucket}/${name}/`,
+        KEYS: option,
+        CLUSTER: name,
+        PUSHGATEWAY: `http://${await monitoring.readIp(network)}:9091`,
+        AWS_ENDPOINT_URL: `http://${await stack.container('aws').readIp(network)}:4566`,
+        AWS_REGION: REGION,
+        AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+        AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+      }
+      const lines = Object.entries(env).map((pair) => `${pair.join('=')}\n`)
+      const place = scheduler === 'timer' ? host : stack.container('control')
+      await place.put([
+        { path: '/etc/vault-drill/env', content: lines.join('') },
+        { path: '/etc/vault-drill/keys', content: hasKeys ? keys : '', mode: 0o600 },
+      ])
+      const script = scheduler === 'timer' ? RUN_TIMER : RUN_JOB
+      return (await place.exec(['sh', '-c', script], { withinMs: minutes(3) })).output
+    }
+
+    const query = (text: string) =>
+      monitoring.script(`promtool query instant http://localhost:9090 '${text}'`)
+    const readAlerts = () => query(`ALERTS{cluster="${name}",alertstate="firing"}`)
+    const patient = { timeout: minutes(1), interval: 1000 }
+
+    test('passes a good backup', async () => {
+      expect(await testBackup()).toMatch(/^PASSED.*✓ its secrets can be read/ms)
+      // The rules have seen a result that is three intervals old.
+      const passed = `vault_drill_result{cluster="${name}",result="passed"} offset 3s == 1`
+      await expect.poll(() => query(passed), patient).toContain('passed')
+      expect(await readAlerts()).not.toContain('ALERTS')
+    })
+
+    if (seal === 'kms') {
+      test('fires an alert if it has read no secret', async () => {
+        expect(await testBackup({ hasKeys: false })).toMatch(/^PASSED.*not read/m)
+        await expect.poll(readAlerts, patient).toContain('VaultSnapshotSecretsNotRead')
+      })
+    }
+
+    test('fires the alert for a damaged backup, and has kept the baseline', async () => {
+      const log = await testBackup({ isDamaged: true })
+      expect(log).toMatch(/^FAILED/m)
+      await expect.poll(readAlerts, patient).toMatch(/VaultSnapshotTestFailed.*result="failed"/)
+      expect(log).toMatch(/compared with the test \d{8}T\d{6}Z-snapshot-test/)
+    })
   })
 })
+
+let packed: Promise<string> | undefined
+
+/** Builds the image of docs/container.md, and adds OpenBao's KMS plugin as the docs say. */
+async function buildToolImage(product: Product): Promise<string> {
+  packed ??= inNewFolder(async (folder) => {
+    await shell(`${PACK}; cp "$CHECKOUT/compose/vault-drill/Dockerfile" .`, folder)
+    return buildTestImage('tool:vault', folder, { NODE: await buildNodeImage() })
+  })
+  const plugin = await loadKmsPlugin(product, resolveRelease(product))
+  if (plugin === undefined) return packed
+  const name = basename(plugin.path)
+  const dockerfile = `FROM ${await packed}\nCOPY ${name} /usr/local/bin/\n`
+  return inNewFolder((folder) => {
+    writeFileSync(join(folder, name), plugin.content, { mode: 0o755 })
+    writeFileSync(join(folder, 'Dockerfile'), dockerfile)
+    return buildTestImage(`tool:${product}`, folder)
+  })
+}

@@ -21,7 +21,7 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 0
-      activeDeadlineSeconds: 7200
+      activeDeadlineSeconds: 3600
       template:
         spec:
           restartPolicy: Never
@@ -43,7 +43,9 @@ spec:
               command: [sh, -c]
               args:
                 - exec vault-drill snapshot test "$LOCATION" --binary /binary/server
-                  --metrics "$METRICS" "${KEYS:---shares-fd}" 0 < /keys/keys
+                  --metrics "${PUSHGATEWAY:?}/metrics/job/vault-drill/cluster/${CLUSTER:?}"
+                  "${KEYS:---shares-fd}" 0 < /keys/keys
+              env: [{ name: HOME, value: /work }]
               envFrom: [{ configMapRef: { name: vault-drill } }]
               workingDir: /work
               resources:

@@ -61,9 +61,9 @@ type Options = Place & {
 export async function resolveExpectations(backup: ChosenBackup, options: Options) {
   const { snapshot, choice, source } = backup
   const setup = describeBackups(options.project, options)
-  if (snapshot.problem !== undefined) return { objectives: [], setup, facts: {} }
-  const { project, maxAge: maxAgeMs } = options
   const location = source.bytes === undefined ? PIPE : identifyLocation(options)
+  if (snapshot.problem !== undefined) return { objectives: [], setup, facts: { location } }
+  const { project, maxAge: maxAgeMs } = options
   const { backupKeys, stated } = readBackupKeys(project)
   const isRandom = choice.kind === 'random'
   const earlier = await findBaselines({ ...options, ...stated, location, snapshot, isRandom })

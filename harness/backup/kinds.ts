@@ -8,7 +8,7 @@ import {
   SnapshotPlan,
 } from './record/plan.ts'
 import { listPeriodSections, RPO_METRICS } from './report/snapshot-rpo.ts'
-import { isSameOrNewer, listSnapshotSections } from './report/snapshot-test.ts'
+import { isSameOrNewer, listSnapshotSections, SNAPSHOT_METRICS } from './report/snapshot-test.ts'
 
 /** `snapshot test`: restores one of the user's snapshots into an isolated server. */
 export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
@@ -21,6 +21,7 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
   describeSubject: ({ backup }) => `Real backup ${backup.name}`,
   listArguments: repeatCommand('snapshot', 'test'),
   listSections: listSnapshotSections,
+  metrics: SNAPSHOT_METRICS,
   labelMetrics: ({ name, backup }) => ({ scenario: name, location: backup.location ?? '' }),
   coversData: isSameOrNewer,
   limitations: {

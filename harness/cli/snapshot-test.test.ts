@@ -137,6 +137,32 @@ test.each<[string, readonly string[], RegExp]>([
   expect(status).toBe(64)
 })
 
+describe('--metrics', () => {
+  const damaged = () => fileWith(readFileSync(backup).subarray(0, 15_000))
+
+  test.each<[string, () => string, string]>([
+    ['a damaged backup', damaged, 'failed'],
+    ['an empty folder', newFolder, 'inconclusive'],
+    ['a wrong location', () => '/nowhere', 'error'],
+  ])('replaces the last result after %s', async (_, create, result) => {
+    const [location, metrics] = [create(), fileWith('the last result')]
+    await testSnapshot(location, ['--metrics', metrics])
+    expect(readFileSync(metrics, 'utf8').match(/^[^#].* 1$|the last/gm)).toEqual([
+      `vault_drill_result{scenario="snapshot-test",location="${location}",result="${result}"} 1`,
+    ])
+  })
+
+  test.each<[string, () => string, number, RegExp]>([
+    ['a damaged backup', damaged, 1, /^FAILED/m],
+    ['an empty folder', newFolder, 2, /there is no file in/],
+  ])('does not hide %s when the Pushgateway is down', async (_, create, status, says) => {
+    const ended = await testSnapshot(create(), ['--metrics', 'http://127.0.0.1:2/metrics/job/a'])
+    expect(ended.stdout + ended.stderr).toMatch(says)
+    expect(ended.stderr).toContain('the metrics were not published')
+    expect(ended.status).toBe(status)
+  })
+})
+
 test("without a location, it tests the project's, and never the example bucket", async () => {
   const backups = join(fileWith(''), '..')
   const project = join(newFolder(), 'vault-drill.yaml')

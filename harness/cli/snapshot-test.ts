@@ -1,3 +1,4 @@
+import { resolve } from 'node:path'
 import { Command, Option } from 'commander'
 import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
 import { resolveExpectations } from '../backup/expectations.ts'
@@ -8,13 +9,14 @@ import { inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { withProgress } from '../lib/progress.ts'
 import { readFile } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
+import { maskCredentials } from '../lib/secret.ts'
 import { Clock, parseMs } from '../lib/time.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { readUserConfig } from '../project/user-config.ts'
 import { readSections } from '../report/content.ts'
-import { publishMetrics, renderMetrics, renderMissingResult } from '../report/metrics.ts'
+import { publishMetrics, renderMetrics, renderResult } from '../report/metrics.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { resolveRunbook, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import type { Product } from '../verdict/record/plan.ts'
@@ -94,14 +96,27 @@ export const snapshotTestCommand = (): Command =>
     .option('--json', 'print JSON')
     .action(runAndPublish)
 
+/** Runs the test, and replaces the metrics of the last one however it ends. */
 async function runAndPublish(named: string | undefined, options: Options): Promise<void> {
-  // A test that finds no backup has no record, but must still replace the last test's metrics.
-  let metrics = renderMissingResult(SNAPSHOT_TEST.name)
-  try {
-    metrics = renderMetrics(await runTest(named, options))
-  } finally {
-    if (options.metrics !== undefined) await publishMetrics(options.metrics, metrics)
-  }
+  const { metrics: place, project = '.' } = options
+  if (place === undefined) return void (await runTest(named, options))
+  const publish = (metrics: string): Promise<boolean> =>
+    publishMetrics(place, metrics).then(
+      () => true,
+      (error) => {
+        say(`the metrics were not published: ${getErrorMessage(error)}`)
+        return false
+      },
+    )
+  // The location may not be known yet, but node_exporter needs different labels in each file.
+  const location = maskCredentials(named ?? resolve(project))
+  const labels = { scenario: SNAPSHOT_TEST.name, location }
+  await publish(renderResult(labels, 'missing')) // this remains if the test is killed
+  const run = await runTest(named, options).catch(async (error) => {
+    await publish(renderResult(labels, error.exitCode === 2 ? 'inconclusive' : 'error'))
+    throw error
+  })
+  if (!(await publish(renderMetrics(run)))) process.exitCode ||= 10
 }
 
 async function runTest(named: string | undefined, options: Options) {

@@ -86,9 +86,9 @@ export function renderMetrics(run: Run): string {
 
 const RESULT_HELP = 'How the scenario ended: 1 for its result, 0 for the others.'
 
-/** Renders the metrics of a command that has ended before it had a record. */
-export const renderMissingResult = (scenario: string): string =>
-  `${toGauge('result', RESULT_HELP, listResultSamples({ scenario }, 'missing')).join('\n')}\n`
+/** Renders the metrics of a command that has no record. */
+export const renderResult = (labels: Labels, result: (typeof RESULTS)[number]): string =>
+  `${toGauge('result', RESULT_HELP, listResultSamples(labels, result)).join('\n')}\n`
 
 /** Replaces a file, or the group at a Pushgateway's URL. @throws if that fails */
 export async function publishMetrics(place: string, body: string): Promise<void> {
@@ -98,7 +98,7 @@ export async function publishMetrics(place: string, body: string): Promise<void>
     ({ ok, status }) => !ok && `status ${status}`,
     (error) => maskCredentials(getErrorMessage(error.cause ?? error)),
   )
-  if (problem) throw new Error(`the Pushgateway did not accept the metrics: ${problem}`)
+  if (problem) throw new Error(`the request to the Pushgateway failed: ${problem}`)
 }
 
 /** Sorted from best to worst. */

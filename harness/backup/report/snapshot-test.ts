@@ -1,6 +1,6 @@
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
-import type { ScenarioRun } from '../../report/run-kind.ts'
+import type { Metric, ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { describePerson } from '../../verdict/record/signature.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
@@ -33,3 +33,13 @@ export function listSnapshotSections({ plan, verdict }: ScenarioRun<SnapshotPlan
 export const isSameOrNewer = ({ backup }: SnapshotPlan, { backup: earlier }: SnapshotPlan) =>
   (backup.savedAt ?? '') >= (earlier.savedAt ?? '') &&
   (earlier.peers.length === 0 || earlier.peers.some((peer) => backup.peers.includes(peer)))
+
+/** A test without a usable token passes, so the result alone does not show that secrets were read. */
+export const SNAPSHOT_METRICS: readonly Metric[] = [
+  {
+    name: 'secrets_verified',
+    help: '1 if the test has read all secrets of the snapshot, or a random sample of all, and else 0.',
+    read: ({ verdict }) =>
+      Number(verdict.objectives.find(({ id }) => id === 'secrets-read')?.result === 'met'),
+  },
+]
