@@ -131,7 +131,8 @@ describe('after a restore', async () => {
     ['was 30 min and is now 10 min', { objectives: { ...OBJECTIVES, rto: '10min' } }],
   ])('the row says: %s', async (says, change) => {
     const rows = await audit(drills, { ...team, ...change })
-    expect(rows.RTO).toMatch(new RegExp(`^system changed: .*${says}`))
+    const row = says.startsWith('backup interval') ? rows.RPO : rows.RTO
+    expect(row).toMatch(new RegExp(`^system changed: .*${says}`))
   })
 
   test('Helm values count by their meaning', async () => {
