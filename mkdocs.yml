@@ -2,9 +2,10 @@ site_name: vault-drill
 theme:
   name: material
   font: false
-  features: [navigation.sections, content.code.copy]
+  features: [navigation.sections]
 use_directory_urls: false
-hooks: [scripts/site-links.py]
+hooks: [scripts/site-hooks.py]
+extra_css: [site.css]
 markdown_extensions: [pymdownx.superfences, { toc: { permalink: true } }]
 validation: { omitted_files: warn }
 not_in_nav: runbook/*
@@ -15,14 +16,14 @@ nav:
   - How-to guides:
       - Backups: [snapshots.md, scheduled-tests.md, rpo.md, locations.md, seals.md, keys.md]
       - Your runbook: [runbook.md, shell.md, names.md, side-effects.md, stubs.md]
-      - Your system: [configuration.md, kubernetes.md, applications.md, alerts.md, size.md]
+      - Your system: [configuration.md, kubernetes.md, applications.md, alerts.md, size.md, noise.md]
       - Real clusters: [watch.md, own-cluster.md]
-      - CI and audits: [ci.md, inconclusive.md, noise.md, images.md, container.md, evidence.md]
+      - CI and audits: [ci.md, inconclusive.md, images.md, container.md, evidence.md]
       - More drills: [first-scenario.md, library.md, gameday.md, bugs.md]
   - Reference:
       - cli.md
       - project-file.md
-      - reference.md
+      - Scenarios and faults: reference.md
       - postconditions.md
       - record.md
       - The built-in runbook: runbook/README.md

@@ -1,4 +1,7 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { CHECKOUT } from '../../../../tests/support/checkout.ts'
 import { listProcedureNames, namePage } from '../../../runbook/built-in.ts'
 import { covers } from '../../../verdict/record/changes.ts'
 import { listConditions, POSTCONDITIONS } from './table.ts'
@@ -22,11 +25,18 @@ test('docs/postconditions.md is up to date (vitest --update writes it)', async (
     listConditions(procedure)
       .map(({ id, title }) => `${title} (\`${id}\`)`)
       .join('; ')
+  // docs/runbook has the pages for systemd and AWS KMS. The others exist only as templates.
+  const link = (name: string) => {
+    const page = `runbook/${namePage(name)}`
+    return `[${name}](${existsSync(join(CHECKOUT, 'docs', page)) ? page : `../${page}`})`
+  }
   const rows = [...Map.groupBy(listProcedureNames().toSorted(), describe)].map(
     ([conditions, procedures]) =>
-      `| ${procedures.map((name) => `[${name}](../runbook/${namePage(name)})`).join(', ')} | ${conditions} |`,
+      `| ${procedures.map((name) => link(name)).join(', ')} | ${conditions} |`,
   )
   await expect(`# Postconditions
+
+<!-- Generated from harness/drill/checks/postconditions. -->
 
 A procedure that reaches its end must have done its job. vault-drill checks this in scenarios, in \`explore\` and in \`runbook run\`. It looks at the cluster and at AWS, not at the commands. So each row also applies to your procedure of that name. A missed condition ends the scenario as FAILED. In a verdict, its ID begins with \`postcondition:\`.
 
