@@ -7,12 +7,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { runShell, shell } from '../../../tests/support/run-shell.ts'
 import { COPY_NODE, PACK } from '../../../tests/support/test-images.ts'
+import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
+import { ensureTool } from '../../lib/packages/packages.ts'
 import { shellQuote } from '../../lib/quoted.ts'
 import { CI_FILES, type CiSystem } from './write-job.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'ci-'))
 const DRILL = 'node "$CHECKOUT/harness/cli.ts"'
-const ACTIONLINT = 'go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12'
 
 beforeAll(async () => {
   await shell(
@@ -56,9 +57,12 @@ async function writeJob(system: CiSystem, scenarios: readonly string[]) {
 }
 
 test('actionlint accepts the jobs for GitHub, and our own workflows', async () => {
-  await shell(`${ACTIONLINT} "$CHECKOUT"/.github/workflows/*`, home)
+  // Without ShellCheck, actionlint silently skips the scripts.
+  await ensureTool('shellcheck', ['--version'], ['shellcheck'])
+  const actionlint = shellQuote(await ensureHostProgram('actionlint'))
+  await shell(`${actionlint} "$CHECKOUT"/.github/workflows/*`, home)
   for (const scenarios of [['standby-loss'], ['standby-loss', 'leader-crash']]) {
-    await shell(ACTIONLINT, (await writeJob('github', scenarios)).folder)
+    await shell(actionlint, (await writeJob('github', scenarios)).folder)
   }
 })
 
@@ -75,7 +79,12 @@ test('the job for GitHub installs the package, runs the night, and signs it', as
     const { status, printed } = await asRunner(run, env)
     expect(status, printed).toBe(0)
   }
-  expect(await verify(steps.at(-1).with.path)).toContain('What the run shows: Passed')
+  // An artifact has neither hidden files nor empty folders.
+  await shell(
+    `cp -rL ${steps.at(-1).with.path} artifact; find artifact '(' -name '.*' -o -type d -empty ')' -delete`,
+    folder,
+  )
+  expect(await verify('artifact')).toContain('What the run shows: Passed')
 })
 
 test('with shards, the job for GitLab signs a red night, and stays red', async () => {

@@ -18,7 +18,7 @@ import { composeFolder, getPinned } from './recipe.ts'
 /** The folder for downloaded programs that run on this host, outside of containers. */
 export const TOOLS = join(STATE, 'tools')
 
-type HostProgram = 'age' | 'helm' | 'rclone'
+type HostProgram = 'actionlint' | 'age' | 'helm' | 'rclone'
 
 /**
  * Returns the path of a program. If the program is not in `PATH`, its pinned version is downloaded
