@@ -27,17 +27,18 @@ async function examine(): Promise<void> {
   const { bavail, bsize } = statfsSync('.')
   reportFreeSpace('disk', bavail * bsize, DISK_GIB)
   let step = 'connect to the container engine'
+  const beginStep = (next: string) => {
+    printOk(step)
+    step = next
+  }
   try {
     const engine = await connectEngine()
     reportFreeSpace('memory', getAvailableMemory(engine), MEMORY_GIB)
     step = `${engine.title} on ${engine.os}`
-    await tryEssentials(engine, (next) => {
-      printOk(step)
-      step = next
-    })
+    await tryEssentials(engine, beginStep)
+    beginStep('try the features that only some scenarios need')
     const features = Object.keys(FEATURES) as Feature[]
     const lacks = await findMissingFeatures(engine, features, {})
-    printOk(step)
     for (const feature of features) {
       const { title } = FEATURES[feature]
       if (lacks[feature] === undefined) printOk(title)

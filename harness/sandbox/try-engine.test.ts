@@ -7,6 +7,8 @@ test.for([
     'OCI runtime pause failed: cannot toggle freezer: cgroups not configured for container',
   ],
   ['freezer', 'OCI runtime pause failed: freezer not supported: openat2 cgroup.freeze'],
+  ['freezer', 'can not pause containers on rootless containers with cgroup V1'],
+  ['memory', '`/usr/bin/crun update --resources=/var/tmp/podman1 55ef` failed: exit status 1'],
   ['hangingWrites', 'userfaultfd is not available (Operation not permitted); it needs Linux'],
   ['memory', 'cannot set memory limit: container could not join or create cgroup'],
   ['memory', 'opening file `memory.max` for writing: Permission denied'],

@@ -38,7 +38,8 @@ export const FEATURES = {
       if (exitCode === 0) throw new Error('the engine ignores the limit')
       if (exitCode !== KILLED) throw new Error(`the test ended with ${exitCode}: ${output.trim()}`)
     },
-    lack: /ignores the limit|could not join or create cgroup|memory\.(swap\.)?max.*(no such file|permission denied)/i,
+    // Podman does not pass on why crun has refused the limit.
+    lack: /ignores the limit|could not join or create cgroup|memory\.(swap\.)?max.*(no such file|permission denied)|crun update .* failed: exit status 1/i,
   },
 }
 

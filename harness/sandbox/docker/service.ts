@@ -17,6 +17,9 @@ export type UnitStatus = { readonly state: ActiveState; readonly result: Result 
 /** A journal line. `isFromSystemd` marks lines from the service manager, not the unit's process. */
 export type LogLine = { readonly at: Date; readonly text: string; readonly isFromSystemd?: true }
 
+/** Docker's and Podman's event for the removal of a container. */
+const REMOVALS = ['destroy', 'remove']
+
 type Exit = Pick<Dockerode.ContainerInspectInfo['State'], 'ExitCode' | 'OOMKilled' | 'StartedAt'>
 
 /**
@@ -204,7 +207,7 @@ export class Service extends Container {
 
   /** Follows Docker's events about the container, until it is removed. */
   async #watch(): Promise<void> {
-    const filters = { container: [this.name], event: ['kill', 'die', 'destroy'] }
+    const filters = { container: [this.name], event: ['kill', 'die', ...REMOVALS] }
     this.#events ??= this.#docker.getEvents({ filters }).then((stream) => {
       // If Docker is gone, the next API call reports that.
       this.#follow(stream).catch(() => {})
@@ -219,7 +222,7 @@ export class Service extends Container {
       // The filter also matches longer names, such as `vault-1-tools`.
       if (Actor.Attributes.name !== this.name) continue
       if (Action === 'die') await this.#noticeExit()
-      if (Action === 'destroy') return this.#forget()
+      if (REMOVALS.includes(Action)) return this.#forget()
       if (['9', '15'].includes(Actor.Attributes.signal)) this.#signalledAt = timeNano / 1e6
     }
   }

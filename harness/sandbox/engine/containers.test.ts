@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { demultiplex, isDockerError } from './containers.ts'
+import { demultiplex, isDockerError, splitByVolume } from './containers.ts'
 
 const piece = (text: string, stream: 1 | 2 = 1): Buffer => {
   const header = Buffer.from([stream, 0, 0, 0, 0, 0, 0, 0])
@@ -28,4 +28,22 @@ test.each([
 ])('whether it is a failure of Docker that %s', (_, message, isIt) => {
   const refused = Object.assign(new Error(message), { statusCode: 500 })
   expect(isDockerError(new Error('it does not stop', { cause: refused }))).toBe(isIt)
+})
+
+test('each file of a new container is uploaded to the innermost volume that holds it', () => {
+  const uploads = splitByVolume({
+    volumes: { inner: '/etc/a/b', outer: '/etc/a', unused: '/opt:ro' },
+    files: ['/etc/a/b/c', '/etc/a/d', '/etc/ab'].map((path) => ({ path, content: '' })),
+    folders: [{ path: '/etc/a' }],
+  })
+  expect(
+    uploads.map(({ root, files, folders }) => [
+      root,
+      [...folders, ...files].map(({ path }) => path),
+    ]),
+  ).toEqual([
+    ['/', ['/etc/a', '/etc/ab']],
+    ['/etc/a', ['/etc/a/d']],
+    ['/etc/a/b', ['/etc/a/b/c']],
+  ])
 })

@@ -1,3 +1,4 @@
+import { relative, resolve } from 'node:path/posix'
 import { pipeline, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
@@ -235,16 +236,18 @@ export class Container {
     throw new Error(`"${script.slice(0, 120)}" in ${this.name} ended with ${exitCode}: ${last}`)
   }
 
-  async put(files: readonly File[], folders: readonly Folder[] = []): Promise<void> {
+  /** @param root a folder that exists, and contains all these paths */
+  async put(files: readonly File[], folders: readonly Folder[] = [], root = '/'): Promise<void> {
     const pack = tar.pack()
+    const nameEntry = (path: string) => relative(root, resolve('/', path))
     for (const { path, mode = 0o755, owner = 0 } of folders) {
-      pack.entry({ name: path.slice(1), type: 'directory', mode, uid: owner, gid: owner })
+      pack.entry({ name: nameEntry(path), type: 'directory', mode, uid: owner, gid: owner })
     }
     for (const { path, content, mode = 0o644, owner = 0, mtime = new Date() } of files) {
-      pack.entry({ name: path.replace(/^\//, ''), mode, mtime, uid: owner, gid: owner }, content)
+      pack.entry({ name: nameEntry(path), mode, mtime, uid: owner, gid: owner }, content)
     }
     pack.finalize()
-    await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })
+    await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: root })
   }
 
   /** Whether a path exists, also in a stopped container. */
@@ -314,6 +317,8 @@ export class Container {
 
   /** Removes the container and waits until it is gone. Idempotent. */
   async remove(): Promise<void> {
+    // Podman would wait 10 s, and then kill it without an event, which looks like an external act.
+    await this.raw.kill({ signal: 'SIGKILL' }).catch(() => {}) // the removal reports any problem
     await this.raw.remove({ force: true, v: true }).catch(ignore(404, 409))
     // 409: removal is already in progress.
     const isGone = async () => {
@@ -402,8 +407,27 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
         }),
   })
   const container = new Container(docker, spec.name)
-  if (spec.files !== undefined) await container.put(spec.files, spec.folders)
+  for (const { root, files, folders } of splitByVolume(spec)) {
+    await container.put(files, folders, root)
+  }
   return container
+}
+
+/**
+ * Groups the files and folders of a new container by the mount that holds them, outermost first.
+ * While a container is stopped, Podman writes to a volume only if the upload names a path in it.
+ */
+export function splitByVolume(spec: Pick<ContainerSpec, 'files' | 'folders' | 'volumes'>) {
+  const { files = [], folders = [], volumes } = spec
+  const roots = ['/', ...toMounts(volumes).map(({ Target }) => Target)].sort()
+  const findRoot = (path: string) => roots.findLast((root) => path.startsWith(`${root}/`)) ?? '/'
+  return roots
+    .map((root) => ({
+      root,
+      files: files.filter(({ path }) => findRoot(path) === root),
+      folders: folders.filter(({ path }) => findRoot(path) === root),
+    }))
+    .filter((each) => each.files.length + each.folders.length > 0)
 }
 
 /** Formats variables as `NAME=value`. */
