@@ -20,16 +20,25 @@ const DEAD_PROXY = {
   NODE_USE_ENV_PROXY: '1',
 }
 
+/** Only the volume with the programs stays, for later runs. */
+const LIST_LEFTOVERS = `docker ps --all --format '{{.Names}}'
+  docker volume ls --quiet | sed /vault-drill-read-only-programs/d
+  docker network ls --format '{{.Name}}' | sed -n /drill/p
+  ps -u runner -o args= | sed -n '/^[^ ]*node /p'`
+
+const PUBLISHED = 'through a published port'
+
 describe.for([
-  ['Docker', { DOCKER_HOST: 'unix:///var/run/docker.sock', ...DEAD_PROXY }],
-  ['Docker behind TCP', { DOCKER_HOST: 'tcp://127.0.0.1:2375' }],
-  ['rootless Docker', { DOCKER_HOST: 'unix:///run/user/1000/docker.sock' }],
-  ['rootless Podman', { DOCKER_HOST: 'unix:///run/user/1000/podman.sock' }],
-] as const)('on %s', ([name, env]) => {
+  ['rootless Podman', { DOCKER_HOST: 'unix:///run/user/1000/podman.sock' }, PUBLISHED],
+  ['rootless Docker', { DOCKER_HOST: 'unix:///run/user/1000/docker.sock' }, PUBLISHED],
+  ['Docker', { DOCKER_HOST: 'unix:///var/run/docker.sock', ...DEAD_PROXY }, 'by its address'],
+  ['Docker behind TCP', { DOCKER_HOST: 'tcp://127.0.0.1:2375' }, PUBLISHED],
+] as const)('on %s', ([name, env, route]) => {
+  const isRootless = name.startsWith('rootless')
   beforeAll(() => machine.loadImages(env.DOCKER_HOST, ['vault', ...STACK_IMAGES]))
 
   test.for([
-    ['doctor', 'vault-drill doctor', 'ok   remove containers'],
+    ['the library', 'node library.js', 'another node leads'],
     ['a failover', 'vault-drill run leader-crash --offline', 'PASSED leader-crash'],
     ['a restore', 'vault-drill run full-restore --offline', 'PASSED full-restore'],
     [
@@ -37,20 +46,29 @@ describe.for([
       'vault-drill snapshot test backup.snap --offline --shares-fd 0 < keys',
       'PASSED backup.snap',
     ],
-    ['the library', 'node library.js', 'another node leads'],
   ] as const)('%s passes, and leaves nothing', async ([, command, says]) => {
     expect(await machine.asUser(command, env)).toContain(says)
-    const list =
-      'for of in "ps -a" "volume ls" "network ls"; do docker $of -qf label=vault-drill.run; done'
-    expect(await machine.asUser(list, env)).toBe('')
+    expect(await machine.asUser(LIST_LEFTOVERS, env)).toBe('')
   })
 
-  // This machine delegates no cgroup to its user.
-  if (name.startsWith('rootless')) {
-    test('a memory limit is refused before the run', async () => {
-      await expect(machine.asUser('vault-drill run out-of-memory --offline', env)).rejects.toThrow(
-        /ended with 64.*needs a container engine that can limit/s,
-      )
-    })
-  }
+  // This machine delegates no cgroup to its user, so its rootless engines lack all three features.
+  test('doctor says how containers are reached, and what the engine lacks', async () => {
+    const printed = await machine.asUser('vault-drill doctor', env)
+    expect(printed).toContain(`ok   reach a container ${route}`)
+    expect(printed.match(/^warn cannot/gm) ?? []).toHaveLength(isRootless ? 3 : 0)
+  })
+
+  if (!isRootless) return
+  test('a memory limit is refused before the run', async () => {
+    await expect(machine.asUser('vault-drill run out-of-memory --offline', env)).rejects.toThrow(
+      /ended with 64.*needs a container engine that can limit/s,
+    )
+  })
+})
+
+test('a region fails over on rootless Podman, which has no route to its containers', async () => {
+  const env = { DOCKER_HOST: 'unix:///run/user/1000/podman.sock' }
+  await machine.loadImages(env.DOCKER_HOST, ['vault', 'dns', ...STACK_IMAGES])
+  const printed = await machine.asUser('vault-drill run region:failover --offline', env)
+  expect(printed).toContain('PASSED region:failover')
 })

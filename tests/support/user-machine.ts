@@ -30,6 +30,7 @@ export async function startUserMachine(run: string) {
     volumes,
     network: { name: 'bridge' },
     nestsContainers: true,
+    cpuShares: 16 * 1024, // the weight of the containers of one cluster
     capabilities: ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'SYSLOG', 'DAC_READ_SEARCH'],
   })
   await machine.start()
@@ -37,8 +38,9 @@ export async function startUserMachine(run: string) {
   /** Runs a script as the user, in the project. Returns its output. @throws if it fails */
   async function asUser(script: string, env: Readonly<Record<string, string>> = {}) {
     const whole = `cd '${PROJECT}'; PATH=$PWD/node_modules/.bin:$PATH\n${script}`
-    const command = ['runuser', '-u', 'runner', '--', 'bash', '-ec', whole]
-    const { exitCode, output } = await machine.exec(command, { env, withinMs: minutes(25) })
+    // The limit ends a process that has done its work, but does not exit.
+    const command = ['runuser', '-u', 'runner', '--', 'timeout', '8m', 'bash', '-ec', whole]
+    const { exitCode, output } = await machine.exec(command, { env, withinMs: minutes(10) })
     if (exitCode !== 0) throw new Error(`${script} ended with ${exitCode}:\n${output}`)
     return output
   }
@@ -47,8 +49,9 @@ export async function startUserMachine(run: string) {
   async function loadImages(host: string, names: readonly ImageName[]) {
     const tags = Object.values(await resolveImages(engine, names)).map((each) => each.reference)
     await shell(
-      `docker exec ${machine.name} docker -H ${host} inspect ${tags.join(' ')} ||
-      docker save ${tags.join(' ')} | docker exec -i ${machine.name} docker -H ${host} load`,
+      `inside="docker exec -i ${machine.name} docker -H ${host}"
+      missing=$(for tag in ${tags.join(' ')}; do $inside inspect $tag &> /dev/null || echo $tag; done)
+      [ -z "$missing" ] || docker save $missing | $inside load`,
       CHECKOUT,
     )
   }
