@@ -46,9 +46,9 @@ test.for([
   ],
   [
     'an objective',
-    "sed -i 's/rto: 30min/rto: 5min/' vault-drill.yaml",
+    "sed -i 's/rto: 30min/rto: 601s/' vault-drill.yaml",
     'quorum-loss:disks-kept',
-    ['the target is 5 min', 'RTO target: 30 min → 5 min'],
+    ['the target is 10 min 1 s', 'RTO target: 30 min → 10 min 1 s'],
   ],
   [
     'an application',

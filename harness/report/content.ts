@@ -37,7 +37,7 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
 /** Lists the objectives, conditions and caveats of a verdict. */
 export function listVerdictSections(verdict: Verdict): readonly Section[] {
   const { objectives, data, clusterUsedBy, procedures, caveats } = verdict
-  const isBrokenOff = verdict.result === 'failed' && verdict.reasons[0] === 'cluster-error'
+  const isBrokenOff = verdict.result === 'failed' && verdict.cause?.hasEndedRun
   const { consequences = [], enforced = [] } = Object.groupBy(
     objectives.filter(({ isInformational }) => !isInformational),
     ({ result }) => (isBrokenOff && result === 'inconclusive' ? 'consequences' : 'enforced'),
@@ -57,7 +57,7 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
     { style: 'objectives', ...tabulate(enforced) },
     {
       ...tabulate(consequences),
-      title: `Not measured after this failure: ${consequences.map(({ label }) => label).join(', ')}`,
+      title: `${count(consequences.length, 'objective')} left unmeasured by this failure`,
       isFolded: true,
       style: 'objectives',
       lines: undefined,

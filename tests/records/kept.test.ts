@@ -13,7 +13,6 @@ const MISSING_EVENTS: Readonly<Record<string, string>> = {
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'cron-jobs': 'the case kubernetes-restore',
   'game-day': 'cli/gameday.contract.test.ts',
-  'last-pass': 'red-night.contract.test.ts',
   'left-behind': 'a watch whose token is revoked',
   'no-further-fault': 'live/repair.contract.test.ts',
   'not-witnessed': 'a scenario whose fault has no effect',

@@ -14,12 +14,13 @@ export function findCause(
   ending: Ending | undefined,
 ): Cause {
   const [last] = ofType(record.events, 'last-pass')
-  const isTimeout = reason === ending?.reason && ending?.kind === 'timeout'
+  const isEnding = ending !== undefined && toSentence(ending.because) === because
+  const isTimeout = isEnding && ending.kind === 'timeout'
   const mayBeHost = result !== 'failed' && (isTimeout || HOST_REASONS.includes(reason))
   return {
     lastPass: last && { run: last.run, changes: last.changes },
     host: mayBeHost ? describeBusyHost(record.host) : undefined,
-    ...(ending && toSentence(ending.because) === because && quoteEnding(record, ending)),
+    ...(isEnding && { hasEndedRun: true, ...quoteEnding(record, ending) }),
   }
 }
 

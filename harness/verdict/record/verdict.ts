@@ -281,6 +281,8 @@ export const StoredVerdict = z.strictObject({
 export type StoredVerdict = z.infer<typeof StoredVerdict>
 
 const Cause = z.strictObject({
+  /** The cause has ended the run early, so unmeasured objectives are its consequences. */
+  hasEndedRun: z.boolean().optional(),
   /** The file and the numbered lines of a failed step or assertion. */
   excerpt: z.string().optional(),
   /** The last lines that the failed command has printed, or the rest of an error. */
