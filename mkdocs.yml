@@ -12,6 +12,7 @@ not_in_nav: runbook/*
 nav:
   - Overview: README.md
   - concepts.md
+  - report.md
   - Tutorials: [tutorials/backup.md, tutorials/disaster.md, tutorials/nightly.md, tutorials/evidence.md]
   - How-to guides:
       - Backups: [snapshots.md, scheduled-tests.md, rpo.md, locations.md, seals.md, keys.md]

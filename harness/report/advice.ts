@@ -11,8 +11,7 @@ export const ADVICE: readonly Advice[] = [
   {
     reasons: ['busy-host'],
     cause: 'The host was busy: the target is met in the best case and missed in the worst.',
-    action:
-      'Run it again when the host is quieter. If it happens every night, see docs/noise.md.',
+    action: 'Run it again when the host is quieter. If it happens every night, see docs/noise.md.',
   },
   {
     reasons: ['few-samples'],

@@ -16,12 +16,15 @@ export function listFailureSections(
   const afterFailure =
     verdict.result === 'failed' ? (describeLimitSource(verdict) ?? generalAdvice) : undefined
   const next = findAdvice(verdict) ?? hint ?? afterFailure
-  const changes = lastPass && (lastPass.changes.join('\n') || 'no recorded file, limit or version')
+  const changes = lastPass?.changes.join('\n') || 'no recorded file, limit or version'
   return [
     { title: 'Source', code: excerpt },
     { title: 'Output', code: output },
     { paragraphs: host ? [host] : [] },
-    { title: `Changed since the last pass (${lastPass?.run})`, code: changes },
+    {
+      title: 'Changed since the last pass',
+      code: lastPass && `${changes}\n(compared with ${lastPass.run})`,
+    },
     { paragraphs: next ? [`Next: ${next}`] : [] },
     { title: 'Reproduce', code: command },
   ]

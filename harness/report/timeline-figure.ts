@@ -58,7 +58,7 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
         html`<div class="row"><span title="${name}">${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
     ),
   )}
-    ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>the drill <i class="foreign"></i>other programs and the hypervisor</span></div>`}
+    ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>in use <i class="foreign"></i>by other programs and the hypervisor</span></div>`}
     <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${slo && html`<i class="target"></i>p99 target ${slo.target} `}· successful requests of ${sender}, log scale</span></div>
     <div class="row tall"><span>Responses/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed · requests of ${sender}</span></div>
     <div class="row axis"><span>Since the ${faults.length > 0 ? 'fault' : 'start'}</span></div>

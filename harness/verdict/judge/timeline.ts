@@ -24,7 +24,8 @@ export function buildTimeline(
     leaders: listLeaderTerms(history),
     outages: [],
     steps: ofType(events, 'step').map((event) => {
-      const { type, at, line, why, output, written, executed, substitutions, ...step } = event
+      const { type, at, line, why, excerpt, output, written, executed, substitutions, ...step } =
+        event
       return { ...step, manualMs: step.manualMs ?? 0 }
     }),
     restarts: ofType(events, 'restart').map(({ node, from, to }) => ({ node, from, to })),

@@ -1,0 +1,52 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { readExampleRun } from '../../tests/support/example-run.ts'
+import { judgeRun } from '../../tests/support/judge-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import { describeTotals } from '../cli/print-verdict.ts'
+import { listVerdictSections } from './content.ts'
+import { buildOverview } from './overview.ts'
+import { renderReports } from './report.ts'
+import { renderTerminal } from './section.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'failure-'))
+afterAll(() => rmSync(root, { recursive: true }))
+
+const record = readKeptRun('step-failed-after-edit')
+const named = (name: string) => ({ ...record, plan: { ...record.plan, name } })
+const run = await readExampleRun(writeRun(root, [named('a'), named('b')]))
+const outputs = { ...(await renderReports(run)), terminal: describeTotals(run).join('\n') }
+
+test.each(Object.entries(outputs))('%s explains a failed step in order', (_, text) => {
+  const parts = [
+    'ended with exit status 1',
+    '6 | sudo cat',
+    'No such file or directory',
+    'procedure start-nodes: changed',
+    'your commit: ',
+    'Next: ',
+    'vault-drill run a ',
+  ]
+  const found = parts.map((part) => text.indexOf(part))
+  expect(found).not.toContain(-1)
+  expect(found).toEqual(found.toSorted((a, b) => a - b))
+})
+
+test('scenarios that failed for the same reason share a block', () => {
+  expect(buildOverview(run).failures).toMatchObject([{ names: 'a, b' }])
+})
+
+test.each(['step-failed', 'postcondition'] as const)(
+  'the consequences of %s are folded',
+  (kind) => {
+    const events = record.events.map((event) =>
+      event.type === 'error' ? { ...event, kind } : event,
+    )
+    const lines = renderTerminal(listVerdictSections(judgeRun({ ...record, events })))
+    expect(lines).toContain('2 objectives left unmeasured by this failure: see the report')
+    expect(lines.join()).not.toContain('RTO of shop')
+  },
+)
