@@ -13,9 +13,7 @@ const closed = new Map<number, string | Error>()
 export function hideFromChildren(descriptors: readonly number[]): void {
   if (process.platform !== 'linux') return // on macOS, Node passes on no descriptor by default
   const files = descriptors.flatMap((fd) => identifyFile(fd) ?? [])
-  const exposed = readdirSync('/proc/self/fd')
-    .map(Number)
-    .filter((fd) => fd > 2 && files.includes(identifyFile(fd) ?? '') && isInheritable(fd))
+  const exposed = listInheritable().filter((fd) => files.includes(identifyFile(fd) ?? ''))
   for (const fd of exposed) {
     try {
       if (descriptors.includes(fd)) closed.set(fd, readFileSync(fd, 'utf8'))
@@ -25,6 +23,12 @@ export function hideFromChildren(descriptors: readonly number[]): void {
     closeSync(fd)
   }
 }
+
+/** Lists the descriptors above 2 that each child process would inherit, on Linux. */
+export const listInheritable = (): readonly number[] =>
+  readdirSync('/proc/self/fd')
+    .map(Number)
+    .filter((fd) => fd > 2 && identifyFile(fd) !== undefined && isInheritable(fd))
 
 /** Reads a file descriptor to its end. @throws when it is not open for reading */
 export function readDescriptor(fd: number): string {

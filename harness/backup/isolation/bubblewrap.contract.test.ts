@@ -79,10 +79,12 @@ describe.for(PRODUCTS)('%s', (product) => {
   test('takes at most as long as with Docker', async ({ annotate }) => {
     const options = { docker: '', binary: `--binary ./${product}` }
     const tookMs = { docker: 0, binary: 0 }
-    for (const arm of ['docker', 'binary', 'binary', 'docker'] as const) {
+    // Raft's elections take a random time, and the order cancels a drift of the host's load.
+    const order = ['docker', 'binary', 'binary', 'docker'] as const
+    for (const arm of [...order, ...order]) {
       const from = performance.now()
       await shell(`${testCommand(product)} ${options[arm]}`, folder)
-      tookMs[arm] += Math.round((performance.now() - from) / 2)
+      tookMs[arm] += Math.round((performance.now() - from) / 4)
     }
     await annotate(JSON.stringify(tookMs))
     expect(tookMs.binary).toBeLessThanOrEqual(tookMs.docker)
@@ -110,13 +112,14 @@ test.for([
 test('the server has nothing of the host, and a killed test leaves only its record', async () => {
   const printed = await shell(
     `export CANARY=1; mkdir tmp; echo 'the last result' > a.prom
-    TMPDIR=$PWD/tmp ${testCommand('vault')} --binary ./vault --metrics a.prom > /dev/null &
+    TMPDIR=$PWD/tmp ${testCommand('vault')} --binary ./vault --metrics a.prom > /dev/null 40< public &
     descend() { for child in $(pgrep -P $1); do echo $child; descend $child; done; }
     until server=$(descend $! | grep -Fxf <(pgrep -f '^/drill/server')); do kill -0 $!; sleep 0.1; done
     cat /proc/$server/{status,environ}
     echo "writable: $(awk '$6 !~ /^ro/ { print $5 }' /proc/$server/mountinfo | xargs);"
     echo "devices: $(find /proc/$server/root/ -xdev -type b,c | xargs);"
     echo "descriptors: $(readlink /proc/$server/fd/* | grep "$PWD" | xargs);"
+    echo "first: $(grep -l '^NSpid:.*\\s1$' $(descend $! | sed 's|.*|/proc/&/status|') | xargs grep CapPrm);"
     all=$(descend $!); kill -9 $!
     for each in $all; do timeout 60 tail --pid $each -f /dev/null; done
     echo "left: $(find tmp -type f | xargs);"; cat a.prom`,
@@ -125,7 +128,9 @@ test('the server has nothing of the host, and a killed test leaves only its reco
   expect(printed).toMatch(/^Uid:(\s[1-9]\d*){4}\nGid:(\s[1-9]\d*){4}\n/m)
   expect(printed).toMatch(/CapPrm:\s0+2\n.*NoNewPrivs:\s1.*TMPDIR/s) // only DAC_OVERRIDE
   expect(printed).not.toContain('CANARY')
-  expect(printed).toContain('writable: /;\ndevices: ;\ndescriptors: ;\nleft: ;')
+  expect(printed).toContain('writable: /;\ndevices: ;\ndescriptors: ;\n')
+  // The server cannot trace a first process that has more capabilities.
+  expect(printed).toMatch(/first: CapPrm:\s0+1402;.*left: ;/s)
   expect(printed).toContain('result="missing"} 1')
 })
 

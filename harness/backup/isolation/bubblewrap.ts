@@ -7,6 +7,7 @@ import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { listInheritable } from '../../lib/descriptors.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { readHostPlugin } from '../host-binary.ts'
@@ -31,7 +32,8 @@ const SERVER = '/drill/server'
  */
 const UNASSIGNED_ID = 65_530
 
-const START_MS = 60_000
+/** How long bubblewrap may take to start, and to end. */
+const PATIENCE_MS = 60_000
 
 /**
  * Isolates a binary of this host with bubblewrap. It gets a network namespace with only loopback,
@@ -43,10 +45,12 @@ export async function isolateOnHost(
   binary: string,
   stack: AsyncDisposableStack,
 ): Promise<Isolation> {
+  if (process.platform !== 'linux')
+    throw new Error('--binary needs Linux; leave it out to use Docker')
   const { call, output } = startInside(binary, stack)
-  await call('prepare', SYSTEM).catch((cause) => {
+  await call('prepare', SYSTEM, listInheritable()).catch((cause) => {
     throw new Error(
-      `the server cannot be isolated: ${getErrorMessage(cause)}. --binary needs Linux with user namespaces, and the packages bubblewrap and iproute2: see docs/scheduled-tests.md`,
+      `the server cannot be isolated: ${getErrorMessage(cause)}. --binary needs user namespaces, and the packages bubblewrap and iproute2: see docs/scheduled-tests.md`,
       { cause },
     )
   })
@@ -123,12 +127,15 @@ function startInside(binary: string, stack: AsyncDisposableStack) {
     ([said]) => markForeign(said.trim()) || 'bubblewrap has exited or did not respond',
     (error) => `bwrap cannot be started (${error.code})`,
   )
-  const late = setTimeout(() => child.kill('SIGKILL'), START_MS)
-  child.once('message', () => clearTimeout(late))
+  const killLater = () => setTimeout(() => child.kill('SIGKILL'), PATIENCE_MS)
+  const starting = killLater()
+  child.once('message', () => clearTimeout(starting))
   stack.defer(async () => {
-    clearTimeout(late)
-    child.kill('SIGKILL')
+    const ending = killLater()
+    // `inside.ts` exits, and bubblewrap does once the kernel has ended all other processes.
+    if (child.connected) child.disconnect()
     await ended
+    for (const timer of [starting, ending]) clearTimeout(timer)
   })
   const waiting = new Map<number, (reply: Omit<Reply, 'id'>) => void>()
   child.on('message', ({ id, ...reply }: Reply, handle) =>
@@ -164,6 +171,7 @@ function spawnBubblewrap(binary: string) {
   }
   const args = [
     ['--unshare-all', '--unshare-user', '--die-with-parent', '--new-session'],
+    ['--as-pid-1'], // the server could take over bubblewrap's own first process, and outlive the test
     // With the ID 0, the server would regain the capabilities that `inside.ts` drops for it.
     ['--uid', '1000', '--gid', '1000', '--cap-drop', 'ALL'],
     ['--cap-add', 'CAP_NET_ADMIN', '--cap-add', 'CAP_NET_BIND_SERVICE'],

@@ -8,6 +8,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
   appendFileSync,
+  closeSync,
   existsSync,
   mkdirSync,
   rmdirSync,
@@ -29,8 +30,10 @@ const operations = {
    * Verifies the namespaces before it changes anything in them. Then makes every IPv4 address local,
    * so that a seal keeps its address, and all else is refused.
    * @param mounted the folders of the host, which must be read-only
+   * @param inherited descriptors of the harness's caller, which may lead to the host's files
    */
-  prepare(mounted: readonly string[]) {
+  prepare(mounted: readonly string[], inherited: readonly number[]) {
+    for (const descriptor of inherited) closeSync(descriptor)
     const interfaces = Object.keys(networkInterfaces()).join(', ')
     if (interfaces !== 'lo') throw new Error(`it would have the interfaces ${interfaces}`)
     if (statfsSync('/').type !== TMPFS_MAGIC || existsSync('/dev/null')) {
