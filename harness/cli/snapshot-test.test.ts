@@ -105,6 +105,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
       () => [snapshot('openbao-transit'), ['--project', fileWith(MAY_BE_EMPTY)]],
       /the snapshot needs version 1 of a transit key, .* setting key_name .* is missing: name the configuration of your servers with --vault-config FILE/,
     ],
+    ['without gzip', () => [backup, [], { env: { PATH: '/nowhere' } }], /gzip is missing/],
     ['when the folder is empty', () => [newFolder()], /there is no file in /],
     [
       'when it is encrypted',

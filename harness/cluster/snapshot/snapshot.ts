@@ -14,7 +14,14 @@ import {
   type ItemKind,
   isWrittenByServer,
 } from './inventory.ts'
-import { type Content, isIoError, peek, pipeThroughProgram, readTar } from './unpack.ts'
+import {
+  type Content,
+  isIoError,
+  ProgramMissing,
+  peek,
+  pipeThroughProgram,
+  readTar,
+} from './unpack.ts'
 
 /**
  * The unencrypted facts in a Raft snapshot, which can be read without a server. Their format is
@@ -110,6 +117,9 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     problem = await readArchive(all, files, state)
   } catch (error) {
     if (isIoError(error)) throw error
+    if (error instanceof ProgramMissing) {
+      throw Object.assign(new Error('gzip is missing: install it'), { code: 'ENOENT' })
+    }
     const hasMore = getErrorMessage(error).includes('trailing garbage')
     if (hasMore) warning = 'log output of the job at its end: remove "2>&1" from the job'
     else problem = describeDamage(error as Error, head)

@@ -380,6 +380,7 @@ function readLastError(printed: string, key: Secret | undefined): string {
   return markForeign(maskSecrets(lines.at(-1) ?? '', secrets))
 }
 
-class ProgramMissing extends Error {
+/** This host lacks a program, which says nothing about the backup. */
+export class ProgramMissing extends Error {
   override readonly name = 'ProgramMissing'
 }
