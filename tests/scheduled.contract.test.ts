@@ -154,18 +154,17 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
       expect(await readAlerts()).not.toContain('ALERTS')
     })
 
-    if (seal === 'kms') {
-      test('fires an alert if it has read no secret', async () => {
-        expect(await testBackup({ hasKeys: false })).toMatch(/^PASSED.*not read/m)
-        await expect.poll(readAlerts, patient).toContain('VaultSnapshotSecretsNotRead')
-      })
-    }
+    // Only with auto-unseal can a test pass without keys.
+    const hasKeys = seal === 'shares'
+    test(`keeps the baseline${hasKeys ? '' : ', and fires an alert if it reads no secret'}`, async () => {
+      const log = await testBackup({ hasKeys })
+      expect(log).toMatch(/^PASSED.*compared with the test \d{8}T\d{6}Z-snapshot-test/ms)
+      if (!hasKeys) await expect.poll(readAlerts, patient).toContain('VaultSnapshotSecretsNotRead')
+    })
 
-    test('fires the alert for a damaged backup, and has kept the baseline', async () => {
-      const log = await testBackup({ isDamaged: true })
-      expect(log).toMatch(/^FAILED/m)
+    test('fires the alert for a damaged backup', async () => {
+      expect(await testBackup({ isDamaged: true })).toMatch(/^FAILED/m)
       await expect.poll(readAlerts, patient).toMatch(/VaultSnapshotTestFailed.*result="failed"/)
-      expect(log).toMatch(/compared with the test \d{8}T\d{6}Z-snapshot-test/)
     })
   })
 })
