@@ -159,9 +159,12 @@ function writeExamples(): void {
 
 /** Runs a test runner, and checks that it leaves no container, network or volume. */
 function runTests(command: string, ...args: readonly string[]) {
+  // A checkout may run its own tests on this engine meanwhile. Its label names its state folder.
   const listAll = () =>
-    ['container ls -a', 'network ls', 'volume ls'].map((list) =>
-      String(execSync(`docker ${list} --format '{{json .}}' --filter name=drill-test-`)),
+    ['container ls -a', 'network ls', 'volume ls'].flatMap((list) =>
+      String(execSync(`docker ${list} --format '{{json .}}' --filter name=drill-test-`))
+        .split('\n')
+        .filter((line) => line !== '' && !line.includes('/.drill/sandbox/')),
     )
   const before = listAll()
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('VITEST'))
