@@ -90,7 +90,7 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
 export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
 export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
 
-/** An intact file is useless without its key, and only a restore notices that (RB-12). */
+/** An intact file is useless without its key, and only a restore notices that. */
 export const LOST_KEY_NOTICED: Condition = {
   id: 'lost-key-noticed',
   title: 'the procedure fails when the KMS key of the backup is disabled',
