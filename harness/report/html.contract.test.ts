@@ -81,12 +81,13 @@ test('the filter of the logs leaves the lines of one source that have all its wo
   expect(new Set(await shown.locator('b').allTextContents())).toEqual(new Set(['operator']))
 })
 
-test('a click on a step shows its output', async () => {
-  const run = writeRun(join(folder, 'steps'), [readKeptRun('full-restore')])
+test('a click on a step shows its source and output', async () => {
+  const run = writeRun(join(folder, 'steps'), [readKeptRun('step-failed-after-edit')])
   const page = await openReport({ path: await writeReport(await readExampleRun(run)) })
   expect(await page.locator('.steps pre:visible').count()).toBe(0)
-  await page.locator('[data-step]:has(span:visible)').last().click()
-  expect(await page.locator('.steps pre:visible').count()).toBe(1)
+  await page.locator('[data-step].bad').click()
+  const shown = await page.locator('.steps pre:visible').allTextContents()
+  expect(shown.join()).toMatch(/> +6 \| sudo cat[\s\S]*No such file/)
 })
 
 test('informational objectives are collapsed until they are opened', async () => {

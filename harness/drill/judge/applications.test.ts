@@ -126,6 +126,13 @@ test('an instance misses the RTO that Vault meets', () => {
   const { because, reasons } = judgeSpoiled(inRestored, withObjectives(rto(limitMs + 5000)), late)
   expect(reasons).toEqual(['slow-recovery'])
   expect(because).toMatch(/^The application shop, started after the backup, .*; the RTO is/)
+  expect(because).not.toContain('Vault itself')
+})
+
+test('an instance is not blamed for an RTO that Vault has missed', () => {
+  const late = application(withNewer(backAfter(9)))
+  const [, row] = rowsOf(judgeSpoiled(inRestored, withObjectives(rto(250_000)), late))
+  expect(row?.because).toMatch(/; Vault itself was back too late$/)
 })
 
 test.each([

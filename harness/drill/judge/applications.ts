@@ -215,7 +215,9 @@ function judgeDowntime(
     const met: Judgement = { result: 'met', ...about }
     return rto === undefined ? met : requireStepDurations(met, added)
   }
-  const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(instance, facts)}`
+  const isVaultLate = to - since <= delayMs && to - vaultBack < overMs
+  const why = isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)
+  const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${why}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return applyBestCase(missed, overMs, estimateHostDelay(facts, { from: since, to }))
 }
