@@ -6,6 +6,13 @@ const BAND = 116
 const LEGEND = 36
 const GAP = 4
 const PRINTED_WIDTH = 680
+/** For each joined column. 2 keeps a gap in the latency open across the other charts' points. */
+const NULL_MODES = [
+  [1, 1, 1],
+  [1, 2, 2],
+  [1, 1, 1],
+  [1, 1],
+]
 
 const filter = document.querySelector('.filter')
 const statusButtons = document.querySelectorAll('.filters button')
@@ -202,7 +209,7 @@ function drawTimeline(figure, choose) {
         line('ms', '--quiet'),
         line('ms', '--accent'),
         area('cpu', '--line'),
-        area('cpu', '--unsure'),
+        area('cpu', '--foreign'),
         { ...line('ms', '--bad'), dash: [6, 4], points: { show: false } },
       ],
       hooks: {
@@ -223,16 +230,19 @@ function drawTimeline(figure, choose) {
         ],
       },
     },
-    uPlot.join([
-      [column(steps, 0), steps.map(([, good, bad]) => good + bad), column(steps, 1)],
+    uPlot.join(
       [
-        column(latency, 0).map((at) => at + 0.5),
-        column(latency, 1).map(log10),
-        column(latency, 2).map(log10),
+        [column(steps, 0), steps.map(([, good, bad]) => good + bad), column(steps, 1)],
+        [
+          column(latency, 0).map((at) => at + 0.5),
+          column(latency, 1).map(log10),
+          column(latency, 2).map(log10),
+        ],
+        [0, 1, 2].map((i) => column(host, i)),
+        [[from, to], [from, to].map(() => log10(latencyLimit ?? null))],
       ],
-      [0, 1, 2].map((i) => column(host, i)),
-      [[from, to], [from, to].map(() => log10(latencyLimit ?? null))],
-    ]),
+      NULL_MODES,
+    ),
     holder,
   )
   plot.over.onclick = () => choose(plot.posToVal(plot.cursor.left, 'x'))

@@ -46,10 +46,11 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
     .filter(({ delayMs }) => delayMs >= STALL_MS)
     .map(({ at, delayMs }) => bar(at - delayMs, at, formatMs(delayMs), 'stall'))
   const rows = { ...buildBars(timeline, end), 'Host stalls': stalls }
-  const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
+  const { limit: limitMs, limitAt } = (faults.length > 0 && scenario.recovery) || {}
+  const isShortened = limitAt !== undefined && limitAt < zero + (limitMs ?? 0)
   const limit =
     limitMs !== undefined &&
-    html`<span class="limit" style="--at:${limitMs / 1000}">target ${formatMs(limitMs)}</span>`
+    html`<span class="limit" style="--at:${inSeconds(limitAt ?? zero + limitMs)}">target ${formatMs(limitMs)}${isShortened && ', less the assumed time'}</span>`
   return html`<figure class="timeline${timeline.instances ? ' with-instances' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
   <div class="plot"></div><div class="chosen-at">${limit}</div>
   <div class="rows">${Object.entries(rows).map(([name, bars]) =>

@@ -31,7 +31,11 @@ export function judgeRecovery(
         : { steps: [], end: to, manualMs: 0, assumedMs: 0 }
     const added = { certain: addUntil(recovery.certainTo), all: addUntil(recovery.to) }
     const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
-    const judgement = judgeOne(withinMs, counted, added, estimateHostDelay(facts, counted))
+    const limitAt = counted.from + withinMs - added.all.assumedMs
+    const judgement = {
+      ...judgeOne(withinMs, counted, added, estimateHostDelay(facts, counted)),
+      ...(limitAt !== recovery.from + withinMs && { limitAt }),
+    }
     if (judgement.result === 'met') return requireStepDurations(judgement, added.all)
     if (judgement.because === undefined) return judgement
     const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)

@@ -161,6 +161,8 @@ const ObjectiveResult = StoredObjective.extend({
   measured: z.string(),
   /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
   detail: z.string().optional(),
+  /** When the target was used up, if assumed time or a wait for an alert has moved that instant. */
+  limitAt: Ms.optional(),
   /** Why the objective is missed or inconclusive. */
   because: z.string().optional(),
 })
