@@ -1,6 +1,6 @@
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Secret } from '../../lib/secret.ts'
-import type { Container } from '../../sandbox/engine/containers.ts'
+import { Container } from '../../sandbox/engine/containers.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { removeRun } from '../../sandbox/engine/sweep.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
@@ -61,4 +61,14 @@ test("Docker's file API cannot write to the programs either", async () => {
 test('the server has a network of its own', async () => {
   const { NetworkSettings } = await engine.docker.getContainer(`drill-${run}-netns`).inspect()
   expect(Object.keys(NetworkSettings.Networks)).toEqual([`drill-${run}-isolated`])
+})
+
+test('a refusal by anything but the last rule does not prove the isolation', async () => {
+  const other = `${run}-leaking`
+  onTestFinished(() => removeRun(engine.docker, other))
+  const { toolbox } = await resolveImages(engine, ['toolbox'])
+  const isolation = await isolateInContainers(engine, other, toolbox)
+  const netns = new Container(engine.docker, `drill-${other}-netns`)
+  await netns.script('iptables -I OUTPUT -d 192.0.2.1 -j REJECT') // as a router would refuse it
+  expect(await isolation.findLeak()).toBe('a test connection was refused, but not by the firewall')
 })

@@ -111,13 +111,19 @@ const buildAuditRedirects = (addresses: readonly string[]): string =>
     })
     .join('\n')
 
-/** Tests the firewall by calling an unused address, which should be refused and not time out. */
+/**
+ * Tests the firewall by calling an unused address. A router may refuse that call too, so the last
+ * rule must also have counted it.
+ */
 async function callOutside(netns: Container): Promise<string | undefined> {
   const call = `import socket
 try: socket.create_connection(("192.0.2.1", 443), 3); print("connected")
 except OSError as error: print(error.strerror or error)`
   const outcome = (await netns.exec(['python3', '-c', call], { withinMs: 15_000 })).output.trim()
-  return outcome === 'Connection refused' ? undefined : `a test connection ended with "${outcome}"`
+  if (outcome !== 'Connection refused') return `a test connection ended with "${outcome}"`
+  const rules = await netns.script('iptables -S OUTPUT -v')
+  const isCounted = /^-A OUTPUT -c [1-9]\d* \d+ -j REJECT/m.test(rules)
+  return isCounted ? undefined : 'a test connection was refused, but not by the firewall'
 }
 
 /** Creates a tmpfs volume, which is emptied when no container uses it. */
@@ -171,7 +177,7 @@ iptables -A OUTPUT -d 127.0.0.11 -j REJECT
 iptables -A OUTPUT -o lo -j ACCEPT
 for port in ${PORTS.join(' ')}; do
   iptables -A INPUT -s ${caller} -p tcp --dport $port -j ACCEPT
-  iptables -A OUTPUT -d ${caller} -p tcp --sport $port -j ACCEPT
+  iptables -A OUTPUT -d ${caller} -p tcp --sport $port ! --syn -j ACCEPT
 done
 iptables -A OUTPUT -j REJECT
 iptables -P INPUT DROP
