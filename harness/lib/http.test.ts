@@ -1,10 +1,10 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import http, { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
-import { HttpClient } from './http.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { fetchOutside, HttpClient } from './http.ts'
 
 test.for([
   ['DELETE', '{"a":1}'],
@@ -33,3 +33,23 @@ test.for([
     expect(await ask('GET')).toEqual(['GET', connection, ''])
   },
 )
+
+test('fetchOutside uses the proxy, and other requests meanwhile do not', async () => {
+  const proxy = createServer((_, response) => response.end('from the proxy'))
+    .on('connect', (_, socket) => {
+      socket.write('HTTP/1.1 200 OK\r\n\r\n')
+      proxy.emit('connection', socket)
+    })
+    .listen(0, '127.0.0.1')
+  await once(proxy, 'listening')
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    proxy.close().closeAllConnections()
+  })
+  vi.stubEnv('http_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`)
+  vi.stubEnv('no_proxy', 'other.invalid')
+  const agent = http.globalAgent
+  const response = fetchOutside('http://127.0.0.1:9009/', {})
+  expect(http.globalAgent).toBe(agent)
+  expect(await (await response).text()).toBe('from the proxy')
+})

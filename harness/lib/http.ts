@@ -177,7 +177,10 @@ export async function fetchDirect(url: string, request: Partial<Request> = {}): 
 /** Calls `fetch` through the proxy of HTTP_PROXY or HTTPS_PROXY. The proxy needs Node 24.14. */
 export async function fetchOutside(url: string, request: RequestInit): Promise<Response> {
   const restore = http.setGlobalProxyFromEnv?.()
-  return fetch(url, request).finally(restore)
+  const response = fetch(url, request)
+  // `fetch` has its proxy by now. Calls to Docker's API must not get it.
+  restore?.()
+  return response
 }
 
 /**
