@@ -5,12 +5,23 @@ permissions: { contents: read }
 jobs:
   test:
     uses: ./.github/workflows/test-all.yml
+  # The site's generator is not pinned, so it runs without the right to publish.
+  site:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+      - run: sh scripts/build-site && tar -czf docs.tar.gz site
+      - uses: actions/upload-artifact@v6
+        with: { name: site, path: docs.tar.gz }
   publish:
-    needs: [test]
+    needs: [test, site]
     runs-on: ubuntu-latest
     permissions: { contents: write, packages: write, id-token: write, attestations: write }
     steps:
       - uses: actions/checkout@v5
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@v7
+        with: { name: site, path: '${{ runner.temp }}' }
       - uses: actions/setup-node@v6
         with: { node-version: 24, registry-url: 'https://registry.npmjs.org' }
       - name: Pack
@@ -20,7 +31,6 @@ jobs:
           # npm accepts provenance only from the repository that the package names.
           npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
           npm pack
-          npm run site && tar -czf docs.tar.gz site
       - name: Build and push the image
         id: image
         env: { TOKEN: '${{ github.token }}' }
@@ -42,4 +52,4 @@ jobs:
         env: { NODE_AUTH_TOKEN: '${{ secrets.NPM_TOKEN }}', GH_TOKEN: '${{ github.token }}' }
         run: |
           npm publish --provenance --access public ./vault-drill-*.tgz
-          gh release create "$GITHUB_REF_NAME" --notes-file CHANGELOG.md vault-drill-*.tgz docs.tar.gz
+          gh release create "$GITHUB_REF_NAME" --notes-file CHANGELOG.md vault-drill-*.tgz "$RUNNER_TEMP/docs.tar.gz"
