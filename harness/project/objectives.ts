@@ -47,16 +47,19 @@ export function applyProjectLimits(
   project: Project,
 ): readonly Objective[] {
   const { objectives, backups } = project
-  const entries = findEntries(scenario, project).map((entry) =>
-    entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry,
+  const stated = findEntries(scenario, project)
+  const findLimit = (name: 'rto' | 'rpo') =>
+    stated.map((entry) => entry[name]).findLast((limit) => limit && !isInformational(limit)) ??
+    objectives[name]
+  const entries = stated.map((entry) =>
+    entry['backup-every'] ? { rpo: findLimit('rpo'), ...entry } : entry,
   )
   const chooseLimitName = ({ name, restartsLeader }: ProjectObjective): Name =>
     restartsLeader && project.server.nodes === 1 ? 'rto' : name
   const planned = listed.flatMap((each) =>
     each.kind === 'project' && each.isPlanned ? [each.name, chooseLimitName(each)] : [],
   )
-  const rto =
-    entries.findLast((entry) => entry.rto && !isInformational(entry.rto))?.rto ?? objectives.rto
+  const rto = findLimit('rto')
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return buildSloObjectives(entry.latency, source)

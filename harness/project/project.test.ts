@@ -65,6 +65,16 @@ describe('loadProject', () => {
       `requirements: ${'a'.repeat(300)}`,
       ':4: requirements: there is no aaa',
     ],
+    [
+      'a cluster with the name of a sandbox, whose limits it would get',
+      'clusters: { docker: { address: "https://a", path: a/b } }',
+      'reserved for a sandbox target',
+    ],
+    [
+      'a limit for a scenario on a cluster that can only be watched',
+      '  overrides: [{ scenarios: [full-restore], target: a, rto: 1min }]\nclusters: { a: { address: "https://a", path: a/b } }',
+      /:4: objectives.overrides\[0\].target: .*nothing would judge/,
+    ],
     ['a second document', '---\nalerts: x', ':4: expected one YAML document'],
     ['an alias without an anchor', 'alerts: *s3cret', /:4: put a value .* in quotes$/],
     ['a tag, which would empty the value', 'alerts: !s3cret\n', /:4: put a value .* in quotes$/],
@@ -174,6 +184,27 @@ describe('objectivesOf', () => {
         { withinMs: 1000 },
       ])
     }
+  })
+
+  test('an entry with only a backup interval keeps the RPO of a less specific entry', () => {
+    const project = load(
+      '  overrides: [{ scenarios: ["a:b"], backup-every: 1min }, { scenarios: [a], rpo: 5min }]',
+    )
+    expect(applyProjectLimits('a:b', [{ kind: 'project', name: 'rpo' }], project)).toMatchObject([
+      { withinMs: 300_000, backupEveryMs: 60_000 },
+    ])
+  })
+
+  test.each([
+    ['p99: 20ms, errors: 1%, source: SLA', 'rate: 50', ['p99 SLA', 'errors SLA']],
+    ['p99: 20ms, errors: 1%, source: SLA', 'p99: 30ms', ['p99 file', 'errors file']],
+    ['p99: 20ms, errors: 1%, informational: true', 'p99: 30ms', ['p99 file']],
+  ])('the SLO { %s } with { %s } for a target enforces %s', (general, own, expected) => {
+    const more = `  latency: { ${general} }\n${entry(`target: docker, latency: { ${own} }`)}`
+    const project = { ...applyTargetObjectives('docker', load(more)), file: 'file' }
+    const slo = applyProjectLimits('a', [{ kind: 'project', name: 'latency' }], project)
+    const enforced = slo.filter(({ isInformational }) => !isInformational)
+    expect(enforced.map(({ id, source }) => `${id} ${source}`)).toEqual(expected)
   })
 
   test('an informational limit for alerts leaves the enforced one in force', () => {

@@ -14,7 +14,7 @@ import {
 import { listProjectApplications } from './applications.ts'
 import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'
-import { ProjectFile } from './schema.ts'
+import { ProjectFile, SANDBOXES } from './schema.ts'
 import { resolveSitePaths } from './site-paths.ts'
 import { type KeyPath, readText, readYamlFile } from './yaml-file.ts'
 
@@ -75,10 +75,21 @@ export function loadProject(named?: string): Project {
 
 /** Returns the project with the general limits of a sandbox target or of a live cluster. */
 export function applyTargetObjectives(target: string, project: Project): Project {
-  const limits = project.objectives.overrides.flatMap(({ target: on, scenarios, ...own }) =>
-    on === target && scenarios === undefined ? own : [],
-  )
-  return { ...project, target, objectives: Object.assign({}, project.objectives, ...limits) }
+  const objectives = { ...project.objectives }
+  for (const { target: on, scenarios, latency, ...own } of objectives.overrides) {
+    if (on !== target || scenarios !== undefined) continue
+    Object.assign(objectives, own, latency && { latency: mergeSlo(latency, objectives.latency) })
+  }
+  return { ...project, target, objectives }
+}
+
+type Slo = NonNullable<Project['objectives']['latency']>
+
+/** Keeps the general limits that an entry does not state. An informational one is not enforced. */
+function mergeSlo(own: Slo, general: Slo = {}): Slo {
+  if (Object.keys(own).every((key) => key === 'rate')) return { ...general, ...own }
+  const { source: _, informational, ...inherited } = general
+  return { ...(informational && !own.informational ? { rate: general.rate } : inherited), ...own }
 }
 
 const listProjectCandidates = (folder: string): readonly string[] => [
@@ -116,11 +127,17 @@ function readProject(file: string): Project {
     if (ssh) ssh.config &&= existing(ssh.config, ['clusters', name, 'ssh', 'config'], 'file')
     entry.backups &&= locateStore(entry.backups)
   }
-  const places = ['docker', 'kubernetes', ...Object.keys(value.clusters)]
-  for (const [i, { target }] of value.objectives.overrides.entries()) {
-    if (target === undefined || places.includes(target)) continue
+  const places = [...SANDBOXES, ...Object.keys(value.clusters)]
+  for (const [i, { target, scenarios }] of value.objectives.overrides.entries()) {
+    if (target === undefined || SANDBOXES.includes(target)) continue
     const key = citeKey(['objectives', 'overrides', i, 'target'])
-    throw new WrongInput(`${key}: expected one of ${places.join(', ')}`)
+    if (!places.includes(target))
+      throw new WrongInput(`${key}: expected one of ${places.join(', ')}`)
+    if (scenarios && !value.clusters[target]?.ssh) {
+      throw new WrongInput(
+        `${key}: no scenario runs on a cluster without "ssh", so nothing would judge this limit. For "watch", leave out "scenarios"`,
+      )
+    }
   }
   server.nodes ??= value.site.hosts?.length as NodeCount | undefined
   server.config &&= existing(server.config, ['server', 'config'], 'file')

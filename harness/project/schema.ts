@@ -226,7 +226,10 @@ const OBJECTIVES = {
 
 const ScenarioNames = z.array(Text).min(1).meta({ title: 'list of scenarios' })
 
-/** The settings of each sandbox target. */
+/** The names of the sandbox targets. */
+export const SANDBOXES: readonly string[] = ['docker', 'kubernetes']
+
+/** The settings of the sandbox targets that have any. */
 const TARGETS = {
   kubernetes: z
     .strictObject({
@@ -738,10 +741,7 @@ export const ProjectFile = z.strictObject({
       z
         .string()
         .regex(/^[a-z][a-z0-9-]*$/, 'expected a name such as staging')
-        .refine(
-          (name) => !Object.hasOwn(TARGETS, name),
-          'this name is reserved for a sandbox target',
-        ),
+        .refine((name) => !SANDBOXES.includes(name), 'this name is reserved for a sandbox target'),
       ClusterEntry,
     )
     .default({})

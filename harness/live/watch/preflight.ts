@@ -149,7 +149,7 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
     throw new WrongInput(
-      `${project.citeKey(['clusters', name])}: the objective "${optional.id}" is informational, so it cannot judge the drill; set a limit in the cluster's "objectives"`,
+      `${project.citeKey(['clusters', name])}: the objective "${optional.id}" is informational, so it cannot judge the drill; set a limit with "target: ${name}" below objectives.overrides`,
     )
   }
   return objectives
