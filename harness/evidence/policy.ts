@@ -131,7 +131,9 @@ function listObjectives(project: Project, all: readonly Proof[]): readonly Deman
               !target || (cluster ?? getPart(setup, 'sandbox')?.toLowerCase()) === target,
           )
         const sample = proofs[0]?.objectives.find((each) => getKey(each) === key)
-        if (sample === undefined || (key in objectives && name === covered?.[0])) return []
+        // The general row shows the limit of its first proof, and not that of another target.
+        const isShown = key in objectives && proofs[0] === named(covered ?? [])[0]
+        if (sample === undefined || isShown) return []
         const place = target ? `${name} on ${target}` : name
         return build(key, `${title ?? describeObjective(sample).label} in ${place}`, proofs)
       })
