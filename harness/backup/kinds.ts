@@ -17,6 +17,9 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
   planRules: SNAPSHOT_TEST_RULES,
   events: BACKUP_EVENTS,
   judge: judgeSnapshotTest,
+  listInputLines: ({ backup: { name, sha256 } }) => [
+    { place: 'backup', text: sha256 ? `${name} (SHA-256 ${sha256.slice(0, 12)})` : name },
+  ],
   resumeRefusal: 'has no scenario; repeat its command',
   describeSubject: ({ backup }) => `Real backup ${backup.name}`,
   listArguments: repeatCommand('snapshot', 'test'),

@@ -1,9 +1,12 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { SNAPSHOT_TEST } from '../backup/kinds.ts'
+import type { SnapshotPlan } from '../backup/record/plan.ts'
 import { readUserConfig } from '../project/user-config.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { DRILL } from './kind.ts'
@@ -55,6 +58,12 @@ test.each<[string, Night, Night, unknown[]]>([
   ],
   ['no secret', { config: 'token = "one"' }, { config: 'token = "two"' }, []],
   ['a new target', {}, failover(500), [expect.stringMatching(/ target: none → 500 ms$/)]],
+  [
+    'another release to upgrade to',
+    { header: { settings: { upgradeTo: '2.0.1' } } },
+    { header: { settings: { upgradeTo: '2.1.0' } } },
+    ['--upgrade-to: 2.0.1 → 2.1.0'],
+  ],
   ['an application', shop('sha256:1'), shop('sha256:2'), ['application shop: changed']],
   [
     "the user's commit and files",
@@ -70,6 +79,8 @@ test.each<[string, Night]>([
   ['a failure', { holds: false }],
   ['a pass of the other product', { plan: { product: 'vault' } }],
   ['a pass on another target', { header: { settings: { on: 'kubernetes' } } }],
+  ['a pass on another cluster', { header: { settings: { cluster: 'staging' } } }],
+  ['a pass of another project', { header: { settings: { project: 'other/vault-drill.yaml' } } }],
 ])('%s is not the last pass', (_, between) => {
   expect(compare([{}, {}, between, {}])).toMatchObject({ run: expect.stringMatching(/night-1$/) })
   expect(compare([between, {}])).toBeUndefined()
@@ -78,4 +89,34 @@ test.each<[string, Night]>([
 test('an unreadable run is skipped', () => {
   const found = compare([{}, {}, {}], (run) => writeFileSync(join(run, 'run.json'), '{'))
   expect(found).toMatchObject({ run: expect.stringMatching(/night-0$/) })
+})
+
+test('an older pass in a renamed folder is not the last one', () => {
+  const rename = (run: string) => {
+    const [oldest = ''] = readdirSync(dirname(run)).sort()
+    renameSync(join(dirname(run), oldest), join(dirname(run), 'evidence-1'))
+  }
+  expect(compare([{}, {}, {}], rename)).toMatchObject({ run: expect.stringMatching(/night-1$/) })
+})
+
+test('a damaged backup is the only change, although its plan has no version and no limits', () => {
+  const out = mkdtempSync(join(tmpdir(), 'last-pass-'))
+  onTestFinished(() => rmSync(out, { recursive: true }))
+  const record = readKeptRun<SnapshotPlan>('snapshot-test-with-token')
+  const { backup, objectives, name } = record.plan
+  const damaged = {
+    version: '',
+    objectives: objectives.slice(0, 1),
+    backup: { ...backup, name: 'new.snap' },
+  }
+  const [, run = ''] = [{}, damaged].map((change, i) => {
+    const changed = { ...record, plan: { ...record.plan, ...change } }
+    return writeRun(out, [changed as never], { suite: `night-${i}` })
+  })
+  expect(compareWithLastPass(join(run, name), SNAPSHOT_TEST)).toMatchObject({
+    changes: [
+      expect.stringContaining(`- backup: ${backup.name}`),
+      expect.stringContaining('+ backup: new.snap'),
+    ],
+  })
 })

@@ -19,8 +19,7 @@ export function compareWithLastPass(folder: string, kind: RecordKind): EventBody
   const read = (path: string) => readPlan(path, [kind]).plan as BegunPlan
   const plan = read(folder)
   const own = dirname(resolve(folder))
-  const others = listRunFolders(dirname(own)).filter((each) => each !== own)
-  for (const run of others.sort().slice(-SEARCHED).reverse()) {
+  for (const run of listOtherRuns(own).slice(0, SEARCHED)) {
     try {
       const before = readRunFile(run)
         .scenarios.filter(({ name, result }) => name === plan.name && result === 'passed')
@@ -35,8 +34,25 @@ export function compareWithLastPass(folder: string, kind: RecordKind): EventBody
   return undefined
 }
 
+/** Lists the neighbouring runs, the newest first. */
+const listOtherRuns = (own: string): readonly string[] =>
+  listRunFolders(dirname(own))
+    .filter((run) => run !== own)
+    .map((run) => ({ run, id: findRunId(run) }))
+    .sort((a, b) => Number(a.id < b.id) - Number(a.id > b.id))
+    .map(({ run }) => run)
+
+/** A run's ID begins with its time. A merged or downloaded run has a folder of another name. */
+function findRunId(run: string): string {
+  try {
+    return /^\d{8}T\d{6}Z/.test(basename(run)) ? basename(run) : readRunFile(run).id
+  } catch {
+    return ''
+  }
+}
+
 const identifySubject = ({ product, run: { settings } }: BegunPlan): string =>
-  [product, settings.on, settings.location].join()
+  [product, settings.project, settings.on, settings.cluster, settings.location].join()
 
 /** How many removed lines are quoted, and how many added ones. */
 const QUOTED = 3
@@ -51,7 +67,10 @@ function listChanges(before: BegunPlan, now: BegunPlan, kind: RecordKind): strin
     return more > 0 ? [...quoted, `${sign} ${count(more, 'more line')}`] : quoted
   }
   const [old, current] = [listFacts(before), listFacts(now)]
-  const facts = listDifferentKeys(old, current).map((key) => {
+  // The plan of a damaged backup has neither a version nor limits, although they have not changed.
+  const isKnown = (key: string) => now.version !== '' || before.version === '' || current[key]
+  const keys = listDifferentKeys(old, current).filter(isKnown)
+  const facts = keys.map((key) => {
     const values = [old[key] ?? 'none', current[key] ?? 'none']
     const isHash = values.some((value) => value.startsWith('sha256:'))
     return `${key}: ${isHash ? 'changed' : values.join(' → ')}`
@@ -77,6 +96,9 @@ function listFacts({ product, version, objectives, setup = [], run }: BegunPlan)
     ...Object.fromEntries(setup.map(({ part, value }) => [part, value])),
     '--data': run.settings.data,
     '--bandwidth': run.settings.bandwidth,
+    '--upgrade-to': run.settings.upgradeTo,
+    '--image': run.settings.image,
+    '--binary': run.settings.binary,
     [product]: version,
     'vault-drill': describeVersion(run.code),
     host: `${run.host.cores} cores, ${run.host.engine}`,

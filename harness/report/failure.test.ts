@@ -50,3 +50,12 @@ test.each(['step-failed', 'postcondition'] as const)(
     expect(lines.join()).not.toContain('RTO of shop')
   },
 )
+
+test('the source is that of the first failure, not of a step that failed afterwards', () => {
+  const failed = record.events.findLast((event) => event.type === 'step')
+  const error = record.events.find((event) => event.type === 'error')
+  if (!failed || !error) throw new Error('the kept run has no failed step')
+  const later = { ...failed, at: error.at + 1, excerpt: 'later.md:1', output: 'later' }
+  const events = record.events.toSpliced(record.events.indexOf(error) + 1, 0, later)
+  expect(judgeRun({ ...record, events }).cause).toEqual(judgeRun(record).cause)
+})

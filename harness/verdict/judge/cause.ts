@@ -41,9 +41,10 @@ const HOST_REASONS: readonly (Reason | undefined)[] = [
 function quoteEnding({ events }: RunRecord, ending: Ending): Cause {
   const [, ...rest] = ending.because.split('\n')
   const isOfStep = ending.kind === 'step-failed' || ending.reason === 'wrong-input'
-  const step = isOfStep ? ofType(events, 'step').at(-1) : undefined
+  const error = ofType(events, 'error').find(({ message }) => ending.because.endsWith(message))
+  const before = error && isOfStep ? events.slice(0, events.indexOf(error)) : []
+  const step = ofType(before, 'step').at(-1)
   if (step?.outcome !== 'failed' || step.output === undefined) {
-    const error = ofType(events, 'error').find(({ message }) => ending.because.endsWith(message))
     return { excerpt: error?.excerpt, output: quoteLines(rest.slice(0, OUTPUT_LINES)) }
   }
   const printed = step.output.split('\n').filter((line) => line.trim())
