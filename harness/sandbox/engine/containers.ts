@@ -280,10 +280,13 @@ export class Container {
   /** Streams a file of any size. The caller must destroy the stream. */
   async openFile(path: string): Promise<Readable> {
     const extract = tar.extract()
+    // Listen at once. The entry would be missed if the caller reads the stream only later.
+    const entries = extract[Symbol.asyncIterator]()
     const archive = await this.raw.getArchive({ path })
     pipeline(archive, extract as unknown as NodeJS.WritableStream, () => {}) // `extract` emits errors
     const content = async function* () {
-      for await (const entry of extract) return yield* entry
+      const { done, value } = await entries.next()
+      if (!done) yield* value
     }
     return Readable.from(content(), { objectMode: false }).once('close', () => extract.destroy())
   }
