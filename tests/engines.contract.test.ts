@@ -38,7 +38,7 @@ describe.for([
   beforeAll(() => machine.loadImages(env.DOCKER_HOST, ['vault', ...STACK_IMAGES]))
 
   test.for([
-    ['the library', 'node library.js', 'another node leads'],
+    ['the library', 'timeout 3m node library.js', 'another node leads'],
     ['a failover', 'vault-drill run leader-crash --offline', 'PASSED leader-crash'],
     ['a restore', 'vault-drill run full-restore --offline', 'PASSED full-restore'],
     [

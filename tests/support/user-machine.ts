@@ -39,7 +39,7 @@ export async function startUserMachine(run: string) {
   async function asUser(script: string, env: Readonly<Record<string, string>> = {}) {
     const whole = `cd '${PROJECT}'; PATH=$PWD/node_modules/.bin:$PATH\n${script}`
     // The limit ends a process that has done its work, but does not exit.
-    const command = ['runuser', '-u', 'runner', '--', 'timeout', '8m', 'bash', '-ec', whole]
+    const command = ['runuser', '-u', 'runner', '--', 'timeout', '6m', 'bash', '-ec', whole]
     const { exitCode, output } = await machine.exec(command, { env, withinMs: minutes(10) })
     if (exitCode !== 0) throw new Error(`${script} ended with ${exitCode}:\n${output}`)
     return output

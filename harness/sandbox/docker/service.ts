@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
@@ -209,6 +210,8 @@ export class Service extends Container {
   async #watch(): Promise<void> {
     const filters = { container: [this.name], event: ['kill', 'die', ...REMOVALS] }
     this.#events ??= this.#docker.getEvents({ filters }).then((stream) => {
+      // The removal may fail or go unreported, and this process must still be able to exit.
+      ;(stream as IncomingMessage).socket.unref()
       // If Docker is gone, the next API call reports that.
       this.#follow(stream).catch(() => {})
       return stream as Readable
@@ -221,13 +224,14 @@ export class Service extends Container {
       const { Action, Actor, timeNano } = JSON.parse(line)
       // The filter also matches longer names, such as `vault-1-tools`.
       if (Actor.Attributes.name !== this.name) continue
-      if (Action === 'die') await this.#noticeExit()
+      // Podman may fail to inspect a container during its removal.
+      if (Action === 'die') await this.#noticeExit().catch(() => {})
       if (REMOVALS.includes(Action)) return this.#forget()
       if (['9', '15'].includes(Actor.Attributes.signal)) this.#signalledAt = timeNano / 1e6
     }
   }
 
-  /** Cancels a pending restart and closes the event stream. Either would keep this process alive. */
+  /** Cancels a pending restart and closes the event stream. */
   async #forget(): Promise<void> {
     await this.#release()
     const events = this.#events
