@@ -79,14 +79,17 @@ describe.for(PRODUCTS)('%s', (product) => {
   test('takes at most as long as with Docker', async ({ annotate }) => {
     const options = { docker: '', binary: `--binary ./${product}` }
     const tookMs = { docker: 0, binary: 0 }
+    const runs: string[] = []
     // Raft's elections take a random time, and the order cancels a drift of the host's load.
     const order = ['docker', 'binary', 'binary', 'docker'] as const
     for (const arm of [...order, ...order]) {
       const from = performance.now()
-      await shell(`${testCommand(product)} ${options[arm]}`, folder)
-      tookMs[arm] += Math.round((performance.now() - from) / 4)
+      const printed = await shell(`${testCommand(product)} ${options[arm]}`, folder)
+      const ms = Math.round(performance.now() - from)
+      tookMs[arm] += ms / 4
+      runs.push(`${arm} ${ms} ms:${printed.match(/ +\S+ s .*(Start|Restore) .*/g)?.join('')}`)
     }
-    await annotate(JSON.stringify(tookMs))
+    await annotate([JSON.stringify(tookMs), ...runs].join('\n'))
     expect(tookMs.binary).toBeLessThanOrEqual(tookMs.docker)
   })
 
