@@ -14,6 +14,7 @@ import { type OneServer, startOneServer } from '../../../tests/support/one-serve
 import { runShell, shell } from '../../../tests/support/run-shell.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
 import { products } from '../../cluster/vault/products.ts'
+import { HttpClient } from '../../lib/http.ts'
 import { ensureTool } from '../../lib/packages/packages.ts'
 import { minutes } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
@@ -135,6 +136,18 @@ test('the server has nothing of the host, and a killed test leaves only its reco
   // The server cannot trace a first process that has more capabilities.
   expect(printed).toMatch(/first: CapPrm:\s0+1402;.*left: ;/s)
   expect(printed).toContain('result="missing"} 1')
+})
+
+test('no response is lost on a new connection', async () => {
+  await using stack = new AsyncDisposableStack()
+  const binary = await inspectBinary(join(folder, 'openbao'), 'openbao')
+  const isolation = await isolateOnHost(binary.reference, stack)
+  const { api } = await startIsolatedServer(isolation, binary, undefined, never)
+  const http = new HttpClient(api.http.endpoint, { keepAlive: false })
+  for (let i = 0; i < 2000; i++) {
+    const { status } = await http.send({ method: 'GET', path: '/v1/sys/health', withinMs: 10_000 })
+    expect(status).toBe(501)
+  }
 })
 
 test("an engine that the user's binary lacks fails the test, as with --image", async () => {

@@ -62,7 +62,8 @@ const operations = {
   },
 
   async connect(port: number): Promise<Socket> {
-    const socket = connect(port, '127.0.0.1')
+    // This process keeps the socket until the harness confirms it, and must not read a response.
+    const socket = connect(port, '127.0.0.1').pause()
     await once(socket, 'connect')
     return socket
   },
