@@ -1,14 +1,39 @@
 import { globSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { KINDS } from '../../harness/cli/kinds.ts'
+import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
+import { verifyRun } from '../../harness/evidence/verify.ts'
+import { shellQuote } from '../../harness/lib/quoted.ts'
 import { FORMAT } from '../../harness/verdict/record/files.ts'
 import { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import { CommonEvent, HostSample, Operation } from '../../harness/verdict/record/record.ts'
 import { RunFile } from '../../harness/verdict/record/run-file.ts'
 import { StoredVerdict } from '../../harness/verdict/record/verdict.ts'
 import { CHECKOUT } from '../support/checkout.ts'
+import { shell } from '../support/run-shell.ts'
+import { restoreEmbeddedFiles } from './embedded-files.ts'
+
+const SIGNED = join(CHECKOUT, 'fixtures/signed')
+const ARCHIVES = globSync('*/*.tar.gz', { cwd: SIGNED })
+
+test('each kind of run has a signed record (tests/records/keep-signed.ts adds one)', () => {
+  const kept = new Set(ARCHIVES.map((path) => basename(path, '.tar.gz')))
+  expect(kept).toEqual(new Set(KINDS.map(({ name }) => name)))
+})
+
+// Never write these files again. A change that breaks one also breaks the evidence that users keep.
+test.for(ARCHIVES)('the signed record %s is still valid', (path) =>
+  inNewFolder(async (folder) => {
+    await shell(`tar -xzf ${shellQuote(join(SIGNED, path))}`, folder)
+    restoreEmbeddedFiles(folder)
+    const signers = join(SIGNED, 'allowed_signers')
+    const { run, isSigned } = await verifyRun(folder, KINDS, { signers })
+    const kinds = run.scenarios.map(({ kind }) => kind.name)
+    expect([isSigned, run.problems, kinds]).toEqual([true, [], [basename(path, '.tar.gz')]])
+  }),
+)
 
 const SOURCES = globSync(join(CHECKOUT, 'harness/verdict/record/*.ts')).map((path) =>
   readFileSync(path, 'utf8'),

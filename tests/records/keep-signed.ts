@@ -1,0 +1,55 @@
+/**
+ * Signs a copy of a real run with a new key, and keeps it in `fixtures/signed`, under this version
+ * and the kind of the run: `node tests/records/keep-signed.ts reports/RUN`. The private key is deleted.
+ */
+
+import { appendFileSync, cpSync, existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'
+import { homedir, hostname } from 'node:os'
+import { dirname, join } from 'node:path'
+import { KINDS } from '../../harness/cli/kinds.ts'
+import { readPackageVersion } from '../../harness/cli/package-version.ts'
+import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
+import { signRun } from '../../harness/evidence/sign.ts'
+import { readCodeVersion } from '../../harness/lib/code-version.ts'
+import { shellQuote } from '../../harness/lib/quoted.ts'
+import { readRun } from '../../harness/report/read-run.ts'
+import { CHECKOUT } from '../support/checkout.ts'
+import { shell } from '../support/run-shell.ts'
+import { removeEmbeddedFiles } from './embedded-files.ts'
+
+const SIGNED = join(CHECKOUT, 'fixtures/signed')
+
+const [folder] = process.argv.slice(2)
+if (!folder) throw new Error('usage: node tests/records/keep-signed.ts reports/RUN')
+const { file, scenarios } = await readRun(folder, KINDS)
+const [scenario] = scenarios
+if (scenario === undefined) throw new Error(`${folder} has no result. Name a finished run`)
+// A later version accepts other wording in the pages only if the run's own commit has written them.
+const { commit } = file.code
+if (commit === 'unknown' || commit !== readCodeVersion().commit) {
+  throw new Error(`${folder} was made by the commit ${commit}. Repeat the run with this commit`)
+}
+const archive = join(SIGNED, readPackageVersion(), `${scenario.kind.name}.tar.gz`)
+if (existsSync(archive)) throw new Error(`${archive} exists already, and must never change`)
+
+await inNewFolder(async (home) => {
+  const [run, key] = [join(home, 'run'), join(home, 'key')]
+  cpSync(folder, run, { recursive: true, dereference: true })
+  await shell(`ssh-keygen -q -t ed25519 -N '' -C '' -f key`, home)
+  await signRun(run, KINDS, { key, role: 'operator', name: 'Ada <ada@example.com>' })
+  refuseLocalNames(run)
+  removeEmbeddedFiles(run)
+  mkdirSync(dirname(archive), { recursive: true })
+  await shell(`tar --owner 0 --group 0 -c . | gzip -9n > ${shellQuote(archive)}`, run)
+  const line = `ada@example.com ${readFileSync(`${key}.pub`, 'utf8').trim()}\n`
+  appendFileSync(join(SIGNED, 'allowed_signers'), line)
+})
+
+/** A signed record cannot be edited, so it must not name this machine in the first place. */
+function refuseLocalNames(run: string): void {
+  for (const file of globSync('**/*.*', { cwd: run })) {
+    const text = readFileSync(join(run, file), 'utf8')
+    const name = [CHECKOUT, `${homedir()}/`, `@${hostname()}`].find((each) => text.includes(each))
+    if (name) throw new Error(`${file} contains ${name}. Make the run in a folder below /tmp`)
+  }
+}
