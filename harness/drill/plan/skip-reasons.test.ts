@@ -33,3 +33,12 @@ test.each<[Requirement, object, string]>([
 test('a scenario cannot require both products', () => {
   expect(() => checkScenario('', requiring('vault', 'openbao'))).toThrow('at most one product')
 })
+
+test('a scenario is not applicable only if the engine lacks a feature that it uses', () => {
+  const system = resolveSystem(DEFAULT_PROJECT)
+  const lacks = { freezer: 'cgroups not configured' }
+  expect(findSkipReason('', requiring('freezer'), system, { lacks })?.why).toBe(
+    'needs a container engine that can freeze a container',
+  )
+  expect(findSkipReason('', requiring('hangingWrites'), system, { lacks })).toBeUndefined()
+})

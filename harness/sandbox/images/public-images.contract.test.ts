@@ -60,15 +60,19 @@ beforeAll(async () => {
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
+/** OpenBao 2.7 has no AWS KMS seal of its own. */
+const PLUGIN = `plugin_directory = "/openbao/plugins"
+plugin "kms" "awskms" { command = "openbao-plugin-kms-aws" }`
+
 test.for([
-  ['vault', 'standby-loss quorum-loss:disks-lost'],
-  ['openbao', 'standby-loss'],
+  ['vault', 'standby-loss quorum-loss:disks-lost', ''],
+  ['openbao', 'standby-loss', PLUGIN],
 ])(
   '%s keeps its data in a folder that its image declares as a volume',
-  async ([product, scenarios]) => {
+  async ([product, scenarios, settings]) => {
     await shell(
       `cp -r "$CHECKOUT/fixtures/projects/image-volume" ${product}; cd ${product}
-    sed -i 's#/vault/#/${product}/#' vault.hcl
+    sed -i 's#/vault/#/${product}/#' vault.hcl; echo '${settings}' >> vault.hcl
     ${overrides} ${DRILL} run ${scenarios} --product ${product} --offline --parallel 1`,
       folder,
     )
