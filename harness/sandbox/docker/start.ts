@@ -257,7 +257,7 @@ async function startBalancer(cluster: DockerCluster) {
   await cluster.launch(cluster.region.balancer, { ...(await buildBalancerSpec(cluster)), volumes })
 }
 
-export async function buildBalancerSpec(cluster: DockerCluster): Promise<StackSpec> {
+async function buildBalancerSpec(cluster: DockerCluster): Promise<StackSpec> {
   const { nodes, names, data } = cluster
   const files: File[] = [
     { path: BALANCER_CONFIG, content: buildBalancerConfig(cluster.ip('balancer'), nodes, names) },
