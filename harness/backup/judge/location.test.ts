@@ -116,6 +116,7 @@ test.each<[string, Files | undefined, Outcome]>([
   ['a bad one is as new as the newest', [valid(10), empty(10)], 'empty-file'],
   ['the only one is no snapshot', [listed(10, { content: 'other' })], 'not-a-snapshot'],
   ['one is of another cluster', [valid(20, THEIRS), valid(10)], 'mixed-clusters'],
+  ['an old one is of another cluster', [valid(200, THEIRS), valid(10)], 'mixed-clusters'],
   ['one is uploaded again', [valid(60), valid(10, { savedAt: ago(60) })], 'repeated-upload'],
   ['one is dated in the future', series(10, -60), 'future-file'],
   ['one is dated after its upload', [valid(60, { savedAt: ago(10) })], 'future-file'],

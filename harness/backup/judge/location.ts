@@ -120,7 +120,9 @@ function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement
   const numbers = { measured, unit: 'count', value: bad.length } as const
   if (failure?.defect !== undefined) {
     const { reason, is } = failure.defect
-    return { ...numbers, ...missed(reason, `the file ${failure.file.name} is ${is}`) }
+    const because = `the file ${failure.file.name} is ${is}`
+    const older = !bad.includes(failure) && { detail: `before the period, ${because}` }
+    return { ...numbers, ...older, ...missed(reason, because) }
   }
   if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? 0))) {
     return notTested(`the newest file was not verified: ${describeUnsure(points)}`)
