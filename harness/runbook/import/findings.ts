@@ -1,4 +1,4 @@
-import { type Document, isMap, parseDocument, stringify } from 'yaml'
+import { type Document, isMap, isScalar, parseDocument, stringify } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
 import { GAP } from '../../project/yaml-file.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
@@ -93,10 +93,9 @@ export function mergeProposedEntries(
     }
     const path = entry.keys.slice(0, -1)
     for (const keys of path.map((_, i) => path.slice(0, i + 1))) {
-      const old: unknown = document.getIn(keys)
-      // `backup: DR.md` is short for `backup: { file: DR.md }`.
+      const old: unknown = document.getIn(keys, true)
       if (isMap(old)) old.flow = false
-      else document.setIn(keys, document.createNode(typeof old === 'string' ? { file: old } : {}))
+      else document.setIn(keys, expandToMap(document, old))
     }
     const key = document.createNode(entry.keys.at(-1))
     key.commentBefore = ` Line ${line}: ${says.replaceAll('\n', ' ')}`
@@ -106,4 +105,12 @@ export function mergeProposedEntries(
     document.addIn(path, pair)
   }
   return document.toString({ lineWidth: 0 })
+}
+
+/** Returns a map that keeps the comments of `old`. `backup: DR.md` is short for `{ file: DR.md }`. */
+function expandToMap(document: Document, old: unknown) {
+  if (!isScalar(old)) return document.createNode({})
+  const map = document.createNode(typeof old.value === 'string' ? { file: old.value } : {})
+  map.commentBefore = [old.commentBefore, old.comment].filter(Boolean).join('\n') || null
+  return map
 }

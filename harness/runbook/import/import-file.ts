@@ -62,17 +62,14 @@ export function importFile(
       return isSame && findSection(path, parts, each.heading).parts[0] === chosen.parts[0]
     }) ?? []
   const byFile = listProcedureNames().find((each) => `${each}.md` === basename(path))
-  const byTitle = guessProcedure(
-    chosen.title,
-    chosen.parts.flatMap(({ type, lines }) => (type === 'code' ? lines : [])).join('\n'),
-  )
+  const byTitle = guessBySection(chosen)
   const name = as ?? listed ?? (heading ? (byTitle ?? byFile) : (byFile ?? byTitle))
   const source = { ...settings, path, heading: heading ?? settings?.heading }
   const context: ImportContext = { source, name, runbook, operator }
   const imported = importProcedure(context)
-  const sections = findCommandSections(parts).map(({ title, parts: [first] }) => {
-    const { line = 1, depth = 1 } = first ?? {}
-    return { title, line, depth, replaces: guessReplacedProcedure(title) }
+  const sections = findCommandSections(parts).map((section) => {
+    const { line = 1, depth = 1 } = section.parts[0] ?? {}
+    return { title: section.title, line, depth, replaces: guessBySection(section) }
   })
   if (
     parts.length > 0 &&
@@ -92,6 +89,11 @@ export function importFile(
     ...findMissingHosts(imported.procedure, context),
   ])
   return { ...imported, findings, sections, replaces: name, needsSection: false }
+}
+
+function guessBySection({ title, parts }: ReturnType<typeof findSection>): string | undefined {
+  const code = parts.flatMap(({ type, lines }) => (type === 'code' ? lines : []))
+  return guessProcedure(title, code.join('\n'))
 }
 
 /** Guesses which procedure a text replaces. A restore without `init` needs a running cluster. */

@@ -243,6 +243,24 @@ test('a short entry of a procedure keeps its file when another key is added', ()
   expect(parse(merged).runbook.procedures.backup).toEqual({ file: 'DR.md', hosts: 'down' })
 })
 
+test('a proposed entry keeps the comments below a key without a value', () => {
+  const entry = { keys: ['site', 'replaces-hosts'], value: true }
+  const before = 'site:\n  # hosts: [a, b]\n  # port: 8300\nbackups: { every: 1h }\n'
+  const merged = mergeProposedEntries(before, [{ line: 1, says: 'Why', entry }])
+  expect(merged).toContain('site:\n  # hosts: [a, b]\n  # port: 8300\n')
+  expect(parse(merged).site).toEqual({ 'replaces-hosts': true })
+})
+
+test('the list of sections proposes the procedure that the import of a section chooses', () => {
+  const restore = sh('vault operator raft snapshot restore a.snap')
+  const { file } = projectWith('')
+  const path = join(file, '../DR.md')
+  writeFileSync(path, `# Backup\n${sh('id')}# Restore\n${restore}`)
+  const { sections } = importFile(path, loadProject(file))
+  const { replaces } = importFile(`${path}#Restore`, loadProject(file))
+  expect([sections.at(-1)?.replaces, replaces]).toEqual(['restore-in-place', 'restore-in-place'])
+})
+
 test('a paragraph that the project calls prose is no step', () => {
   const { steps } = projectWith(`It is safe.\n${sh('id')}`, { lines: { 'It is safe.': 'prose' } })
   expect(steps()).toHaveLength(1)
