@@ -17,6 +17,6 @@ Noise on the host widens the interval of a measurement, and matters only if that
 |---|---|---|
 ${rows.join('\n')}
 
-To repeat a scenario with the same random choices, copy its command from the report. The exit codes are in [ci.md](concepts.md#results).
+To repeat a scenario with the same random choices, copy its command from the report. The exit codes are in [Concepts](concepts.md#results).
 `).toMatchFileSnapshot('../../docs/inconclusive.md')
 })
