@@ -336,7 +336,8 @@ function checkResponseCount(facts: Facts): Objection | undefined {
   }
   const [first] = faults
   const issued = first?.issued ?? watched.to
-  const before = tooFew('before the first fault', Math.max(watched.from, issued - 5000), issued)
+  const when = first === undefined ? 'at the end of the run' : 'before the first fault'
+  const before = tooFew(when, Math.max(watched.from, issued - 5000), issued)
   if (first === undefined || before !== undefined) return before
   if (outages.some(({ isOpen }) => isOpen)) return undefined // the recovery objective reports that
   const served = findMax([issued, ...outages.filter(({ isHole }) => !isHole).map(({ to }) => to)])
