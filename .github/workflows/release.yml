@@ -23,7 +23,7 @@ jobs:
       - uses: actions/download-artifact@v7
         with: { name: site, path: '${{ runner.temp }}' }
       - uses: actions/setup-node@v6
-        with: { node-version: 24, registry-url: 'https://registry.npmjs.org' }
+        with: { node-version: 24 }
       - name: Pack
         run: |
           test "v$(jq -r .version package.json)" = "$GITHUB_REF_NAME"
@@ -51,5 +51,7 @@ jobs:
       - name: Publish the package
         env: { NODE_AUTH_TOKEN: '${{ secrets.NPM_TOKEN }}', GH_TOKEN: '${{ github.token }}' }
         run: |
+          registry=$(npm config get registry)
+          npm config set "${registry#https:}:_authToken" "$NODE_AUTH_TOKEN"
           npm publish --provenance --access public ./vault-drill-*.tgz
           gh release create "$GITHUB_REF_NAME" --notes-file CHANGELOG.md vault-drill-*.tgz "$RUNNER_TEMP/docs.tar.gz"
