@@ -16,6 +16,8 @@ test.each([
   ['nothing', done(' \n')],
   ['exit status 2', { exitCode: 2, output: '' }],
   ['`sealed`, and exit status 2', { exitCode: 2, output: 'it is sealed' }],
+  ['`nothing to replace`', done('the seal is ready\nnothing to replace')],
+  ['`exit status 2`', done('the job ended with exit status 2')],
   [undefined, done('anything')],
 ])('%s is met', (sentence, ran) => {
   expect(findDifference(sentence, ran)).toBeUndefined()
@@ -36,6 +38,11 @@ test.each([
   ['nothing', done('differs'), 'expected no output'],
   ['exit status 2', done(''), 'a command ended with exit status 0'],
   ['`200`', { exitCode: 7, output: '200' }, 'a command ended with exit status 7'],
+  [
+    '`exit status 2`',
+    { exitCode: 2, output: 'exit status 2' },
+    'a command ended with exit status 2',
+  ],
   [undefined, { exitCode: 1, output: '' }, 'a command ended with exit status 1'],
 ])('%s is not met', (sentence, ran, difference) => {
   expect(findDifference(sentence, ran)).toBe(difference)

@@ -13,6 +13,9 @@ const CONDITION = new RegExp(
   'gi',
 )
 
+/** Removes the quoted output, in which "nothing" and "exit status 2" are only text. */
+const removeQuotes = (sentence: string): string => sentence.replaceAll(CONDITION, '')
+
 /**
  * Parses the sentence after "Expected:" into conditions on the output. The supported forms are:
  * `X`, no `X`, two `X`, `X` or `Y`, `X` in each line, and "nothing". In X, `…` matches any text,
@@ -34,7 +37,7 @@ function readConditions(sentence: string): readonly OutputCondition[] {
       return { says, holds: ({ output }) => count(output) === wanted }
     },
   )
-  if (/\bnothing\b/i.test(sentence)) {
+  if (/\bnothing\b/i.test(removeQuotes(sentence))) {
     conditions.push({ says: 'no output', holds: ({ output }) => output.trim() === '' })
   }
   return conditions
@@ -45,7 +48,7 @@ function readConditions(sentence: string): readonly OutputCondition[] {
  * other word may change its meaning, as in "never `sealed`" or "at least two `standby`".
  */
 export function isCheckable(sentence: string): boolean {
-  const rest = sentence.replaceAll(CONDITION, '').replaceAll(/\b(nothing|exit status \d+)/gi, '')
+  const rest = removeQuotes(sentence).replaceAll(/\b(nothing|exit status \d+)/gi, '')
   return rest !== sentence && /^(and\b|the others\b|[\s,])*$/i.test(rest)
 }
 
@@ -63,7 +66,7 @@ export function findDifference(
   const text = isSingleNode ? written.replace('the others `standby`', 'no `standby`') : written
   const missing = readConditions(text).find(({ holds }) => !holds(ran))
   if (missing !== undefined) return `expected ${missing.says}`
-  const [, wanted = 0] = /\bexit status (\d+)/i.exec(text) ?? []
+  const [, wanted = 0] = /\bexit status (\d+)/i.exec(removeQuotes(text)) ?? []
   if (ran.exitCode === Number(wanted)) return undefined
   return `a command ended with exit status ${ran.exitCode}`
 }
