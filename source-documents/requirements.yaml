@@ -65,7 +65,7 @@
   limit: 10s
   limit-source: regression guard
   scenarios: [pod-deleted]
-  controls: [pod-starts-late]
+  controls: [leader-misses-sigterm]
 
 - title: In Kubernetes, two hosts are drained at once, and clients are served
   source: HLD, production environment

@@ -457,11 +457,13 @@ runs:
     fails-with:
       - { objective: lost-writes, reason: lost-write }
 
-  - name: pod-starts-late
+  # On SIGTERM, the leader transfers its leadership, and needs no election timeout.
+  - name: leader-misses-sigterm
     edits:
       - - harness/sandbox/kubernetes/chart/templates/vault.tpl
-        - exec /usr/local/bin/
-        - test ! -e /vault/data/vault.db || sleep 30; exec /usr/local/bin/
+        - exec /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl
+        - /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl & wait
+      - [vault-drill.yaml, "performance-multiplier: 1", "performance-multiplier: 10"]
     command: run pod-deleted --product vault --on kubernetes
     result: failed
     fails-with:
