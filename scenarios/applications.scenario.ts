@@ -34,6 +34,7 @@ export const FULL_RESTORE = {
 const WITH_AFTER_RESTORE = {
   ...FULL_RESTORE,
   suites: ['weekly'],
+  deadlineMs: minutes(12), // the drill waits for a broken application at three manual steps
   requires: ['logins'], // the nodes forward their audit logs
   procedures: { backup: {}, 'restore-cluster': {}, 'after-restore': {} },
   async before(drill) {

@@ -358,13 +358,14 @@ export class Drill {
   }
 
   /**
-   * Extends `onStep` to wait for the applications at a manual step, once per procedure. Unattended
-   * manual steps take no time. Without the wait, an application that recovers by itself would seem
-   * to need the later commands, and its RTO would include the manual step.
+   * Extends `onStep` to wait for the applications at a manual step. Unattended manual steps take no
+   * time. Without the wait, an application that recovers by itself, or through an earlier command,
+   * would seem to need the later commands, and its RTO would include the manual step. Consecutive
+   * manual steps share one wait.
    */
   #withTimeForApplications(onStep: ProcedureOptions['onStep']) {
     const { applications, clients, askWho } = this.#parts
-    let hasWaited = askWho !== undefined
+    let hasWaited = false
     return async (step: Step, procedure: Procedure) => {
       await onStep?.(step, procedure)
       const isBetweenCommands =
@@ -375,7 +376,8 @@ export class Drill {
         const end = performance.now() + seconds(15) + this.cluster.electionSlackMs
         while (clients?.isServed === false && performance.now() < end) await pause(50, this.signal)
       }
-      if (hasWaited || !isBetweenCommands || !applications || !clients?.isServed) return
+      if (step.blocks.length > 0) hasWaited = false
+      if (askWho || hasWaited || !isBetweenCommands || !applications || !clients?.isServed) return
       hasWaited = true
       await applications.waitForChecks(minutes(step.minutes ?? 0), this.signal)
     }
