@@ -99,7 +99,7 @@ export const revokedToken: Change = {
   change: 'write auth/token/revoke-accessor accessor=$(jq -r .accessor token.$it)',
   check:
     '[ $(status $(jq -r .client_token token.$it) auth/token/lookup-self) = 403 ] || wrong it works again',
-  advice: 'after-restore, step 2',
+  advice: 'repeat the revocation with after-restore',
   named: 'jq -r .accessor token.$it',
   isFixed: true,
 }
@@ -111,7 +111,7 @@ export const CHANGES: readonly Change[] = [
     planted: 'renewed',
     check:
       'call sys/leases/lookup/database/creds/app?list=true || wrong Vault has no lease, so the credentials are orphaned until they expire',
-    advice: 'after-restore, step 9: redeploy the applications today',
+    advice: 'run after-restore, and redeploy the applications today',
   },
   applications,
   revokedToken,
@@ -122,7 +122,7 @@ export const CHANGES: readonly Change[] = [
     change:
       'write auth/approle/role/job/secret-id/destroy secret_id=$(jq -r .secret_id secret-id.$it)',
     check: '[[ $(log_in job secret-id.$it) = *invalid* ]] || wrong it logs in again',
-    advice: 'after-restore, step 2',
+    advice: 'repeat the revocation with after-restore',
     named: 'jq -r .secret_id_accessor secret-id.$it',
     isFixed: true,
   },
@@ -133,7 +133,7 @@ export const CHANGES: readonly Change[] = [
     change: 'write pki/revoke serial_number=$(jq -r .data.serial_number old.$it)',
     check:
       'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number old.$it) || wrong it is valid again',
-    advice: 'after-restore, step 2',
+    advice: 'repeat the revocation with after-restore',
     named: 'jq -r .data.serial_number old.$it',
     isFixed: true,
   },
@@ -143,7 +143,7 @@ export const CHANGES: readonly Change[] = [
     change: 'issue_and_revoke',
     check:
       'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number new.$it) || wrong it is valid again',
-    advice: 'after-restore, step 2',
+    advice: 'repeat the revocation with after-restore',
     named: 'jq -r .data.certificate new.$it',
     isFixed: true,
   },
@@ -153,7 +153,7 @@ export const CHANGES: readonly Change[] = [
     setUp: `for name in a b; do write sys/policies/acl/team-$name policy='path "secret/data/*" { capabilities = ["read"] }'; done`,
     change: `write sys/policies/acl/team-$it policy='path "secret/data/team/*" { capabilities = ["read"] }'`,
     check: 'call sys/policies/acl/team-$it | grep data/team/ || wrong it allows too much again',
-    advice: 'after-restore, step 5: write it again',
+    advice: 'run after-restore, and write it again',
     named: 'echo sys/policies/acl/team-$it',
   },
   {
@@ -162,7 +162,7 @@ export const CHANGES: readonly Change[] = [
     setUp: 'add_tenant a; add_tenant b',
     change: 'delete_tenant',
     check: `[ $(status $VAULT_TOKEN secret/data/$(path_of $it)) = 404 ] || wrong its key is back`,
-    advice: 'after-restore, step 6: delete its key',
+    advice: 'run after-restore, and delete its key',
     named: 'echo secret without a row: $(path_of $it)',
   },
   {
@@ -170,7 +170,7 @@ export const CHANGES: readonly Change[] = [
     planted: 'added',
     change: 'add_tenant c',
     check: 'call secret/data/$(path_of c) || wrong its key is missing',
-    advice: 'after-restore, step 6: ask it for its key',
+    advice: 'run after-restore, and ask it for its key',
     named: 'echo row without a secret: $(path_of c)',
   },
   {
@@ -179,7 +179,7 @@ export const CHANGES: readonly Change[] = [
     setUp: 'put_secret cached 1',
     change: 'put_secret cached 2',
     check: 'check_cached_version',
-    advice: 'after-restore, step 9: redeploy the applications',
+    advice: 'run after-restore, and redeploy the applications',
   },
   {
     what: 'transit key',

@@ -271,6 +271,14 @@ const redeployed = (at: number, application = 'shop'): Event => ({
 })
 const moved = (at: number): Event => ({ type: 'dns', at, region: 'west', nodes: [] })
 
+test('Vault is not blamed for a manual step that only an instance has needed', () => {
+  const manual = { outcome: 'manual', manualMs: 60_000, isAfterRecovery: true } as const
+  const events = [step(13_000, 13_000, manual), step(13_500, 14_000)]
+  const row = judgeInstance({ plan: { objectives: [rto(30_000)] }, events })
+  expect(row).toMatchObject({ reason: 'slow-recovery' })
+  expect(row?.because).not.toContain('Vault itself')
+})
+
 test.each<[string, Case, Outcome]>([
   ['recovers at the limit', {}, 'met'],
   ['recovers after the limit', LATE, 'slow-recovery'],

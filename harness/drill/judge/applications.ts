@@ -215,14 +215,16 @@ function judgeDowntime(
     const met: Judgement = { result: 'met', ...about }
     return rto === undefined ? met : requireStepDurations(met, added)
   }
-  const isVaultLate = to - since <= delayMs && to - vaultBack < overMs
+  const forVault = findAddedTime(facts, { from, to: vaultBack })
+  const vaultMs = forVault.end - from + forVault.assumedMs
+  const isVaultLate = to - since <= delayMs && vaultMs > (rto?.withinMs ?? Infinity)
   const why = isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)
   const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${why}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return applyBestCase(missed, overMs, estimateHostDelay(facts, { from: since, to }))
 }
 
-const REDEPLOY = 'redeploy it with a new secret ID (after-restore, step 3)'
+const REDEPLOY = 'redeploy it with a new secret ID (see after-restore)'
 
 /** Which credentials of an application instance a restore may have invalidated. */
 type Losses = { readonly token: boolean; readonly secretId: boolean }
@@ -230,7 +232,7 @@ type Losses = { readonly token: boolean; readonly secretId: boolean }
 /** The cause of each symptom, and the setting or step that helps. */
 const CAUSES: Readonly<Record<Symptom, (lost: Losses, facts: Facts) => string>> = {
   'locked-out': () =>
-    'the user lockout of Vault has locked its AppRole, because a client of that role tried an invalid secret ID. Redeploy those clients with a new secret ID, then unlock the role (after-restore, steps 3 and 4). To prevent it: vault auth tune -user-lockout-disable=true approle/',
+    'the user lockout of Vault has locked its AppRole, because a client of that role tried an invalid secret ID. Redeploy those clients with a new secret ID, then unlock the role (see after-restore). To prevent it: vault auth tune -user-lockout-disable=true approle/',
   'secret-id-refused': ({ secretId }) =>
     `Vault refuses its secret ID, which ${secretId ? 'is newer than the backup' : 'may have expired or be used up'}: ${REDEPLOY}`,
   'secret-id-missing': () =>
