@@ -196,7 +196,8 @@ function judgeDowntime(
   const added = findAddedTime(facts, { from, to: Math.max(vaultBack, step?.from ?? 0) })
   const measuredMs = Math.max(to, added.end > vaultBack ? added.end : 0) - from
   const total = measuredMs + added.assumedMs
-  const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : 'the fault'}`
+  const start = fault ? 'the fault' : 'its first failed check'
+  const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : start}`
   const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
   const limit =
     rto !== undefined && total > rto.withinMs && to - since <= delayMs
