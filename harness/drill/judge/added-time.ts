@@ -20,7 +20,7 @@ export type AddedTime = {
 
 /** Adds up the manual steps and the provisioning that belong to an outage. */
 export function findAddedTime({ plan, events, timeline }: Facts, { from, to }: Span): AddedTime {
-  const steps = listCountedSteps(timeline.steps, { from, to })
+  const steps = removeRepeatedPreparations(listCountedSteps(timeline.steps, { from, to }))
   const end = Math.max(to, steps.findLast(({ manualMs, by }) => manualMs > 0 || by)?.to ?? to)
   const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= end)
   const manualMs = steps.reduce((sum, step) => sum + step.manualMs, 0)
@@ -50,6 +50,18 @@ function listCountedSteps(steps: Steps, { from, to }: Span): Steps {
   }
   const command = during.findLast(({ outcome }) => outcome !== 'manual' && outcome !== 'skipped')
   return counted.filter((step) => !step.isAfterRecovery || step.from < (command?.from ?? 0))
+}
+
+/**
+ * Counts the assumed time of a preparation (step 0) once. Key holders who were assembled for one
+ * procedure are still present for the next procedure of the same outage.
+ */
+function removeRepeatedPreparations(steps: Steps): Steps {
+  return steps.filter(({ number, title, manualMs }, i) => {
+    if (number > 0 || manualMs === 0) return true
+    const earlier = steps.slice(0, i).filter((each) => each.number === 0 && each.title === title)
+    return earlier.every((each) => each.manualMs < manualMs)
+  })
 }
 
 /** Turns a met time limit into inconclusive if a manual step has no stated duration. */

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { smallFacts, step } from '../../../tests/records/small-run.ts'
+import { findAddedTime } from './added-time.ts'
+
+const HOLDERS = {
+  number: 0,
+  title: 'Assemble the key holders',
+  outcome: 'manual',
+  manualMs: 20,
+} as const
+
+test.each([
+  ['the same preparation', HOLDERS, HOLDERS, 20],
+  ['another preparation', HOLDERS, { ...HOLDERS, title: 'Fetch the laptop' }, 40],
+  ['a longer preparation', HOLDERS, { ...HOLDERS, manualMs: 30 }, 50],
+  ['the same numbered step', { ...HOLDERS, number: 1 }, { ...HOLDERS, number: 1 }, 40],
+])('a second procedure of an outage has %s', (_, first, second, manualMs) => {
+  const events = [step(1000, 1000, first), step(2000, 2000, { ...second, procedure: 'other' })]
+  expect(findAddedTime(smallFacts({ events }), { from: 0, to: 3000 })).toMatchObject({ manualMs })
+})
+
+test('each outage needs its own preparation', () => {
+  const facts = smallFacts({ events: [step(1000, 1000, HOLDERS), step(5000, 5000, HOLDERS)] })
+  expect(findAddedTime(facts, { from: 4000, to: 6000 })).toMatchObject({ manualMs: 20 })
+})
