@@ -160,20 +160,21 @@ export class Applications implements Deployments {
     await until('all applications work', allWork, wait).catch(ignoreTimeout)
   }
 
+  /** Creates one instance at a time. Otherwise the load balancer's health checks can time out. */
   async #create(kinds: readonly InstanceName[]): Promise<readonly RunningInstance[]> {
     const { planned, events, cluster } = this.#setup
     const shared = { events, now: cluster.now, checks: this.#checks, redactor: this.#redactor }
-    const creations = planned.flatMap((each) =>
-      kinds.map(async (instance) => {
+    const earlier = this.#instances.length
+    for (const each of planned) {
+      for (const instance of kinds) {
         const onResponse: OnResponse = (response) => created.noteResponse(response)
         const create = () => this.#deployOne(each, onResponse)
         const setup = { application: each.name, instance, create, ...shared }
         const created = new RunningInstance(setup, await create())
         this.#instances.push(created)
-        return created
-      }),
-    )
-    return settleAll(creations) // so that `close` finds every instance, even after an error
+      }
+    }
+    return this.#instances.slice(earlier)
   }
 
   async #startHealthy(instances: readonly RunningInstance[], signal: AbortSignal): Promise<void> {
