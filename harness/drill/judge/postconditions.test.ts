@@ -3,6 +3,7 @@ import { fault, healed, smallFacts, step } from '../../../tests/records/small-ru
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
+import { readUserConfig } from '../../project/user-config.ts'
 import { describeCaveat } from '../../verdict/caveats.ts'
 import type { Event, EventBody, EventOf } from '../../verdict/record/record.ts'
 import { needsNoProcedure } from './repairs.ts'
@@ -66,4 +67,16 @@ test.each<[string, readonly Event[], boolean]>([
   expect(needsNoProcedure({ procedure: 'start-nodes', at: 20 }, smallFacts({ events }))).toBe(
     expected,
   )
+})
+
+test.each([
+  ['with retry_join', 'retry_join { leader_api_addr = "http://b:8200" }', true],
+  ['without retry_join', '', false],
+])('whether a procedure is needless after a lost disk, %s', (_, join, expected) => {
+  const text = `storage "raft" { ${join} }\nlistener "tcp" { tls_disable = true }`
+  const facts = smallFacts({
+    plan: { cluster: { config: readUserConfig(text, 'vault.hcl') } },
+    events: [{ ...RESTARTED, isFinal: true }, step(20, 20)],
+  })
+  expect(needsNoProcedure({ procedure: 'start-nodes', at: 20 }, facts)).toBe(expected)
 })

@@ -1,3 +1,4 @@
+import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
   duration,
@@ -143,7 +144,8 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
 
 /**
  * Whether the cluster would have recovered without this procedure: the platform has ended each fault
- * that the procedure was to repair, the servers unseal themselves, and most disks are left.
+ * that the procedure was to repair, the servers unseal themselves, most disks are left, and a node
+ * with an empty disk joins by itself.
  */
 export function needsNoProcedure(
   { procedure, at }: Pick<EventOf<'check'>, 'procedure' | 'at'>,
@@ -158,6 +160,7 @@ export function needsNoProcedure(
   })
   if (faults.length === 0 || plan.cluster.seal === 'shamir') return false
   const destroyed = new Set(faults.flatMap(({ isFinal, nodes }) => (isFinal ? nodes : [])))
+  if (destroyed.size > 0 && quoteWeaknesses('node-replacement:standby', plan.cluster)) return false
   const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
   return faults.every(({ endsByItself }) => endsByItself) && destroyed.size < nodes.length / 2
 }
