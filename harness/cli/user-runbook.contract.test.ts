@@ -21,7 +21,8 @@ test.each([
     'northwind',
     'full-restore',
     'fixtures/runbooks/northwind/VAULT_DR.md',
-    [done, manual, manual, done, done, manual, done, done, done, manual],
+    // The backup runs twice, so that the restore has to choose.
+    [done, done, manual, manual, done, done, manual, done, done, done, manual],
   ],
 ])("a user's runbook %s, run as written", async (_, runbook, scenario, procedure, steps) => {
   const { verdict, printed } = await runWith(runbook, scenario)
