@@ -7,6 +7,7 @@ import {
   startDrill,
   withChanges,
 } from '../../tests/support/staging-drill.ts'
+import { minutes } from '../lib/time.ts'
 
 /** A live drill never prolongs an outage. */
 
@@ -32,11 +33,13 @@ test('an older backup brings an older consent back, and gets its true RPO', asyn
   const { exitCode, output } = await drill.result()
   expect(output).toMatch(/survived a restart.*no further fault, because the consent has changed/s)
   expect(exitCode, output).toBe(0)
-  const rpoMs = await staging.ada(
-    `jq '.objectives[] | select(.kind == "rpo").value' reports/latest/*/verdict.json`,
+  const { value, assumedMs } = JSON.parse(
+    await staging.ada(`jq '.objectives[] | select(.kind == "rpo")' reports/latest/*/verdict.json`),
   )
-  expect(Number(rpoMs) / ageMs).toBeGreaterThan(0.9)
-  expect(Number(rpoMs) / ageMs).toBeLessThan(1.4)
+  expect((value - assumedMs) / ageMs).toBeGreaterThan(0.9)
+  expect((value - assumedMs) / ageMs).toBeLessThan(1.4)
+  // The worst case rounds the measured loss up to the interval of the backups.
+  expect(value).toBeCloseTo(minutes(30), 0)
 })
 
 test('a restore outlasts longest_outage, stop-command and a lost guard; no fault follows', async ({
