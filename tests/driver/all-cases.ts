@@ -41,14 +41,17 @@ const scenarioCase: Case = {
     .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
 }
 
+/** In its most typical scenarios, `writes-fail` must stop, or meets a cluster that accepts writes. */
+const NEEDED_IN: Readonly<Record<string, string>> = { 'writes-fail': 'leader-hangs:disk' }
+
 const idleCase: Case = {
   about: 'A procedure that does nothing misses its postcondition.',
   files: 'checkout',
   runs: listProcedureNames().map((name) => {
     // A game day draws its faults, so it may not need the procedure.
-    const scenario = findScenariosRunning(name, unattended).find(
-      (each) => !each.startsWith('gameday'),
-    )
+    const scenario =
+      NEEDED_IN[name] ??
+      findScenariosRunning(name, unattended).find((each) => !each.startsWith('gameday'))
     if (scenario === undefined) throw new Error(`no scenario runs the procedure ${name}`)
     const path = join(RUNBOOK, namePage(name))
     const text = readFileSync(path, 'utf8')
