@@ -81,11 +81,11 @@ async function useApplication(drill: Drill): Promise<void> {
 }
 
 /** Returns the policies of the token that an application gets. */
-async function logInFromPod({ cluster }: Drill): Promise<readonly string[]> {
+async function logInFromPod(drill: Drill): Promise<readonly string[]> {
+  const { cluster } = drill
   const vault = cluster.vault('balancer')
   const post = <T>(path: string, body: object) => vault.call<T>('POST', path, { body })
-  await post('sys/auth/kubernetes', { type: 'kubernetes' })
-  await post('auth/kubernetes/config', { kubernetes_host: 'https://kubernetes.default.svc' })
+  await drill.operator() // It enables Kubernetes auth, for the backup job.
   const name = cluster.product
   await post('auth/kubernetes/role/app', {
     bound_service_account_names: name,
