@@ -47,7 +47,8 @@ export function beginUserShell(
     readProcedureTexts(procedure).every((text) => blocks.includes(text))
   const start = isAtHome ? '~' : `~/runbook/${shellQuote(relative(folders.root, folders.start))}`
   const commands = [
-    ...(isFreeForm && !isReal ? [DEFAULTS, `cd ${start}`] : []),
+    // The folder is missing if none of its files may be copied.
+    ...(isFreeForm && !isReal ? [DEFAULTS, `mkdir -p ${start}`, `cd ${start}`] : []),
     ...(isFreeForm && !isReal && !isOperator ? ['rm -f ~/.vault-token'] : []),
     ...(logsIn ? ['(umask 077; printf %s "$(drill-value root-token)" > ~/.vault-token)'] : []),
     ...variables.map(([name, value]) => `export ${name}=${asWord(value)}`),
