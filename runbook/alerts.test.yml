@@ -18,7 +18,7 @@ tests:
       - { series: vault_canary_success_timestamp, values: 0+15x120 }
       - { series: 'vault_raft_storage_stats_applied_index{instance="vault-1"}', values: 0+90000x120 }
       - { series: 'vault_raft_storage_stats_applied_index{instance="vault-2"}', values: -90000+90000x120 }
-      - { series: vault_backup_success_timestamp, values: 0x120 }
+      - { series: vault_backup_success_timestamp, values: 0x79 1200x40 }
       - { series: vault_verify_success_timestamp, values: 0x120 }
     promql_expr_test:
       - { eval_time: 30m, expr: 'ALERTS{alertstate="firing"}' }
