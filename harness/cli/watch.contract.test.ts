@@ -35,7 +35,7 @@ async function newToken(options: object = {}): Promise<string> {
   return (await call<Created>('POST', 'auth/token/create', body)).auth.client_token
 }
 
-function startWatch(token: string, args: readonly string[], changes: object = {}) {
+function startWatch(token: string, args: readonly string[], changes = {}, failover = '1min') {
   const folder = mkdtempSync(join(root, 'team-'))
   const { cluster, env } = vault
   const urlOf = (node: string) => {
@@ -46,7 +46,7 @@ function startWatch(token: string, args: readonly string[], changes: object = {}
     ...{ address: env.VAULT_ADDR, ca: env.VAULT_CACERT, path: 'apps/drill' },
     ...{ nodes: Object.fromEntries(cluster.nodes.map(urlOf)), ...changes },
   }
-  const project = { objectives: { rto: '10min', rpo: '10min', failover: '1min' } }
+  const project = { objectives: { rto: '10min', rpo: '10min', failover } }
   writeFileSync(join(folder, 'vault-drill.yaml'), stringify({ ...project, clusters: { staging } }))
   const command = [CLI, 'watch', 'staging', ...args]
   const child = spawn(process.execPath, command, {
@@ -141,11 +141,12 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
   test('a failover is measured, with a note, and can be signed', async () => {
     const token = await newToken({ period: '1h' })
     const watch = startWatch(token, ['--expect', 'failover'])
-    const strict = startWatch(vault.env.VAULT_TOKEN, ['--expect', 'failover', '--rate', '6'], {
-      nodes: {},
-      path: 'apps/strict',
-      objectives: { failover: '100ms' },
-    })
+    const strict = startWatch(
+      vault.env.VAULT_TOKEN,
+      ['--expect', 'failover', '--rate', '6'],
+      { nodes: {}, path: 'apps/strict' },
+      '100ms',
+    )
     await strict.prints(/Warning: this is a root token/)
     await watch.prints(/is leader/)
     watch.type(`killing the leader, with ${token}`)
@@ -154,7 +155,7 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
     await watch.prints(/is leader.*is leader/s)
     await strict.prints(/its leader was replaced/)
     await vault.runProcedure('start-nodes')
-    // This watch knows only the load balancer, has the cluster's own limit, and is killed.
+    // This watch knows only the load balancer, has a stricter objective, and is killed.
     strict.kill()
     await strict.ended()
     const report = spawnSync(process.execPath, [CLI, 'report'], { cwd: strict.folder })
