@@ -14,6 +14,7 @@ import {
   scenario,
   seal,
 } from 'vault-drill'
+import { listFaultRequirements } from '../harness/drill/plan/needs.ts'
 import { bringCertificate } from './support/certificate.ts'
 
 /** What is broken, and the procedures that repair it, in their order. */
@@ -48,7 +49,7 @@ const level = (
 ): Scenario =>
   scenario(title, {
     cluster: { monitoring: 'quick', auditMiB: 64 },
-    requires: ['process', 'machine', 'balancer', 'certificates', 'firewall'],
+    requires: ['certificates', ...listFaultRequirements(disasters.flatMap(([faults]) => faults))],
     objectives: [rto(), noLostWrites()],
     procedures: Object.fromEntries(
       disasters.flatMap(([, ...procedures]) => procedures.map((procedure) => [procedure, {}])),
