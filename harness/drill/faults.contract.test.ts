@@ -308,8 +308,8 @@ function testDrill(): void {
       `${WRITE_BACK}
 id=$(aws kms describe-key --key-id ${cluster.names.kmsAlias} --query KeyMetadata.KeyId --output text)
 aws kms cancel-key-deletion --key-id $id
-on ${node} sudo openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout ${cluster.paths.key} -out ${cluster.paths.cert}
-on ${node} sudo systemctl reload vault`,
+ssh -n ${node} sudo openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout ${cluster.paths.key} -out ${cluster.paths.cert}
+ssh -n ${node} sudo systemctl reload vault`,
     )
     await drill.runProcedure(procedure)
     await drill.checkRepairs(signal)
