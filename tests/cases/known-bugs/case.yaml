@@ -46,7 +46,8 @@ runs:
   - name: old-cannot-lead
     command: run known-bug:old-cannot-lead --project tests/scenarios --product openbao --vault-version 2.6.2
     result: failed
-    fails-with: [{ objective: failover, reason: no-recovery }]
+    # The service returns only when the upgraded node is restarted, after 20 s.
+    fails-with: [{ objective: failover, reason: slow-recovery }]
   - name: old-cannot-lead-absent
     command: run known-bug:old-cannot-lead --project tests/scenarios --product vault --vault-version 1.21.4
     result: passed
