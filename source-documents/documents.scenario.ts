@@ -85,7 +85,7 @@ async function logInFromPod(drill: Drill): Promise<readonly string[]> {
   const { cluster } = drill
   const vault = cluster.vault('balancer')
   const post = <T>(path: string, body: object) => vault.call<T>('POST', path, { body })
-  await drill.operator() // It enables Kubernetes auth, for the backup job.
+  await drill.operator() // Preparing the operator's host enables Kubernetes auth.
   const name = cluster.product
   await post('auth/kubernetes/role/app', {
     bound_service_account_names: name,
