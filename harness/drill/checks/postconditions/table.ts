@@ -51,11 +51,7 @@ const SERVES = [ALL_NODES_VOTE, writesSucceed()]
 
 /** Keyed by procedure name. A row also applies to the user's procedure of that name. */
 export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
-  // A restore brings back the secrets of tenants who have left.
-  'after-restore': {
-    conditions: [REVOCATIONS_REPEATED, ROLES_UNLOCKED],
-    changes: ['removes secrets secret/tenants/*'],
-  },
+  'after-restore': { conditions: [REVOCATIONS_REPEATED, ROLES_UNLOCKED] },
   'audit-blocked': { conditions: [writesSucceed()] },
   'audit-key-custody': { conditions: [EVERY_BACKUP_TESTED] },
   backup: { conditions: [BACKUP_STORED], changes: ['adds backups'] },

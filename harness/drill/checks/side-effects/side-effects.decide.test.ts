@@ -140,6 +140,21 @@ test.each(['secrets', 'entries'] as const)(
   },
 )
 
+test.each([
+  [undefined, 'no'],
+  [{ 'after-restore': ['removes secrets secret/tenants/*'] }, 'declared'],
+] as const)(
+  'with the declaration %j, a secret that after-restore removes is meant: %s',
+  async (sideEffects, meant) => {
+    const name = 'secret/tenants/a'
+    const readings = [inventoryOf({ secrets: { [name]: {} } }), inventoryOf({ secrets: {} })]
+    const { run, recorded } = start(readings, { plan: { sideEffects } })
+    await run('after-restore')
+    const removed = { verb: 'removes', part: 'secrets', name, meant } as const
+    expect(recorded()).toEqual([found(['after-restore'], removed)])
+  },
+)
+
 test('a change between two procedures is not a side effect', async () => {
   const { run, recorded } = start([empty, empty, withBackup, withBackup])
   await run('one')
