@@ -1,20 +1,12 @@
-# The standing policy of on-call engineers. It cannot raise its own rights, or change the consent to a drill.
+# The standing policy of on-call engineers. It cannot raise its own rights.
 # Permissions that could are in emergency/, and are granted for one procedure: see README.md.
 
 # Keep credentials for Vault itself, and for its hosts, in another mount.
 path "secret/data/*" { capabilities = ["create", "read", "update", "delete"] }
 path "secret/metadata/*" { capabilities = ["read", "list", "delete"] }
 path "secret/undelete/*" { capabilities = ["update"] }
-# The longer prefix takes precedence. Keep the consent at this path, or in another mount.
-path "secret/data/vault-drill-consent*" { capabilities = ["read"] }
-path "secret/metadata/vault-drill-consent*" { capabilities = ["read"] }
-path "secret/undelete/vault-drill-consent*" { capabilities = ["deny"] }
-# OpenBao ignores a second slash when it stores a secret, so "%2F" would bypass the rules above.
-path "secret/data//*" { capabilities = ["deny"] }
-path "secret/metadata//*" { capabilities = ["deny"] }
-path "secret/undelete//*" { capabilities = ["deny"] }
 
-# A snapshot is encrypted. Restoring one would bring back old policies, tokens and consents.
+# A snapshot is encrypted. Restoring one would bring back old policies and tokens.
 path "sys/storage/raft/snapshot" { capabilities = ["read"] }
 path "sys/storage/raft/configuration" { capabilities = ["read"] }
 path "sys/storage/raft/autopilot/state" { capabilities = ["read"] }

@@ -16,7 +16,7 @@ import type { SandboxStack } from '../harness/sandbox/stack.ts'
 import type { Product } from '../harness/verdict/record/plan.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { shell } from './support/run-shell.ts'
-import { Staging } from './support/staging.ts'
+import { TestHosts } from './support/test-hosts.ts'
 import { buildNodeImage, buildTestImage, PACK } from './support/test-images.ts'
 
 const IMAGE = 'registry.example.com/vault-drill:1'
@@ -64,11 +64,11 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
 
   beforeAll(async () => {
     const tool = await buildToolImage(product)
-    const staging = resources.use(await Staging.start(product))
-    await staging.ada('vault kv put apps/a b=c; vault operator raft snapshot save ~/a.snap')
+    const hosts = resources.use(await TestHosts.start(product))
+    await hosts.ada('vault kv put apps/a b=c; vault operator raft snapshot save ~/a.snap')
     backups.set('shares', {
-      snapshot: await staging.host('desk').read('/home/ada/a.snap'),
-      keys: await staging.ada('cat ~/keys.json'),
+      snapshot: await hosts.host('desk').read('/home/ada/a.snap'),
+      keys: await hosts.ada('cat ~/keys.json'),
       option: '--shares-fd',
     })
     const sandbox = resources.use(await startCluster({ on: 'kubernetes', product }))
@@ -85,7 +85,7 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
       files: [...SHIPPED, { path: '/config.yml', content: PROMETHEUS }],
     })
 
-    host = staging.host('kv-c')
+    host = hosts.host('kv-c')
     const ctr = `docker exec -i ${stack.container('worker-1').name} ctr -n k8s.io images`
     await shell(
       `docker network connect ${stack.data.network} ${host.name}

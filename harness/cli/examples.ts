@@ -35,7 +35,6 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['run full-restore --dry-run', 'show the plan'],
     ['run full-restore --limit rto=10min'],
     ['run --suite nightly --shard 1/2'],
-    ['run leader-crash --on staging --dry-run', 'on your own cluster'],
   ],
   scale: [
     ['scale', 'restore, node replacement and failover at four sizes'],
@@ -105,7 +104,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   up: [['up'], ['up --product openbao --monitoring'], ['up --on kubernetes']],
   status: [['status'], ['status --json']],
   inject: [['inject kill leader'], ['inject host-destroyed standby']],
-  heal: [['heal'], ['heal staging', 'after a drill on your own cluster was killed']],
+  heal: [['heal']],
   shell: [['shell'], ['shell -- vault operator raft list-peers']],
   down: [['down']],
   images: [['images list'], ['images get vault']],

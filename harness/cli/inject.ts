@@ -9,9 +9,8 @@ import {
 } from '../drill/faults/fault.ts'
 import { seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject } from '../project/project.ts'
 import { print } from './print.ts'
-import { buildPairsOption, PROJECT } from './run-options.ts'
+import { buildPairsOption } from './run-options.ts'
 import { openSandbox } from './sandbox.ts'
 import { createStopSignal } from './stop-signal.ts'
 
@@ -55,22 +54,9 @@ const ONLY_REPAIR =
   'only a procedure repairs this fault: vault-drill runbook run PROCEDURE (see vault-drill runbook list)'
 
 export const healCommand = (): Command =>
-  new Command('heal')
-    .description('undo all active faults, in the sandbox or on your own cluster')
-    .argument('[cluster]', 'a name below "clusters" in the project file (default: the sandbox)')
-    .option('--old-data', 'discard an unfinished repair, and use the data from before the fault')
-    .option('--yes <code>', 'confirm the plan for your own cluster')
-    .addOption(PROJECT)
-    .action(heal)
+  new Command('heal').description('undo all active faults').action(heal)
 
-type HealOptions = { readonly oldData?: true; readonly yes?: string; readonly project?: string }
-
-async function heal(name: string | undefined, options: HealOptions) {
-  if (name !== undefined) {
-    const live = await import('../live/heal.ts')
-    return live.heal(name, loadProject(options.project), { ...options, say: print })
-  }
-  if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
+async function heal(): Promise<void> {
   const sandbox = await openSandbox()
   print(`healed: ${(await sandbox.heal()).map(formatPlannedFault).join(', ') || 'nothing'}`)
   for (const fault of sandbox.faults) {

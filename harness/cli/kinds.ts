@@ -1,13 +1,13 @@
 import { SNAPSHOT_RPO, SNAPSHOT_TEST } from '../backup/kinds.ts'
 import { DRILL } from '../drill/kind.ts'
-import { LIVE_DRILL, WATCH } from '../live/kinds.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
 import { chooseExitCode } from '../verdict/record/run-file.ts'
+import { WATCH } from '../watch/kind.ts'
 
 /** All kinds of run. A command that reads arbitrary run folders passes this table down. */
-export const KINDS: readonly RunKind[] = [DRILL, LIVE_DRILL, WATCH, SNAPSHOT_TEST, SNAPSHOT_RPO]
+export const KINDS: readonly RunKind[] = [DRILL, WATCH, SNAPSHOT_TEST, SNAPSHOT_RPO]
 
 /** Writes the reports of a watch, a snapshot test or an RPO measurement, and sets the exit code. */
 export async function reportSingleRun(folder: string, signal?: AbortSignal) {

@@ -34,34 +34,24 @@ export function describePlans({ project, target }: System, jobs: readonly Job[])
   ]
   return [
     `Project: ${project.file ?? 'none, so the default objectives apply; "vault-drill init" writes one'}`,
-    ...jobs.flatMap((job) => [
-      '',
-      ...describeJob(job, target, { Cluster: [describeCluster(job.plan, target)] }),
-    ]),
+    ...jobs.flatMap((job) => ['', ...describeJob(job, target)]),
     '',
     `Total: ${total.join(', ')}. Nothing was started.`,
   ]
 }
 
-/** Returns the lines of one scenario. `opening` holds the sections to print first, by heading. */
-export function describeJob(
-  { plan, scenario, runbook }: Job,
-  { onlyFaults, operator }: Target,
-  opening: Readonly<Record<string, readonly string[]>>,
-): readonly string[] {
+function describeJob({ plan, scenario, runbook }: Job, target: Target): readonly string[] {
   const { name, title, source, objectives, changes } = plan
-  const faults = [scenario.fault ?? []].flat().map((fault) => {
-    return [describeFault(fault), onlyFaults?.[fault.kind.name] ?? []].flat().join(': ')
-  })
-  const procedures = readProcedures(scenario, runbook, operator, plan.cluster.seal)
+  const faults = [scenario.fault ?? []].flat().map(describeFault)
+  const procedures = readProcedures(scenario, runbook, target.operator, plan.cluster.seal)
   const substitutions = procedures.flatMap(listPlannedSubstitutions)
   const sections = {
-    ...opening,
+    Cluster: [describeCluster(plan, target)],
     Data: describeSize(plan.cluster),
     Load: plan.load ? [describeLoad(plan.load)] : [],
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
-    Procedures: procedures.flatMap((each) => describeProcedure(each, operator.isReal)),
+    Procedures: procedures.flatMap(describeProcedure),
     Substitute: [...new Set(substitutions.map(describeSubstitution))],
     Objectives: align(objectives.map(formatObjectiveCells)),
     Options: changes,
@@ -97,11 +87,11 @@ const describeApplication = (application: Application): string =>
     ? `${application.name}: ${application.compose}`
     : `${application.name}: ${application.command}  (on this host, not confined)`
 
-/** Names a procedure. Also lists its steps if it is free-form, or runs on the user's own hosts. */
-export function describeProcedure(procedure: Procedure, isReal = false): readonly string[] {
+/** Names a procedure. Also lists its steps if it is free-form. */
+function describeProcedure(procedure: Procedure): readonly string[] {
   const { name, origin, isFreeForm, before, steps } = procedure
   const opening = { number: 0, title: 'Before you start', line: 1, text: '', blocks: before }
-  const shown = isFreeForm || isReal ? [...(before.length > 0 ? [opening] : []), ...steps] : []
+  const shown = isFreeForm ? [...(before.length > 0 ? [opening] : []), ...steps] : []
   const lines = shown.flatMap((step) => describeStep(step, procedure))
   return [
     `${name} (${origin})`,

@@ -23,7 +23,6 @@ export type Options = Overrides & {
   readonly notify?: true
   readonly shard: readonly [number, number]
   readonly resume?: string
-  readonly yes?: string
 }
 
 /**
@@ -108,11 +107,7 @@ export const buildRunCommand = (): Command =>
     .option('--offline', 'pull nothing from a container registry')
     .option('--operator <person>', 'the responsible person: "Ada Lovelace <ada@example.com>"')
     .option('--attended', 'stop at each manual step, and ask who did it')
-    .option(
-      '--on <target>',
-      `${TARGETS.map(({ name }) => name).join(', ')}, or one of your "clusters" in the project file; default: ${TARGETS[0].name}`,
-    )
-    .option('--yes <code>', 'confirm the plan for your own cluster')
+    .addOption(ON)
     .addOption(
       new Option('--keep <which>', 'keep the first failed cluster as the sandbox').choices([
         'failed',

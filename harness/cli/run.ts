@@ -4,16 +4,13 @@ import { chooseParallelism } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { type PreparedRun, runAll } from '../drill/run.ts'
 import { prepareReview } from '../evidence/sign.ts'
-import { suggestName } from '../lib/nearest.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { getTarget, TARGETS } from '../sandbox/targets.ts'
+import { getTarget } from '../sandbox/targets.ts'
 import { describeReplacements } from '../verdict/caveats.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
-import type { RunFile } from '../verdict/record/run-file.ts'
 import { requireEmail } from '../verdict/record/signature.ts'
 import { askWho } from './attend.ts'
 import { printWeaknesses, readSystem } from './check-system.ts'
@@ -35,35 +32,17 @@ export const runCommand = (): Command =>
     await (options.json ? printResultAsJson(work) : work())
   })
 
-/** Chooses between a resumed, a live, a dry and a sandbox run. Returns the output of `--json`. */
+/** Chooses between a resumed, a dry and a new run. Returns the output of `--json`. */
 async function dispatch(names: readonly string[], options: Options, command: Command) {
   const { resume } = options
   if (resume !== undefined) {
     return runInSandbox(options, (signal) => reopenRun(resume, names, options, command, signal))
   }
   const project = loadProject(options.project)
-  const on = findLiveCluster(options, project)
-  if (on !== undefined) {
-    const { runLive } = await import('./run-live.ts')
-    const run: Run = (signal) => runLive(project, names, { ...options, on }, command, signal)
-    return runAndReport(options, run, on)
-  }
-  if (options.yes !== undefined) {
-    throw new WrongInput('--yes confirms a plan for your own cluster; name the cluster with --on')
-  }
   if (options.dryRun) return showPlans(project, names, options)
   return runInSandbox(options, async (signal) =>
     prepareRun(await readSystem(project, options), names, options, signal),
   )
-}
-
-/** Returns the entry of `clusters` that `--on` names, or `undefined` for a sandbox target. */
-export function findLiveCluster({ on }: Options, { clusters }: Project): string | undefined {
-  const targets = TARGETS.map(({ name }) => name)
-  if (on === undefined || targets.includes(on)) return undefined
-  if (Object.hasOwn(clusters, on)) return on
-  const all = [...targets, ...Object.keys(clusters)]
-  throw new WrongInput(`--on: there is no target or cluster "${on}"; ${suggestName(on, all)}`)
 }
 
 async function showPlans(project: Project, names: readonly string[], options: Options) {
@@ -76,23 +55,20 @@ async function showPlans(project: Project, names: readonly string[], options: Op
   return jobs.map(({ plan }) => filterPlan(plan, DRILL))
 }
 
-type Run = (signal: AbortSignal) => Promise<{ path: string; file: RunFile } | undefined>
-
 /**
  * Runs scenarios, writes their report, and sets the exit code.
- * @param on the name of the live cluster, if any
  * @returns the output of `--json`: `run.json`, with the objectives of each scenario
  */
-async function runAndReport(options: Options, execute: Run, on?: string) {
+export async function runInSandbox(
+  options: Options,
+  prepare: (signal: AbortSignal) => Promise<PreparedRun>,
+) {
   const address = options.notify ? readNotifyAddress() : undefined
-  const signal = createStopSignal(
-    on && `the hosts undo their faults, and "vault-drill heal ${on}" does the rest`,
-  )
+  const signal = createStopSignal()
   stayAwake()
-  const ran = await execute(signal)
-  if (ran === undefined) return {}
-  const { path } = ran
-  const { exitCode = 2, asked, scenarios, missing } = ran.file
+  const work = await prepare(signal)
+  const { path } = work.folder
+  const { exitCode = 2, asked, scenarios, missing } = await runAndShow(work, options, signal)
   const run = await readRun(path, KINDS)
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeReport(run)
@@ -100,7 +76,7 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
   print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
-  if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
+  if (signal.aborted || scenarios.length < asked.length) {
     print(`to continue: vault-drill run --resume ${path}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
@@ -110,15 +86,6 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
   })
   return { ...run.file, scenarios: results, folder: path, report }
 }
-
-export const runInSandbox = (
-  options: Options,
-  prepare: (signal: AbortSignal) => Promise<PreparedRun>,
-) =>
-  runAndReport(options, async (signal) => {
-    const work = await prepare(signal)
-    return { path: work.folder.path, file: await runAndShow(work, options, signal) }
-  })
 
 /** Runs the jobs that have no result yet, and prints their progress. */
 async function runAndShow(work: PreparedRun, options: Options, signal: AbortSignal) {

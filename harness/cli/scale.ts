@@ -15,7 +15,7 @@ import { readSystem } from './check-system.ts'
 import { chooseScenarios } from './choose-scenarios.ts'
 import { prepareRun } from './prepare-run.ts'
 import { print } from './print.ts'
-import { findLiveCluster, runInSandbox } from './run.ts'
+import { runInSandbox } from './run.ts'
 import { buildRunCommand, type Options } from './run-options.ts'
 
 const SCENARIOS = ['full-restore', 'node-replacement:standby', 'leader-crash']
@@ -69,9 +69,6 @@ async function scale(
   // A second cluster on the host would distort the measured times.
   const options = { ...given, sizes: [], shard: [1, 1], parallel: 1 } as const
   const project = loadProject(given.project)
-  if (findLiveCluster(options, project) !== undefined) {
-    throw new WrongInput(`scale writes synthetic data, so it never runs on your ${given.on}`)
-  }
   const scenarios =
     names.length > 0 ? names : SCENARIOS.slice(0, project.server.nodes === 1 ? 1 : 3)
   const system = await readSystem(project, options)

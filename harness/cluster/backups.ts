@@ -1,16 +1,5 @@
 import type { Readable } from 'node:stream'
 
-/** A backup location that existed before the run. */
-export type Backups = {
-  readonly location: string
-  /** The UUID of the mount that clients write to. A snapshot with it comes from this cluster. */
-  readonly mountId: string
-  /** Lists the files that were written since the drill began, the newest last. */
-  listNew(): Promise<readonly BackupFile[]>
-  /** Lists all files, the newest first. */
-  listAll(): Promise<readonly BackupFile[]>
-}
-
 export type BackupFile = {
   /** The file's location: a URL, or `host:path`. */
   readonly name: string

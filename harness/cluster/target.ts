@@ -21,8 +21,6 @@ export type OperatorHost = {
   readonly platform: Platform
   /** The stubs of this target, in addition to the stubs that all targets have. */
   readonly stubs: readonly Stub[]
-  /** Set for the user's own host, which has their programs and variables, and no stubs. */
-  readonly isReal?: true
 }
 
 /** Paths of the user's files that describe the servers. Each target uses some of them. */
@@ -55,10 +53,6 @@ export type Target = {
   readonly title: string
   /** The capabilities of the target's clusters. Some also need a cluster option. */
   readonly offers: readonly Capability[]
-  /** If set, the only faults allowed: fault name → a description for the cluster's owner. */
-  readonly onlyFaults?: Readonly<Record<string, string>>
-  /** Warnings that are printed with each plan. */
-  readonly warnings?: readonly string[]
   readonly operator: OperatorHost
   /**
    * How long the load balancer may still send requests to a former leader. If unset, open

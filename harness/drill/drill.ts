@@ -63,15 +63,7 @@ type Parts = {
   /** Throws for a fault that the scenario may not inject. */
   readonly checkFaults?: (faults: readonly Fault[]) => void
   readonly askWho?: ProcedureOptions['askWho']
-  readonly hooks?: DrillHooks
   readonly signal: AbortSignal
-}
-
-/** Hooks with which a live drill overrides the sandbox's behaviour. */
-export type DrillHooks = {
-  /** Throws if the cluster must not get a fault now. */
-  readonly checkBeforeFault: () => Promise<void>
-  readonly openOperator: (events: EventLog) => Promise<Operator>
 }
 
 type RestoredObject = {
@@ -129,11 +121,10 @@ export class Drill {
 
   /** Injects faults at the same time, and returns when each one was witnessed. */
   async inject(...faults: readonly Fault[]): Promise<void> {
-    const { plan, clients, applications, events, checkFaults, hooks, signal } = this.#parts
+    const { plan, clients, applications, events, checkFaults, signal } = this.#parts
     checkFaults?.(faults)
     await this.checkPostconditions()
     await this.startNewInstances()
-    await hooks?.checkBeforeFault()
     const { sideEffects } = this.checks
     // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
     if (this.#activeFaults.size === 0 && (await this.#operator)) await sideEffects?.sample()
@@ -142,17 +133,14 @@ export class Drill {
     )
     for (const fault of planned) sideEffects?.exclude(fault.kind.changes?.(this.cluster, fault))
     for (const fault of faults) {
-      const { name, description } = fault.kind
-      const effect = this.cluster.target.onlyFaults?.[name] ?? description
-      events.add({ type: 'note', text: `${describeFault(fault)}: ${effect}` })
+      events.add({ type: 'note', text: `${describeFault(fault)}: ${fault.kind.description}` })
     }
     if (!planned.every(({ kind }) => kind.keepsWrites)) {
       // Send a burst of writes, because a crash is most likely to lose the most recent ones.
       clients?.burst(true)
       await pause(1000, signal)
-      // Do not wait if that would shift a sequence's timing, or make the safety check stale.
-      const mayWait = !plan.isSequence && !hooks?.checkBeforeFault
-      if (mayWait) await clients?.waitForWrites(0.65 * plan.clients.burst)
+      // Do not wait if that would shift a sequence's timing.
+      if (!plan.isSequence) await clients?.waitForWrites(0.65 * plan.clients.burst)
       setTimeout(() => clients?.burst(false), 1500).unref()
     }
     for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
@@ -371,8 +359,8 @@ export class Drill {
       const isBetweenCommands =
         step.blocks.length === 0 &&
         procedure.steps.some(({ number, blocks }) => number > step.number && blocks.length > 0)
-      // An election may still be running. Never wait on a real cluster, where it could prolong an outage.
-      if (isBetweenCommands && step.isAfterRecovery && !this.cluster.target.operator.isReal) {
+      // An election may still be running.
+      if (isBetweenCommands && step.isAfterRecovery) {
         const end = performance.now() + seconds(15) + this.cluster.electionSlackMs
         while (clients?.isServed === false && performance.now() < end) await pause(50, this.signal)
       }
@@ -483,9 +471,9 @@ export class Drill {
 
   /** Prepares the operator's host. That takes a second or two, so call this before the fault. */
   operator(): Promise<Operator> {
-    const { cluster, events, hooks, runbook, applications: deployments } = this.#parts
+    const { cluster, events, runbook, applications: deployments } = this.#parts
     const extras = { tools: this.#tools, deployments }
-    this.#operator ??= hooks?.openOperator(events) ?? openOperator(cluster, events, runbook, extras)
+    this.#operator ??= openOperator(cluster, events, runbook, extras)
     return this.#operator
   }
 

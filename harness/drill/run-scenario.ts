@@ -16,7 +16,7 @@ import type { Verdict } from '../verdict/record/verdict.ts'
 import { Applications } from './applications/applications.ts'
 import { checkRestartAfterRestore } from './checks/restart-after-restore.ts'
 import { recordUnseenRestores } from './checks/unseen-restores.ts'
-import { Drill, type DrillHooks } from './drill.ts'
+import { Drill } from './drill.ts'
 import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
 import { checkDeclared, listNeededCapabilities } from './plan/needs.ts'
@@ -45,16 +45,12 @@ export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
   readonly runbook: UserRunbook
   /** Resolves when the cluster has started. */
   readonly started: Promise<
-    { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy' | 'rehearsedOn'>
+    { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
   >
   /** The host of the cluster's containers. If unset, no host is sampled. */
   readonly host?: SampledHost
   /** In an attended run, asks who has done a manual step. The deadline is then 2 h later. */
   readonly askWho?: ProcedureOptions['askWho']
-  readonly hooks?: DrillHooks & {
-    /** Returns the scenario's abort signal. `limits` aborts at the deadline, or if clients die. */
-    readonly followLimits: (limits: AbortSignal) => AbortSignal
-  }
 }
 
 /** What the tasks of a drill share. */
@@ -245,12 +241,12 @@ export const NODE_CHECKS: TaskList<NodeState> = [
 
 async function takeCluster(run: DrillRun): Promise<void> {
   const { events, signal } = run
-  const { cluster, bootMs, usedBy, rehearsedOn } = await run.started
+  const { cluster, bootMs, usedBy } = await run.started
   run.cluster = cluster
   run.earlierLogs = usedBy ? await cluster.logs() : {}
   const leader = await cluster.waitForLeader(signal)
   const { chart } = cluster.data
-  events.add({ type: 'cluster', nodes: cluster.nodes, leader, bootMs, usedBy, rehearsedOn, chart })
+  events.add({ type: 'cluster', nodes: cluster.nodes, leader, bootMs, usedBy, chart })
   await recordServers(cluster, events)
   run.endInterferenceWatch = await cluster.watch((text) =>
     events.add({ type: 'doubt', kind: 'interference', text }),
@@ -273,12 +269,11 @@ function locateBalancer(cluster: Cluster): Pick<ClientsSetup, 'balancer' | 'dns'
 }
 
 function createDrill(run: DrillRun): void {
-  const { plan, scenario, clients, hooks, askWho, signal } = run
+  const { plan, scenario, clients, askWho, signal } = run
   const late = new AbortController()
   const why = new TimedOut(`the scenario did not end within ${formatMs(plan.deadlineMs)}`)
   setTimeout(() => late.abort(why), plan.deadlineMs + (askWho ? hours(2) : 0)).unref()
-  const limits = AbortSignal.any([late.signal, clients.died])
-  run.stops = AbortSignal.any([signal, hooks?.followLimits(limits) ?? limits])
+  run.stops = AbortSignal.any([signal, late.signal, clients.died])
   run.drill = new Drill({
     ...run,
     procedures: scenario.procedures,

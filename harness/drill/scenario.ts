@@ -61,7 +61,7 @@ export type Scenario = {
   /** Metrics that the faults of `body` change. The project's alert rules must read each of them. */
   readonly metrics?: readonly string[]
   readonly objectives: readonly ScenarioObjective[]
-  readonly cluster?: Omit<ClusterOptions, 'target' | 'live' | 'names' | 'keyShares' | 'secrets'>
+  readonly cluster?: Omit<ClusterOptions, 'target' | 'names' | 'keyShares' | 'secrets'>
   /** Replaces the project's applications. Relative paths start at the working directory. */
   readonly applications?: readonly Application[]
   /** The k6 load for latency objectives. A scenario with a load never runs in parallel. */

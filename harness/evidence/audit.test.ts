@@ -303,19 +303,11 @@ test.each([
   expect((await audit([await drill('watch', '09-15', team)], team)).Plan).toMatch(status)
 })
 
-test.each([
-  ['staging', ['Failover', 'Failover in leader-crash on staging']],
-  ['docker', ['Failover']],
-])('a limit for leader-crash on %s gives the rows %s', async (target, titles) => {
-  const nodes = { a: 'https://a', b: 'https://b', c: 'https://c' }
-  const clusters = { staging: { address: 'https://a', path: 'apps/drill', nodes, ssh: {} } }
-  const overrides = [{ scenarios: ['leader-crash'], target, failover: '5s' }]
+test('a limit for one scenario in Docker adds no row', async () => {
+  const overrides = [{ scenarios: ['leader-crash'], target: 'docker', failover: '5s' }]
   const objectives = { ...OBJECTIVES, failover: '30s', overrides }
-  const files = { 'start.md': '# Start\n\n```sh\ntrue\n```\n' }
-  const runbook = { procedures: { 'start-nodes': 'start.md' } }
-  const project = loadProject(writeProject(home, { clusters, objectives, files, runbook }))
-  const { demands } = await readPolicy(project)
-  expect(demands.slice(2).map(({ title }) => title)).toEqual(titles)
+  const { demands } = await readPolicy(loadProject(writeProject(home, { objectives })))
+  expect(demands.slice(2).map(({ title }) => title)).toEqual(['Failover'])
 })
 
 test('an informational RTO keeps its row, which is never met', async () => {

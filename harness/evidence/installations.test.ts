@@ -90,7 +90,7 @@ test('the approver is warned of a page that claims another writer, and was not v
 test.each([
   ['result', 'full-restore/verdict.json', '"met"', '"missed"'],
   ['number', 'full-restore/verdict.json', '"writesLost": 180', '"writesLost": 0'],
-  ['caveat', 'full-restore/verdict.json', 'rpo-assumed', 'rpo-from-one-backup'],
+  ['caveat', 'full-restore/verdict.json', 'rpo-assumed', 'actions-not-seen'],
   ['sentence', 'evidence.html', 'The RPO assumes', 'The RPO proves'],
 ])('an edited %s is detected, even under a valid signature', async (_, file, from, to) => {
   const { run } = await verifyRun(signEdited([file], from, to), [DRILL])

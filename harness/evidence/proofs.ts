@@ -10,9 +10,6 @@ import { resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { buildClusterSystem } from '../live/plan.ts'
-import type { WatchPlan } from '../live/record/plan.ts'
-import { listWatchObjectives } from '../live/watch/preflight.ts'
 import { findRate } from '../project/objectives.ts'
 import type { Project } from '../project/project.ts'
 import { isBuiltIn } from '../report/read-run.ts'
@@ -23,6 +20,8 @@ import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { coversSize, type Size } from '../verdict/record/amounts.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import type { Setup } from '../verdict/record/plan.ts'
+import { listWatchObjectives } from '../watch/preflight.ts'
+import type { WatchPlan } from '../watch/record/plan.ts'
 
 /** A run that could serve as evidence, as today's project would plan it. */
 export type Proof = {
@@ -55,24 +54,22 @@ export async function listProofs(project: Project): Promise<readonly Proof[]> {
   const amounts = await resolveAmounts(project)
   const sandboxes = TARGETS.map(({ name }) => resolveSystem(project, { on: name }, amounts))
   const isConfigured = ({ files }: System) => (files.config ?? files.values) !== undefined
-  const { seal, nodes } = (sandboxes.find(isConfigured) ?? (sandboxes[0] as System)).cluster
+  const { nodes } = (sandboxes.find(isConfigured) ?? (sandboxes[0] as System)).cluster
   const { product, version } = project.server
   const clusters = Object.keys(project.clusters)
-  const live = clusters
-    .filter((name) => project.clusters[name]?.ssh)
-    .map((name) => [buildClusterSystem(name, project, { seal }), name] as const)
   const drills = [...scenarios].flatMap(([name, scenario]) => {
-    const plan = (system: System, cluster?: string): Proof => {
+    const plan = (system: System): Proof => {
       const options = planCluster(name, scenario, system)
       const size = { synthetic: options.synthetic, bandwidth: options.bandwidth }
       return {
         name,
-        cluster,
         isUserScenario: userScenarios.includes(name),
         objectives: planObjectives(name, scenario, system),
         setup: describeSetup(name, scenario, system, options),
         product,
-        ...(cluster === undefined && { version, size, rate: findRate(name, system.project) }),
+        version,
+        size,
+        rate: findRate(name, system.project),
         provisioningMs: project.site['provisioning-time'],
         notApplicable: findSkipReason(name, scenario, system)?.why,
       }
@@ -80,7 +77,7 @@ export async function listProofs(project: Project): Promise<readonly Proof[]> {
     // A sandbox without the user's configuration or size counts only if no other can run the scenario.
     const able = prefer(sandboxes, (each) => !findUnmetNeed(each.target, scenario, each.runbook))
     const best = prefer(prefer(able, isConfigured), ({ cluster }) => cluster.nodes === nodes)
-    return [...best.map((system) => plan(system)), ...live.map((each) => plan(...each))]
+    return best.map(plan)
   })
   const watches = clusters.flatMap((cluster) =>
     ([undefined, 'failover', 'restore'] as const).map((expects) => ({

@@ -126,10 +126,7 @@ function readProject(file: string): Project {
     }
   }
   for (const [name, entry] of Object.entries(value.clusters)) {
-    const { ssh } = entry
     entry.ca &&= existing(entry.ca, ['clusters', name, 'ca'], 'file')
-    if (ssh) ssh.config &&= existing(ssh.config, ['clusters', name, 'ssh', 'config'], 'file')
-    entry.backups &&= locateStore(entry.backups)
   }
   const places = [...SANDBOXES, ...Object.keys(value.clusters)]
   for (const [i, { target, scenarios }] of value.objectives.overrides.entries()) {
@@ -137,9 +134,9 @@ function readProject(file: string): Project {
     const key = citeKey(['objectives', 'overrides', i, 'target'])
     if (!places.includes(target))
       throw new WrongInput(`${key}: expected one of ${places.join(', ')}`)
-    if (scenarios && !value.clusters[target]?.ssh) {
+    if (scenarios) {
       throw new WrongInput(
-        `${key}: no scenario runs on a cluster without "ssh", so nothing would judge this limit. For "watch", leave out "scenarios"`,
+        `${key}: scenarios run only in a sandbox, so nothing would judge this limit. For "watch", leave out "scenarios"`,
       )
     }
   }
@@ -149,8 +146,7 @@ function readProject(file: string): Project {
   if (data) data.like &&= existing(data.like, ['data', 'like'], 'file')
   backups.location = locateStore(backups.location)
   backups.copy &&= locateStore(backups.copy)
-  const runbooks = [runbook, ...Object.values(value.clusters).map((entry) => entry.runbook)]
-  if (runbooks.some(({ procedures }) => Object.keys(procedures).length > 0)) runbook.folder ??= '.'
+  if (Object.keys(runbook.procedures).length > 0) runbook.folder ??= '.'
   runbook.folder &&= existing(runbook.folder, ['runbook', 'folder'], 'folder')
   if (alerts) alerts.rules = existing(alerts.rules, ['alerts', 'rules'], 'file')
   const helm = targets.kubernetes

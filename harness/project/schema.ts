@@ -384,19 +384,6 @@ const Variables = z.record(VariableName, Value)
 const Procedures = z.record(Text, Procedure).default({})
 const Substitutions = z.record(Text, Value).default({})
 
-const A_DESTINATION = 'expected a destination of ssh, such as drill@vault-a.example.com'
-const SshEntry = z.strictObject({
-  hosts: z
-    .record(Text, matching(/^\w[\w@:/.[\]-]*$/, A_DESTINATION))
-    .default({})
-    .describe('The destination of `ssh` for each node. Default: the name of the node.'),
-  config: Path.optional().describe('A file for `ssh -F`. Default: your own configuration.'),
-  unit: Unit.optional().describe('The systemd unit of the server. Default: `site.unit`.'),
-  data: NodePath.meta({ title: 'path' })
-    .optional()
-    .describe('The folder of the Raft data. Default: `site.paths.data`.'),
-})
-
 const ClusterEntry = z.strictObject({
   address: ClusterUrl.describe(
     'Where clients reach the cluster. Only `http` sends the token without TLS.',
@@ -409,34 +396,16 @@ const ClusterEntry = z.strictObject({
   ),
   path: KvPath.describe('A folder in a KV engine of version 2. Clients write only below it.'),
   namespace: Namespace.optional().describe(
-    'The namespace of `path`, `canary` and `consent`. Default: `VAULT_NAMESPACE`.',
+    'The namespace of `path` and `canary`. Default: `VAULT_NAMESPACE`.',
   ),
   nodes: z
     .record(Text, ClusterUrl)
     .default({})
-    .describe('The address of each node, by name. `watch` sends them no token. `run` needs all.'),
+    .describe('The address of each node, by name. `watch` sends them no token.'),
   'cluster-id': Text.optional().describe('If set, a cluster with any other ID is refused.'),
   canary: KvPath.optional().describe(
     'A secret that you write every few seconds. After a restore, it shows the age of a backup that was taken before the watch began.',
   ),
-  consent: KvPath.optional().describe("For `run`: the secret with the owner's consent."),
-  ssh: SshEntry.optional().describe('For `run`: the nodes are hosts with systemd.'),
-  backups: Location.optional().describe(
-    'For `run`: where the snapshots of the cluster are. Default: `backups.location`.',
-  ),
-  'stop-command': Text.optional().describe(
-    'For `run`: a command that runs every 5 s. When it fails, the drill undoes its fault and injects no further one.',
-  ),
-  runbook: z
-    .strictObject({
-      procedures: Procedures.describe('Entries that replace those of `runbook.procedures`.'),
-      substitutions: Substitutions.describe(
-        'In place of `runbook.substitutions`, which apply only in the sandbox.',
-      ),
-      environment: Variables.default({}).describe('In place of `runbook.environment`.'),
-    })
-    .prefault({})
-    .describe('For `run`: how your procedures run on this cluster.'),
 })
 
 const KmsAlias = z
@@ -745,7 +714,7 @@ export const ProjectFile = z.strictObject({
       ClusterEntry,
     )
     .default({})
-    .describe('Your own clusters, for `watch` and `run --on`.'),
+    .describe('Your own clusters, for `watch`.'),
   targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
   evidence: z
     .strictObject({

@@ -116,7 +116,6 @@ export const ADVICE: readonly Advice[] = [
 export function findAdvice({ result, reasons: [reason], cluster }: Verdict): string | undefined {
   if (result !== 'inconclusive') return undefined
   // `ADVICE` assumes a sandbox, where a run can simply be repeated. Live clusters get other advice.
-  if (cluster !== undefined)
-    return 'Before the next drill, read docs/watch.md and docs/own-cluster.md.'
+  if (cluster !== undefined) return 'Before the next drill, read docs/watch.md.'
   return ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action
 }

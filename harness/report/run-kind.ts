@@ -7,7 +7,7 @@ import type { Moment } from './moments.ts'
 import type { Section } from './section.ts'
 
 /**
- * One kind of run: a drill, a live drill, a watch, a snapshot test or an RPO measurement. The CLI
+ * One kind of run: a drill, a watch, a snapshot test or an RPO measurement. The CLI
  * holds the table of kinds and passes it down, so shared code never asks which kind it serves.
  */
 export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {

@@ -64,9 +64,9 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const source = findUserProcedure(name, runbook)
   const site = { platform: operator.platform, seal, product, names }
   const checked = (read: Procedure) => {
-    checkSettings(read, site, source !== undefined && !operator.isReal)
+    checkSettings(read, site, source !== undefined)
     const procedure = read.isFreeForm ? read : setValues(prepareSteps(read, operator, site), values)
-    if (!operator.isReal) checkStubCalls(procedure, names, operator.stubs, name)
+    checkStubCalls(procedure, names, operator.stubs, name)
     const role = /^(after-restore|repair-logins)$/.test(name) && { continuesRepair: true as const }
     const prepared = addPreparation({ ...procedure, ...role }, seal)
     return seal === 'shamir' ? ensureKeyHolderStep(prepared, source) : prepared
@@ -195,7 +195,7 @@ function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Proced
 
 /** Answers the prompts of a procedure in the built-in format, and checks that it can be pasted. */
 function prepareSteps(read: Procedure, operator: OperatorHost, site: RunbookSite): Procedure {
-  const procedure = operator.isReal ? read : answerPrompts(read)
+  const procedure = answerPrompts(read)
   const problems = lintProcedure(procedure, operator, site)
   if (problems.length > 0) throw new WrongInput(problems.join('\n'))
   return procedure

@@ -71,25 +71,6 @@ describe.each(['vault', 'openbao'] as const)('the on-call token of %s', (product
     expect(await send('POST', 'database/config/app', { connection_url: 'other' })).toBe(403)
   })
 
-  test('cannot change the consent, however it spells the path', async () => {
-    const name = 'vault-drill-consent'
-    await root.call('POST', `secret/data/${name}`, { body: { data: { by: 'Grace' } } })
-    await root.call('DELETE', `secret/data/${name}`)
-    const read = async () =>
-      (await root.call<{ data: object }>('GET', `secret/metadata/${name}`)).data
-    const before = await read()
-    const body = { data: { by: 'Bob' }, versions: [1], max_versions: 1 }
-    const prefixes = ['', '/', '%2F', './', '%2E/', '%2E%2F', 'a/../', 'a%2F%2E%2E%2F', '%20']
-    for (const path of [...prefixes.map((each) => each + name), `${name}/`, name.toUpperCase()]) {
-      for (const kind of ['data', 'undelete', 'destroy', 'metadata']) {
-        await send('POST', `secret/${kind}/${path}`, body)
-      }
-      await send('DELETE', `secret/metadata/${path}`)
-      expect(await read(), path).toEqual(before)
-    }
-    expect(await send('POST', 'secret/data/other', body)).toBe(200)
-  })
-
   test('a procedure with emergency access leaves no token or policy', async () => {
     const list = () =>
       Promise.all(['auth/token/accessors', 'sys/policies/acl'].map((path) => listKeys(root, path)))

@@ -28,13 +28,3 @@ const REVIEWED = [
 test('the on-call policy writes only to paths that cannot raise its rights', () => {
   expect(writable.map(({ path }) => path).sort()).toEqual(REVIEWED)
 })
-
-test('each rule that writes secrets has an exception for the documented consent', () => {
-  const page = readFileSync(join(RUNBOOK, '../docs/own-cluster.md'), 'utf8')
-  const [, mount, consent] = /^ +consent: (\w+)\/(\S+)/m.exec(page) ?? expect.unreachable()
-  const exceptions = rules.filter((rule) => !writable.includes(rule)).map(({ path }) => path)
-  const needed = writable
-    .filter(({ path }) => path.startsWith(`${mount}/`))
-    .flatMap(({ path }) => [path.replace('*', `${consent}*`), path.replace('*', '/*')])
-  expect(exceptions).toEqual(expect.arrayContaining(needed))
-})

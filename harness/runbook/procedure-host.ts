@@ -12,8 +12,6 @@ import { hideOnCallToken } from './user-shell.ts'
 
 /** Where an operator runs procedures. */
 export type ProcedureHost = Setting & {
-  /** True on a live cluster, whose hosts must not have files added or removed. */
-  readonly isReal: boolean
   /** Is called before each procedure. The result is disposed of when the procedure ends. */
   beginProcedure(procedure: Procedure): Promise<Disposable | AsyncDisposable | undefined>
   /** @throws {HostUnreachable} */
@@ -22,7 +20,6 @@ export type ProcedureHost = Setting & {
   findDown(terminal: Terminal): Promise<readonly string[]>
   /** Returns the first node that the fault has not destroyed. */
   findSurvivor(): Promise<string | undefined>
-  getStepTimeoutMs(): number
 }
 
 type Setting = {
@@ -57,7 +54,6 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
   const copied = new Map<string, File>()
   return {
     ...setting,
-    isReal: false,
     beginProcedure: async ({ isFreeForm }) =>
       isFreeForm ? hideOnCallToken(await open()) : undefined,
     async openTerminal({ node, folders, user }) {
@@ -85,6 +81,5 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
       }
       return undefined
     },
-    getStepTimeoutMs: () => STEP_LIMIT_MS,
   }
 }

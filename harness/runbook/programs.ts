@@ -16,9 +16,7 @@ export const DEFAULT_HOST: OperatorHost = { platform: 'systemd', stubs: [] }
 
 /** Returns the other platform that provides a program which this host lacks, if any. */
 export const findOtherPlatform = (program: string, host: OperatorHost): Platform | undefined =>
-  PLATFORMS.find(
-    (each) => !host.isReal && each !== host.platform && PLATFORM_PROGRAMS[each].includes(program),
-  )
+  PLATFORMS.find((each) => each !== host.platform && PLATFORM_PROGRAMS[each].includes(program))
 
 /** Whether the nodes are hosts that the operator reaches with `ssh`, as opposed to pods. */
 export const hasLogins = (host: OperatorHost): boolean =>

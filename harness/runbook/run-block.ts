@@ -25,7 +25,6 @@ export async function runBlock(
   procedure: Procedure,
   step: Step,
   isSingleNode = false,
-  withinMs = STEP_LIMIT_MS,
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
@@ -46,7 +45,11 @@ export async function runBlock(
     return { ran, why, summary, tolerated: [...tolerated.values()] }
   }
   try {
-    const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), { tolerate }, withinMs)
+    const { failure, ...ran } = await terminal.run(
+      step.blocks.join('\n'),
+      { tolerate },
+      STEP_LIMIT_MS,
+    )
     if (failure !== undefined) {
       const line = findLineInFile(procedure.path, step, failure.line)
       const ending = `${line === undefined ? '' : `in line ${line} `}ended with exit status ${failure.status}`

@@ -20,14 +20,12 @@ type ShellPlace = {
   readonly hasSafe: boolean
   /** True if `sudo -i` opened the shell, so the Vault login is not repeated. */
   readonly isAfterSudo?: boolean
-  /** True on a host of a live cluster, which has its own token and folders. */
-  readonly isReal?: boolean
 }
 
 /** Returns the commands that a new shell runs first, or `undefined` if there are none. */
 export function beginUserShell(
   procedure: Procedure,
-  { isOperator, hasSafe, isAfterSudo, isReal }: ShellPlace,
+  { isOperator, hasSafe, isAfterSudo }: ShellPlace,
 ): Pick<Step, 'blocks' | 'substitutions'> | undefined {
   const { shell, folders, steps, isFreeForm, secrets = [] } = procedure
   if (shell === undefined) return undefined
@@ -48,8 +46,8 @@ export function beginUserShell(
   const start = isAtHome ? '~' : `~/runbook/${shellQuote(relative(folders.root, folders.start))}`
   const commands = [
     // The folder is missing if none of its files may be copied.
-    ...(isFreeForm && !isReal ? [DEFAULTS, `mkdir -p ${start}`, `cd ${start}`] : []),
-    ...(isFreeForm && !isReal && !isOperator ? ['rm -f ~/.vault-token'] : []),
+    ...(isFreeForm ? [DEFAULTS, `mkdir -p ${start}`, `cd ${start}`] : []),
+    ...(isFreeForm && !isOperator ? ['rm -f ~/.vault-token'] : []),
     ...(logsIn ? ['(umask 077; printf %s "$(drill-value root-token)" > ~/.vault-token)'] : []),
     ...variables.map(([name, value]) => `export ${name}=${asWord(value)}`),
   ]

@@ -80,9 +80,6 @@ const CAVEATS = {
     ({ procedure, title, why }) =>
       `after ${procedure}, it could not be checked that ${title}: ${why}`,
   ),
-  'stop-condition': important<{ why: string }>(
-    ({ why }) => `a stop condition was met during the repair: ${why}`,
-  ),
   'no-provisioning-time': important<{ keptHosts: boolean }>(
     ({ keptHosts }) =>
       `the RTO does not include the provisioning of hosts, because ${keptHosts ? 'the hosts stayed' : 'containers take seconds'}; set site.provisioning-time in the project file`,
@@ -90,10 +87,6 @@ const CAVEATS = {
   'rpo-assumed': important(
     () =>
       'the RPO assumes the backup schedule of the project file; "vault-drill snapshot rpo" measures the real one',
-  ),
-  'rpo-from-one-backup': important(
-    () =>
-      'this run measured the age of one backup; "vault-drill snapshot rpo" measures the gaps between all backups',
   ),
 
   // Caveats about applications

@@ -14,9 +14,7 @@ const MISSING_EVENTS: Readonly<Record<string, string>> = {
   'cron-jobs': 'the case kubernetes-restore',
   'game-day': 'cli/gameday.contract.test.ts',
   'left-behind': 'a watch whose token is revoked',
-  'no-further-fault': 'live/repair.contract.test.ts',
   'not-witnessed': 'a scenario whose fault has no effect',
-  'old-data': 'a live drill that destroys a host',
   remark: 'a watch in which a person types a line',
   skipped: 'a sequence with an impossible step',
 }

@@ -3,10 +3,9 @@
 import type { SnapshotPlan } from '../../harness/backup/record/plan.ts'
 import { deriveFacts, type Facts } from '../../harness/drill/judge/facts.ts'
 import type { DrillRecord, Plan } from '../../harness/drill/record/plan.ts'
-import { LIVE_CLUSTER } from '../../harness/live/judge/live-drill.ts'
-import type { WatchPlan } from '../../harness/live/record/plan.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
+import type { WatchPlan } from '../../harness/watch/record/plan.ts'
 import { NO_CLIENTS } from './no-clients.ts'
 
 export type Parts = Partial<RunRecord<Partial<Plan> | Partial<SnapshotPlan> | Partial<WatchPlan>>>
@@ -48,13 +47,8 @@ export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {
 }
 
 /** Returns what the judges read of a small run. */
-export const smallFacts = (parts?: Parts): Facts =>
-  deriveFacts(smallRun(parts), parts?.plan?.kind === LIVE_PLAN.kind ? LIVE_CLUSTER : undefined)
+export const smallFacts = (parts?: Parts): Facts => deriveFacts(smallRun(parts))
 
-export const LIVE_PLAN = {
-  kind: 'live-drill',
-  cluster: { live: { cluster: 'staging', address: 'https://kv', clusterId: 'c1', consent: {} } },
-}
 export const BACKUP = { name: 'a.snap', peers: [], policies: [], skipped: [], by: 'ada' }
 
 /** By default, the node `a` is killed. The number of a fault is its time. */

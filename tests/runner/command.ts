@@ -8,7 +8,7 @@ The exit code is 1 if a test failed, and 2 if a test has not run on this commit.
 
 Examples:
   ./drill test check unit
-  ./drill test live/ controls/slow-election scenarios/leader-crash
+  ./drill test watch/ controls/slow-election scenarios/leader-crash
   ./drill test --all --shard 1/8
   ./drill test --all --resume`
 

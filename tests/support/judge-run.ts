@@ -1,12 +1,12 @@
 import type { LocationPlan, SnapshotPlan } from '../../harness/backup/record/plan.ts'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import type { Plan } from '../../harness/drill/record/plan.ts'
-import type { WatchPlan } from '../../harness/live/record/plan.ts'
 import type { RunKind } from '../../harness/report/run-kind.ts'
 import type { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { CommonEvent } from '../../harness/verdict/record/record.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
+import type { WatchPlan } from '../../harness/watch/record/plan.ts'
 
 /** Returns the kind of run that a plan names. */
 export const findKind = ({ kind }: AnyPlan): RunKind =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Event } from '../../verdict/record/record.ts'
-import { findUnseenRestores, findUnseenSnapshots, matchesRestore } from './unseen-restores.ts'
+import { findUnseenRestores, findUnseenSnapshots } from './unseen-restores.ts'
 
 /** Both forms in which a server writes its log. */
 const json = (time: string) =>
@@ -79,24 +79,4 @@ test.each([
     { at: 200_000, type: 'restore', from: 190_000, to: 200_000, sha256: 'a' },
   ]
   expect(findUnseenSnapshots(events, [stored('a', bytes, 100_000)])).toMatchObject([{ from }])
-})
-
-test('an older backup is identified by its size and its Raft index', () => {
-  const backups = [
-    { bytes: 7, index: 3164 },
-    { bytes: 7, index: 3170 },
-    { bytes: 8, index: 3164 },
-    { bytes: 7 },
-  ]
-  expect(backups.filter((each) => matchesRestore(each, { bytes: 7, index: 3165 }))).toEqual([
-    backups[0],
-  ])
-})
-
-test('on a live cluster, a backup from before the run is dated by its file', () => {
-  const events = [START, { at: 9, type: 'restore', from: 9, to: 9, sha256: 'old' }] as const
-  expect(findUnseenSnapshots(events, [stored('old', 7, -90_000)], true)).toEqual([
-    { type: 'snapshot', from: -95_000, to: -89_000, sha256: 'old' },
-  ])
-  expect(findUnseenSnapshots(events, [], true)).toEqual([])
 })

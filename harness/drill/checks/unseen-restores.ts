@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { BackupFile, Backups } from '../../cluster/backups.ts'
+import type { BackupFile } from '../../cluster/backups.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
 import { type Content, inNewFolder, unpackSource } from '../../cluster/snapshot/unpack.ts'
@@ -21,8 +21,6 @@ export type StoredSnapshot = {
   readonly savedAt: number
   /** The size of the unpacked storage. */
   readonly bytes: number
-  /** The Raft index of its last entry. */
-  readonly index?: number | undefined
 }
 
 /**
@@ -35,47 +33,12 @@ export async function recordUnseenRestores(
   logs: Readonly<Record<string, string>>,
 ): Promise<void> {
   if (findUnseenRestores(logs, events.all, []).length > 0) {
-    const { backups } = cluster
     const stored = await readStored(await listBackups(cluster))
-    const isOfRun = ({ savedAt }: StoredSnapshot) => savedAt > getRunStartMs(events.all)
-    const known = backups ? await addOlderBackups(stored.filter(isOfRun), backups, logs) : stored
-    for (const restore of findUnseenRestores(logs, events.all, known)) events.add(restore)
-    for (const snapshot of findUnseenSnapshots(events.all, known, !!backups)) events.add(snapshot)
+    for (const restore of findUnseenRestores(logs, events.all, stored)) events.add(restore)
+    for (const snapshot of findUnseenSnapshots(events.all, stored)) events.add(snapshot)
   }
   await recordUnseenSnapshots(cluster, events)
 }
-
-/** A search through the user's backups downloads at most this many files. */
-const MAX_OLDER_FILES = 200
-
-/** Searches the user's location for the restored backups that this run has not saved. */
-async function addOlderBackups(
-  ofRun: readonly StoredSnapshot[],
-  backups: Backups,
-  logs: Readonly<Record<string, string>>,
-): Promise<readonly StoredSnapshot[]> {
-  const restores = Object.values(logs).flatMap(parseLoggedRestores)
-  const known = [...ofRun]
-  const findUnknown = () =>
-    restores.filter(({ bytes }) => !known.some((each) => each.bytes === bytes))
-  for (const file of (await backups.listAll()).slice(0, MAX_OLDER_FILES)) {
-    if (findUnknown().length === 0) break
-    // The store may have archived or deleted an old file.
-    for (const snapshot of await readStored([file]).catch(() => [])) {
-      if (findUnknown().some((restore) => matchesRestore(snapshot, restore))) known.push(snapshot)
-    }
-  }
-  return known
-}
-
-type Position = { readonly bytes: number; readonly index?: number | undefined }
-
-/**
- * Whether a logged restore used this snapshot: the sizes are equal, and the restore has the next
- * Raft index. The size alone is not enough, because older backups often have the same size.
- */
-export const matchesRestore = (snapshot: Position, restore: Position): boolean =>
-  restore.bytes === snapshot.bytes && restore.index === Number(snapshot.index) + 1
 
 /** Adds the restored snapshots that the record lacks, if they were saved during this run. */
 export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog): Promise<void> {
@@ -87,7 +50,6 @@ export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog):
 /** Both products log these two lines on the leader for each restore. */
 const RESTORE_LINES = /^.*\b(copied to local snapshot|restored user snapshot)\b.*$/gm
 const BYTES = /\bbytes"?[:=](\d+)/
-const INDEX = /\bindex"?[:=](\d+)/
 const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
 
 /**
@@ -132,11 +94,7 @@ function parseLoggedRestores(log: string) {
   return lines.flatMap((line, i) => {
     if (!line.includes('restored user snapshot')) return []
     const bytes = Number(BYTES.exec(lines[i - 1] ?? '')?.[1])
-    return {
-      utcMs: Date.parse(TIME.exec(line)?.[0] ?? ''),
-      bytes,
-      index: Number(INDEX.exec(line)?.[1]),
-    }
+    return { utcMs: Date.parse(TIME.exec(line)?.[0] ?? ''), bytes }
   })
 }
 
@@ -147,22 +105,17 @@ const BYTES_PER_SECOND = 5_000_000
 /** Archive timestamps are rounded down to seconds. */
 const ROUNDING_MS = seconds(1)
 
-/**
- * Returns a `snapshot` event for each restored snapshot that has none in the record.
- * @param allowsOlder includes snapshots from before the run, which get negative times
- */
+/** Returns a `snapshot` event for each restored snapshot of this run that has none in the record. */
 export const findUnseenSnapshots = (
   events: readonly Event[],
   stored: readonly StoredSnapshot[],
-  allowsOlder = false,
 ): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
   findUnknownFiles(events).flatMap((sha256) => {
     const { savedAt = 0, bytes = 0 } = stored.find((each) => each.sha256 === sha256) ?? {}
     const at = savedAt - getRunStartMs(events)
-    if (!(at > 0 || (allowsOlder && savedAt > 0))) return []
-    const to = at > 0 ? at + ROUNDING_MS : Math.min(0, at + ROUNDING_MS)
+    if (!(at > 0)) return []
     const from = estimateEarliestStart(at, bytes, events)
-    return { type: 'snapshot', from, to, sha256 } as const
+    return { type: 'snapshot', from, to: at + ROUNDING_MS, sha256 } as const
   })
 
 /**
@@ -195,9 +148,9 @@ const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapsh
     for (const file of files) {
       for await (const { content } of unpackSource(file, folder)) {
         if (content === undefined) continue
-        const { problem, savedAt = '', size, index, sha256 } = await readAndHash(content)
+        const { problem, savedAt = '', size, sha256 } = await readAndHash(content)
         if (problem !== undefined) continue
-        found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes, index })
+        found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes })
       }
     }
     return found

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import {
   fault,
   healed,
-  LIVE_PLAN,
   type Parts,
   probe,
   request,
@@ -25,17 +24,10 @@ const LOAD = { load: { perSecond: 1, lengthMs: 1, writes: 0 } }
 const down = (node: string, at: number) => [0, 100, 200].map((ms) => probe(node, at + ms))
 const late = (...events: readonly Event[]) => ({ ...traffic([30_000, 31_000]), events })
 const hang = (from: number, at: number): Event => ({ type: 'unresponsive', node: 'b', from, at })
-const OLD_RESTORE = [transfer('snapshot', -9, 0), transfer('restore', 11_000, 12_000)]
 
 test.each<[string, Parts, string]>([
   ['the clock of a load drifts by 500 ms', { plan: LOAD, events: jump(500) }, ''],
   ['the clock of a load drifts by more', { plan: LOAD, events: jump(501) }, 'clock-set met'],
-  ['the clock of a live drill drifts by 2 s', { plan: LIVE_PLAN, events: jump(2000) }, ''],
-  [
-    'the clock of a live drill drifts by more',
-    { plan: LIVE_PLAN, events: jump(2001) },
-    'clock-set met',
-  ],
   ['the clock of another drill jumps', { events: jump(9000) }, ''],
   [
     'a fault has ended early',
@@ -74,12 +66,6 @@ test.each<[string, Parts, string]>([
     'a snapshot is saved after its restore',
     { events: [transfer('snapshot', 2, 4), transfer('restore', 3, 4)] },
     'foreign-snapshot met',
-  ],
-  ['an old backup has the token', { events: OLD_RESTORE, history: [request('read', 20_000)] }, ''],
-  [
-    'an old backup lacks the token',
-    { events: OLD_RESTORE, history: [request('read', 20_000, { status: 403 })] },
-    'token-refused all',
   ],
   ['an outage ends before the steady time', traffic([5000, 6900]), ''],
   ['an outage ends in the steady time', traffic([5000, 7000]), 'early-outage all'],

@@ -1,11 +1,6 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
-import {
-  type Doubt,
-  findClockJump,
-  findSuspension,
-  listRecordedDoubts,
-} from '../../verdict/judge/doubts.ts'
+import { type Doubt, findClockJump, listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
 import { getEndTime } from '../../verdict/judge/writes.ts'
@@ -14,7 +9,7 @@ import type { Reason } from '../../verdict/record/verdict.ts'
 import { estimateOutageDelay, wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { isInForce } from './recoveries.ts'
-import { findFirstAction, findFirstChange, findOlderBackup } from './timeline.ts'
+import { findFirstAction, findFirstChange } from './timeline.ts'
 
 /** A clock that NTP synchronizes drifts less than this in an hour. */
 const MAX_DRIFT_MS = 500
@@ -41,19 +36,9 @@ export function findDoubts(facts: Facts): readonly Doubt[] {
   if (plan.load !== undefined) {
     doubts.push(...findClockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
   }
-  if (facts.environment.isRemote) doubts.push(...findSuspension(facts))
   // Failures that no fault or step explains are signs of outside interference.
   doubts.push(...findEarlyFailures(facts), ...findUnexplainedOutages(facts))
-  return [...findLostToken(facts), ...doubts, ...reportNodesDown(facts)]
-}
-
-/** Detects that restoring an older backup removed the clients' token, so they measured nothing. */
-function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[] {
-  const isRefused = history.findLast(({ lane }) => lane === 'read')?.status === 403
-  if (!isRefused || !findOlderBackup(events, dataLosses.at(-1)?.sha256)) return []
-  const because =
-    "the restored backup does not have the drill's token; use a token that is older than the backup"
-  return [doubtAll('token-refused', because)]
+  return [...doubts, ...reportNodesDown(facts)]
 }
 
 /** Returns doubts if no data was read back, or if the restored snapshot is not from this run. */

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import {
   error,
   fault,
-  LIVE_PLAN,
   type Parts,
   probe,
   request,
@@ -107,7 +106,8 @@ test.each<[string, Parts, string]>([
 })
 
 test('a watch that was killed cannot pass', () => {
-  const watch = { ...LIVE_PLAN.cluster.live, nodes: [], path: '', perSecond: 2 }
+  const cluster = { cluster: 'staging', address: 'https://kv', clusterId: 'c1' }
+  const watch = { ...cluster, nodes: [], path: '', perSecond: 2 }
   const run = smallRun({ plan: { kind: 'watch', watch }, history: [request('write', 5000)] })
   expect(judgeRun({ ...run, events: run.events.slice(0, -1) })).toMatchObject({
     result: 'inconclusive',

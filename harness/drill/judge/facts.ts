@@ -11,25 +11,8 @@ import {
   findDataLosses,
 } from './timeline.ts'
 
-/** What the judges of a drill must know about the place where its cluster runs. */
-export type DrillEnvironment = {
-  /** Whether the drill may read the nodes' disks, in order to compare the replicas. */
-  readonly comparesReplicas: boolean
-  /** Whether the backup location may hold backups from before the run. */
-  readonly hasOlderBackups: boolean
-  /** Whether the cluster keeps running while the host of the harness is suspended. */
-  readonly isRemote: boolean
-}
-
-const SANDBOX: DrillEnvironment = {
-  comparesReplicas: true,
-  hasOlderBackups: false,
-  isRemote: false,
-}
-
 /** The record of a drill, and the facts that are derived from it once for all judges. */
 export type Facts = DrillRecord & {
-  readonly environment: DrillEnvironment
   readonly timeline: Timeline
   readonly recoveries: readonly Recovery[]
   readonly blindSpots: readonly BlindSpot[]
@@ -40,14 +23,13 @@ export type Facts = DrillRecord & {
   readonly staleReads: StaleReads | undefined
 }
 
-export function deriveFacts(record: DrillRecord, environment = SANDBOX): Facts {
+export function deriveFacts(record: DrillRecord): Facts {
   const timeline = buildDrillTimeline(record)
   const recoveries = findRecoveries(record, timeline)
   const dataLosses = findDataLosses(record, timeline, recoveries)
   const mayLag = inferMayLag(record, timeline)
   return {
     ...record,
-    environment,
     timeline,
     recoveries,
     blindSpots: findBlindSpots(record, timeline),

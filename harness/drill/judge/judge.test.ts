@@ -3,7 +3,6 @@ import {
   BACKUP,
   BUSY,
   error,
-  LIVE_PLAN,
   type Parts,
   request,
   smallRun,
@@ -78,16 +77,7 @@ test.each<[string, Parts, string]>([
     { events: [{ ...CHECK, title: 'the load', outcome: 'not-checked', saw: 'no Python' }] },
     'the load not checked',
   ],
-  [
-    'a stop condition',
-    {
-      plan: LIVE_PLAN,
-      events: [{ type: 'no-further-fault', at: 1, why: 'the consent has changed' }],
-    },
-    'a stop condition was met',
-  ],
   ['new containers', { events: PROVISIONED }, 'containers take seconds'],
-  ['hosts that stayed', { events: PROVISIONED, plan: LIVE_PLAN }, 'the hosts stayed'],
   [
     'a caveat, and no stated provisioning',
     {
@@ -163,7 +153,6 @@ test('a check that expects "yes" says only what it found', () => {
 test.each<[string, Parts, boolean]>([
   ['a drill on a busy host', {}, true],
   ['a drill on an idle host', { host: [] }, false],
-  ['a live drill', { plan: LIVE_PLAN }, false],
   ['a game day', { plan: { isGameDay: true } }, false],
   ['a load', { plan: { load: { perSecond: 1, lengthMs: 1, writes: 0 } } }, false],
 ])('whether %s runs again after a timeout of the harness', (_, parts, isAgain) => {

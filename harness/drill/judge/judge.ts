@@ -27,7 +27,6 @@ import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
-import { findOlderBackup } from './timeline.ts'
 import { describeData, listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
@@ -39,8 +38,7 @@ export function judgeDrill(record: DrillRecord): Verdict {
   return { ...verdict, data: describeData(record), runAgainAlone }
 }
 
-/** Runs the judges that drills in a sandbox and live drills share. */
-export function assessDrill(facts: Facts): Assessment {
+function assessDrill(facts: Facts): Assessment {
   const { plan, events, timeline, writes, staleReads } = facts
   const usedBy = ofType(events, 'cluster')[0]?.usedBy
   const objectives = [
@@ -92,7 +90,7 @@ const JUDGES: Judges<Facts> = {
 }
 
 /** Lists the objectives of every drill. A scenario may replace them with its own or weaker ones. */
-function listImplicitObjectives({ plan, dataLosses, environment }: Facts): readonly Objective[] {
+function listImplicitObjectives({ plan, dataLosses }: Facts): readonly Objective[] {
   const { clients, objectives } = plan
   const source = 'every run'
   // Only an enforced objective replaces an implicit one; an informational objective does not.
@@ -109,8 +107,7 @@ function listImplicitObjectives({ plan, dataLosses, environment }: Facts): reado
   } else if (clients.register > 0 && !isListed('consistency')) {
     always.push({ id: 'consistency', kind: 'consistency', source })
   }
-  if (clients.write > 0 && environment.comparesReplicas)
-    always.push({ id: 'same-data', kind: 'same-data', source })
+  if (clients.write > 0) always.push({ id: 'same-data', kind: 'same-data', source })
   return always
 }
 
@@ -148,23 +145,20 @@ function mayPassAlone({ result, reasons }: Verdict, ending: Ending | undefined, 
 }
 
 /** Lists what a drill installed and assumed. */
-function listDrillCaveats({ plan, events, environment }: Facts): readonly Caveat[] {
+function listDrillCaveats({ plan, events }: Facts): readonly Caveat[] {
   const caveats = listInputCaveats(plan, events)
   // The plan has only the chart's address, which may serve a newer version tomorrow.
   for (const { chart } of ofType(events, 'cluster')) {
     if (chart !== undefined) caveats.push({ code: 'chart', chart })
   }
   if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
-    caveats.push({ code: 'no-provisioning-time', keptHosts: environment.isRemote })
+    caveats.push({ code: 'no-provisioning-time', keptHosts: false })
   }
   const restores = ofType(events, 'restore')
   const hasSchedule = plan.objectives.some(
     (each) => each.kind === 'rpo' && each.backupEveryMs !== undefined,
   )
-  if (restores.length > 0 && hasSchedule) {
-    const isMeasured = restores.every(({ sha256 }) => findOlderBackup(events, sha256))
-    caveats.push({ code: isMeasured ? 'rpo-from-one-backup' : 'rpo-assumed' })
-  }
+  if (restores.length > 0 && hasSchedule) caveats.push({ code: 'rpo-assumed' })
   return caveats
 }
 

@@ -16,7 +16,7 @@ import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'
 import { wasBusy } from './busy-host.ts'
 import { findUnverifiedData } from './doubts.ts'
 import type { Facts } from './facts.ts'
-import { type DataLoss, findOlderBackup } from './timeline.ts'
+import type { DataLoss } from './timeline.ts'
 
 /** Judges lost writes or the RPO. A lost acknowledged write fails even on a disturbed run. */
 export function judgeWrites(
@@ -104,24 +104,20 @@ function judgeLosses(objective: ObjectiveOf<'rpo'>, noLoss: Judgement, facts: Fa
       .filter(({ from }) => savedBy <= from && from < loss.from)
       .reduce((sum, { byMs }) => sum + byMs, 0)
     const everyMs = loss.needsBackup ? (objective.backupEveryMs ?? 0) : 0
-    return compareLoss(objective.withinMs, measured, { everyMs, olderMs, isReal: savedBy <= 0 })
+    return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
   })
   const ofData = judged.find(({ reason }) => reason !== undefined && isAboutData(reason))
   return ofData ?? (pickWorst(judged) as Judgement)
 }
 
 /** `olderMs` is how much older than the newest backup the restored one is. */
-type Schedule = { everyMs: number; olderMs: number; isReal: boolean }
+type Schedule = { everyMs: number; olderMs: number }
 
-/**
- * Compares the worst case of a loss with the RPO: a disaster just before the next backup. The age of
- * a real backup, from before the run, is rounded up to whole intervals.
- */
+/** Compares the worst case of a loss with the RPO: a disaster just before the next backup. */
 function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule): Judgement {
-  const { everyMs, olderMs, isReal } = schedule
+  const { everyMs, olderMs } = schedule
   const { low = 0, value = 0 } = measured.unit === 'ms' ? measured : {}
-  const begunMs = everyMs && Math.max(1, Math.ceil(low / everyMs)) * everyMs
-  const assumedMs = isReal ? Math.max(0, begunMs - value) : everyMs + olderMs
+  const assumedMs = everyMs + olderMs
   const [least, most] = [low + assumedMs, value + assumedMs]
   const compare = (loss: string) => {
     const because = `${loss}; the target is ${formatMs(withinMs)}`
@@ -154,7 +150,7 @@ function measureLoss(
   { kept, lost }: { readonly kept: readonly Operation[]; readonly lost: readonly Operation[] },
   faults: Timeline['faults'],
   { from, ...loss }: DataLoss,
-  { events, environment }: Facts,
+  { events }: Facts,
 ): Judgement {
   const count = `${lost.length} of ${kept.length + lost.length} writes`
   const snapshot = ofType(events, 'snapshot').findLast(({ sha256 }) => sha256 === loss.sha256)
@@ -162,10 +158,8 @@ function measureLoss(
   // Without a restore, only writes from before the last fault may be lost.
   const to = loss.sha256 === undefined ? effective : loss.to
   const old = kept.filter((write) => getEndTime(write) < from)
-  // If the backup predates the run, use its own timestamp: it contains none of the clients' writes.
-  const older = findOlderBackup(events, loss.sha256)
-  const lastKept = findMax([older?.from ?? 0, ...old.map(({ call }) => call)])
-  const firstLost = older?.to ?? findMin(lost.map(getEndTime))
+  const lastKept = findMax([0, ...old.map(({ call }) => call)])
+  const firstLost = findMin(lost.map(getEndTime))
   const about = { measured: count }
   const inexcusable = lost.filter(
     (write) => getEndTime(write) < (snapshot?.from ?? 0) || write.call > to,
@@ -175,11 +169,6 @@ function measureLoss(
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
   if (old.length === 0 && snapshot === undefined) {
-    if (environment.hasOlderBackups && loss.sha256 !== undefined) {
-      const because =
-        'the restored backup is older than the drill, and its age is unknown: no readable file in the backup location matches it'
-      return { result: 'inconclusive', reason: 'foreign-snapshot', ...about, because }
-    }
     const because = `all ${lost.length} writes from before the loss are gone, and not only the newest`
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }

@@ -150,10 +150,6 @@ export function findDataLosses(
   return losses
 }
 
-/** Returns when the backup with this hash was saved, if that was before the run began. */
-export const findOlderBackup = (events: readonly Event[], sha256: string | undefined) =>
-  ofType(events, 'snapshot').find((each) => each.sha256 === sha256 && each.to <= 0)
-
 /** Splits operations at each data loss, because consistency cannot hold across a rollback. */
 export const splitAtLosses = (operations: readonly Operation[], losses: readonly DataLoss[]) =>
   [Number.NEGATIVE_INFINITY, ...losses.map(({ to }) => to)].map((start, i) => {

@@ -13,7 +13,7 @@ export function listInputCaveats(
   events: DrillRecord['events'] = [],
 ): Caveat[] {
   const { cluster, runbook } = plan
-  const { config, live, bandwidth, raftMultiplier: multiplier, autopilotMs } = cluster
+  const { config, bandwidth, raftMultiplier: multiplier, autopilotMs } = cluster
   const names = Object.keys(cluster.policies ?? {})
   const caveats: Caveat[] = []
   for (const name of runbook?.builtIn ?? []) {
@@ -22,7 +22,7 @@ export function listInputCaveats(
   for (const text of cluster.caveats ?? []) caveats.push({ code: 'target', text })
   if (bandwidth !== undefined && runbook) caveats.push({ code: 'ssh-not-throttled' })
   if (names.length > 0) caveats.push({ code: 'policies-unused', names })
-  if (config || live) return caveats
+  if (config) return caveats
   if (multiplier) caveats.push({ code: 'built-in-config', multiplier, autopilotMs })
   if (cluster.monitoring) caveats.push({ code: 'built-in-telemetry' })
   const commands = ofType(events, 'step').flatMap(({ procedure, executed }) => [

@@ -101,7 +101,7 @@ test.for([
   ["a copy of a user's program", `${buildImageTag('openbao', 'prod')}-${'a'.repeat(24)}`, true],
   ['the operator with more tools', `${buildImageTag('operator')}-tools-${'b'.repeat(12)}`, true],
   ['an older recipe', `vault-drill/vault:2.0.1-${'c'.repeat(12)}`, false],
-  ['an image of the tests', `vault-drill/staging:1-${'c'.repeat(12)}`, false],
+  ['an image of the tests', `vault-drill/test-hosts:1-${'c'.repeat(12)}`, false],
 ] as const)('whether the tag of %s is current', ([, tag, isCurrent]) => {
   expect(isCurrentTag(tag)).toBe(isCurrent)
 })

@@ -65,9 +65,7 @@ export function findNeeds(
   context: ImportContext,
 ): readonly ImportFinding[] {
   const { scripts, variables, calls } = readCalls(steps, context)
-  const { isReal } = context.operator
-  const inherited = isReal ? Object.keys(process.env) : []
-  const known = [...ENVIRONMENT, ...inherited, ...variables.map(({ name }) => name)]
+  const known = [...ENVIRONMENT, ...variables.map(({ name }) => name)]
   const ofScripts = scripts.flatMap(({ text, problem, used }): readonly ImportFinding[] => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
     const placeholders = lines.flatMap((each, i) => findPlaceholders(each, i + 1))
@@ -78,7 +76,6 @@ export function findNeeds(
     const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
-  if (isReal) return ofScripts.map(addLiveHint)
   const text = scripts.map((script) => script.text).join('\n')
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
@@ -95,14 +92,6 @@ export function findNeeds(
     ...(hasAddress ? [] : checkUnsealHost(call, context)),
   ])
   return [...ofPrograms, ...ofScripts, ...ofNames]
-}
-
-/** Replaces a proposed entry, which applies only to the sandbox, with a hint for a live cluster. */
-function addLiveHint({ entry, ...finding }: ImportFinding): ImportFinding {
-  if (entry === undefined) return finding
-  const [lacks] = finding.says.split('. ')
-  const key = entry.keys.slice(0, 2).join('.')
-  return { ...finding, says: `${lacks}; add it to ${key} in the entry of this cluster` }
 }
 
 /** Asks for the value of each placeholder in a line. */
@@ -141,7 +130,7 @@ export function findMissingHosts(
 ): readonly ImportFinding[] {
   const { name = '', runbook, operator } = context
   const isForLostHosts = ['restore-cluster', 'replace-node'].includes(name) && procedure.isFreeForm
-  if (!isForLostHosts || runbook.replacesHosts || operator.isReal || !hasLogins(operator)) return []
+  if (!isForLostHosts || runbook.replacesHosts || !hasLogins(operator)) return []
   const { executed } = applySubstitutions(
     readProcedureTexts(procedure).join('\n'),
     runbook.substitutions,

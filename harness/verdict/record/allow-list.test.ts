@@ -1,6 +1,7 @@
+import { spawn } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -14,7 +15,6 @@ import {
   findCanary,
   writeCanaryProcedure,
 } from '../../../tests/support/canary.ts'
-import { createHostlessCluster } from '../../../tests/support/hostless-cluster.ts'
 import { findKind } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { HEADER, HOST } from '../../../tests/support/write-run.ts'
@@ -32,13 +32,16 @@ import { CommandFailed } from '../../lib/command.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { WaitTimeoutError } from '../../lib/until.ts'
-import { LIVE_DRILL } from '../../live/kinds.ts'
 import { loadProject } from '../../project/project.ts'
 import { readRun } from '../../report/read-run.ts'
 import { writeReport } from '../../report/report.ts'
 import type { RunKind } from '../../report/run-kind.ts'
 import { Operator } from '../../runbook/operator.ts'
+import { createContainerHost } from '../../runbook/procedure-host.ts'
+import { Terminal } from '../../runbook/terminal.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
+import { WATCH } from '../../watch/kind.ts'
+import type { WatchPlan } from '../../watch/record/plan.ts'
 import { filterEvent, filterOperation, filterPlan, saveLog } from './allow-list.ts'
 import type { EventLog } from './event-log.ts'
 import { type AnyPlan, DEFAULT_NAMES } from './plan.ts'
@@ -51,21 +54,7 @@ const SANDBOX: Plan = {
   clients: { ...readKeptRun('made-step-failed').plan.clients, write: 0 },
 }
 const SNAPSHOT_PLAN = readKeptRun<AnyPlan>('made-snapshot-test').plan
-const LIVE: Plan = {
-  ...SANDBOX,
-  kind: 'live-drill',
-  cluster: {
-    live: { cluster: 'staging', address: 'https://secrets', clusterId: '1', consent: {} },
-    names: { ...DEFAULT_NAMES, environment: { COLOUR: CANARY } },
-    policies: { app: CANARY },
-  },
-  runbook: {
-    project: 'vault-drill.yaml',
-    procedures: { backup: { path: 'DR.md', heading: CANARY } },
-    substitutions: [CANARY],
-    builtIn: [],
-  },
-}
+const WATCH_PLAN = readKeptRun<WatchPlan>('watch-failover').plan
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'allow-list-'))
@@ -109,17 +98,27 @@ const runProcedure =
       join(cwd, 'vault-drill.yaml'),
       JSON.stringify({ objectives: { rto: '1h', rpo: '1h' }, runbook: settings }),
     )
-    const host = createHostlessCluster().createProcedureHost(events)
+    // A procedure starts in `~/runbook`, where an operator's host has the project's files.
+    const env = { ...process.env, HOME: newFolder() }
+    symlinkSync(cwd, join(env.HOME, 'runbook'))
+    const host = {
+      ...createContainerHost(() => expect.unreachable(), { secrets: [] }),
+      beginProcedure: async () => undefined,
+      openTerminal: () =>
+        Terminal.open(async ([program = '', ...args]) => {
+          const child = spawn(program, args, { detached: true, env })
+          return { stream: child.stdin, output: child.stdout.setEncoding('utf8') }
+        }),
+    }
     const runbook = resolveRunbook(loadProject(join(cwd, 'vault-drill.yaml')))
     return new Operator(host, events).run(join(cwd, 'check.md'), { runbook })
   }
 
 const REFUSAL = new VaultError('kv-a', 'GET', 'apps/a', 500, { errors: [`bad ${CANARY}`] })
 
-describe.for([
-  ['a snapshot test', SNAPSHOT_PLAN],
-  ['a live drill', LIVE],
-] as const)('the record of %s', ([, plan]) => {
+describe('the record of a snapshot test', () => {
+  const plan = SNAPSHOT_PLAN
+
   test('has no text, variable or output of a procedure', async () => {
     const { leaks, shown, verdict } = await record(
       plan,
@@ -175,9 +174,9 @@ describe.for([
   })
 
   test('keeps the reason for a stop', async () => {
-    const reason = new Error('stopped because the consent has changed')
+    const reason = new Error('stopped by SIGTERM')
     const { verdict } = await record(plan, (_, __, stop) => stop.abort(reason))
-    expect(verdict.because).toMatch(/stopped because the consent has changed/i)
+    expect(verdict.because).toMatch(/stopped by SIGTERM/i)
   })
 })
 
@@ -193,14 +192,14 @@ test.for([
     '"error":"rate limit quota exceeded"',
   ],
 ] as const)(
-  'the history of a live drill has no data of a response with %i',
+  'the history of a watch has no data of a response with %i',
   async ([status, body, kept]) => {
     await using server = createServer((_, response) =>
       response.writeHead(status).end(JSON.stringify(body)),
     )
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const http = new HttpClient({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
-    const { leaks, folder } = await record(LIVE, async ({ clock }, folder) => {
+    const { leaks, folder } = await record(WATCH_PLAN, async ({ clock }, folder) => {
       const recorder = new Recorder(folder, clock, { path: '', token: () => 'a' })
       await recorder.send(
         http,
@@ -339,5 +338,5 @@ test.for([
 
 test('a restricted plan has no query of a URL', () => {
   const run = { ...(fill(RunHeader) as RunHeader), options: ['https://host/a?b=c why?'] }
-  expect(filterPlan({ ...LIVE, run }, LIVE_DRILL).run.options).toEqual(['https://host/a why?'])
+  expect(filterPlan({ ...WATCH_PLAN, run }, WATCH).run.options).toEqual(['https://host/a why?'])
 })

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { markForeign, NOT_RECORDED, omitForeign, removeMarks } from '../../lib/foreign-text.ts'
 import { maskCredentials, maskVariable } from '../../lib/secret.ts'
-import type { AnyPlan, ClusterOptions } from './plan.ts'
+import type { AnyPlan } from './plan.ts'
 import type { RecordKind } from './read-record.ts'
 import type { CommonEvent, Event, EventOf, Operation, Substitution } from './record.ts'
 
@@ -19,8 +19,7 @@ import type { CommonEvent, Event, EventOf, Operation, Substitution } from './rec
  */
 
 /** Whether the allow-list applies to a run's record. It applies to all but sandbox drills. */
-const isRestricted = (plan: AnyPlan & { readonly cluster?: ClusterOptions }): boolean =>
-  plan.kind !== 'drill' || plan.cluster?.live !== undefined
+const isRestricted = (plan: AnyPlan): boolean => plan.kind !== 'drill'
 
 /** Whether the allow-list applies to the record in this folder. False if there is no plan. */
 export function isRestrictedFolder(folder: string): boolean {
@@ -118,7 +117,7 @@ const EVENTS: EventRules<CommonEvent> = {
   plan: names('sha256'),
   phase: names('name'),
   clock: names('utc'),
-  cluster: names('nodes', 'leader', 'usedBy', 'rehearsedOn', 'chart'),
+  cluster: names('nodes', 'leader', 'usedBy', 'chart'),
   server: names('node', 'version', 'image'),
   restart: names('node'),
   'service-manager': names('node', 'decision'),

@@ -242,24 +242,12 @@ export const NodeCount = z.literal([1, 3, 5])
 
 export type NodeCount = z.infer<typeof NodeCount>
 
-/** The user's cluster on which a live drill runs. */
-const LiveClusterPlan = z.strictObject({
-  /** The cluster's key under `clusters` in the project file. */
-  cluster: z.string(),
-  address: z.string(),
-  clusterId: z.string(),
-  /** The owner's consent to the drill, as read from a secret in the cluster. */
-  consent: TextsByName,
-})
-
 /** The options with which a scenario's cluster is created. */
 export const ClusterOptions = z.strictObject({
   /** The target's name, as given to `--on`. If unset, the default target is used. */
   target: z.string().optional(),
   /** How the target's cluster differs from production. Each sentence becomes a caveat. */
   caveats: Texts.optional(),
-  /** Set only in a live drill. */
-  live: LiveClusterPlan.optional(),
   kubernetes: KubernetesOptions.optional(),
   /** Host, key and bucket names. Only the project sets them; the default is `DEFAULT_NAMES`. */
   names: SiteNames.optional(),

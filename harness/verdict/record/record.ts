@@ -196,8 +196,6 @@ export const CommonEvent = z.discriminatedUnion('type', [
     bootMs: Ms.optional(),
     /** The scenarios that have used this cluster before, in their order. */
     usedBy: list(z.string()).optional(),
-    /** The standby that a live drill has restarted, to prove that a node can start again. */
-    rehearsedOn: z.string().optional(),
     /** Name and version of the user's chart, such as `vault-0.31.0`. */
     chart: z.string().optional(),
   }),

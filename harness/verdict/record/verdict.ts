@@ -245,7 +245,7 @@ export const StoredVerdict = z.strictObject({
   product: Product,
   /** The version that the servers reported, or several if they differed or changed. */
   version: z.string(),
-  /** The key of the live cluster below `clusters` in the project file. Unset for a sandbox. */
+  /** The key of the watched cluster below `clusters` in the project file. Unset for a sandbox. */
   cluster: z.string().optional(),
   /** The synthetic data and the bandwidth. Only times with the same setting can be compared. */
   data: z.object({ setting: z.string().optional() }).optional(),

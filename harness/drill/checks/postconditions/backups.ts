@@ -17,7 +17,7 @@ export const BACKUP_STORED: Condition = {
   title: 'a new, valid snapshot of this cluster is stored',
   worksWithoutAdmin: true,
   prepare({ cluster, events }) {
-    const prefix = cluster.backups ? undefined : cluster.names.backupPrefix
+    const prefix = cluster.names.backupPrefix
     const [begun, begunUtcMs] = [events.clock.now(), cluster.now()]
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
@@ -26,7 +26,7 @@ export const BACKUP_STORED: Condition = {
         // The timestamps of archives and S3 objects have a resolution of one second.
         const begunSeconds = Math.floor((begunUtcMs + from - begun) / 1000)
         const where = { place: describeLocation(serving), bucket: getBucket(serving), prefix }
-        const added = decide.listAddedSince(begunSeconds, await listAll(serving), where)
+        const added = decide.listAddedSince(begunSeconds, await listStored(serving), where)
         const source = await observe(serving, signal, () => identify(serving))
         const findProblem = (snapshot: Snapshot) =>
           decide.explainUnusable(snapshot, source, begunSeconds)
@@ -60,10 +60,8 @@ const examine = (file: BackupFile, explain: (snapshot: Snapshot) => Promise<stri
 async function identify(cluster: Cluster): Promise<decide.SourceCluster> {
   const vault = cluster.vault('balancer')
   type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
-  const findMount = async () =>
-    (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
+  const mount = (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
-  const mount = cluster.backups?.mountId ?? (await findMount())
   const canAskKms = cluster.can.admin !== undefined
   const readKeyState = async (key: string) => (await describeKmsKey(cluster, key))?.KeyState
   return { mount, seal: type, canAskKms, readKeyState }
@@ -125,12 +123,8 @@ async function rerun({ events, procedure, runAgain }: ProcedureRun, how: string)
 }
 
 const describeLocation = (cluster: Cluster): string =>
-  cluster.backups?.location ??
   [`s3://${getBucket(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
 
 /** Lists the stored files that are large enough for a snapshot, the newest last. */
 export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
-  (await listAll(cluster)).filter(mayBeSnapshot)
-
-const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
-  cluster.backups?.listNew() ?? listStored(cluster)
+  (await listStored(cluster)).filter(mayBeSnapshot)

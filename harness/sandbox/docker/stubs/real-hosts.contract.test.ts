@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { NODES, Staging } from '../../../../tests/support/staging.ts'
+import { NODES, TestHosts } from '../../../../tests/support/test-hosts.ts'
 import { isolated } from '../../../drill/faults/network.ts'
 import type { Sandbox } from '../../../drill/library/sandbox.ts'
 import { startCluster } from '../../../drill/library/start.ts'
@@ -12,7 +12,7 @@ import { minutes } from '../../../lib/time.ts'
 /** Runs one table of commands on a sandbox node and on a host with real systemd and sshd. */
 
 const project = mkdtempSync(join(tmpdir(), 'drill-real-hosts-'))
-let staging: Staging
+let hosts: TestHosts
 let sandbox: Sandbox
 
 beforeAll(async () => {
@@ -22,12 +22,12 @@ beforeAll(async () => {
     site: { hosts: NODES, login: 'ada' },
   }
   writeFileSync(join(project, 'vault-drill.yaml'), JSON.stringify(settings))
-  staging = await Staging.start('vault')
+  hosts = await TestHosts.start('vault')
   sandbox = await startCluster({ project, product: 'vault' })
 }, minutes(15))
 
 afterAll(async () => {
-  await Promise.all([staging?.stop(), sandbox?.stop()])
+  await Promise.all([hosts?.stop(), sandbox?.stop()])
   rmSync(project, { recursive: true })
 })
 
@@ -69,7 +69,7 @@ test.each([
 ])('%s: %s', async (answer, command) => {
   // The wording of error messages differs between the releases of systemd.
   const line = `ssh -n kv-c ${shellQuote(command)} ${answer === 'same' ? '2> /dev/null' : ''}`
-  const [real, stub] = await Promise.all([staging.desk(line), sandbox.exec('bash', '-c', line)])
+  const [real, stub] = await Promise.all([hosts.desk(line), sandbox.exec('bash', '-c', line)])
   if (answer === 'same') expect(stub).toEqual(real)
   else expect(stub.output).toContain('vault-drill: ')
 })

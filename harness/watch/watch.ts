@@ -1,0 +1,97 @@
+import { platform } from 'node:os'
+import { describeRunHost } from '../drill/run.ts'
+import { recordRun, type SinglePlan, type TaskList } from '../drill/runner.ts'
+import { maskSecrets } from '../lib/secret.ts'
+import type { Event } from '../verdict/record/record.ts'
+import { buildHeaderSettings } from '../verdict/record/run-header.ts'
+import { WATCH } from './kind.ts'
+import type { WatchPlan } from './record/plan.ts'
+import { Watcher, type WatcherOptions } from './watcher.ts'
+
+type Watch = WatcherOptions & {
+  /** The cluster's key below `clusters`. */
+  readonly name: string
+  readonly expects: WatchPlan['watch']['expects']
+  readonly setup?: WatchPlan['setup']
+  /** Where the folder of the run is created. */
+  readonly out: string
+  /** The command line. */
+  readonly options: readonly string[]
+  /** Ends the watch normally. */
+  readonly end: AbortSignal
+  /** Called once, with the function that adds a person's note to the record. */
+  readonly onStart: (addNote: (text: string) => void) => void
+  readonly onEvent: (event: Event) => void
+}
+
+/** Measures one of the user's clusters while people run a drill on it. Returns the folder of the run. */
+export async function watch(options: Watch): Promise<string> {
+  const { name, watched, expects } = options
+  const { product, version, address } = watched
+  const { folder } = await recordRun(TASKS, {
+    ...options,
+    kind: WATCH,
+    plan: buildWatchPlan(options),
+    servers: [{ product, version }],
+    header: {
+      options: options.options,
+      settings: buildHeaderSettings({ cluster: name, address, expects }),
+      inputs: {},
+      host: describeRunHost({ os: platform(), title: 'no containers' }),
+    },
+    secrets: watched.token.all,
+    // Ctrl-C ends a watch normally, through `end`. A watch never counts as stopped.
+    signal: new AbortController().signal,
+  })
+  return folder
+}
+
+const TASKS: TaskList<Watch & { watcher: Watcher }> = [
+  {
+    title: "accept the operator's notes",
+    phase: 'body',
+    blame: 'harness',
+    setup: ({ onStart, events, watched }) =>
+      onStart((text) => events.add({ type: 'remark', text: maskSecrets(text, watched.token.all) })),
+  },
+  {
+    title: 'probe the cluster',
+    phase: 'steady',
+    blame: 'harness',
+    async setup(run) {
+      run.watcher = new Watcher(run)
+      await run.watcher.probe(run.end)
+    },
+    teardown: ({ watcher }) => watcher?.close(),
+  },
+  {
+    title: 'read the last writes back',
+    phase: 'read-back',
+    blame: 'harness',
+    setup: ({ watcher }) => watcher.readBack(),
+  },
+]
+
+function buildWatchPlan({
+  name,
+  watched,
+  expects,
+  perSecond,
+  setup,
+}: Watch): SinglePlan<WatchPlan> {
+  const { product, version, address, clusterId, folder, nodes, objectives } = watched
+  return {
+    kind: 'watch',
+    name: `watch-${name}`,
+    title: `A drill by hand on ${name}, ${address}`,
+    source: 'watch',
+    product,
+    version,
+    objectives,
+    setup,
+    watch: {
+      ...{ cluster: name, address, clusterId, nodes: Object.keys(nodes) },
+      ...{ path: `${folder.mount}${folder.path}/`, perSecond, expects },
+    },
+  }
+}
