@@ -5,6 +5,7 @@ import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { judgeRecord } from '../verdict/judge/judge.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
 import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
@@ -82,7 +83,8 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
       for (const { kind, folder, outcome } of before) {
         const at = join(path, folder)
         if (outcome !== undefined || !hasBegun(at)) continue
-        writeJson(join(at, 'verdict.json'), toStoredVerdict(kind.judge(await readRecord(at, kind))))
+        const verdict = judgeRecord(kind, await readRecord(at, kind))
+        writeJson(join(at, 'verdict.json'), toStoredVerdict(verdict))
       }
       const attempts = readAttempts(path, kinds)
       const gaps = findGaps(attempts)
@@ -106,7 +108,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
     const run = new RunFolder(path)
     const { kind, plan, folder } = attempt
     run.#attempts.set(plan, [attempt])
-    run.end(plan, kind.judge(await readRecord(join(path, folder), kind)))
+    run.end(plan, judgeRecord(kind, await readRecord(join(path, folder), kind)))
     run.close([])
   }
 

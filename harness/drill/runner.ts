@@ -7,6 +7,7 @@ import type { Secret } from '../lib/secret.ts'
 import { Clock } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { timeInContainers } from '../sandbox/engine/engine.ts'
+import { judgeRecord } from '../verdict/judge/judge.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
 import { FORMAT } from '../verdict/record/files.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
@@ -148,11 +149,11 @@ export async function recordTasks<State>(
   events.close()
   const record = await readRecord(folder, kind)
   return {
-    verdict: kind.judge(record),
+    verdict: judgeRecord(kind, record),
     /**
      * Returns the verdict with the external output that the record omits, for the terminal only.
      */
-    explain: () => kind.judge({ ...record, plan, events: events.all }),
+    explain: () => judgeRecord(kind, { ...record, plan, events: events.all }),
   }
 }
 

@@ -10,6 +10,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { buildRun, listAdmittedProblems, type Run, type RunProblem } from '../report/read-run.ts'
 import { renderReports } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
+import { judgeRecord } from '../verdict/judge/judge.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
@@ -35,7 +36,12 @@ import {
   roles,
   signatureFile,
 } from '../verdict/record/signature.ts'
-import { type StoredVerdict, toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
+import {
+  isUnjudged,
+  type StoredVerdict,
+  toStoredVerdict,
+  type Verdict,
+} from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
 import { renderRunPage } from './run-page.ts'
 
@@ -136,12 +142,15 @@ async function judgeAgain(runFolder: string, attempt: Attempt<RunKind>): Promise
       const problem = `${folder}/plan.json is not the plan with which the scenario began`
       return { kind, folder, plan, problem }
     }
-    const verdict = kind.judge(record)
+    const verdict = judgeRecord(kind, record)
     const judged = { kind, folder, plan, outcome: verdict }
     if (isDeepStrictEqual(toStoredVerdict(verdict), stored)) return judged
     const { commit } = plan.run.code
     const isThisVersion = commit === getOwnCode().commit
-    if (!isThisVersion && listStableFacts(stored).isSubsetOf(listStableFacts(verdict))) {
+    // A version whose judge has thrown stored no result that a corrected judge could contradict.
+    const agrees =
+      isUnjudged(stored) || listStableFacts(stored).isSubsetOf(listStableFacts(verdict))
+    if (!isThisVersion && agrees) {
       return { ...judged, notCompared: `part of ${folder}/verdict.json` }
     }
     const gives = `its files give "${verdict.result}: ${verdict.because}"`

@@ -13,14 +13,16 @@ import {
   tabulateReplacement,
 } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
-import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import { isUnjudged, type ObjectiveResult, type Verdict } from '../verdict/record/verdict.ts'
 import { groupByKind, type Run, readEvents } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import type { Cell, Section } from './section.ts'
 
 /** Lists the sections about a run as a whole. */
 export const listRunSections = ({ file, scenarios }: Run): readonly Section[] => [
-  ...groupByKind(scenarios).flatMap(([kind, same]) => kind.listRunSections?.(same) ?? []),
+  ...groupByKind(scenarios.filter(({ verdict }) => !isUnjudged(verdict))).flatMap(
+    ([kind, same]) => kind.listRunSections?.(same) ?? [],
+  ),
   { title: 'Not applicable', items: file.notApplicable?.map(describeNotApplicable) ?? [] },
 ]
 
@@ -30,7 +32,10 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
   const attempts = earlier.map(
     ({ outcome }, i) => `Attempt ${i + 1}: ${outcome.result}. ${outcome.because}`,
   )
-  const specific = kind.listSections?.(scenario, await readEvents(scenario)) ?? []
+  // The sections of a kind rely on its judge, and may throw for the same reason.
+  const specific = isUnjudged(verdict)
+    ? []
+    : (kind.listSections?.(scenario, await readEvents(scenario)) ?? [])
   return [{ paragraphs: attempts }, ...listVerdictSections(verdict), ...specific]
 }
 
@@ -162,6 +167,6 @@ const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive:
 
 function chooseMark({ kind, result, target, isInformational }: ObjectiveResult): string {
   // A snapshot age without a limit gets no check mark, which would suggest that it is acceptable.
-  const isUnjudged = kind === 'snapshot-age' && result === 'met' && target === undefined
-  return isInformational || isUnjudged ? '·' : MARKS[result]
+  const hasNoLimit = kind === 'snapshot-age' && result === 'met' && target === undefined
+  return isInformational || hasNoLimit ? '·' : MARKS[result]
 }

@@ -859,6 +859,7 @@ const DEFECTS: readonly Defect[] = [
   ['cluster-error', 'a step of a procedure failed', error('cluster')],
   ['harness-error', 'LocalStack died', error('host')],
   ['harness-error', 'a command of ours was too slow on a busy host', busy, tooSlow],
+  ['judge-error', 'a judge throws', withObjectives({ id: 'restore', kind: 'restore' })],
   ['wrong-input', 'a procedure called what no stub supports', error('input')],
   ['stopped', 'the run was stopped', error('stopped')],
   ['bad-start', 'the cluster was never well', error('cluster', -20_000)],

@@ -3,12 +3,13 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { RunFolder, rememberPlans } from '../../harness/drill/run-folder.ts'
+import { judgeRecord } from '../../harness/verdict/judge/judge.ts'
 import { FORMAT } from '../../harness/verdict/record/files.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { hashPlan } from '../../harness/verdict/record/record.ts'
 import { readAttempts } from '../../harness/verdict/record/run-file.ts'
 import type { RunHeader } from '../../harness/verdict/record/run-header.ts'
-import { findKind, judgeRun } from './judge-run.ts'
+import { findKind } from './judge-run.ts'
 
 export const HOST = { cores: 2, memoryGiB: 24, os: 'Debian 12', engine: 'Docker 29.1.2' }
 export const HEADER = {
@@ -42,7 +43,7 @@ export function writeRun(
   run.plans.forEach((plan, i) => {
     const record = { ...(records[i] as RunRecord), plan }
     writeRecord(run.begin(plan, HOST), record)
-    run.end(plan, judgeRun(record))
+    run.end(plan, judgeRecord(findKind(plan), record))
   })
   run.close([])
   return run.path

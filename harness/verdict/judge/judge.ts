@@ -2,7 +2,8 @@ import { toSentence } from '../../lib/sentence.ts'
 import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
 import { FORMAT } from '../record/files.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
-import type { RunRecord } from '../record/read-record.ts'
+import type { AnyPlan } from '../record/plan.ts'
+import type { RecordKind, RunRecord } from '../record/read-record.ts'
 import { isAboutData, type ObjectiveResult, type Verdict } from '../record/verdict.ts'
 import { findCause } from './cause.ts'
 import { listCheckCaveats } from './checks.ts'
@@ -10,8 +11,38 @@ import { describeObjective } from './describe-objective.ts'
 import type { Doubt } from './doubts.ts'
 import type { Ending } from './ending.ts'
 import { describeMeasurement, type Judgement, type Objection } from './judgement.ts'
-import { ofType } from './timeline.ts'
+import { buildTimeline, ofType } from './timeline.ts'
 import type { WritesFound } from './writes.ts'
+
+/**
+ * Judges a record. If its judge throws, the result is `error` with the reason `judge-error`, so that
+ * a bug in one judge costs neither the other scenarios nor the reports.
+ */
+export function judgeRecord<Planned extends AnyPlan>(
+  kind: RecordKind<Planned>,
+  record: RunRecord<Planned>,
+): Verdict {
+  try {
+    return kind.judge(record)
+  } catch (error) {
+    // Shared code may have thrown, so it now gets only the times and the servers' versions.
+    const events = record.events.filter(({ type }) => ['clock', 'phase', 'server'].includes(type))
+    const bare = { ...record, events, history: [], host: [] }
+    const because = `the record could not be judged: ${String(error)}`
+    const verdict = buildVerdict(bare, {
+      timeline: buildTimeline(bare),
+      ending: { result: 'error', reason: 'judge-error', because },
+      objectives: [],
+      doubts: [],
+      summary: [],
+      caveats: [],
+    })
+    return { ...verdict, cause: { ...verdict.cause, hint: JUDGE_ERROR_HINT } }
+  }
+}
+
+const JUDGE_ERROR_HINT =
+  "Report this bug of vault-drill, and attach the scenario's folder. A corrected version can judge it with vault-drill report."
 
 /** What the judges of one kind of run have found in a record. */
 export type Assessment = Pick<Verdict, 'timeline' | 'objectives'> & {

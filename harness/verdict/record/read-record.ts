@@ -18,7 +18,7 @@ export type RecordKind<Planned extends AnyPlan = AnyPlan> = {
     readonly schemas: readonly z.ZodObject[]
     readonly rules: Readonly<Record<string, object>>
   }
-  /** Derives the verdict from the record alone. */
+  /** Derives the verdict from the record alone. Call it through `judgeRecord`. */
   judge(record: RunRecord<Planned>): Verdict
   /** Lists the lines of the user's files that a plan holds, to show what has changed. */
   listInputLines?(plan: Planned): readonly { readonly place: string; readonly text: string }[]

@@ -81,6 +81,7 @@ export const Reason = z.enum([
   'node-down',
   'foreign-snapshot',
   'harness-error',
+  'judge-error',
   'late-alert',
   'limit-inside',
   'no-duration',
@@ -111,6 +112,10 @@ export type Reason = z.infer<typeof Reason>
 /** Returns whether a reason means that data is lost or inconsistent. */
 export const isAboutData = (reason: Reason): boolean =>
   (DATA_REASONS as readonly Reason[]).includes(reason)
+
+/** Returns whether the judge has thrown, so that the verdict says nothing about the record. */
+export const isUnjudged = ({ reasons }: Pick<StoredVerdict, 'reasons'>): boolean =>
+  reasons.includes('judge-error')
 
 /** The SLO in one phase of a run. */
 const SloPhase = z.strictObject({
