@@ -25,7 +25,6 @@ test.each(commands.map(formatCommandPath))(
         `${example} `.startsWith(`${formatCommandPath(each)} `),
       )
       expect(command?.commands, example).toEqual([])
-      if (command?.name() === 'gameday') continue // it passes its options on to `run`
       const known = command?.options.map(({ long }) => long)
       for (const flag of example.match(/(?<= )--[\w-]+/g) ?? []) expect(known).toContain(flag)
     }
@@ -69,7 +68,6 @@ test.each([
   ['run --runbook team/', 'Set runbook.folder in vault-drill.yaml'],
   ['run --config=vault.hcl', 'Set server.config in vault-drill.yaml'],
   ['up --nodes 5', 'Set server.nodes in vault-drill.yaml'],
-  ['gameday --nodes 5', 'Set server.nodes in vault-drill.yaml'],
   ['snapshot test --config vault.hcl', '"--vault-config"'],
   ['report --to all', 'Did you mean "--out"?'],
   ['down --everything', 'unknown option --everything. See vault-drill down --help'],

@@ -22,7 +22,6 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
     runbook: async () => (await import('./runbook.ts')).runbookCommand(),
     watch: async () => (await import('./watch.ts')).watchCommand(),
-    gameday: async () => (await import('./gameday.ts')).gamedayCommand(),
     explore: async () => (await import('./explore.ts')).exploreCommand(),
   },
   Results: {

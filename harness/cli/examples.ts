@@ -78,7 +78,6 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['runbook run restore-cluster --step'],
     ['runbook run "DR.md#Everything is gone"'],
   ],
-  gameday: [['gameday'], ['gameday --level 3 --operator "Ada Lovelace <ada@example.com>"']],
   explore: [['explore --for 8h'], ['explore --seed b --steps 6 --procedures']],
   report: [
     ['report --open', 'the latest run'],

@@ -59,7 +59,6 @@ const GROUPS = {
   'Runbook procedures': 'runbook',
   'Load and SLO': 'load-slo',
   Alerts: 'monitoring',
-  'Game days': 'gameday',
 }
 const [OTHER, PROJECT_GROUP] = ['Other', 'Scenarios of this project']
 const HEADINGS = [...Object.keys(GROUPS), OTHER, PROJECT_GROUP]

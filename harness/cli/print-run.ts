@@ -31,15 +31,13 @@ export class RunScreen {
 
   event = (job: Job, event: Event): void => {
     this.#status.follow(job, event)
-    if (job.plan.isGameDay && !isShownToPlayer(event)) return
     if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
     const text = describeEvent(event, this.#kind)
     if (text === undefined) return
     const time = formatElapsedPrefix(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
-    const line = job.plan.isGameDay ? '\n' : '' // below the player's prompt
-    this.above(() => print(`${line}${time}  ${name}${text}`))
+    this.above(() => print(`${time}  ${name}${text}`))
   }
 
   /** Detects duplicates, which occur because every receiver gets the same alert. */
@@ -73,10 +71,6 @@ export class RunScreen {
 export function printUserInputs(jobs: readonly Job[]): void {
   print(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
 }
-
-/** Returns whether the player of a game day may see an event. */
-const isShownToPlayer = (event: Event): boolean =>
-  ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
 
 /** Formats the time since the start of a run, as the prefix of a line. */
 export const formatElapsedPrefix = (ms: number): string =>

@@ -91,16 +91,14 @@ export async function runInSandbox(
 async function runAndShow(work: PreparedRun, options: Options, signal: AbortSignal) {
   const open = work.jobs.filter(({ plan }) => work.folder.getState(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
-  const isGameDay = open.some(({ plan }) => plan.isGameDay)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
   // The status line would overwrite the user's input.
-  const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended && !isGameDay)
+  const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended)
   return runAll({
     ...work,
     keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
     // One person can attend only one scenario at a time.
-    parallel:
-      isAttended || isGameDay ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
+    parallel: isAttended ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
     failFast: options.failFast,
     ...(isAttended && { askWho: askWho(signal) }),
     signal,

@@ -18,11 +18,11 @@ writeFileSync(
   '\n## Before you start\n## Procedure\n\n1. Fail\n   ```sh\n   false\n   ```',
 )
 
-function drill(line: string) {
+function drill(line: string, input = '') {
   const { stdout, stderr, status } = spawnSync(
     process.execPath,
     [join(checkout, 'harness/cli.ts'), ...line.split(' ')],
-    { encoding: 'utf8', env: { ...process.env, NO_COLOR: '1' } },
+    { input, encoding: 'utf8', env: { ...process.env, NO_COLOR: '1' } },
   )
   return { status, prints: stdout + stderr }
 }
@@ -33,7 +33,7 @@ afterAll(() => {
 })
 
 /** In this order: each line finds what the ones before have left. */
-test.each<[line: string, status: number, prints: RegExp]>([
+test.each<[line: string, status: number, prints: RegExp, typed?: string]>([
   ['down', 0, /^no cluster was up$/m],
   ['status', 1, /^no cluster is up: vault-drill up$/m],
   ['up --product openbao', 0, /^openbao .* is up: vault-1, vault-2, vault-3; /m],
@@ -45,6 +45,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['heal', 0, /^healed: "disk-hangs vault-\d"$/m],
   ['status --json', 0, /"health": "leader".*"faults": \[\]/s],
   ['shell -- vault status', 0, /^Sealed +false$/m],
+  ['shell', 0, /Sealed +false/, 'vault status\r'],
   ['shell -- false', 1, /^$/],
   ['inject region-lost', 0, /^undo it/m],
   ['heal', 0, /^healed: "region-lost /m],
@@ -62,8 +63,8 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ],
   ['down', 0, /^removed$/m],
   ['status', 1, /^no cluster is up/m],
-])('vault-drill %s ends with %d', (line, status, prints) => {
-  const ended = drill(line)
+])('vault-drill %s ends with %d', (line, status, prints, typed) => {
+  const ended = drill(line, typed)
   expect(ended.prints).toMatch(prints)
   expect(ended.status).toBe(status)
 })

@@ -2,19 +2,17 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { restartNode, waitUntilNodeServes } from '../cluster/form-cluster.ts'
 import { type Alert, findAlertProcedure } from '../cluster/monitoring.ts'
 import { choose } from '../lib/choose.ts'
-import { hours, minutes, seconds } from '../lib/time.ts'
+import { minutes, seconds } from '../lib/time.ts'
 import { NotYet, pause, until } from '../lib/until.ts'
 import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
 import { describeSite } from '../runbook/prepare-host.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
-import type { Tool } from '../runbook/stubs/stubs.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { listInjectedFaults, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import { BY_HAND, type CheckTitle } from '../verdict/record/record.ts'
-import { parsePersonName } from '../verdict/record/signature.ts'
+import type { CheckTitle } from '../verdict/record/record.ts'
 import type { Applications } from './applications/applications.ts'
 import { backUpWithHistory } from './backup-history.ts'
 import { type Check, runCheck } from './checks/check.ts'
@@ -26,7 +24,6 @@ import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
 import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
 import * as decide from './drill.decide.ts'
 import {
-  checkFaultGone,
   describeFault,
   describeIncident,
   type Fault,
@@ -40,7 +37,6 @@ import {
   waitUntilFaultGone,
 } from './faults/fault.ts'
 import { freeze, stepDown } from './faults/processes.ts'
-import { playGameDay } from './game-day.ts'
 import type { Plan } from './record/plan.ts'
 import { getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import type { Clients } from './traffic/start-clients.ts'
@@ -98,8 +94,6 @@ export class Drill {
   /** Nodes whose faults were healed, and that no procedure had to bring back. */
   readonly #healedNodes = new Set<string>()
   #operator: Promise<Operator> | undefined
-  /** Programs for a person at the operator's shell. */
-  readonly #tools: Record<string, Tool> = {}
   /** @internal */
   readonly checks: ProcedureChecks
   readonly #endRestartWatch: () => void
@@ -325,10 +319,9 @@ export class Drill {
       if (jobs.length > 0) events.add({ type: 'cron-jobs', jobs })
     }
     try {
-      // Game days skip postconditions, because the player may try the wrong procedure first.
       const hasOtherClients = this.#parts.applications !== undefined
       const conditions = listConditions(procedure, runbook, hasOtherClients)
-      const prepare = () => prepareChecks(context, plan.isGameDay ? [] : conditions)
+      const prepare = () => prepareChecks(context, conditions)
       await this.checks.around({ ...attempt, isPartial }, run, prepare)
     } catch (error) {
       this.signal.throwIfAborted()
@@ -377,56 +370,6 @@ export class Drill {
   }
 
   /**
-   * Gives the operator's shell to a person, who finds out what is broken and repairs it. It returns
-   * when clients were served for 10 s since the repair, or when the person leaves.
-   * @param procedures the procedures that the hints recommend
-   */
-  async playGameDay(procedures: readonly string[]): Promise<void> {
-    const { signal } = this
-    const faults = [...this.#activeFaults.keys()]
-    const done = new AbortController()
-    const ends = AbortSignal.any([signal, done.signal])
-    const wait = { withinMs: hours(12), everyMs: 1000, signal: ends }
-    const repaired = until('all is repaired', () => this.#checkRepaired(faults), wait)
-    repaired.then(
-      () => done.abort(),
-      () => {}, // the person has left
-    )
-    await this.operator()
-    const player = parsePersonName(this.#parts.plan.run?.operator ?? BY_HAND)
-    const play = () =>
-      playGameDay({
-        player,
-        cluster: this.cluster,
-        events: this.#parts.events,
-        tools: this.#tools,
-        hints: [
-          'Run "runbook list", then the first command that it shows',
-          ...procedures.map((procedure) => `Read this procedure: ${procedure}`),
-          `This is broken: ${faults.map(formatPlannedFault).join(', ')}`,
-        ],
-        findProcedurePath: (procedure) => this.findProcedure(procedure).path,
-        // A player who runs a procedure has made the decisions of its manual steps.
-        run: (procedure) => this.runProcedure(procedure, { askWho: async () => player }),
-        signal: ends,
-      })
-    const attempt = { procedure: player, values: {}, isRepair: true, isPartial: false }
-    await this.checks.around(attempt, play)
-    done.abort()
-    signal.throwIfAborted()
-    for (const fault of faults) this.#activeFaults.set(fault, 'a procedure ran')
-  }
-
-  /** @throws {NotYet} while a fault is active, or if a request failed in the last 10 s */
-  async #checkRepaired(faults: readonly PlannedFault[]): Promise<void> {
-    const repairable = faults.filter(({ kind }) => kind.isRepairable)
-    for (const fault of repairable) await checkFaultGone(this.cluster, fault)
-    if (repairable.length === faults.length) await this.cluster.waitUntilHealthy({ withinMs: 0 })
-    const { clients, events } = this.#parts
-    await clients?.waitUntilServed(events.clock.now(), seconds(10), seconds(15))
-  }
-
-  /**
    * Restarts a node, unseals it if it has a Shamir seal, and waits until it serves. The restart is
    * recorded, so the judge does not take it for interference.
    */
@@ -471,9 +414,8 @@ export class Drill {
 
   /** Prepares the operator's host. That takes a second or two, so call this before the fault. */
   operator(): Promise<Operator> {
-    const { cluster, events, runbook, applications: deployments } = this.#parts
-    const extras = { tools: this.#tools, deployments }
-    this.#operator ??= openOperator(cluster, events, runbook, extras)
+    const { cluster, events, runbook, applications } = this.#parts
+    this.#operator ??= openOperator(cluster, events, runbook, applications)
     return this.#operator
   }
 

@@ -41,8 +41,6 @@ export type Scenario = {
   readonly aloneMs?: number
   readonly repair?: Action
   readonly body?: Action
-  /** `body` hands the operator's shell to a player, so the output must not reveal the fault. */
-  readonly isGameDay?: true
   /**
    * The scenario is an arbitrary sequence of steps. One fault may end another, and no procedure has
    * to restore service.
@@ -100,7 +98,7 @@ export const CONDITIONS = {
 export const suites = {
   smoke: 'for each push: the most important failures, in a few minutes',
   nightly: 'one scenario for each kind of failure',
-  weekly: 'the other scenarios that fit a runner with 8 GB, except the game days',
+  weekly: 'the other scenarios that fit a runner with 8 GB',
   large: 'scenarios with much data; they need 8 GB of free memory',
 } as const
 

@@ -198,13 +198,6 @@ describe('a drill', () => {
       run.scenarios.some((each) => showsFacts(needs, each, { ...review, ...said })),
     ).map(({ name }) => name)
   }
-  const game = (change: object = {}, holds = true) =>
-    checkRecord('gameday:level-1', {
-      holds,
-      events: [
-        { type: 'game-day', isTerminal: true, commands: 3, hints: 0, performed: 0, ...change },
-      ],
-    })
   const step = (change: object = {}) =>
     checkRecord('one', {
       events: [
@@ -232,7 +225,6 @@ describe('a drill', () => {
     outcome: 'met',
   } as const
   const FULL = 'NIST SP 800-53 Rev. 5, CP-4(3), (4)'
-  const TRAINING = 'NIST SP 800-53 Rev. 5, CP-3(1)'
 
   test.each<[what: string, requirement: string, record: RunRecord, header?: Partial<RunHeader>]>([
     ['with a similar name', FULL, checkRecord('instead-of-full-restore')],
@@ -248,11 +240,6 @@ describe('a drill', () => {
       'Regulation 2024/1774, art. 25(2)(c)',
       checkRecord('region:failback-2'),
     ],
-    ['played by a pipe', TRAINING, game({ isTerminal: false })],
-    ['played with hints', TRAINING, game({ hints: 1 })],
-    ['repaired by "runbook"', TRAINING, game({ performed: 1 })],
-    ['without any command', TRAINING, game({ commands: 0 })],
-    ['that failed', TRAINING, game({}, false)],
     ['with a built-in procedure', 'SOC 2, A1.3', step({ origin: 'built-in' })],
     ['whose user steps were all skipped', 'SOC 2, A1.3', step({ outcome: 'skipped' })],
     ['whose check only has the words', 'DORA, art. 12(3)', snapshotTest(worded)],
@@ -271,7 +258,6 @@ describe('a drill', () => {
   test('that shows the facts is evidence, for each requirement', async () => {
     const supported = [
       ...['full-restore', 'region:failback'].map((name) => checkRecord(name)),
-      game(),
       step(),
       snapshotTest(check('isolated'), check('secrets-read')),
       readKeptRun('made-leader-crash-passed'),

@@ -511,11 +511,7 @@ describe('does not sign when one field was changed in', () => {
     JSON.parse(readFileSync(join(home, 'unsigned', file), 'utf8')) as Record<string, unknown>
   test.for<[file: string, fields: () => object, problem: (name: string) => string | RegExp]>([
     ['run.json', () => read('run.json'), (name) => new RegExp(`run.json( says|:) ${name}`)],
-    [
-      plan,
-      () => ({ ...read(plan), upgradeTo: '2.7.0', isGameDay: true, attended: true }),
-      () => plan,
-    ],
+    [plan, () => ({ ...read(plan), upgradeTo: '2.7.0', attended: true }), () => plan],
   ])('%s', async ([file, fields, problem]) => {
     for (const [name, value] of Object.entries(fields())) {
       const folder = copyOf(join(home, 'unsigned'))

@@ -35,7 +35,7 @@ export function showsFacts(
   review: Review,
   rows: readonly Row[] = [],
 ): boolean {
-  const { name, result, objectives, numbers, timeline, gameDay } = scenario.verdict
+  const { name, result, objectives, numbers, timeline } = scenario.verdict
   const hasMet = (id: string) => objectives.some((each) => each.id === id && each.result === 'met')
   const unmet = rows.filter(({ status }) => status !== 'met')
   const facts: Readonly<Record<string, boolean | undefined>> = {
@@ -48,8 +48,6 @@ export function showsFacts(
     'user-procedure': timeline.steps.some(
       ({ origin, outcome }) => origin === 'user' && outcome === 'done',
     ),
-    // A game day is unaided if the player took no hint, and left no procedure to vault-drill.
-    unaided: gameDay?.isTerminal && gameDay.commands > 0 && gameDay.hints + gameDay.performed === 0,
     'full-restore': isBuiltIn(scenario) && name === 'full-restore',
     failback: isBuiltIn(scenario) && name === 'region:failback',
     approver: review.approver !== '',

@@ -316,15 +316,15 @@ test('shards that do not fit are not signed, and not verified when they are sign
 })
 
 test('a signed run has no fact that was added to the verdict of another version', async () => {
-  const gameDay = '"gameDay": { "isTerminal": true, "commands": 1, "hints": 0, "performed": 0 },'
+  const added = '"clusterUsedBy": ["leader-crash"],'
   const folder = edit(
     write(newFolder(), 'one'),
     'one/verdict.json',
     '"numbers"',
-    `${gameDay} "numbers"`,
+    `${added} "numbers"`,
   )
   const { run } = await verifyRun(await sign(folder), KINDS)
-  expect(run.scenarios.map(({ verdict }) => verdict.gameDay)).toEqual([undefined])
+  expect(run.scenarios.map(({ verdict }) => verdict.clusterUsedBy)).toEqual([undefined])
 })
 
 describe('beside a good drill, the audit report and the status', () => {

@@ -9,7 +9,6 @@ import {
   listHeadlinePhrases,
 } from '../verdict/caveats.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
-import { describePerson, parsePersonName } from '../verdict/record/signature.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { listFurtherCaveats } from './content.ts'
 import { listFailureSections } from './failure.ts'
@@ -107,9 +106,7 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   const all = file.asked.length
   const missing = all - rows.length
   const [worst] = rows
-  const game = rows.find(({ scenario }) => isGameDay(scenario))
-  // In a game day, only the automated comparison run skips manual steps, so they are not counted.
-  const steps = game ? [] : collectManualSteps(scenarios)
+  const steps = collectManualSteps(scenarios)
   const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [], notApplicable = [] } = file
   const others = notApplicable.flatMap(({ scenarios }) => scenarios).length
@@ -142,7 +139,7 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
     result,
     isPartial,
     title: `${resultNames[result]}${isPartial ? ` (${omissions})` : ''}`,
-    sentence: [summarizeRows(rows, all), ...(game ? describeGameDay(game, rows) : [])].join(' '),
+    sentence: summarizeRows(rows, all),
     counts: counts.filter((text) => text !== false).join(' '),
   }
   if (problems.length === 0) return headline
@@ -150,43 +147,6 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   if (result !== 'passed') return { ...headline, counts: `${headline.counts} ${why}`.trim() }
   const title = problems.some(({ kind }) => kind === 'invalid') ? 'Invalid' : 'Incomplete'
   return { ...headline, result: 'unfinished', isPartial: false, title, sentence: why }
-}
-
-const isGameDay = ({ plan }: ScenarioRun): boolean => 'isGameDay' in plan && plan.isGameDay === true
-
-/** Names the player, the times to detect and to repair, and the number of hints. */
-function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): readonly string[] {
-  const { plan, verdict } = game.scenario
-  const { gameDay, timeline } = verdict
-  const [fault] = timeline.faults
-  if (fault === undefined) return []
-  const player = parsePersonName(plan.run?.operator ?? '')
-  const alert = timeline.alerts.find(({ status, at }) => status === 'firing' && at >= fault.issued)
-  const manualMs = findRepairMs(game)
-  const automatedMs = findRepairMs(
-    rows.find((row) => !isGameDay(row.scenario) && getFaultsKey(row) === getFaultsKey(game)),
-  )
-  const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
-  return [
-    player !== '' && `Played by ${describePerson(player)}.`,
-    alert
-      ? `Time to detect: ${formatMs(alert.at - fault.issued)} (alert ${alert.name}).`
-      : 'Time to detect: no alert fired.',
-    manualMs !== undefined && `Time to repair: ${formatMs(manualMs)}${compared}.`,
-    gameDay && `${count(gameDay.hints, 'hint')}, ${count(gameDay.commands, 'command')}.`,
-  ].filter((text) => typeof text === 'string')
-}
-
-const getFaultsKey = ({ scenario }: OverviewRow): string =>
-  scenario.verdict.timeline.faults
-    .map(({ kind }) => kind)
-    .toSorted()
-    .join()
-
-/** Returns the time from the fault to its repair, or `undefined` if a fault was not repaired. */
-function findRepairMs(row: OverviewRow | undefined): number | undefined {
-  const repairs = row?.scenario.verdict.objectives.filter(({ kind }) => kind === 'fault-repaired')
-  return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
 }
 
 function summarizeRows(rows: readonly OverviewRow[], all: number): string {

@@ -2,23 +2,14 @@ import { PATH, type Shell, STEP_LIMIT_MS } from '../cluster/shell.ts'
 import { HOME } from '../lib/files.ts'
 
 const SETUP = '/opt/drill/shell.sh'
-const PID = '/opt/drill/shell.pid'
 const ENVIRONMENT = `. ~/.bashrc
 [ -n "$VAULT_ADDR" ] || export VAULT_ADDR=$VAULT_PUBLIC_ADDR
 [ -n "$VAULT_CACERT" ] || [ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT=$VAULT_CA_FILE`
 
-/**
- * Opens an interactive shell on the operator's host, in the terminal of this process. It returns when the
- * shell ends, or when `signal` ends it.
- * @param setup bash code that the shell begins with
- */
-export async function openShell(
-  shell: Shell,
-  { setup = '', signal }: { readonly setup?: string; readonly signal?: AbortSignal } = {},
-): Promise<void> {
+/** Opens an interactive shell on the operator's host in this terminal, and returns when it ends. */
+export async function openShell(shell: Shell): Promise<void> {
   const { stdin, stdout } = process
-  const content = `${ENVIRONMENT}\necho $$ > ${PID}\n${setup}`
-  await shell.put([{ path: SETUP, content }])
+  await shell.put([{ path: SETUP, content: ENVIRONMENT }])
   const { stream, ...tty } = await shell.openTty(['bash', '--rcfile', SETUP, '-i'], {
     cwd: HOME,
     env: { PATH, TERM: process.env.TERM ?? 'xterm' },
@@ -26,17 +17,12 @@ export async function openShell(
   const resize = () => tty.resize(stdout.columns ?? 80, stdout.rows ?? 24)
   const forward = (keys: Buffer) => stream.write(keys)
   const leave = () => stream.write('exit\r') // after the last line of a pipe
-  // Kill the whole session, so that the shell's child processes end too.
-  const kill = () => void shell.script(`pkill -KILL -s $(cat ${PID}) || true`).catch(() => {})
   resize()
   stdout.on('resize', resize)
   stdin.setRawMode?.(true)
   stdin.on('data', forward).on('end', leave)
-  signal?.addEventListener('abort', kill)
-  if (signal?.aborted) kill()
   stream.on('data', (text) => stdout.write(text))
   await new Promise((resolve) => stream.on('end', resolve))
-  signal?.removeEventListener('abort', kill)
   stdin.off('data', forward).off('end', leave).pause()
   stdin.setRawMode?.(false)
   stdout.off('resize', resize)

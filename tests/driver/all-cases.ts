@@ -30,13 +30,10 @@ const stated = written
   .filter(({ files, edits }) => files === 'checkout' && edits.length === 0)
   .map(scenarioOf)
 
-/** A game day needs a person. Each has an automated form, and a contract test plays level 1. */
-const unattended = new Map([...ALL_SCENARIOS].filter(([, each]) => !each.isGameDay))
-
 const scenarioCase: Case = {
   about: 'Each scenario passes with the built-in runbook.',
   files: 'checkout',
-  runs: [...unattended.keys()]
+  runs: [...ALL_SCENARIOS.keys()]
     .filter((name) => !stated.includes(name))
     .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
 }
@@ -48,10 +45,7 @@ const idleCase: Case = {
   about: 'A procedure that does nothing misses its postcondition.',
   files: 'checkout',
   runs: listProcedureNames().map((name) => {
-    // A game day draws its faults, so it may not need the procedure.
-    const scenario =
-      NEEDED_IN[name] ??
-      findScenariosRunning(name, unattended).find((each) => !each.startsWith('gameday'))
+    const scenario = NEEDED_IN[name] ?? findScenariosRunning(name, ALL_SCENARIOS)[0]
     if (scenario === undefined) throw new Error(`no scenario runs the procedure ${name}`)
     const path = join(RUNBOOK, namePage(name))
     const text = readFileSync(path, 'utf8')

@@ -20,12 +20,11 @@ test('no two runs have the same name', () => {
   expect(ids).toEqual([...new Set(ids)])
 })
 
-test('the cases run each scenario that needs no person, and name no unknown one', () => {
+test('the cases run each scenario, and name no unknown one', () => {
   const named = ALL_CASES.filter(needsContainers)
     .flatMap((run) => scenarioOf(run) ?? [])
     .filter((name) => !name.includes('.scenario.ts'))
-  const unattended = [...ALL_SCENARIOS].flatMap(([name, each]) => (each.isGameDay ? [] : name))
-  expect(new Set(named)).toEqual(new Set(unattended))
+  expect(new Set(named)).toEqual(new Set(ALL_SCENARIOS.keys()))
 })
 
 test('the case known-bugs checks each row of docs/bugs.md', () => {

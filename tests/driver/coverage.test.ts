@@ -51,7 +51,6 @@ const BEYOND_THE_DOCUMENTS = [
   'damaged-backup',
   'data-file-locked',
   'documents',
-  'gameday',
   'incident',
   'large',
   'load-slo:limits',

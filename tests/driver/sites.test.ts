@@ -30,7 +30,7 @@ function listVersions(command: string) {
   const projectSeal = command.includes('projects/key-shares') ? 'shamir' : 'awskms'
   return command.split(' ').flatMap((word) => {
     const scenario = ALL_SCENARIOS.get(word)
-    if (scenario === undefined || word.startsWith('gameday')) return []
+    if (scenario === undefined) return []
     const site = { platform, seal: scenario.cluster?.seal ?? projectSeal } as const
     return Object.keys(collectProcedures(scenario)).map((name) =>
       readCommands(site, namePage(name)),

@@ -12,7 +12,6 @@ const MISSING_EVENTS: Readonly<Record<string, string>> = {
   'check/after-restore': 'vault-drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'cron-jobs': 'the case kubernetes-restore',
-  'game-day': 'cli/gameday.contract.test.ts',
   'left-behind': 'a watch whose token is revoked',
   'not-witnessed': 'a scenario whose fault has no effect',
   remark: 'a watch in which a person types a line',

@@ -1,4 +1,4 @@
-/** Game days in which a tired operator follows a built-in page, and pastes every block twice. */
+/** Scenarios in which a tired operator follows a built-in page, and pastes every block twice. */
 
 import {
   hostDestroyed,

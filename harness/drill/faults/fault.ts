@@ -254,7 +254,7 @@ async function runProbes(probes: readonly Probe[]): Promise<ProbeResults> {
 }
 
 /** @throws {NotYet} while a fault is still active anywhere */
-export async function checkFaultGone(cluster: Cluster, fault: PlannedFault): Promise<void> {
+async function checkFaultGone(cluster: Cluster, fault: PlannedFault): Promise<void> {
   const { seen } = await probe(cluster, fault)
   if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
 }

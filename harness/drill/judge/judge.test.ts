@@ -50,7 +50,6 @@ const OF_USER = {
   procedure: 'DR.md',
   substitutions: [{ written: 'prod', executed: 'a' }],
 } as const
-const PLAYED = { isTerminal: true, commands: 3, hints: 2, performed: 1 }
 
 test.each<[string, Parts, string]>([
   [
@@ -71,7 +70,6 @@ test.each<[string, Parts, string]>([
     { plan: { runbook }, events: [step(1, 2, { ...OF_USER, asked: 'ada', by: 'grace' })] },
     'asked=ada | by=grace',
   ],
-  ['a game day', { events: [{ type: 'game-day', at: 1, ...PLAYED }] }, 'hints=2'],
   [
     'what was not checked',
     { events: [{ ...CHECK, title: 'the load', outcome: 'not-checked', saw: 'no Python' }] },
@@ -153,7 +151,6 @@ test('a check that expects "yes" says only what it found', () => {
 test.each<[string, Parts, boolean]>([
   ['a drill on a busy host', {}, true],
   ['a drill on an idle host', { host: [] }, false],
-  ['a game day', { plan: { isGameDay: true } }, false],
   ['a load', { plan: { load: { perSecond: 1, lengthMs: 1, writes: 0 } } }, false],
 ])('whether %s runs again after a timeout of the harness', (_, parts, isAgain) => {
   const events = [error(1, 'harness', 'timeout')]

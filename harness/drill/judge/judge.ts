@@ -67,7 +67,6 @@ function assessDrill(facts: Facts): Assessment {
       seed: plan.seed,
       ...(usedBy && { clusterUsedBy: usedBy }),
       ...(plan.runbook && { procedures: describeProcedures(timeline) }),
-      ...summarizeGameDay(facts),
     },
   }
 }
@@ -120,13 +119,6 @@ function summarizeDrill(objectives: readonly ObjectiveResult[]): readonly string
   return [summarizeResults(objectives.filter(({ kind }) => kind !== 'application')), ...slowest]
 }
 
-function summarizeGameDay({ events }: Facts): Pick<Verdict, 'gameDay'> {
-  const [played] = ofType(events, 'game-day')
-  if (played === undefined) return {}
-  const { isTerminal, commands, hints, performed } = played
-  return { gameDay: { isTerminal, commands, hints, performed } }
-}
-
 /** The reasons for an inconclusive result that a busy host can explain. */
 const SPEED_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
 
@@ -134,7 +126,7 @@ const SPEED_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
 function mayPassAlone({ result, reasons }: Verdict, ending: Ending | undefined, facts: Facts) {
   const { plan, host } = facts
   // No retry for load tests, which already ran alone, or for runs that involve a person.
-  if (plan.load !== undefined || plan.isGameDay || plan.attended) return false
+  if (plan.load !== undefined || plan.attended) return false
   if (result === 'error') return ending?.kind === 'timeout' && wasOftenBusy(host)
   if (ending !== undefined) return false
   return (

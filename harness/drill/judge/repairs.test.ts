@@ -120,10 +120,11 @@ test('steps before the fault or after the repair get no credit', () => {
     step(9000, 10_000),
     FAULT,
     REPAIRED,
+    step(11_000, 12_000, { procedure: 'replace-node' }),
     step(13_000, 14_000),
   ]
   expect(judgeRepairs(smallFacts({ events }))).toMatchObject([
-    { detail: '"kill a", by the operator', value: 3000 },
+    { detail: '"kill a", by replace-node', value: 3000 },
   ])
 })
 

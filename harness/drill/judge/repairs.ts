@@ -8,7 +8,7 @@ import {
 } from '../../verdict/judge/judgement.ts'
 import { findChecks, findPhaseStart, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import { BY_HAND, type EventOf, type Operation } from '../../verdict/record/record.ts'
+import type { EventOf, Operation } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import { applyBestCase, estimateHostDelay } from './busy-host.ts'
@@ -43,11 +43,7 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
     const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
     const what = `"${formatFaultName({ kind, nodes })}"`
     const ran = steps.filter(({ from, to }) => to > issued && from < at)
-    // In a game day, credit the repair to the player, even if the player also ran procedures.
-    const player =
-      ran.length === 0 ? BY_HAND : ran.find(({ origin }) => origin === 'shell')?.procedure
-    const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
-    const procedures = who.join(' and ')
+    const procedures = [...new Set(ran.map(({ procedure }) => procedure))].join(' and ')
     const about = { ...REPAIR, detail: `${what}, by ${procedures}` }
     if (outcome === 'met' && endsByItself) {
       const measured = `the platform started the server again; no credit to ${procedures} for that`

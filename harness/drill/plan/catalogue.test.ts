@@ -119,7 +119,7 @@ test('an unknown suite is refused with the known ones', () => {
   expect(() => select(known, { names: [], suite: 'daily' })).toThrow('there are: smoke, nightly')
 })
 
-test('each built-in scenario has a duration, unless a person repairs it', () => {
-  const without = [...known.scenarios].filter(([, each]) => !each.takesMs && !each.isGameDay)
+test('each built-in scenario has a duration', () => {
+  const without = [...known.scenarios].filter(([, each]) => !each.takesMs)
   expect(without.map(([name]) => name)).toEqual([])
 })

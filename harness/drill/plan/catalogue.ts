@@ -68,8 +68,7 @@ export async function readCatalogue(
           throw new Error(`there is another scenario "${name}"; give this file another name`)
         }
         const scenario = each as Scenario
-        // A person decides how long a game day takes.
-        const takesMs = scenario.isGameDay ? undefined : findDuration(name)
+        const takesMs = findDuration(name)
         scenarios.set(name, { ...scenario, ...(takesMs && { takesMs }) })
         if (!builtIn.includes(file)) userScenarios.push(name)
       }

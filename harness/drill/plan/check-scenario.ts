@@ -38,7 +38,6 @@ const Shape = z.strictObject({
   aloneMs: Ms.optional(),
   repair: Action.optional(),
   body: Action.optional(),
-  isGameDay: z.boolean().optional(),
   isSequence: z.boolean().optional(),
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   requires: Requires.optional(),

@@ -21,9 +21,9 @@ export function chooseApplications(
   scenario: Scenario,
   project: Project,
 ): Pick<Plan, 'applications' | 'applicationsLeftOut'> {
-  const { fault, body, load, isSequence, isGameDay, cluster } = scenario
+  const { fault, body, load, isSequence, cluster } = scenario
   // Applications would disturb a k6 measurement, and a fault sequence has no repair.
-  const isUsual = (fault ?? body) !== undefined && !load && !isSequence && !isGameDay
+  const isUsual = (fault ?? body) !== undefined && !load && !isSequence
   const wanted =
     scenario.applications?.map(withRelativePaths) ??
     listProjectApplications(project)

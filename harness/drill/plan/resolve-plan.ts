@@ -133,7 +133,6 @@ export function resolvePlan(
       computeDeadline(scenario, objectives, cluster) + computeMaxLoadMs(load?.lengthMs ?? 0),
     cluster,
     ...planStandbyReads(variant, system),
-    ...(scenario.isGameDay && { isGameDay: true as const }),
     ...(overrides.attended && { attended: true as const }),
     ...(scenario.isSequence && { isSequence: true as const }),
     runbook: planRunbook(runbook, Object.keys(collectProcedures(scenario))),

@@ -24,11 +24,11 @@ test.each(['nightly', 'weekly'] as const)(
   },
 )
 
-test('each scenario is in a suite beside smoke, except the game days', () => {
+test('each scenario is in a suite beside smoke', () => {
   const unscheduled = [...scenarios]
     .filter(([, { suites = [] }]) => suites.every((suite) => suite === 'smoke'))
     .map(([name]) => name)
-  expect(unscheduled.filter((name) => !name.startsWith('gameday:'))).toEqual([])
+  expect(unscheduled).toEqual([])
 })
 
 test('only the large suite needs more than a runner with 8 GB has free', () => {

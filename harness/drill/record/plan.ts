@@ -93,8 +93,6 @@ export const Plan = AnyPlan.extend({
    * the load balancer may keep routing to a standby; if unset, there is no limit.
    */
   standbyReads: z.strictObject({ reachableMs: Ms.optional() }).optional(),
-  /** A person repairs at the operator's shell, and is not told what is broken. */
-  isGameDay: z.literal(true).optional(),
   /** The run stops at each manual step, and asks who has done it. */
   attended: z.literal(true).optional(),
   /**

@@ -4,7 +4,6 @@ import { getHostRegion } from '../../cluster/regions.ts'
 import { BIN, type Login, type OpenProcess, type Shell } from '../../cluster/shell.ts'
 import {
   type Context,
-  done,
   failed,
   type Place,
   type Response,
@@ -29,16 +28,6 @@ type Request = {
   readonly calls?: string
 }
 
-/** A program of the operator's shell. It gets its arguments, and returns what it prints. */
-export type Tool = (args: readonly string[]) => Promise<string>
-
-/** What a run adds to the operator's host. */
-export type Extras = {
-  /** Additional programs for the operator's shell, by name. */
-  readonly tools?: Readonly<Record<string, Tool>>
-  readonly deployments?: Deployments | undefined
-}
-
 /** Called for an unsupported stub call. `words` holds the program and its arguments. */
 type Listener = (words: readonly string[], error: Unsupported) => void
 
@@ -46,7 +35,6 @@ type Listener = (words: readonly string[], error: Unsupported) => void
 export class Stubs {
   readonly #cluster: Cluster
   readonly #events: EventLog
-  readonly #tools: Readonly<Record<string, Tool>>
   /** Relays by the boot ID of their host. */
   readonly #relays = new Map<string, OpenProcess>()
   /** One terminal per host, keyed by boot ID, which reports failed commands in an ssh session. */
@@ -55,10 +43,9 @@ export class Stubs {
   readonly #listeners = new Set<Listener>()
   readonly #states = new Map<unknown, unknown>()
 
-  constructor(cluster: Cluster, events: EventLog, { tools = {}, deployments }: Extras = {}) {
+  constructor(cluster: Cluster, events: EventLog, deployments?: Deployments) {
     this.#cluster = cluster
     this.#events = events
-    this.#tools = tools
     this.#state(createDeploymentState).deployments = deployments
     this.#state(createKnowledge).keyring = new Keyring(cluster.need('admin'), () => '')
   }
@@ -132,9 +119,7 @@ export class Stubs {
     host: string,
   ): Promise<Response | { readonly needsInput: true | 'line' }> {
     const stub = findStub(tool, this.#cluster.target.operator.stubs)
-    if (stub?.run === undefined) {
-      return this.#tools[tool]?.(args).then(done) ?? failed(`${tool}: command not found`, 127)
-    }
+    if (stub?.run === undefined) return failed(`${tool}: command not found`, 127)
     const kind =
       host === 'operator' ? host : host === getHostRegion(host).balancer ? 'balancer' : 'node'
     const place: Place = { site: this.#cluster.names, host: kind, isVariable: () => false }

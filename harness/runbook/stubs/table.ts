@@ -28,7 +28,8 @@ export function buildStubFiles(ofTarget: readonly Stub[], { program }: SitePaths
   const relays = [
     ...relayed.filter((name) => name !== 'aws'),
     'relayed/aws', // `bin/aws` calls it for what the real CLI cannot do
-    ...['relay', 'curl-snapshot', 'runbook', 'hint', 'typed'],
+    'relay',
+    'curl-snapshot',
   ]
   const stubs = [
     ...relays.map((name) => buildProgramFile('relay', `${BIN}/${name}`)),

@@ -160,17 +160,15 @@ test.each([
 test.each([
   [['start-nodes'], 'start-nodes'],
   [['renew-certificate', 'start-nodes'], 'renew-certificate and start-nodes'],
-  [['the operator', 'start-nodes'], 'the operator'],
 ])('after %j, the repair is credited to %s', (procedures, says) => {
   const run = readKeptRun('leader-crash')
   const { at = 0, fault = 0 } = ofType(run.events, 'witnessed')[0] ?? {}
   const steps = procedures.map((procedure, i) => {
     const time = { at: at + i + 1, from: at + i, to: at + i + 1 }
-    const origin = procedure === 'the operator' ? 'shell' : 'built-in'
     return {
       ...time,
       type: 'step',
-      origin,
+      origin: 'built-in',
       procedure,
       number: 1,
       title: '',

@@ -139,7 +139,6 @@ const EVENTS: EventRules<CommonEvent> = {
   },
   wait: {},
   'last-pass': { run: 'name', changes: 'sentence' },
-  'game-day': {},
   skipped: { step: 'name', why: 'sentence' },
   unresponsive: { node: 'name', dump: 'omit' },
   snapshot: names('sha256'),

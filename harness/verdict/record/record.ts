@@ -71,11 +71,10 @@ export const InjectedFault = z.strictObject({
   endsByItself: z.boolean().optional(),
 })
 
-/** One step of a procedure, or one command that a person ran. */
+/** One step of a procedure. */
 export const PerformedStep = z.strictObject({
   procedure: z.string(),
-  /** Where the step comes from. `shell` is a command that a person typed. */
-  origin: z.enum(['built-in', 'user', 'shell']),
+  origin: z.enum(['built-in', 'user']),
   number: z.number(),
   title: z.string(),
   ...Span.shape,
@@ -111,16 +110,6 @@ export const Substitution = z.strictObject({
   executed: z.string(),
 })
 export type Substitution = z.infer<typeof Substitution>
-
-/** How a person has played a game day. */
-export const GameDay = z.strictObject({
-  /** The input came from a terminal, and not from a pipe or a file. */
-  isTerminal: z.boolean(),
-  /** How many commands were run, hints taken, and procedures left to the harness. */
-  commands: z.int(),
-  hints: z.int(),
-  performed: z.int(),
-})
 
 /** An alert's state. `pending` means that its rule matches although the cluster is healthy. */
 export const DeliveredAlert = z.strictObject({
@@ -228,8 +217,6 @@ export const CommonEvent = z.discriminatedUnion('type', [
   }),
   /** A fixed sleep in a scenario or procedure. Its length is never blamed on a busy host. */
   event('wait', Span.shape),
-  /** The player of a game day has left the operator's shell. */
-  event('game-day', GameDay.shape),
   /** A step of a fault sequence was not possible in the cluster's state. */
   event('skipped', { step: z.string(), why: z.string() }),
   /**
@@ -299,9 +286,6 @@ export type Event = EventGroups[keyof EventGroups]
 export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
 /** An event without its timestamp, which `EventLog` adds. */
 export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
-
-/** The name recorded as `procedure` for commands typed in a game day, if `--operator` is unset. */
-export const BY_HAND = 'the operator'
 
 /**
  * - `write`: creates one new secret after the other through the balancer; each must survive

@@ -4,15 +4,7 @@ import { INSTANCE_FIELDS } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
 import { Product } from './plan.ts'
-import {
-  DeliveredAlert,
-  DOUBTS,
-  GameDay,
-  InjectedFault,
-  PerformedStep,
-  Phase,
-  Span,
-} from './record.ts'
+import { DeliveredAlert, DOUBTS, InjectedFault, PerformedStep, Phase, Span } from './record.ts'
 
 /** Reasons why a snapshot fails the project's expectations. See `backup/expectations.test.ts`. */
 export const SNAPSHOT_REASONS = [
@@ -278,7 +270,6 @@ export const StoredVerdict = z.strictObject({
     /** The number of stale reads and their maximum lag. Set only if standbys serve reads. */
     staleReads: z.strictObject({ count: z.number(), maxAgeMs: Ms }).optional(),
   }),
-  gameDay: GameDay.optional(),
   caveats: list(z.looseObject({ code: z.string() })),
   /** The attempt was stopped or its process died, so the scenario has to run again. */
   wasInterrupted: z.boolean(),

@@ -54,7 +54,6 @@ ${rows.join('\n')}
 - A backup that only your team can decrypt cannot be checked, and the verdict says so. The run is INCONCLUSIVE, unless another procedure follows, such as the restore.
 - \`damage-noticed\` runs the procedure twice more: with a damaged backup, and with the intact one.
 - \`backups-continue\` runs each CronJob of all namespaces once, if an earlier procedure had left one. It compares the schedules, and does not wait for them.
-- In a game day, only the repair counts: a player may try a procedure that does not fit.
 
 ## What is not checked
 
