@@ -18,7 +18,6 @@ const GROUPS: Readonly<Record<string, Commands>> = {
   Test: {
     list: async () => (await import('./list.ts')).listCommand(),
     run: async () => (await import('./run.ts')).runCommand(),
-    scale: async () => (await import('./scale.ts')).scaleCommand(),
     snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
     runbook: async () => (await import('./runbook.ts')).runbookCommand(),
     watch: async () => (await import('./watch.ts')).watchCommand(),

@@ -36,11 +36,6 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['run full-restore --limit rto=10min'],
     ['run --suite nightly --shard 1/2'],
   ],
-  scale: [
-    ['scale', 'restore, node replacement and failover at four sizes'],
-    ['scale full-restore --sizes 10MB,100MB,250MB --bandwidth 100Mbit/s'],
-    ['scale leader-crash --data entities=200000'],
-  ],
   snapshot: [
     ['snapshot test', 'restore the latest snapshot'],
     ['snapshot rpo', 'age, gaps, copy and retention of your backups'],

@@ -16,7 +16,6 @@ import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder, rememberPlans, requireOwnPlans } from '../drill/run-folder.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
-import { formatBytes } from '../lib/bytes.ts'
 import {
   BUILT_IN_INPUTS,
   findChanged,
@@ -87,7 +86,7 @@ export async function prepareRun(
   const images = await getImages(engine, plans, { ...options, version: system.version, signal })
   await checkFiles(engine, images, system, signal)
   await checkUpgrades(engine, images, plans, system.files.config)
-  const name = options.sizes ? 'scale' : (header.suite ?? nameRunFolder(plans))
+  const name = header.suite ?? nameRunFolder(plans)
   const folder = RunFolder.create(DRILL, options.out, name, header, plans)
   rememberPlans(folder.plans)
   return { engine, images, folder, jobs: buildJobs(folder.plans, chosen, system.runbook) }
@@ -144,7 +143,7 @@ export function buildRunHeader(
       repeat,
       attended,
       limit,
-      data: (options.sizes ?? [options.data]).map((each) => each && formatAmounts(each)).join(' '),
+      data: options.data && formatAmounts(options.data),
       bandwidth: options.bandwidth,
     }),
     code: readCodeVersion(),
@@ -265,21 +264,15 @@ async function openEngine(): Promise<Engine> {
   return engine
 }
 
-/** Plans the scenarios `repeat` times with different seeds, and at each size of `scale`. */
+/** Plans the scenarios `repeat` times with different seeds. */
 function planRepeats(
   chosen: Selection['chosen'],
   system: System,
   servers: readonly Release[],
-  { seed, repeat, sizes }: Options & { readonly seed: string },
+  { seed, repeat }: Options & { readonly seed: string },
 ): readonly Plan[] {
   const seeds = Array.from({ length: repeat }, (_, i) => (i === 0 ? seed : `${seed}-${i + 1}`))
-  const planOn = (on: System) => seeds.flatMap((each) => planScenarios(chosen, on, servers, each))
-  if (sizes === undefined) return planOn(system)
-  return sizes.flatMap((data) => {
-    const cluster = { ...system.cluster, synthetic: data }
-    const plans = planOn({ ...system, cluster, overrides: { ...system.overrides, data } })
-    return plans.map((plan) => ({ ...plan, projectBytes: system.cluster.synthetic?.bytes }))
-  })
+  return seeds.flatMap((each) => planScenarios(chosen, system, servers, each))
 }
 
 export function buildJobs(
@@ -288,14 +281,9 @@ export function buildJobs(
   runbook: UserRunbook,
 ): readonly Job[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
-  const formatSizeLabel = ({ name, cluster: { synthetic } }: Plan) => {
-    const isOther = (other: Plan) => other.cluster.synthetic?.bytes !== synthetic?.bytes
-    const hasSizes = plans.some((other) => other.name === name && isOther(other))
-    return hasSizes && formatBytes(synthetic?.bytes ?? 0)
-  }
   return plans.map((plan) => ({
     plan,
-    label: [plan.name, hasBoth && plan.product, formatSizeLabel(plan)].filter(Boolean).join(' '),
+    label: hasBoth ? `${plan.name} ${plan.product}` : plan.name,
     scenario: scenarios.get(plan.name) as Scenario,
     runbook,
   }))

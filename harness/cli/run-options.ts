@@ -9,8 +9,6 @@ import { type Amounts, syntheticData } from '../verdict/record/amounts.ts'
 export type Options = Overrides & {
   readonly suite?: string
   readonly parallel?: number
-  /** The amounts of data at which `scale` runs each scenario. */
-  readonly sizes?: readonly Amounts[]
   readonly seed?: string
   readonly repeat: number
   readonly out: string

@@ -59,7 +59,7 @@ async function showPlans(project: Project, names: readonly string[], options: Op
  * Runs scenarios, writes their report, and sets the exit code.
  * @returns the output of `--json`: `run.json`, with the objectives of each scenario
  */
-export async function runInSandbox(
+async function runInSandbox(
   options: Options,
   prepare: (signal: AbortSignal) => Promise<PreparedRun>,
 ) {

@@ -12,7 +12,6 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson } from '../verdict/record/signature.ts'
 import { judgeDrill } from './judge/judge.ts'
 import { Plan } from './record/plan.ts'
-import { listGrowthSections } from './report/growth.ts'
 
 /** A scenario that runs in a sandbox. */
 export const DRILL: RunKind<Plan> = {
@@ -24,7 +23,6 @@ export const DRILL: RunKind<Plan> = {
     'To inspect the cluster, repeat the scenario with --keep failed, and run vault-drill shell.',
   listArguments: listDrillArguments,
   listSections: listDrillSections,
-  listRunSections: listGrowthSections,
   coversData: (later, earlier) => coversSize(later.cluster, earlier.cluster),
   limitations: {
     title: 'Drills in a sandbox',

@@ -14,15 +14,12 @@ import {
 } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { isUnjudged, type ObjectiveResult, type Verdict } from '../verdict/record/verdict.ts'
-import { groupByKind, type Run, readEvents } from './read-run.ts'
+import { type Run, readEvents } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import type { Cell, Section } from './section.ts'
 
 /** Lists the sections about a run as a whole. */
-export const listRunSections = ({ file, scenarios }: Run): readonly Section[] => [
-  ...groupByKind(scenarios.filter(({ verdict }) => !isUnjudged(verdict))).flatMap(
-    ([kind, same]) => kind.listRunSections?.(same) ?? [],
-  ),
+export const listRunSections = ({ file }: Run): readonly Section[] => [
   { title: 'Not applicable', items: file.notApplicable?.map(describeNotApplicable) ?? [] },
 ]
 

@@ -23,8 +23,6 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   listArguments(scenario: ScenarioRun<Planned>, inputs: RunFile['inputs']): readonly string[]
   /** Lists the sections that follow the objectives and caveats of a scenario. */
   listSections?(scenario: ScenarioRun<Planned>, events: readonly Event[]): readonly Section[]
-  /** Lists the sections that compare the scenarios of a run. */
-  listRunSections?(scenarios: readonly ScenarioRun<Planned>[]): readonly Section[]
   /**
    * Whether `later` tested at least the same data as `earlier`. Only then can it clear a failure.
    */

@@ -10,8 +10,6 @@ import { join } from 'node:path'
 import { Command } from 'commander'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { print } from '../../harness/cli/print.ts'
-import type { Plan } from '../../harness/drill/record/plan.ts'
-import { buildCurves, describeCrossing, fitEstimate } from '../../harness/drill/report/growth.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
 import { formatMs } from '../../harness/lib/time.ts'
 import { type Run, readEvents, readRun } from '../../harness/report/read-run.ts'
@@ -33,7 +31,6 @@ const onBoth = (name: string, on: (product: Product) => Benchmark) => ({
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   ...onBoth('restore', (product) => () => largeRestore('large:restore', product)),
   ...onBoth('many-secrets', (product) => () => largeRestore('large:many-secrets', product)),
-  prediction,
   'slow-upload:restore-cluster': () => verdictsOf('large:slow-restore'),
   'slow-upload:restore-in-place': () => verdictsOf('large:slow-restore-in-place'),
   'slow-upload:regions': () => verdictsOf('large:slow-region-failover'),
@@ -65,35 +62,6 @@ async function largeRestore(name: string, product: Product): Promise<readonly st
     `three nodes serve after ${formatMs(bootMs)}`,
     `harness: ${formatBytes(peakBytes)} of memory; ${percent(cpuMs / wallMs)} of ${formatMs(wallMs)} as CPU time, with its clients`,
     `phases other than start, fault and repair: ${formatMs(1000 * checks)}, ${percent(checks / total)}`,
-  ]
-}
-
-/** The example project's regression guard is for small clusters. As a limit of its own, it has a curve. */
-const MEASURED = ['--product', 'vault', '--limit', 'automated-rto=30min']
-
-async function prediction(): Promise<readonly string[]> {
-  const { run } = await drill(
-    'scale',
-    'full-restore',
-    '--sizes',
-    '10MB,100MB,175MB,250MB',
-    ...MEASURED,
-  )
-  const curve = buildCurves(run.scenarios as ScenarioRun<Plan>[]).find(({ title }) =>
-    title.endsWith('Automated RTO'),
-  )
-  const estimate = curve && fitEstimate(curve)?.(1e9)
-  if (curve === undefined || estimate === undefined)
-    return [curve ? describeCrossing(curve) : 'no time']
-  const large = await drill('run', 'full-restore', '--data', 'bytes=1GB', ...MEASURED)
-  const last = large.run.scenarios.at(-1) as ScenarioRun
-  const ms = last.verdict.objectives.find(({ id }) => id === 'automated-rto')?.value ?? Number.NaN
-  const { low, likely, high } = estimate
-  return [
-    curve.points.map((each) => `${formatBytes(each.bytes)}: ${formatMs(each.ms)}`).join(', '),
-    `estimate for 1 GB: ${formatMs(likely)} (${formatMs(low)} to ${formatMs(high)})`,
-    `measured with 1 GB: ${formatMs(ms)}, ${last.verdict.result}; the estimate is off by ${percent(Math.abs(likely - ms) / ms)}`,
-    `harness: ${formatBytes(large.peakBytes)} of memory`,
   ]
 }
 

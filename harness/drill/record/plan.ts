@@ -113,8 +113,6 @@ export const Plan = AnyPlan.extend({
   replacements: list(Replacement).optional(),
   /** The user's alert that `alerts.scenarios` names for this scenario. */
   alert: z.string().optional(),
-  /** The size of the project's own data, in a run that compares several sizes. */
-  projectBytes: z.number().optional(),
 })
 export type Plan = z.infer<typeof Plan>
 

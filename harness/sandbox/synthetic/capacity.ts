@@ -95,6 +95,6 @@ export function explainTooLarge(options: ClusterOptions, free: Resources): strin
   const hint =
     largest === 0
       ? 'Use a larger host'
-      : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: vault-drill scale`
+      : `About ${formatBytes(largest)} fit. Use a larger host, or less data with --data`
   return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(countServers(options), 'node')} may need ${lacks.join(' and ')}. ${hint}`
 }
