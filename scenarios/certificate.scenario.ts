@@ -13,7 +13,7 @@ import { bringCertificate } from './support/certificate.ts'
 async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const { cluster } = drill
   const [node = ''] = await cluster.standbys()
-  const ip = await cluster.need('firewall').ip(node)
+  const ip = await cluster.firewall.ip(node)
   const port = Math.max(cluster.names.port, cluster.names.clusterPort) + 10
   const listener = `listener "tcp" {
     address = "${ip}:${port}"
@@ -22,9 +22,7 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
     tls_client_ca_file = "${cluster.paths.ca}"
     tls_require_and_verify_client_cert = true
   }`
-  await (await cluster.need('rootShell').open(node)).script(
-    `echo '${listener}' >> ${cluster.paths.config}`,
-  )
+  await (await cluster.rootShell(node)).script(`echo '${listener}' >> ${cluster.paths.config}`)
   await drill.restart(node)
   const host = await cluster.operator()
   await host.put(await cluster.need('certificates').issue('operator', '/tmp/client'))
@@ -40,9 +38,9 @@ async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
   const host = await cluster.operator()
   const found: string[] = []
   for (const node of cluster.nodes) {
-    const ip = await cluster.need('firewall').ip(node)
+    const ip = await cluster.firewall.ip(node)
     // Skip the loopback addresses, where Toxiproxy listens.
-    const sockets = await (await cluster.need('rootShell').open(node)).script(`ss -Hltn src ${ip}`)
+    const sockets = await (await cluster.rootShell(node)).script(`ss -Hltn src ${ip}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
     // The cluster port's TLS version is not configurable: a Vault 2.0.1 leader accepts TLS 1.2.
     for (const port of ports.filter((each) => Number(each) !== cluster.names.clusterPort)) {
@@ -63,7 +61,7 @@ async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
 export default {
   renewed: scenario('The TLS certificate of a node is renewed without an outage', {
     suites: ['weekly'],
-    requires: ['tls', 'certificates', 'firewall'],
+    requires: ['tls', 'certificates'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {

@@ -4,7 +4,8 @@ import { stops } from './support/failed-step.ts'
 export default scenario('The newest snapshot is damaged, so the one before is restored', {
   keywords: ['snapshot-restore', 'checksum'],
   suites: ['weekly'],
-  requires: ['machine', 'oneNodeOrMore'],
+  requires: ['oneNodeOrMore'],
+  destroysHosts: true,
   procedures: { backup: {}, 'restore-cluster': {} },
   objectives: [rto(), rpo()],
   deadlineMs: minutes(8),

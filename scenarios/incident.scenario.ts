@@ -43,7 +43,7 @@ export default {
     suites: ['weekly'],
     keywords: ['recovery mode'],
     cluster: { settings: { hasRawStorage: true } },
-    requires: ['threeNodesOrMore', 'machine', 'logins'],
+    requires: ['threeNodesOrMore', 'logins'],
     fault: damagedLease(),
     repair: runbook('recovery-mode'),
     objectives: [rto(), noLostWrites()],

@@ -38,7 +38,7 @@ export default {
       suites: ['nightly'],
       cluster,
       objectives: [rto(), noLostWrites()],
-      requires: ['process', 'oneNodeOrMore'],
+      requires: ['oneNodeOrMore'],
       procedures: { 'restore-key': {} },
       async body(drill) {
         await drill.operator()

@@ -31,7 +31,7 @@ export default {
     keywords: [...common.keywords, 'trailing_logs'],
     // hashicorp/vault #11983, scaled down: clients write about 400 entries during one transfer.
     cluster: { synthetic: syntheticData({ bytes: 30e6 }), settings: { trailingLogs: 100 } },
-    requires: ['machine', 'firewall'],
+    destroysHosts: true,
     procedures: { 'replace-node': {}, 'raise-trailing-logs': {} },
     objectives: [repairTime(), rto(), noLostWrites()],
     async body(drill) {
@@ -39,7 +39,7 @@ export default {
       await drill.operator()
       cluster.isReusable = false
       for (const node of cluster.nodes) {
-        await limitUploads(await cluster.need('firewall').shell(node), 16e6)
+        await limitUploads(await cluster.firewall.shell(node), 16e6)
       }
       await drill.inject(hostDestroyed('standby'))
       const failure = await drill.runProcedure('replace-node').catch((error: unknown) => error)

@@ -13,7 +13,7 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   suites: ['nightly'],
   cluster: { seal: 'shamir' },
   objectives: [rto(), noLostWrites()],
-  requires: ['process', 'oneNodeOrMore'],
+  requires: ['oneNodeOrMore'],
   procedures: { 'unseal-nodes': {} },
   async body(drill) {
     await drill.operator()

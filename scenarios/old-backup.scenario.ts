@@ -103,7 +103,8 @@ export const restored = (
   rest: Partial<Scenario> = {},
 ) =>
   scenario(title, {
-    requires: ['machine', 'firewall', 'awsLink', ...(fault.kind.needs ?? []), 'oneNodeOrMore'],
+    requires: [...(fault.kind.needs ?? []), 'oneNodeOrMore'],
+    destroysHosts: fault.kind.name === 'host-destroyed',
     cluster: { database: true },
     procedures: {
       ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },

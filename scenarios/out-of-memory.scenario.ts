@@ -3,7 +3,7 @@ import { failover, NotYet, noLostWrites, outOfMemory, scenario } from 'vault-dri
 export default scenario('The leader runs out of memory, and is killed at each restart', {
   keywords: ['oom', 'memory limit', 'crash loop'],
   suites: ['weekly'],
-  requires: ['memory', 'process'],
+  requires: ['memory'],
   objectives: [failover(), noLostWrites()],
   procedures: { 'out-of-memory': {} },
   async body(drill) {

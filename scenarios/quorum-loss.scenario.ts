@@ -14,7 +14,6 @@ import {
 const disksLost = scenario('Quorum loss: most nodes are lost with their disks', {
   suites: ['nightly'],
   objectives: [rto()],
-  requires: ['machine'],
   procedures: { 'recover-quorum': {} },
   async body(drill) {
     const { cluster } = drill

@@ -13,7 +13,7 @@ import {
 const objectives = [rto(), dnsFailover(), rpo()]
 export const common = {
   objectives,
-  requires: ['firewall', 'awsLink', 'balancer', 'machine'] as const,
+  requires: ['balancer'] as const,
   cluster: { secondRegion: true },
   procedures: { backup: {}, 'region-failover': {} },
   deadlineMs: minutes(12),

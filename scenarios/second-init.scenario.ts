@@ -15,7 +15,7 @@ export default scenario('A new node is initialized instead of joined, and leads 
   keywords: ['split-brain', 'two clusters'],
   suites: ['nightly'],
   objectives: [rto(), noLostWrites()],
-  requires: ['machine', 'firewall', 'logins'],
+  requires: ['logins'],
   procedures: { 'writes-fail': {}, 'two-clusters': {} },
   async body(drill) {
     const { nodes } = drill.cluster

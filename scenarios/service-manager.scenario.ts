@@ -16,7 +16,7 @@ export default {
     keywords: ['systemd', 'restart policy'],
     suites: ['nightly'],
     objectives: [failover(), noLostWrites()],
-    requires: ['process', 'autoRestart'],
+    requires: ['autoRestart'],
     async body(drill) {
       const { cluster } = drill
       const node = await cluster.waitForLeader()
@@ -35,7 +35,7 @@ export default {
     suites: ['weekly'],
     cluster: { seal: 'awskms' },
     objectives: [noOutage(), noLostWrites()],
-    requires: ['awsLink', 'process', 'logins', 'startLimit'],
+    requires: ['logins', 'startLimit'],
     procedures: { 'start-nodes': {} },
     async body(drill) {
       const { cluster } = drill

@@ -26,7 +26,7 @@ export default {
   partition: scenario('A standby loses its peers, serves stale reads, and catches up', {
     ...common,
     objectives: [noOutage(), noLostWrites()],
-    requires: [...common.requires, 'partitions'],
+    requires: [...common.requires],
     async body(drill) {
       const [standby = ''] = await drill.cluster.standbys()
       await write(drill, 'old')

@@ -25,7 +25,7 @@ export default {
     suites: ['weekly'],
     cluster,
     objectives: [noOutage(), noLostWrites()],
-    requires: ['transit', 'process'],
+    requires: ['transit'],
     async body(drill) {
       const [node = ''] = await drill.cluster.standbys()
       await drill.inject(transitDown())
@@ -40,7 +40,7 @@ export default {
     suites: ['weekly'],
     cluster,
     objectives: [rto(), noLostWrites()],
-    requires: ['transit', 'process', 'oneNodeOrMore'],
+    requires: ['transit', 'oneNodeOrMore'],
     procedures: { 'unseal-transit': {} },
     async body(drill) {
       await drill.operator()
@@ -87,7 +87,7 @@ async function hasGivenUp({ cluster }: Drill, node: string): Promise<void> {
 /** Describes what a job gets from the snapshot API, as with curl. See hashicorp/vault #13130. */
 async function describeSnapshot({ cluster }: Drill): Promise<string> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { status, bytes, snapshot } = await fetchSnapshot(http, cluster.need('admin').rootToken)
+  const { status, bytes, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
   const { problem = 'a valid snapshot' } = snapshot
   return `the snapshot API returns ${status} and ${bytes} bytes: ${problem}`
 }

@@ -83,7 +83,8 @@ export default {
 
   'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
     ...common,
-    requires: ['machine', 'release', 'oneNodeOrMore'],
+    requires: ['oneNodeOrMore'],
+    destroysHosts: true,
     objectives: [rto(), rpo()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {

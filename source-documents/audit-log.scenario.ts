@@ -14,7 +14,7 @@ export default scenario(
   {
     suites: ['weekly'],
     takesMs: seconds(90),
-    requires: ['process', 'logins'],
+    requires: ['logins'],
     procedures: { backup: {}, 'start-nodes': {} },
     objectives: [failover(), noLostWrites()],
     async body(drill) {
@@ -70,7 +70,7 @@ async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
   }
   const disk = `find ${[...listNodeDisks(cluster.paths).keys()].join(' ')} -type f | xargs cat`
   return Promise.all([
-    ...cluster.nodes.map((node) => search(cluster.need('rootShell').open(node), disk)),
+    ...cluster.nodes.map((node) => search(cluster.rootShell(node), disk)),
     search(cluster.operator(), 'tar -xzOf /var/vault/backups/*.snap'),
   ])
 }

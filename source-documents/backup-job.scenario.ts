@@ -100,7 +100,7 @@ const UPLOAD_IS_CUT = jobWith(
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   suites: ['weekly'],
   takesMs: minutes(5.5),
-  requires: ['awsLink', 'shaping', 'oneNodeOrMore'],
+  requires: ['shaping', 'oneNodeOrMore'],
   objectives: [noLostWrites()],
   deadlineMs: minutes(10),
   procedures: { backup: {} },

@@ -126,7 +126,7 @@ export default {
   }),
 
   application: scenario('Two leaders are killed, and applications use the client of the design', {
-    requires: ['process', 'logins'],
+    requires: ['logins'],
     source: 'HLD, Vault client configuration; testing strategy; caching strategy',
     suites,
     cluster,
@@ -180,7 +180,7 @@ export default {
 
   // Word for word, with the telemetry of the design: metrics vanish after 30 s.
   alerts: scenario('The alerts of the documents run beside ours, and one of six fires', {
-    requires: ['process', 'shaping'],
+    requires: ['shaping'],
     source: 'RB 7',
     suites,
     cluster: {

@@ -46,7 +46,7 @@ export default {
       await refuses('no backup was replicated', `${replica} has no backup`)
       const findHosts = async () => {
         const { nodes } = regions.second()
-        const there = await Promise.all(nodes.map(cluster.need('machine').exists))
+        const there = await Promise.all(nodes.map(cluster.machine.exists))
         return nodes.filter((_, i) => there[i])
       }
       await drill.check(

@@ -8,12 +8,7 @@ import { listWeaknesses } from '../cluster/vault/weaknesses.ts'
 import { pickImages, type RunImages } from '../drill/clusters.ts'
 import { readCatalogue } from '../drill/plan/catalogue.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
-import {
-  type Overrides,
-  resolveSystem,
-  type SandboxSystem,
-  type System,
-} from '../drill/plan/system.ts'
+import { type Overrides, resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { say } from '../lib/say.ts'
@@ -32,7 +27,7 @@ import { print } from './print.ts'
 /**
  * Resolves the system under test and its data. Warns about settings that a sandbox cannot apply.
  */
-export async function readSystem(written: Project, overrides: Overrides): Promise<SandboxSystem> {
+export async function readSystem(written: Project, overrides: Overrides): Promise<System> {
   const data = overrides.data ?? (await resolveAmounts(written))
   const system = resolveSystem(written, overrides, data)
   const { project } = system
@@ -42,7 +37,7 @@ export async function readSystem(written: Project, overrides: Overrides): Promis
 }
 
 /** Warns of the known weaknesses of the servers' settings, if their scenario applies. */
-export async function printWeaknesses(system: SandboxSystem): Promise<void> {
+export async function printWeaknesses(system: System): Promise<void> {
   const { cluster, product, version, target } = system
   const servers = { ...cluster, product, version, values: target.getValues?.(cluster) }
   const { scenarios } = await readCatalogue([])
@@ -76,7 +71,7 @@ export function checkAlertEntries({ project, cluster }: System, scenarios: strin
 }
 
 /** Runs {@link checkFiles} for a dry run, with only the images that this host already has. */
-export async function checkFilesOffline(system: SandboxSystem, hasMonitoring: boolean) {
+export async function checkFilesOffline(system: System, hasMonitoring: boolean) {
   const { product, version, cluster } = system
   const hasAlerts = hasMonitoring && cluster.alerts !== undefined
   if (!cluster.config && !cluster.policies && !hasAlerts) return
@@ -103,7 +98,7 @@ export async function checkFilesOffline(system: SandboxSystem, hasMonitoring: bo
 export async function checkFiles(
   engine: Engine,
   images: { readonly servers: readonly Image[]; readonly monitoring?: ImageRef | undefined },
-  { target, files, cluster: { alerts, config, policies } }: SandboxSystem,
+  { target, files, cluster: { alerts, config, policies } }: System,
   signal?: AbortSignal,
 ): Promise<void> {
   if (alerts && images.monitoring) {

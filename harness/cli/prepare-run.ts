@@ -10,7 +10,7 @@ import { listEngineFeatures } from '../drill/plan/needs.ts'
 import { getApplicationImages, listApplicationFiles } from '../drill/plan/plan-applications.ts'
 import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
-import type { SandboxSystem, System } from '../drill/plan/system.ts'
+import type { System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder, rememberPlans, requireOwnPlans } from '../drill/run-folder.ts'
@@ -53,7 +53,7 @@ import { findGivenOption, type Options } from './run-options.ts'
 
 /** Plans a new run, gets its images, and creates its folder. No cluster starts yet. */
 export async function prepareRun(
-  system: SandboxSystem,
+  system: System,
   names: readonly string[],
   options: Options,
   signal: AbortSignal,
@@ -153,7 +153,7 @@ export function buildRunHeader(
 }
 
 /** Returns the scenarios whose data fits this host, and prints why the others are left out. */
-function keepRunnable(engine: Engine, system: SandboxSystem, { chosen }: Selection) {
+function keepRunnable(engine: Engine, system: System, { chosen }: Selection) {
   const free = measureFreeResources(engine)
   const byObstacle = Map.groupBy(chosen, ([, { cluster = {} }]) => {
     const nodes = cluster.secondRegion ? 3 : system.cluster.nodes
@@ -169,7 +169,7 @@ function keepRunnable(engine: Engine, system: SandboxSystem, { chosen }: Selecti
 }
 
 /** Plans a run without pulling, building or starting anything. */
-export async function planDry(system: SandboxSystem, names: readonly string[], options: Options) {
+export async function planDry(system: System, names: readonly string[], options: Options) {
   const product = system.product === 'openbao' ? 'openbao' : 'vault'
   const asked = await chooseScenarios(system, names, options)
   const servers = [{ product, version: resolveRelease(product, system.version) }] as const

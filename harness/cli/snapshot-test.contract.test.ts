@@ -149,7 +149,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       const { body } = await api.http.send({
         method: 'GET',
         path: '/v1/sys/storage/raft/snapshot',
-        headers: { 'X-Vault-Token': cluster.need('admin').rootToken.reveal() },
+        headers: { 'X-Vault-Token': cluster.data.rootToken.reveal() },
         withinMs: 30_000,
       })
       writeFileSync(backup, body)
@@ -160,12 +160,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
     })
 
     test('a snapshot is restored, and its secrets are counted', async () => {
-      const { said, exitCode } = await testSnapshot(
-        cluster,
-        backup,
-        SHARES,
-        cluster.need('admin').keys,
-      )
+      const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, cluster.data.keys)
       expect(said).toMatch(/^ {2}· Snapshot age +\d/m)
       expect(said).toMatch(/✓ the server can reach .*: a test connection was refused$/m)
       expect(said).toContain(`✓ its secrets can be read: ${stored} of ${stored} values returned`)
@@ -202,12 +197,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
     test('another release starts on the same data', async () => {
       const { version } = cluster.data
       const options = [...SHARES, '--upgrade-to', version]
-      const { said, exitCode } = await testSnapshot(
-        cluster,
-        backup,
-        options,
-        cluster.need('admin').keys,
-      )
+      const { said, exitCode } = await testSnapshot(cluster, backup, options, cluster.data.keys)
       expect(said).toContain(`${version} becomes leader with this data: a leader`)
       expect(said).toContain(`${version} has all that the snapshot uses: nothing is missing`)
       expect(said).not.toContain('✗')
@@ -216,7 +206,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
 
     if (seal === 'shamir') {
       test('other keys do not unseal it', async () => {
-        const [first, ...others] = cluster.need('admin').keys.map((key) => key.reveal())
+        const [first, ...others] = cluster.data.keys.map((key) => key.reveal())
         const changed = `${first?.startsWith('A') ? 'B' : 'A'}${first?.slice(1)}`
         const wrong = [changed, ...others].map((key) => new Secret(key))
         const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, wrong)

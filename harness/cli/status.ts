@@ -49,7 +49,7 @@ async function readStatus({ cluster, faults: injected }: Sandbox) {
 async function describeProcess(cluster: Cluster, node: string): Promise<string> {
   const state = await cluster.server(node).state()
   if (state === undefined) return 'not running'
-  if ((await cluster.can.process?.find(node))?.isFrozen) return 'frozen'
+  if ((await cluster.process.find(node))?.isFrozen) return 'frozen'
   return state.running ? 'running' : `exited with ${state.exitCode}`
 }
 

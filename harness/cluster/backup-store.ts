@@ -88,7 +88,7 @@ async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
 
 /** Lists files on a node or on the `operator` host. @param where the first arguments of `find` */
 export async function findFiles(cluster: Cluster, host: string, where: readonly string[]) {
-  const opened = host === 'operator' ? cluster.operator() : cluster.need('rootShell').open(host)
+  const opened = host === 'operator' ? cluster.operator() : cluster.rootShell(host)
   const shell = await opened
   const find = ['find', ...where, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
   const { output } = await shell.exec(find, { withinMs: minutes(1) })

@@ -17,7 +17,7 @@ export const CLIENT_VARIABLES = [...ADDRESS_VARIABLES, ...CA_VARIABLES, ...BUNDL
 
 /** Returns the variables and CA files that a container needs to reach the load balancer. */
 export const buildContainerEnvironment = (cluster: Cluster) =>
-  buildClientEnvironment(cluster.need('applications').url, cluster, '/etc/vault-drill')
+  buildClientEnvironment(cluster.applications.url, cluster, '/etc/vault-drill')
 
 /**
  * Writes the CA files to `folder`, and returns the variables that a program on this host needs to

@@ -99,7 +99,7 @@ export async function waitUntilNodeServes(
     type Status = { readonly type: string; readonly migration?: boolean }
     const { type, migration } = await api.call<Status>('GET', 'sys/seal-status')
     if (state === 'sealed' && type === 'shamir' && !migration) {
-      await unseal(api, cluster.need('admin').keys, wait.signal)
+      await unseal(api, cluster.data.keys, wait.signal)
     }
     throw new NotYet(`${node} is ${state}`)
   }

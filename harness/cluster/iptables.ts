@@ -1,8 +1,7 @@
 import type { NetworkNames } from '../verdict/record/plan.ts'
-import type { Partition } from './capabilities.ts'
-import type { Capabilities } from './cluster.ts'
+import type { Controls, Partition } from './controls.ts'
 
-type Firewall = Capabilities['firewall']
+type Firewall = Controls['firewall']
 
 /** Inbound or outbound packets that a host drops. */
 export type Rule = {
@@ -59,11 +58,11 @@ except OSError as error:
   return ['', 'ConnectionRefusedError'].includes(result.trim())
 }
 
-/** Implements the capability `partitions` with iptables. */
+/** Implements `cluster.partitions` with iptables. */
 export function createIptablesPartitions(
   firewall: Firewall,
   { port, clusterPort }: NetworkNames,
-): Capabilities['partitions'] {
+): Controls['partitions'] {
   function buildPartitionRules({ scope, peers }: Partition): readonly Rule[] {
     if (scope === 'peers') return peers.flatMap(dropBothWays)
     if (scope === 'outbound') {

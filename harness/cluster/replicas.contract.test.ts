@@ -61,7 +61,7 @@ data = file.read()
 for name in re.finditer(b'sys/policy/tenant-access', data):
     file.seek(name.end() + 60)
     file.write(bytes([data[name.end() + 60] ^ 1]))`
-  const tools = await cluster.need('rootShell').open(standby)
+  const tools = await cluster.rootShell(standby)
   await tools.script(`python3 -c "${change}"`)
   expect(await compareReplicas(cluster)).toMatchObject({
     different: [{ node: standby, entries: 1, example: 'data/sys/policy/tenant-access' }],

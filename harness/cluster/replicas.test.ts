@@ -46,7 +46,7 @@ async function compareDisks(disks: readonly Disk[]) {
   const cluster = {
     nodes: disks.map(({ node }) => node),
     paths: { data: folder },
-    need: () => ({ open }),
+    rootShell: open,
   }
   const events = new EventLog(mkdtempSync(join(folder, 'run-')), new Clock())
   await recordReplicas(cluster, events).finally(() => events.close())

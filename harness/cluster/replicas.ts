@@ -10,7 +10,7 @@ import type { Shell } from './shell.ts'
 type Nodes = {
   readonly nodes: readonly string[]
   readonly paths: { readonly data: string }
-  need(name: 'rootShell'): { open(node: string): Promise<Disk['shell']> }
+  rootShell(node: string): Promise<Disk['shell']>
 }
 
 /** A node's BoltDB file, and a shell that can read it. */
@@ -33,7 +33,7 @@ export async function recordReplicas(cluster: Nodes, events: EventLog, signal?: 
 export async function compareReplicas(cluster: Nodes, signal?: AbortSignal) {
   const file = `${cluster.paths.data}/vault.db`
   const opened = cluster.nodes.map(async (node) => {
-    return { node, file, shell: await cluster.need('rootShell').open(node) }
+    return { node, file, shell: await cluster.rootShell(node) }
   })
   const disks = await Promise.all(opened)
   return decide.compare(cluster.nodes, (request) => readAll(disks, request, signal))

@@ -47,7 +47,7 @@ type Engine = { readonly isRootless: boolean; readonly arch: string }
 
 /** The static description of a place where clusters run, such as Docker or Kubernetes. */
 export type Target = {
-  /** The target's name in a plan. */
+  /** The target's name in a plan, in `--on` and in the project's `targets`. */
   readonly name: string
   /** The name for messages, such as "Docker" in "3 nodes in Docker". */
   readonly title: string
@@ -70,12 +70,6 @@ export type Target = {
   readonly nightly?: readonly string[]
   /** Set if the container engine itself freezes servers, limits their memory and blocks writes. */
   readonly usesEngineFeatures?: true
-  /** How many cores of this host one cluster keeps busy. */
-  readonly cores?: number
-}
-
-/** A target on which the drill starts its own clusters. `--on` and the project's `targets` name it. */
-export type SandboxTarget = Target & {
   listServerFiles(project: Project): ServerFiles
   /** @throws {WrongInput} that names a file that the drill cannot use */
   read(files: ServerFiles, product: string | undefined): Servers
@@ -91,20 +85,6 @@ export type SandboxTarget = Target & {
   obstacle?(engine: Engine): string | undefined
   /** The images that this target needs, in addition to the images that all targets need. */
   readonly images: readonly string[]
+  /** How many cores of this host one cluster keeps busy. */
   readonly cores: number
 }
-
-/** The capabilities that every sandbox target offers. */
-export const SANDBOX_OFFERS: readonly Capability[] = [
-  'admin',
-  'rootShell',
-  'process',
-  'machine',
-  'firewall',
-  'partitions',
-  'awsLink',
-  'load',
-  'applications',
-  'release',
-  'transit',
-]

@@ -80,7 +80,7 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
 /** Stores a backup as runbook/jobs/backup does, which would take 15 s. */
 async function storeSnapshot(cluster: Cluster): Promise<void> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { body: Body } = await requestSnapshot(http, cluster.need('admin').rootToken)
+  const { body: Body } = await requestSnapshot(http, cluster.data.rootToken)
   const time = new Date(cluster.now()).toISOString().replace(/[-:]|\..*/g, '')
   const Key = `${cluster.names.backupPrefix ?? ''}vault-snapshot-${time.replace('T', '-')}.snap`
   const Metadata = { sha256: hash('sha256', Body) }

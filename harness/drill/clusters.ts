@@ -26,7 +26,7 @@ import {
 import type { Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
 import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
-import type { SandboxSystem } from './plan/system.ts'
+import type { System } from './plan/system.ts'
 import type { Plan } from './record/plan.ts'
 
 /** The images that every cluster needs besides the server image. */
@@ -84,7 +84,7 @@ export function pickImages({ product, version }: Release, all: RunImages) {
  */
 export async function chooseServers(
   engine: Engine,
-  { product: asked, version, target }: SandboxSystem,
+  { product: asked, version, target }: System,
   options: ImageOptions,
 ): Promise<readonly Release[]> {
   const obstacle = target.obstacle?.(engine)

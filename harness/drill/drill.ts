@@ -105,7 +105,7 @@ export class Drill {
     this.#runbook = parts.runbook
     this.cluster = parts.cluster
     const read = () => readInventory(parts.cluster)
-    const sideEffects = parts.cluster.can.admin && new SideEffects({ ...parts, read })
+    const sideEffects = new SideEffects({ ...parts, read })
     this.checks = new ProcedureChecks(parts, sideEffects)
     this.signal = AbortSignal.any([parts.signal, this.checks.failed])
     this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
@@ -235,7 +235,7 @@ export class Drill {
    */
   async unsealRestartedNodes(signal = this.signal): Promise<void> {
     const { cluster } = this
-    if (cluster.data.options.seal !== 'shamir' || cluster.can.admin === undefined) return
+    if (cluster.data.options.seal !== 'shamir') return
     const ofPlatform = [...this.#activeFaults].flatMap(([fault, since]) =>
       since === 'nothing' && this.#endsByItself(fault) ? fault.on : [],
     )
@@ -331,11 +331,11 @@ export class Drill {
     }
   }
 
-  /** Whether the scenario restores a backup, and the cluster has no real backups. */
+  /** Whether the scenario restores a backup. */
   #needsHistory(): boolean {
-    const { plan, procedures = {}, cluster } = this.#parts
+    const { plan, procedures = {} } = this.#parts
     const hasRpo = plan.objectives.some(({ kind }) => kind === 'rpo')
-    return cluster.can.admin !== undefined && (hasRpo || 'recover-secrets' in procedures)
+    return hasRpo || 'recover-secrets' in procedures
   }
 
   /**

@@ -234,17 +234,18 @@ async function repairAndHeal({ name }: FaultKind): Promise<void> {
 
 /** What a fault may leave: firewall rules, a broken link, a cordoned machine, containers. */
 async function findTraces(): Promise<readonly string[]> {
-  const { firewall, awsLink, power, drain } = cluster.can
+  const { firewall, awsLink } = cluster
+  const { power, drain } = cluster.can
   const ofHosts = [...cluster.nodes, 'balancer', 'operator'].map(async (host) => {
     // kube-proxy has rules for the pods of the moment.
     const list = 'iptables -w -S | grep -v KUBE-'
-    return `${host}: ${await (await firewall?.shell(host))?.script(list)}`
+    return `${host}: ${await (await firewall.shell(host)).script(list)}`
   })
   const ofLinks = [...cluster.nodes, 'operator'].map(async (host) => {
-    return `${host} gets ${await awsLink?.probe(host)}`
+    return `${host} gets ${await awsLink.probe(host)}`
   })
   const ofNodes = cluster.nodes.map(async (node) => {
-    await cluster.need('rootShell').open(node) // otherwise its container would count as a trace
+    await cluster.rootShell(node) // otherwise its container would count as a trace
     const isCordoned = power && (await drain?.isCordoned(await power.findMachine(node)))
     return `${node} is cordoned: ${isCordoned}`
   })
@@ -357,7 +358,7 @@ ssh -n ${node} sudo systemctl reload vault`,
   test('a sequence with a step that was skipped is inconclusive, and lets each node lead', async () => {
     // Until it restarts, a server that has lost an election in an earlier test may give up the lead:
     // known-bug:gives-up-lead.
-    await Promise.all(cluster.nodes.map(cluster.need('process').stop))
+    await Promise.all(cluster.nodes.map(cluster.process.stop))
     await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
     await cluster.waitUntilHealthy()
     const skips = sequence('', ['kill vault-2', 'kill vault-2'])
@@ -381,11 +382,9 @@ ssh -n ${node} sudo systemctl reload vault`,
   })
 
   test('faults at the same time can use the tools of the same node', async () => {
-    const { name } = await cluster.need('rootShell').open('vault-2')
+    const { name } = await cluster.rootShell('vault-2')
     await engine.docker.getContainer(name).remove({ force: true })
-    const all = await Promise.all(
-      Array.from({ length: 5 }, () => cluster.need('rootShell').open('vault-2')),
-    )
+    const all = await Promise.all(Array.from({ length: 5 }, () => cluster.rootShell('vault-2')))
     for (const tools of all) expect(await tools.script('echo works')).toBe('works\n')
   })
 }

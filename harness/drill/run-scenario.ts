@@ -1,4 +1,4 @@
-import type { Cluster } from '../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../cluster/cluster.ts'
 import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
 import { recordReplicas } from '../cluster/replicas.ts'
@@ -24,7 +24,6 @@ import type { Plan } from './record/plan.ts'
 import {
   type RecordOptions,
   recordTasks,
-  runTasks,
   type Task,
   type TaskList,
   type TaskRun,
@@ -54,7 +53,7 @@ export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
 }
 
 /** What the tasks of a drill share. */
-export type DrillState = DrillSetup & {
+type DrillState = DrillSetup & {
   cluster: Cluster
   /** The logs that earlier scenarios have left on the cluster. */
   earlierLogs: Readonly<Record<string, string>>
@@ -102,7 +101,7 @@ const START_CLIENTS: Task<DrillState> = {
       folder,
       origin: events.clock.origin,
       token: cluster.data.clientsToken,
-      path: cluster.clientPath,
+      path: CLIENT_PATH,
       seed: plan.seed,
       rates: plan.clients,
       ...locateBalancer(cluster),
@@ -149,7 +148,7 @@ const WATCH_HANGS: Task<DrillState> = {
 }
 
 /** Takes the cluster, and starts what observes it. An error ends the run. */
-export const START: TaskList<DrillState> = [
+const START: TaskList<DrillState> = [
   {
     title: 'take the cluster',
     phase: 'start',
@@ -170,7 +169,7 @@ const continueOnError = (tasks: TaskList<DrillState>): TaskList<DrillState> =>
   tasks.map((task) => ({ ...task, continuesOnError: true }))
 
 /** Breaks, repairs and heals the cluster while the clients measure it. */
-export const EXERCISE = continueOnError([
+const EXERCISE = continueOnError([
   { title: 'wait for a steady state', phase: 'steady', setup: waitUntilSteady },
   {
     title: 'run the scenario',
@@ -206,7 +205,7 @@ export const EXERCISE = continueOnError([
 ])
 
 /** Verifies the data, and saves the logs. */
-export const VERIFY = continueOnError([
+const VERIFY = continueOnError([
   { title: 'read the data back', phase: 'read-back', setup: readAllBack },
   {
     title: 'compare the remaining side effects',
@@ -223,21 +222,6 @@ export const VERIFY = continueOnError([
     setup: collect,
   },
 ])
-
-/** `serving` is the region that serves, and `reads` is the read-back that runs meanwhile. */
-type NodeState = { cluster: Cluster; serving: Cluster; reads: Promise<void> }
-
-export const NODE_CHECKS: TaskList<NodeState> = [
-  {
-    title: 'pre-existing data',
-    needs: ['admin'],
-    async setup({ serving, events, signal }) {
-      await checkNamespace(serving, events, signal)
-      await checkSyntheticData(serving, events, signal)
-    },
-  },
-  { title: 'replica consistency', needs: ['rootShell', 'admin'], setup: checkReplicas },
-]
 
 async function takeCluster(run: DrillRun): Promise<void> {
   const { events, signal } = run
@@ -419,33 +403,34 @@ const findServingRegion = async ({ cluster }: DrillRun): Promise<Cluster> =>
 /** Reads the secrets back, and checks the nodes meanwhile. A failed check never ends the reads. */
 async function readAllBack(run: DrillRun): Promise<void> {
   const serving = await findServingRegion(run)
-  const reads = readSecretsBack(run, serving, run.signal)
-  const nodes = checkNodes({ ...run, serving, reads })
-  await settleAll([reads, nodes])
+  const reads = readSecretsBack(run, serving)
+  await settleAll([reads, checkNodes(run, serving, reads)])
 }
 
 /** Reads every secret of the clients back, in a separate process. */
-export async function readSecretsBack(run: DrillRun, cluster: Cluster, signal: AbortSignal) {
-  const { plan, folder, events, reader } = run
+async function readSecretsBack(
+  { plan, folder, events, reader, signal }: DrillRun,
+  cluster: Cluster,
+) {
   const via = await chooseVia(plan, () => cluster.healths())
-  const access = { token: cluster.data.clientsToken, path: cluster.clientPath }
+  const access = { token: cluster.data.clientsToken, path: CLIENT_PATH }
   const endpoint = cluster.endpoint(via)
   await reader.readBack({ folder, origin: events.clock.origin, via, endpoint, ...access, signal })
 }
 
-async function checkNodes(run: DrillRun & NodeState): Promise<void> {
-  const { serving, isServed, reads, signal } = run
+/**
+ * Checks the data from before the run, and that all replicas are equal.
+ * @param serving the region that serves
+ * @param reads the read-back that runs meanwhile
+ */
+async function checkNodes(run: DrillRun, serving: Cluster, reads: Promise<void>): Promise<void> {
+  const { cluster, events, isServed, signal } = run
   // Give a broken cluster until the end of the read-back to recover.
   if (!isServed) await reads
   await serving.waitUntilHealthy({ signal, ...(!isServed && { withinMs: seconds(5) }) })
-  // Rethrow instead of recording, so that the caller can report a read-back error first.
-  const onError = (_: unknown, error: unknown) => {
-    throw error
-  }
-  await runTasks(NODE_CHECKS, { ...run, onError })
-}
-
-async function checkReplicas({ cluster, serving, reads, events, signal }: TaskRun & NodeState) {
+  await checkNamespace(serving, events, signal)
+  await checkSyntheticData(serving, events, signal)
+  signal.throwIfAborted()
   // A user's procedure may have restored a snapshot inside a pod, where no stub reports it.
   if (ofType(events.all, 'step').some(({ origin }) => origin !== 'built-in')) {
     await recordUnseenRestores(cluster, events, await cluster.logs())

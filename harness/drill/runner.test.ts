@@ -54,7 +54,6 @@ test.for<[string, Partial<Task<unknown>>, string]>([
   ['fails, and may do so', { setup: fail, continuesOnError: true }, '+a +b +c -c -b -a'],
   ['fails in its tear-down', { teardown: fail }, '+a +b +c -c -b -a'],
   ['does not apply', { when: () => false }, '+a +c -c -a'],
-  ['lacks a capability', { needs: ['admin'] }, '+a +c -c -a'],
 ])('each task that has begun is torn down when the second %s', async ([, second, calls]) => {
   const { task, list } = trace()
   const events = await record([task('a'), task('b', second), task('c')])

@@ -1,7 +1,5 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Capability, REQUIREMENTS } from '../cluster/capabilities.ts'
-import type { Cluster } from '../cluster/cluster.ts'
 import { findChanged, isReadAgain, readCodeVersion } from '../lib/code-version.ts'
 import type { Secret } from '../lib/secret.ts'
 import { Clock } from '../lib/time.ts'
@@ -24,14 +22,11 @@ import { RunFolder } from './run-folder.ts'
  * what the tasks of a list share: a set-up adds to it, and later tasks read it.
  */
 export type Task<State> = {
-  /** A task with `needs` is named after what it checks, for the caveat "… was not checked". */
   readonly title: string
   /** The phase of the record that begins with this task. */
   readonly phase?: Phase
   /** Who is at fault if the task throws. The default is the cluster. */
   readonly blame?: Blame
-  /** Without one of these capabilities, the task is recorded as not checked. */
-  readonly needs?: readonly Capability[]
   readonly when?: (run: TaskRun & Partial<State>) => boolean
   /** Later tasks run even if this task's set-up throws. By default they are skipped. */
   readonly continuesOnError?: true
@@ -51,7 +46,6 @@ export type TaskRun = {
   readonly events: EventLog
   /** Aborts when the run is stopped. */
   readonly signal: AbortSignal
-  readonly cluster?: Cluster
   readonly onError: (blame: Blame, error: unknown) => void
 }
 
@@ -59,7 +53,7 @@ export type TaskRun = {
  * Runs tasks in order, and passes their errors to `run.onError`.
  * @throws what `onError` throws, but only after all tear-downs have run
  */
-export async function runTasks<State>(tasks: TaskList<State>, run: TaskRun & Partial<State>) {
+async function runTasks<State>(tasks: TaskList<State>, run: TaskRun & Partial<State>) {
   const begun = new Set<Task<State>>()
   const attempt = async (task: Task<State>, part: 'setup' | 'teardown') => {
     try {
@@ -81,7 +75,7 @@ export async function runTasks<State>(tasks: TaskList<State>, run: TaskRun & Par
   try {
     for (const task of tasks) {
       if ('ends' in task) await tearDown(task.ends)
-      else if (admitTask(task, run)) {
+      else if ((!run.signal.aborted || task.runsAfterStop) && task.when?.(run) !== false) {
         begun.add(task)
         if (task.phase) run.events.add({ type: 'phase', name: task.phase })
         if (!(await attempt(task, 'setup')) && !task.continuesOnError) break
@@ -90,14 +84,6 @@ export async function runTasks<State>(tasks: TaskList<State>, run: TaskRun & Par
   } finally {
     await tearDown([...begun].reverse())
   }
-}
-
-/** Returns whether a task is to run, and records a missing capability. */
-function admitTask<State>(task: Task<State>, run: TaskRun & Partial<State>): boolean {
-  if ((run.signal.aborted && !task.runsAfterStop) || task.when?.(run) === false) return false
-  const missing = task.needs?.find((name) => run.cluster?.can[name] === undefined)
-  if (missing) run.events.notChecked(task.title, `the check needs ${REQUIREMENTS[missing]}`)
-  return missing === undefined
 }
 
 export type RecordOptions = {
@@ -158,7 +144,7 @@ export async function recordTasks<State>(
 }
 
 /** Returns an input file, such as a procedure, that no longer has the hash in the plan. */
-export function findChangedInput({ run }: Pick<AnyPlan, 'run'>): string | undefined {
+function findChangedInput({ run }: Pick<AnyPlan, 'run'>): string | undefined {
   const inputs = Object.entries(run?.inputs ?? {}).filter(([name]) => isReadAgain(name))
   try {
     return findChanged(Object.fromEntries(inputs))

@@ -50,12 +50,14 @@ export type Scenario = {
   readonly procedures?: Readonly<Record<string, Values>>
   /**
    * What the scenario's code requires: the capabilities that it uses, and conditions such as `tls`.
-   * The scenario is skipped if one is missing. What `fault`, `load`, `cluster` and the procedures
+   * The scenario is skipped if one is missing. What `fault`, `cluster` and the procedures
    * require is derived, and need not be listed.
    */
   readonly requires?: readonly (Capability | keyof typeof CONDITIONS)[]
   /** Selectors of the faults that `body` injects, to check them before the run. */
   readonly selectors?: readonly string[]
+  /** `body` destroys hosts. A user's procedure that never replaces them is refused before the run. */
+  readonly destroysHosts?: boolean
   /** Metrics that the faults of `body` change. The project's alert rules must read each of them. */
   readonly metrics?: readonly string[]
   readonly objectives: readonly ScenarioObjective[]

@@ -63,7 +63,7 @@ async function hangs(cluster: Cluster, node: string, signal: AbortSignal): Promi
     if (!(error instanceof RequestFailed && error.isTimeout)) return false
   }
   const state = await cluster.server(node).state()
-  const isFrozen = (await cluster.can.process?.find(node))?.isFrozen
+  const isFrozen = (await cluster.process.find(node))?.isFrozen
   return state?.running === true && !isFrozen && Date.parse(state.startedAt) < askedAt
 }
 

@@ -60,7 +60,7 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
  */
 export async function replaceLostHosts(cluster: Cluster, events: EventLog): Promise<boolean> {
   if (cluster.restartsServers) return false
-  const machine = cluster.need('machine')
+  const machine = cluster.machine
   const exists = await Promise.all(cluster.nodes.map(machine.exists))
   const nodes = cluster.nodes.filter((_, i) => !exists[i])
   if (nodes.length === 0) return false
@@ -104,7 +104,7 @@ async function createBackupRole(cluster: Cluster): Promise<void> {
 /** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
 async function storeKeyShares(cluster: Cluster, region: string): Promise<void> {
   using aws = await createSecretsClient(cluster.data.awsUrl, region)
-  const shares = cluster.need('admin').keys.map((key) => key.reveal())
+  const shares = cluster.data.keys.map((key) => key.reveal())
   const threshold = cluster.data.options.keyShares?.threshold
   try {
     await aws.createSecret({ Name: KEY_SHARES_SECRET })

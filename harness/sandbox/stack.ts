@@ -1,5 +1,5 @@
 import type Dockerode from 'dockerode'
-import { buildSiteEnvironment, Cluster, type SandboxData } from '../cluster/cluster.ts'
+import { buildSiteEnvironment, Cluster, type ClusterData } from '../cluster/cluster.ts'
 import type { Release } from '../cluster/vault/products.ts'
 import { Secret } from '../lib/secret.ts'
 import type { ClusterOptions } from '../verdict/record/plan.ts'
@@ -33,7 +33,7 @@ export type SandboxOptions = Release & {
 }
 
 /** Everything needed to use a stack, also from another process. */
-export type StackData = SandboxData & Pick<SandboxOptions, 'images'> & { readonly network: string }
+export type StackData = ClusterData & Pick<SandboxOptions, 'images'> & { readonly network: string }
 
 /** A container of a stack. By default, it joins the stack's network. */
 export type StackSpec = Pick<ContainerSpec, 'image'> & Partial<ContainerSpec>

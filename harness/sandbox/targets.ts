@@ -1,7 +1,7 @@
 /** The sandbox targets. Other folders reach Docker and Kubernetes only through this file. */
 
 import type { Cluster } from '../cluster/cluster.ts'
-import type { SandboxTarget } from '../cluster/target.ts'
+import type { Target } from '../cluster/target.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
 import { getErrorMessage } from '../lib/until.ts'
@@ -19,7 +19,7 @@ export { inferSettingsFromValues } from './kubernetes/values-findings.ts'
 
 /** A target, with the functions that create its clusters. */
 type Row = {
-  readonly target: SandboxTarget
+  readonly target: Target
   readonly start: (engine: Engine, options: SandboxOptions) => Promise<Cluster>
   /** Reconnects to a running cluster from its saved `data`. */
   readonly load: (docker: Engine['docker'], data: never) => Cluster
@@ -38,7 +38,7 @@ const ROWS: readonly [Row, ...Row[]] = [
 ]
 
 /** The first target is the default. */
-export const TARGETS: readonly [SandboxTarget, ...SandboxTarget[]] = [
+export const TARGETS: readonly [Target, ...Target[]] = [
   ROWS[0].target,
   ...ROWS.slice(1).map(({ target }) => target),
 ]
@@ -50,7 +50,7 @@ function getTargetRow(name: string = TARGETS[0].name): Row {
 }
 
 /** Returns the target with this name, or the default target if no name is given. */
-export const getTarget = (name?: string): SandboxTarget => getTargetRow(name).target
+export const getTarget = (name?: string): Target => getTargetRow(name).target
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
 export async function startAnyCluster(engine: Engine, options: SandboxOptions): Promise<Cluster> {

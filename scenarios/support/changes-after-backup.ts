@@ -45,7 +45,7 @@ export async function run(drill: Drill, commands = ''): Promise<string> {
   const host = await drill.cluster.operator()
   const { exitCode, output } = await host.exec(
     ['bash', '-c', `exec 2>&1; ${FUNCTIONS} ${names}; set -e; ${commands}`],
-    { withinMs: minutes(2), env: { VAULT_TOKEN: drill.cluster.need('admin').rootToken.reveal() } },
+    { withinMs: minutes(2), env: { VAULT_TOKEN: drill.cluster.data.rootToken.reveal() } },
   )
   if (exitCode !== 0) throw new CommandFailed(output.trim().split('\n').at(-1))
   return output.trim()
@@ -206,7 +206,7 @@ export async function shipAuditLogs(drill: Drill): Promise<void> {
     `sed "s/OPERATOR/$(hostname -I | cut -d" " -f1)/; s,/var/log/vault/audit.log,$VAULT_AUDIT_LOG," ~/runbook/audit-sender.conf`,
   )
   for (const node of drill.cluster.nodes) {
-    const host = await drill.cluster.need('rootShell').open(node)
+    const host = await drill.cluster.rootShell(node)
     await host.put([{ path: '/etc/rsyslog.conf', content }])
     await host.script('rsyslogd')
   }

@@ -34,15 +34,14 @@ const RATE_LIMITED: FaultKind = {
   ],
 }
 
-const DATA_OF_ROOT: FaultKind<'process'> = {
-  needs: ['process'],
+const DATA_OF_ROOT: FaultKind = {
   name: 'data-of-root',
   description: 'stops the servers, gives their data to root, and starts them again',
   selectors: ['all'],
   isRepairable: true,
   prepare: prepareOwnerChange,
   async inject(cluster, { on }) {
-    await each(on, cluster.can.process.stop)
+    await each(on, cluster.process.stop)
     await runOn(cluster, on, `chown -R 0:0 ${cluster.paths.data}`)
     await each(on, (node) => cluster.server(node).start())
   },
@@ -62,7 +61,7 @@ export async function prepareOwnerChange(cluster: Cluster, fault: PlannedFault) 
 }
 
 export const runOn = (cluster: Cluster, nodes: readonly string[], script: string): Promise<void> =>
-  each(nodes, async (node) => (await cluster.need('rootShell').open(node)).script(script))
+  each(nodes, async (node) => (await cluster.rootShell(node)).script(script))
 
 /** @throws {NotYet} unless one of the nodes has logged "permission denied" for the file */
 export async function findDenial(cluster: Cluster, nodes: readonly string[], file: string) {

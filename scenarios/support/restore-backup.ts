@@ -47,7 +47,7 @@ async function restoreAndRead(
   folder: string,
 ): Promise<string> {
   const { product, version } = cluster.data
-  const { keys, rootToken } = cluster.need('admin')
+  const { keys, rootToken } = cluster.data
   const { seal, ...snapshot } = await readSnapshot(createReadStream(path))
   if (seal === undefined) return `it is ${snapshot.problem}`
   const engine = await connectEngine()

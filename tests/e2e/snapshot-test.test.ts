@@ -48,7 +48,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
   await drill.runProcedure('backup')
 
   const token = join(folder, 'token')
-  writeFileSync(token, cluster.need('admin').rootToken.reveal(), { mode: 0o600 })
+  writeFileSync(token, cluster.data.rootToken.reveal(), { mode: 0o600 })
   const descriptor = openSync(token, 'r')
   onTestFinished(() => closeSync(descriptor))
   const { stdout, stderr, status } = await callDrill(

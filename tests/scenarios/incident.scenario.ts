@@ -15,7 +15,7 @@ export default {
   'dead-voter': incident(18004, 'A dead voter is left in Raft, so one lost node costs the quorum', {
     keywords: ['peers.json', 'autopilot'],
     cluster: { nodes: 3 },
-    requires: ['process', 'machine', 'logins'],
+    requires: ['logins'],
     procedures: { 'writes-fail': {}, 'recover-quorum': {} },
     async body(drill) {
       await drill.operator()
@@ -33,7 +33,7 @@ export default {
   'loopback-address': incident(10361, 'Raft has a standby under 127.0.0.1, and cannot reach it', {
     keywords: ['cluster_addr'],
     cluster: { nodes: 3 },
-    requires: ['process', 'logins'],
+    requires: ['logins'],
     procedures: { 'replace-node': {} },
     async body(drill) {
       const [other = '', , node = ''] = drill.cluster.nodes

@@ -69,7 +69,7 @@ const interrupted = (
   const { fault, isRestore = false } = options
   return scenario(`The procedure ${procedure} is interrupted, and run again`, {
     objectives: [isRestore ? rpo() : noLostWrites()],
-    requires: ['process', ...(fault?.kind.needs ?? [])],
+    requires: [...(fault?.kind.needs ?? [])],
     deadlineMs: minutes(10),
     procedures: { ...(isRestore && { backup: {} }), [procedure]: {} },
     async body(drill) {

@@ -33,7 +33,7 @@ async function askStandby(
   const { status } = await cluster.vault(node).http.send({
     method,
     path: `/v1/${path}`,
-    headers: { 'X-Vault-Token': cluster.need('admin').rootToken.reveal(), ...headers },
+    headers: { 'X-Vault-Token': cluster.data.rootToken.reveal(), ...headers },
     withinMs: seconds(5),
   })
   return status

@@ -31,7 +31,6 @@ const slowUpload = (
 ) =>
   scenario(`The upload of the snapshot takes 70 s: ${what}`, {
     ...parts,
-    requires: ['firewall', ...(parts.requires ?? [])],
     procedures: { backup: {}, ...parts.procedures },
     cluster: { ...cluster, synthetic: syntheticData({ bytes: UPLOAD.bytes }) },
     objectives: [rto(), rpo()],
@@ -41,7 +40,7 @@ const slowUpload = (
       await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
       await drill.runProcedure('backup')
       drill.cluster.isReusable = false
-      const host = await drill.cluster.need('firewall').shell('operator')
+      const host = await drill.cluster.firewall.shell('operator')
       await limitUploads(host, UPLOAD.bitsPerSecond)
     },
     body: (drill) =>
@@ -71,7 +70,7 @@ export default {
 
   entities: scenario('Failover: the leader is killed, and the new one loads 200,000 entities', {
     deadlineMs: minutes(10),
-    requires: ['vault', 'process'], // OpenBao's new leader reports `standby` while it loads, so it never looks down
+    requires: ['vault'], // OpenBao's new leader reports `standby` while it loads, so it never looks down
     cluster: { synthetic: syntheticData({ entities: 200_000 }) },
     procedures: { 'start-nodes': {} },
     objectives: [rto(), noLostWrites()],
@@ -106,7 +105,7 @@ export default {
 
   'slow-restore': slowUpload(
     'all nodes are lost',
-    { requires: ['machine', 'oneNodeOrMore'], procedures: { 'restore-cluster': {} } },
+    { requires: ['oneNodeOrMore'], procedures: { 'restore-cluster': {} } },
     async (drill, restore) => {
       await drill.inject(hostDestroyed('all'))
       await restore('restore-cluster')
@@ -126,7 +125,7 @@ export default {
     'region failover and failback',
     {
       cluster: { secondRegion: true },
-      requires: ['awsLink', 'balancer', 'machine'],
+      requires: ['balancer'],
       procedures: { 'region-failover': { ttl: '10' }, 'region-failback': { ttl: '10' } },
     },
     async (drill, restore) => {
@@ -142,7 +141,7 @@ export default {
   'expired-leases': scenario('Snapshot restore: 20,000 leases have expired since the backup', {
     deadlineMs: minutes(10),
     cluster: { synthetic: LEASES },
-    requires: ['machine', 'oneNodeOrMore'],
+    requires: ['oneNodeOrMore'],
     procedures: { backup: {}, 'restore-cluster': {} },
     objectives: [rto(), rpo()],
     async body(drill) {

@@ -12,7 +12,7 @@ import {
 } from 'vault-drill'
 import { followPage } from './support/person.ts'
 
-const common = { requires: ['machine', 'logins'], deadlineMs: minutes(15) } as const
+const common = { requires: ['logins'], deadlineMs: minutes(15) } as const
 const SKIPPED = 'has not succeeded'
 
 export default {

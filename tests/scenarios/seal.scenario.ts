@@ -8,9 +8,10 @@ const prepareOne = async (drill: Drill) => {
   await drill.runProcedure('migrate-seal', { lastStep: 1 })
   const [node = ''] = await cluster.standbys()
   const unseal = async () => {
-    for (const share of cluster
-      .need('admin')
-      .keys.slice(0, cluster.data.options.keyShares?.threshold ?? 3)) {
+    for (const share of cluster.data.keys.slice(
+      0,
+      cluster.data.options.keyShares?.threshold ?? 3,
+    )) {
       const body = { key: share.reveal(), migrate: true }
       await cluster.vault(node).call('PUT', 'sys/unseal', { body })
     }

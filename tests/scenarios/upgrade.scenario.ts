@@ -15,7 +15,6 @@ const abandoned = scenario(
   {
     upgradeTo: 'current',
     deadlineMs: minutes(12),
-    requires: ['release'],
     objectives: [plannedRestart(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
@@ -42,7 +41,7 @@ export default {
     upgradeTo: 'current',
     deadlineMs: minutes(15),
     // A StatefulSet would replace the host by itself, before the procedure meets the gap.
-    requires: ['release', 'logins'],
+    requires: ['logins'],
     objectives: [rto(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'replace-node': {} },
     async before(drill) {
@@ -72,7 +71,7 @@ export default {
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       for (const node of drill.cluster.nodes) {
-        const host = await drill.cluster.need('rootShell').open(node)
+        const host = await drill.cluster.rootShell(node)
         await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
       }
       await upgradeAndRollBack(drill)

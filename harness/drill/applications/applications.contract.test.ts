@@ -57,7 +57,7 @@ test('a container reaches the load balancer, and nothing else', async () => {
   await using ofHost = createServer((_, response) => response.end()).listen(0)
   await once(ofHost, 'listening')
   const { docker } = await connectEngine()
-  const { network, url, createPod } = cluster.need('applications')
+  const { network, url, createPod } = cluster.applications
   const { IPAM } = await docker.getNetwork(network).inspect()
   const container = { name: 'shop', image: SERVER_IMAGE, command: ['sleep', '99'], restart: 'no' }
   const containers = [{ ...container, env: {}, mounts: [], files: [] }]
@@ -67,7 +67,7 @@ test('a container reaches the load balancer, and nothing else', async () => {
   const succeeds = async (script: string) =>
     (await shop?.exec(['sh', '-c', script], { withinMs: 20_000 }))?.exitCode === 0
   const calls = (address: string) => succeeds(`curl -sk -m 5 ${address}`)
-  const firewall = cluster.need('firewall')
+  const firewall = cluster.firewall
   expect({
     balancer: await calls(url),
     node: await calls(`https://${await firewall.ip(cluster.nodes[0] ?? '')}:8200`),
@@ -87,8 +87,8 @@ test('a container reaches the load balancer, and nothing else', async () => {
 })
 
 test.each(['1.1', '2'])('the relay keeps HTTP/%s, and reports only proof', async (version) => {
-  const { url, createPod } = vault.cluster.need('applications')
-  const env = { ROOT: vault.cluster.need('admin').rootToken.reveal() }
+  const { url, createPod } = vault.cluster.applications
+  const env = { ROOT: vault.cluster.data.rootToken.reveal() }
   const container = { name: 'shop', image: SERVER_IMAGE, command: ['sleep', '99'], restart: 'no' }
   const responses: string[] = []
   const pod = await createPod({

@@ -78,7 +78,7 @@ export async function runScript(cluster: Cluster, script: string, earlier: reado
     ['bash', '-c', `${LOG_IN}\ncd ${folder} && bash -e -- "$1" 2>&1`, 'bash', basename(script)],
     {
       withinMs: minutes(5),
-      env: { VAULT_TOKEN: cluster.need('admin').rootToken.reveal(), DRILL_CLOCK: CLOCK_PATH },
+      env: { VAULT_TOKEN: cluster.data.rootToken.reveal(), DRILL_CLOCK: CLOCK_PATH },
     },
   )
   const pack = `tar -c -C ${folder} . 2> /dev/null; rm -r ${folder}`

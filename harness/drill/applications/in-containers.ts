@@ -37,7 +37,7 @@ export async function createInContainers(
     return { name, ...program, mounts, files: [...access.files, ...files] }
   })
   const { volumes } = sources
-  const pod = await cluster.need('applications').createPod({ ...spec, volumes, containers: specs })
+  const pod = await cluster.applications.createPod({ ...spec, volumes, containers: specs })
   const members = services.map((service) => {
     const container = pod.containers.get(service.name) as PodContainer
     const checker = service.check && new HealthChecker(container, service.check)

@@ -34,9 +34,7 @@ export async function createOnHost(
   spec: Pick<PodSpec, 'name' | 'onResponse'>,
   written: readonly File[],
 ): Promise<Deployment> {
-  const relay = await cluster
-    .need('applications')
-    .createPod({ ...spec, volumes: {}, containers: [] })
+  const relay = await cluster.applications.createPod({ ...spec, volumes: {}, containers: [] })
   const temporary = mkdtempSync(join(tmpdir(), 'vault-drill-application-'))
   const files = join(temporary, 'files')
   mkdirSync(files)

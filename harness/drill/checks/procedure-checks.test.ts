@@ -15,10 +15,9 @@ const ofPlatform = new Error('the container engine is gone')
 const bug = new ReferenceError('x is not defined')
 
 /** These conditions read no cluster, so the context has only the fields that the class reads. */
-function start({ isRepair = false, isAdmin = true } = {}) {
+function start({ isRepair = false } = {}) {
   const events: object[] = []
   const cluster = {
-    can: isAdmin ? { admin: {} } : {},
     isPlatformError: (error: unknown) => error === ofPlatform,
   }
   const add = (event: object) => void events.push(event)
@@ -80,15 +79,6 @@ test.each([
     expect(events).toEqual(recorded)
   },
 )
-
-test('without the root token, only the conditions that do not need it are checked', async () => {
-  const { run, events } = start({ isAdmin: false })
-  await run([sees('yes'), { ...sees('next'), worksWithoutAdmin: true }])
-  expect(events).toEqual([
-    event('not-checked', 'the check needs the root token, which a live drill does not have'),
-    next,
-  ])
-})
 
 test('after a repair, a disruptive check waits until the checks are settled', async () => {
   const { run, events, checks } = start({ isRepair: true })

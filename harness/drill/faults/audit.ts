@@ -17,9 +17,9 @@ const LOG_HOST = dropPackets({
   proof: () => [],
 })
 
-export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
+export const AUDIT_BLOCKED: FaultKind<'logins'> = {
   ...LOG_HOST,
-  needs: ['firewall', 'logins'], // `logins`, to edit the configuration file on each host
+  needs: ['logins'], // `logins`, to edit the configuration file on each host
   name: 'audit-blocked',
   description:
     'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
@@ -30,7 +30,7 @@ export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   async inject(cluster, fault) {
     await LOG_HOST.inject(cluster, fault)
     const options = {
-      address: `${await cluster.can.firewall.ip('operator')}:${LOG_PORT}`,
+      address: `${await cluster.firewall.ip('operator')}:${LOG_PORT}`,
       socket_type: 'tcp',
       skip_test: 'true',
     }
@@ -60,7 +60,7 @@ export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   async heal(cluster, fault) {
     await LOG_HOST.heal?.(cluster, fault)
     // Delete all rules for the log port, including any that a procedure has added.
-    await each(fault.on, (node) => deleteRules(cluster.can.firewall, node, `dport ${LOG_PORT}`))
+    await each(fault.on, (node) => deleteRules(cluster.firewall, node, `dport ${LOG_PORT}`))
     if (products[cluster.product].auditBy === 'api') {
       await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })
     } else await configure(cluster, `sed -i '/^audit "socket"/,/^}/d' ${cluster.paths.config}`)
@@ -77,7 +77,7 @@ async function configure(cluster: Cluster, script: string): Promise<void> {
 
 /**
  * Adds a socket audit device whose log host drops all packets. Every request waits for seconds,
- * while the health checks pass. Needs `firewall` and `logins`.
+ * while the health checks pass. Needs `logins`.
  * @example fault: auditBlocked()
  */
 export const auditBlocked = (): Fault => aim(AUDIT_BLOCKED)

@@ -1,6 +1,6 @@
 import { createKmsClient } from '../../cluster/aws/aws.ts'
-import { BLOCKAGES, type Blockage } from '../../cluster/capabilities.ts'
-import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { BLOCKAGES, type Blockage } from '../../cluster/controls.ts'
 import { fetchDirect } from '../../lib/http.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
@@ -10,8 +10,7 @@ import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } fro
  * S3, so a fault on `operator` breaks backups.
  */
 
-const UNREACHABLE: FaultKind<'awsLink'> = {
-  needs: ['awsLink'],
+const UNREACHABLE: FaultKind = {
   name: 'aws-unreachable',
   description:
     'makes AWS unreachable from a host: the KMS for a node, and also S3 for the operator',
@@ -21,24 +20,24 @@ const UNREACHABLE: FaultKind<'awsLink'> = {
     how: { default: 'refused', description: 'how connections fail', choices: BLOCKAGES },
   },
   prepare: prepareLinks,
-  async inject({ can }, { id, on, settings }) {
-    for (const host of on) await can.awsLink.block(host, settings.how as Blockage, id)
+  async inject(cluster, { id, on, settings }) {
+    for (const host of on) await cluster.awsLink.block(host, settings.how as Blockage, id)
   },
   witness: (cluster, { on }) =>
     on.map((host) => async () => {
-      const response = await cluster.can.awsLink.probe(host)
+      const response = await cluster.awsLink.probe(host)
       if (response.startsWith('HTTP')) throw new NotYet(`${host} reaches AWS`)
       const { ok } = await fetchDirect(`${cluster.data.awsUrl}/_localstack/health`)
       if (!ok) throw new Error('LocalStack itself is down')
       return `${host} gets no response from AWS (${response}), and other hosts do`
     }),
-  async heal({ can }, { id, on, settings }) {
-    for (const host of on) await can.awsLink.unblock(host, settings.how as Blockage, id)
+  async heal(cluster, { id, on, settings }) {
+    for (const host of on) await cluster.awsLink.unblock(host, settings.how as Blockage, id)
   },
 }
 
-async function prepareLinks({ can }: ClusterWith<'awsLink'>, { on }: PlannedFault) {
-  await Promise.all(on.map(can.awsLink.prepare))
+async function prepareLinks(cluster: Cluster, { on }: PlannedFault) {
+  await Promise.all(on.map(cluster.awsLink.prepare))
 }
 
 const ERRORS = {
@@ -49,8 +48,7 @@ const ERRORS = {
 
 const getAwsError = ({ error }: Fault['settings']) => ERRORS[error as keyof typeof ERRORS]
 
-const ERROR: FaultKind<'awsLink'> = {
-  needs: ['awsLink'],
+const ERROR: FaultKind = {
   name: 'aws-error',
   description: 'makes every AWS call of a host fail with an API error',
   keepsWrites: true,
@@ -59,16 +57,17 @@ const ERROR: FaultKind<'awsLink'> = {
     error: { default: 'throttled', description: 'the API error', choices: Object.keys(ERRORS) },
   },
   prepare: prepareLinks,
-  inject: ({ can }, { id, on, settings }) => can.awsLink.failWith(on, getAwsError(settings), id),
+  inject: (cluster, { id, on, settings }) =>
+    cluster.awsLink.failWith(on, getAwsError(settings), id),
   witness: (cluster, { on, settings }) =>
     on.map((host) => async () => {
       const { status, type } = getAwsError(settings)
-      const response = await cluster.can.awsLink.probe(host)
+      const response = await cluster.awsLink.probe(host)
       if (response.includes(` ${status} `)) return `${host} gets ${status} (${type}) from AWS`
       if (response.startsWith('HTTP')) throw new NotYet(`${host} gets ${response} from AWS`)
       throw new Error(`${host} gets no response from AWS (${response})`)
     }),
-  heal: ({ can }, { id, on }) => can.awsLink.endFailure(on, id),
+  heal: (cluster, { id, on }) => cluster.awsLink.endFailure(on, id),
 }
 
 const KEY_PENDING_DELETION: FaultKind = {
@@ -113,7 +112,7 @@ export async function describeKmsKey({ data, names }: Cluster, KeyId = names.kms
 export const AWS_FAULTS = [UNREACHABLE, ERROR, KEY_PENDING_DELETION]
 
 /**
- * Makes AWS unreachable: the KMS for a node, and also S3 for `operator`. Needs `awsLink`.
+ * Makes AWS unreachable: the KMS for a node, and also S3 for `operator`.
  * @param how the way in which connections fail; `refused` by default
  * @throws {WrongInput} for an unknown mode
  * @example fault: awsUnreachable('all', 'timeout')
@@ -124,7 +123,7 @@ export const awsUnreachable = <const S extends string>(
 ): Fault => aim(UNREACHABLE, selector, { how })
 
 /**
- * Makes every AWS call of a host fail with an API error. Needs `awsLink`.
+ * Makes every AWS call of a host fail with an API error.
  * @throws {WrongInput} for an unknown error
  * @example fault: awsError('operator', 'denied')
  */

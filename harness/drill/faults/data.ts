@@ -89,7 +89,7 @@ const DISK_HANGS: FaultKind<'disk'> = {
       // A procedure may have stopped this server.
       if (!(await cluster.server(node).state())?.running) throw new NotYet(`${node} is not running`)
       const newest = `find ${cluster.paths.data} -type f -printf '%T@\\n' | sort -n | tail -n 1`
-      const tools = await cluster.need('rootShell').open(node)
+      const tools = await cluster.rootShell(node)
       const before = await tools.script(newest)
       const body = { data: {} }
       const write = cluster.vault('balancer').call('POST', 'secret/data/drill/canary', { body })
@@ -111,7 +111,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
     // Overwrite more than the two meta pages: a server that Kubernetes restarts rewrites those.
     const script = `dd if=/dev/urandom of=${cluster.paths.data}/vault.db bs=1M count=8 conv=notrunc 2>/dev/null`
     for (const node of on) {
-      const tools = await cluster.need('rootShell').open(node)
+      const tools = await cluster.rootShell(node)
       await cluster.server(node).kill('SIGKILL')
       await tools.script(script)
       // Use `restart`, because `start` would wait too long for the kubelet's crash back-off.

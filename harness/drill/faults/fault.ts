@@ -68,12 +68,11 @@ type Found = Readonly<Record<string, string | number>>
  *   description: 'creates a file on a node',
  *   selectors: ['leader', '<node>'],
  *   async inject(cluster, { on }) {
- *     const shells = cluster.need('rootShell')
- *     for (const node of on) await (await shells.open(node)).script('touch /tmp/marker')
+ *     for (const node of on) await (await cluster.rootShell(node)).script('touch /tmp/marker')
  *   },
  *   witness: (cluster, { on }) =>
  *     on.map((node) => async () => {
- *       const shell = await cluster.need('rootShell').open(node)
+ *       const shell = await cluster.rootShell(node)
  *       if (await shell.has('/tmp/marker')) return `${node} has the file`
  *       throw new NotYet(`${node} has no such file`)
  *     }),
@@ -361,7 +360,7 @@ export async function findForEach(
 
 /** Starts the nodes' tool containers in `prepare`, so that they take no CPU during the fault. */
 export async function startTools(cluster: Cluster, { on }: PlannedFault): Promise<void> {
-  await Promise.all(on.map((host) => cluster.need('rootShell').open(host)))
+  await Promise.all(on.map((host) => cluster.rootShell(host)))
 }
 
 async function resolveSelector(cluster: Cluster, selector: string): Promise<PlannedFault['on']> {

@@ -5,8 +5,8 @@ import { checkUnreachable, each } from './processes.ts'
 /** This limit is enough for the container runtime, but too low for a server to start. */
 const LIMIT_MIB = 10
 
-export const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
-  needs: ['memory', 'process'],
+export const OUT_OF_MEMORY: FaultKind<'memory'> = {
+  needs: ['memory'],
   name: 'out-of-memory',
   description:
     'restarts a server with a memory limit that is too low: the kernel kills it at each start',
@@ -43,7 +43,7 @@ export const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
 
 /**
  * Restarts a server (default: the leader) with a cgroup limit of 10 MiB. The kernel kills it at
- * each start, until the limit is raised. Needs `memory` and `process`.
+ * each start, until the limit is raised. Needs `memory`.
  * @example fault: outOfMemory('leader')
  */
 export const outOfMemory = <const S extends string>(selector?: Selector<S>): Fault =>

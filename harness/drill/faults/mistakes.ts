@@ -16,8 +16,8 @@ import { checkUnreachable, each, runAsRoot } from './processes.ts'
  * that outlives its server.
  */
 
-const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
-  needs: ['machine', 'firewall', 'logins'],
+const SECOND_INIT: FaultKind<'logins'> = {
+  needs: ['logins'],
   name: 'second-init',
   description:
     'replaces a node with an empty one, and initializes it instead of joining it: it leads a second cluster',
@@ -25,7 +25,7 @@ const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
   isRepairable: true,
   inject: (cluster, { on }) =>
     each(on, async (node) => {
-      const { machine, firewall } = cluster.can
+      const { machine, firewall } = cluster
       // With retry_join, the empty node would join before anybody can initialize it.
       const peers = await Promise.all(cluster.nodes.filter((it) => it !== node).map(firewall.ip))
       const rule = `OUTPUT -p tcp -d ${peers.join()} --dport ${cluster.names.port} -j REJECT`
@@ -50,8 +50,8 @@ const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
 /** A file with the process group ID of the lock holder. */
 const HOLDER = '/run/drill-holder'
 
-const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
-  needs: ['process', 'logins'],
+const DATA_FILE_LOCKED: FaultKind<'logins'> = {
+  needs: ['logins'],
   name: 'data-file-locked',
   description: 'restarts a server while another process holds the lock on vault.db: it exits again',
   selectors: ['standby', 'leader', '<node>'],
@@ -59,8 +59,8 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
   prepare: startTools,
   inject: (cluster, { on }) =>
     each(on, async (node) => {
-      const tools = await cluster.need('rootShell').open(node)
-      await cluster.can.process.stop(node)
+      const tools = await cluster.rootShell(node)
+      await cluster.process.stop(node)
       // The child of flock inherits the lock, so a procedure has to end both processes.
       await tools.script(`setsid flock ${getDataFile(cluster)} sleep infinity < /dev/null > /dev/null 2>&1 &
         echo $! > ${HOLDER}
@@ -94,8 +94,8 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
 
 const getDataFile = ({ paths }: Cluster): string => `${paths.data}/vault.db`
 
-const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
-  needs: ['process', 'logins'],
+const NODE_ID_CHANGED: FaultKind<'logins'> = {
+  needs: ['logins'],
   name: 'node-id-changed',
   description:
     'restarts a node with its data and another node ID, as after a change of node_id or the loss of the file node-id',
@@ -105,16 +105,16 @@ const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
   async inject(cluster, { on }) {
     const { config, data } = cluster.paths
     // Stop all nodes first: a Vault leader removes any node that contacts it with an unknown ID.
-    await each(on, cluster.can.process.stop)
+    await each(on, cluster.process.stop)
     await each(on, async (node) => {
       const id = makeChangedId(node)
-      await (await cluster.need('rootShell').open(node)).script(`set -e
+      await (await cluster.rootShell(node)).script(`set -e
         sed -i -E 's/^(\\s*node_id\\s*=\\s*)"[^"]*"/\\1"${id}"/' ${config}
         [ ! -e ${data}/node-id ] || printf ${id} > ${data}/node-id`)
       await cluster.server(node).start()
       if (cluster.data.options.seal !== 'shamir') return
       await waitForNodeHealth(cluster, node, 'sealed', undefined)
-      await unseal(cluster.vault(node), cluster.need('admin').keys)
+      await unseal(cluster.vault(node), cluster.data.keys)
     })
   },
   // A server logs its node ID each time it starts Raft. No API endpoint reports that ID.
@@ -133,8 +133,7 @@ export const MISTAKE_FAULTS = [SECOND_INIT, DATA_FILE_LOCKED, NODE_ID_CHANGED]
 
 /**
  * Replaces a node (default: one standby) with an empty one, and initializes it. The load balancer
- * then serves two clusters, until a procedure repairs this. Needs `machine`, `firewall` and
- * `logins`.
+ * then serves two clusters, until a procedure repairs this. Needs `logins`.
  * @example fault: secondInit('standby')
  */
 export const secondInit = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -142,7 +141,7 @@ export const secondInit = <const S extends string>(selector?: Selector<S>): Faul
 
 /**
  * Makes another process lock `vault.db` of a node (default: one standby), so that its server cannot
- * start. Needs `process` and `logins`.
+ * start. Needs `logins`.
  * @example fault: dataFileLocked('standby')
  */
 export const dataFileLocked = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -150,7 +149,7 @@ export const dataFileLocked = <const S extends string>(selector?: Selector<S>): 
 
 /**
  * Restarts a node (default: one standby) with its data, but with a node ID that Raft does not know.
- * Only a procedure can repair this. Needs `process` and `logins`.
+ * Only a procedure can repair this. Needs `logins`.
  * @example fault: nodeIdChanged('all')
  */
 export const nodeIdChanged = <const S extends string>(selector?: Selector<S>): Fault =>

@@ -1,5 +1,6 @@
-import type { Destination, Partition, Shape } from '../../cluster/capabilities.ts'
+import type { Destination, Shape } from '../../cluster/capabilities.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { Partition } from '../../cluster/controls.ts'
 import {
   addRules,
   connects,
@@ -30,7 +31,7 @@ const cannotConnect = (pairs: readonly Pair[], connect: (...pair: Pair) => Promi
     return `${from} cannot connect to ${to}`
   })
 
-type FirewallActions = Omit<FaultKind<'firewall'>, keyof Facts>
+type FirewallActions = Omit<FaultKind, keyof Facts>
 
 type FirewallRules = {
   readonly cuts: (fault: PlannedFault) => readonly (Rule & { readonly host: string })[]
@@ -42,21 +43,22 @@ type FirewallRules = {
 export function dropPackets({ cuts, proof }: FirewallRules): FirewallActions {
   const byHost = (fault: PlannedFault) => Map.groupBy(cuts(fault), ({ host }) => host)
   return {
-    needs: ['firewall'],
     // Starting a container takes CPU time from the servers, so it is done before the fault.
-    async prepare({ can }, fault) {
+    async prepare(cluster, fault) {
       const sources = proof(fault).map(([from]) => from)
-      await each([...new Set([...byHost(fault).keys(), ...sources])], can.firewall.shell)
+      await each([...new Set([...byHost(fault).keys(), ...sources])], cluster.firewall.shell)
     },
-    async inject({ can }, fault) {
+    async inject(cluster, fault) {
       const all = [...byHost(fault)]
-      await Promise.all(all.map(([host, rules]) => addRules(can.firewall, host, fault.id, rules)))
+      await Promise.all(
+        all.map(([host, rules]) => addRules(cluster.firewall, host, fault.id, rules)),
+      )
     },
-    witness: ({ can }, fault) =>
-      cannotConnect(proof(fault), (from, to) => connects(can.firewall, from, to)),
-    heal: ({ can }, fault) =>
+    witness: (cluster, fault) =>
+      cannotConnect(proof(fault), (from, to) => connects(cluster.firewall, from, to)),
+    heal: (cluster, fault) =>
       each([...byHost(fault).keys()], (host) =>
-        deleteRules(can.firewall, host, nameChain(fault.id)),
+        deleteRules(cluster.firewall, host, nameChain(fault.id)),
       ),
   }
 }
@@ -70,7 +72,7 @@ type PartitionSpec = Facts & {
 type Sides = readonly [own: readonly string[], peers: readonly string[]]
 
 /** Defines a partition between nodes. The target decides how to implement it. */
-function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind<'partitions'> {
+function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind {
   function getSides({ nodes }: Cluster, fault: PlannedFault): Sides {
     const others = nodes.filter((node) => !fault.on.includes(node))
     const [own, peers] = sides?.(fault) ?? [fault.on, others]
@@ -85,21 +87,20 @@ function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind<'
     return scope === 'everything' ? [...outbound, ...inbound] : outbound
   }
   return {
-    needs: ['partitions'],
     ...facts,
     isBetweenNodes: () => true,
     async prepare(cluster, fault) {
       const sources = new Set(listCutPairs(cluster, fault).map(([from]) => from))
-      await each([...sources], cluster.can.partitions.prepare)
+      await each([...sources], cluster.partitions.prepare)
     },
     inject(cluster, fault) {
       const [own, peers] = getSides(cluster, fault)
-      return each(own, (node) => cluster.can.partitions.add(node, fault.id, { scope, peers }))
+      return each(own, (node) => cluster.partitions.add(node, fault.id, { scope, peers }))
     },
     witness: (cluster, fault) =>
-      cannotConnect(listCutPairs(cluster, fault), cluster.can.partitions.connects),
+      cannotConnect(listCutPairs(cluster, fault), cluster.partitions.connects),
     heal: (cluster, fault) =>
-      each(getSides(cluster, fault)[0], (node) => cluster.can.partitions.remove(node, fault.id)),
+      each(getSides(cluster, fault)[0], (node) => cluster.partitions.remove(node, fault.id)),
   }
 }
 
@@ -133,7 +134,7 @@ const ONE_WAY = definePartition({
   scope: 'outbound',
 })
 
-const CLIENTS_CUT: FaultKind<'firewall'> = {
+const CLIENTS_CUT: FaultKind = {
   name: 'clients-cut',
   description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
@@ -145,8 +146,7 @@ const CLIENTS_CUT: FaultKind<'firewall'> = {
   }),
 }
 
-const PACKET_LOSS: FaultKind<'firewall'> = {
-  needs: ['firewall'],
+const PACKET_LOSS: FaultKind = {
   name: 'packet-loss',
   description: 'drops a percentage of the inbound packets of a node',
   keepsWrites: true,
@@ -154,22 +154,22 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
   settings: {
     percent: { default: 30, description: 'percentage of dropped packets', min: 1, max: 99 },
   },
-  prepare: ({ can }, { on }) => each(on, can.firewall.shell),
+  prepare: (cluster, { on }) => each(on, cluster.firewall.shell),
   async inject(cluster, { on, settings }) {
     const share = Number(settings.percent) / 100
     const rule = `INPUT ! -i lo -p tcp -m statistic --mode random --probability ${share} -j DROP`
     await each(on, async (host) =>
-      (await cluster.can.firewall.shell(host)).script(`iptables -w -A ${rule}`),
+      (await cluster.firewall.shell(host)).script(`iptables -w -A ${rule}`),
     )
   },
   witness: (cluster, { on }) =>
     on.map((host) => async () => {
       const script = `iptables -w -nvxL INPUT | awk '/statistic/ { print $1 }'`
-      const dropped = Number((await (await cluster.can.firewall.shell(host)).script(script)).trim())
+      const dropped = Number((await (await cluster.firewall.shell(host)).script(script)).trim())
       if (!(dropped > 0)) throw new NotYet(`${host} has dropped no packet`)
       return `the kernel of ${host} has dropped ${dropped} packets`
     }),
-  heal: ({ can }, { on }) => each(on, (host) => deleteRules(can.firewall, host, 'statistic')),
+  heal: (cluster, { on }) => each(on, (host) => deleteRules(cluster.firewall, host, 'statistic')),
 }
 
 // --- slow links --------------------------------------------------------------------------------
@@ -257,7 +257,7 @@ export const NETWORK_FAULTS = [
 ]
 
 /**
- * Partitions a node (default: the leader) from all other hosts and from AWS. Needs `partitions`.
+ * Partitions a node (default: the leader) from all other hosts and from AWS.
  * @example fault: isolated('leader')
  */
 export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -265,14 +265,13 @@ export const isolated = <const S extends string>(selector?: Selector<S>): Fault 
 
 /**
  * Partitions nodes (default: the leader) from the other nodes. Clients still reach them.
- * Needs `partitions`.
  * @example fault: partition('leader')
  */
 export const partition = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(PARTITION, selector)
 
 /**
- * Cuts the link between two nodes (default: the leader and one standby). Needs `partitions`.
+ * Cuts the link between two nodes (default: the leader and one standby).
  * @example fault: linkCut('leader,standby')
  */
 export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -280,21 +279,21 @@ export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =
 
 /**
  * Creates an asymmetric partition: a node (default: the leader) accepts connections from the other
- * nodes, but cannot connect to them. Needs `partitions`.
+ * nodes, but cannot connect to them.
  * @example fault: oneWay('leader')
  */
 export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(ONE_WAY, selector)
 
 /**
- * Partitions a node (default: the leader) from the load balancer. Needs `firewall`.
+ * Partitions a node (default: the leader) from the load balancer.
  * @example fault: clientsCut('leader')
  */
 export const clientsCut = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(CLIENTS_CUT, selector)
 
 /**
- * Drops inbound TCP packets of a node at random. Needs `firewall`.
+ * Drops inbound TCP packets of a node at random.
  * @param percent from 1 to 99
  * @throws {WrongInput} for a percentage out of bounds
  * @example fault: packetLoss('leader', 30)

@@ -1,4 +1,4 @@
-import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
 import { health } from '../../cluster/vault/api.ts'
 import { RequestFailed } from '../../lib/http.ts'
 import { NotYet } from '../../lib/until.ts'
@@ -15,8 +15,7 @@ import {
 /** Faults of server processes and their hosts. The network is not affected. */
 
 /** The common part of faults that end a server process and leave its disk intact. */
-const EXITED: Omit<FaultKind<'process'>, 'name' | 'description' | 'inject'> = {
-  needs: ['process'],
+const EXITED: Omit<FaultKind, 'name' | 'description' | 'inject'> = {
   selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
   isRepairable: true,
   endsWithRestart: true,
@@ -24,7 +23,7 @@ const EXITED: Omit<FaultKind<'process'>, 'name' | 'description' | 'inject'> = {
   // The original process must be gone, even if the platform has started a new one.
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const now = await cluster.can.process.find(node)
+      const now = await cluster.process.find(node)
       if (now?.id === found[node]) throw new NotYet(`${node} is running`)
       const gone = `the process ${shortId(found[node])} is gone`
       if (now !== undefined) return `${gone}, and ${node} has another one`
@@ -32,8 +31,8 @@ const EXITED: Omit<FaultKind<'process'>, 'name' | 'description' | 'inject'> = {
     }),
   remains: (cluster, { on }) =>
     on.map((node) => async () => {
-      const { machine, process } = cluster.can
-      if ((await machine?.exists(node)) === false) throw new NotYet(`${node} has no host`)
+      const { machine, process } = cluster
+      if (!(await machine.exists(node))) throw new NotYet(`${node} has no host`)
       if (await process.find(node)) throw new NotYet(`${node} is running`)
       return describeExit(cluster, node)
     }),
@@ -44,7 +43,7 @@ const EXITED: Omit<FaultKind<'process'>, 'name' | 'description' | 'inject'> = {
     }),
 }
 
-const KILL: FaultKind<'process'> = {
+const KILL: FaultKind = {
   ...EXITED,
   name: 'kill',
   description:
@@ -52,57 +51,54 @@ const KILL: FaultKind<'process'> = {
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
 }
 
-const CRASH: FaultKind<'process'> = {
+const CRASH: FaultKind = {
   ...EXITED,
   name: 'crash',
   description: 'kills a server with SIGKILL, and leaves it to its service manager',
-  inject: ({ can }, { on }) => each(on, can.process.crash),
+  inject: (cluster, { on }) => each(on, cluster.process.crash),
 }
 
-const STOP: FaultKind<'process'> = {
+const STOP: FaultKind = {
   ...EXITED,
   name: 'stop',
   description: 'stops a server with SIGTERM: a leader steps down first',
-  inject: ({ can }, { on }) => each(on, can.process.stop),
+  inject: (cluster, { on }) => each(on, cluster.process.stop),
 }
 
-const FREEZE: FaultKind<'process'> = {
-  needs: ['process'],
+const FREEZE: FaultKind = {
   name: 'freeze',
   description: 'freezes a server process: it accepts connections, and never responds',
   selectors: ['leader', 'standby', '<node>'],
   isRepairable: true,
   prepare: findProcesses,
-  inject: ({ can }, { on }) => each(on, can.process.freeze),
+  inject: (cluster, { on }) => each(on, cluster.process.freeze),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
-      if (!(await cluster.can.process.find(node))?.isFrozen)
-        throw new NotYet(`${node} is not frozen`)
+      if (!(await cluster.process.find(node))?.isFrozen) throw new NotYet(`${node} is not frozen`)
       await checkUnreachable(cluster, node)
       return `${node} is frozen, and does not respond`
     }),
-  heal: ({ can }, { on }) => each(on, can.process.thaw),
+  heal: (cluster, { on }) => each(on, cluster.process.thaw),
 }
 
-const HOST_DESTROYED: FaultKind<'machine'> = {
-  needs: ['machine'],
+const HOST_DESTROYED: FaultKind = {
   name: 'host-destroyed',
   description: 'destroys the host of a node, with its disks',
   selectors: ['standby', 'leader', 'all', '<node>'],
   isRepairable: true,
   endsWithRestart: true,
-  prepare: ({ can }, { on }) => findForEach(on, can.machine.findDiskId),
-  inject: ({ can }, { on }) => each(on, can.machine.destroy),
+  prepare: (cluster, { on }) => findForEach(on, cluster.machine.findDiskId),
+  inject: (cluster, { on }) => each(on, cluster.machine.destroy),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const disk = await cluster.can.machine.findDiskId(node)
+      const disk = await cluster.machine.findDiskId(node)
       if (disk === found[node]) throw new NotYet(`${node} still has its disk`)
       if (disk === undefined) await checkUnreachable(cluster, node)
       return `the disk ${shortId(found[node])} of ${node} is gone`
     }),
-  remains: ({ can }, { on }) =>
+  remains: (cluster, { on }) =>
     on.map((node) => async () => {
-      if (await can.machine.exists(node)) throw new NotYet(`${node} has a host`)
+      if (await cluster.machine.exists(node)) throw new NotYet(`${node} has a host`)
       return `${node} has no host`
     }),
 }
@@ -197,27 +193,26 @@ export const PROCESS_FAULTS = [
 
 /**
  * Kills a server (default: the leader) with SIGKILL, leaving its disk intact. Its systemd unit is
- * stopped too, so that a procedure has something to repair. Needs `process`.
+ * stopped too, so that a procedure has something to repair.
  * @example fault: kill('leader')
  */
 export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
 
 /**
  * Kills a server (default: the leader) with SIGKILL. The service manager restarts it according to
- * `site.service`, which does not count as a repair by a procedure. Needs `process`.
+ * `site.service`, which does not count as a repair by a procedure.
  * @example fault: crash('leader')
  */
 export const crash = <const S extends string>(selector?: Selector<S>): Fault => aim(CRASH, selector)
 
 /**
- * Stops a server (default: the leader) gracefully with SIGTERM. Needs `process`.
+ * Stops a server (default: the leader) gracefully with SIGTERM.
  * @example fault: stop('standbys')
  */
 export const stop = <const S extends string>(selector?: Selector<S>): Fault => aim(STOP, selector)
 
 /**
  * Freezes a server (default: the leader). It accepts connections, and never responds.
- * Needs `process`.
  * @example fault: freeze('leader')
  */
 export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -225,7 +220,7 @@ export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
 
 /**
  * Destroys the host of a node (default: one standby), with its disks and data. In Kubernetes, this
- * deletes the pod and its volume claim. Needs `machine`.
+ * deletes the pod and its volume claim.
  * @example fault: hostDestroyed('all')
  */
 export const hostDestroyed = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -256,13 +251,13 @@ export async function each(hosts: readonly string[], act: (host: string) => Prom
 
 /** Runs a script as root on the host of a node, and returns its trimmed output. */
 export async function runAsRoot(cluster: Cluster, node: string, script: string, withinMs?: number) {
-  const shell = await cluster.need('rootShell').open(node)
+  const shell = await cluster.rootShell(node)
   return (await shell.script(script, withinMs)).trim()
 }
 
-function findProcesses({ can }: ClusterWith<'process'>, { on, kind }: PlannedFault) {
+function findProcesses(cluster: Cluster, { on, kind }: PlannedFault) {
   return findForEach(on, async (node) => {
-    const process = await can.process.find(node)
+    const process = await cluster.process.find(node)
     if (process !== undefined) return process.id
     throw new WrongInput(`cannot inject "${kind.name}": ${node} is not running`)
   })

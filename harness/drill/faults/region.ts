@@ -14,9 +14,9 @@ const HOSTS = dropPackets({
   proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
-export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
+export const REGION_LOST: FaultKind<'balancer'> = {
   ...HOSTS,
-  needs: ['firewall', 'awsLink', 'balancer'],
+  needs: ['balancer'],
   name: 'region-lost',
   description:
     'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
@@ -39,13 +39,13 @@ export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
   async inject(cluster, fault) {
     await Promise.all([
       HOSTS.inject(cluster, fault),
-      cluster.can.awsLink.block('operator', 'timeout', fault.id),
+      cluster.awsLink.block('operator', 'timeout', fault.id),
     ])
   },
   witness: (cluster, fault) => [
     ...HOSTS.witness(cluster, fault),
     async () => {
-      const response = await cluster.can.awsLink.probe('operator')
+      const response = await cluster.awsLink.probe('operator')
       if (response.startsWith('HTTP')) throw new NotYet('KMS and S3 of the primary region respond')
       return 'the operator cannot reach KMS and S3 of the primary region'
     },
@@ -53,14 +53,14 @@ export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
   async heal(cluster, fault) {
     await Promise.all([
       HOSTS.heal?.(cluster, fault),
-      cluster.can.awsLink.unblock('operator', 'timeout', fault.id),
+      cluster.awsLink.unblock('operator', 'timeout', fault.id),
     ])
   },
 }
 
 /**
  * Makes the primary region unreachable: nodes, load balancer, KMS and S3.
- * Needs `firewall`, `awsLink` and `balancer`.
+ * Needs `balancer`.
  * @param settings `lagMs`: replication lag of backups in milliseconds, 1000 by default. Newer backups
  *   are missing in the second region (`cluster.secondRegion`).
  * @throws {WrongInput} for an unknown setting or a negative lag

@@ -83,7 +83,7 @@ export class Sandbox {
     const { folder, onEvent } = setup
     this.cluster = cluster
     this.#setup = setup
-    const token = cluster.need('admin').rootToken.reveal()
+    const token = cluster.data.rootToken.reveal()
     const { VAULT_ADDR = '', ...others } = writeHostEnvironment(cluster, folder)
     this.clientEnv = { VAULT_ADDR, ...others }
     this.env = { ...this.clientEnv, VAULT_TOKEN: token, BAO_TOKEN: token }
@@ -212,7 +212,7 @@ export class Sandbox {
    * @example await using shop = await vault.join(new GenericContainer('shop:4.2')).start()
    */
   join<Container extends Joinable<Container>>(container: Container): Container {
-    const { network, hosts } = this.cluster.need('applications')
+    const { network, hosts } = this.cluster.applications
     const { variables, files } = buildContainerEnvironment(this.cluster)
     const contents = files.map(({ path, content }) => ({ content: String(content), target: path }))
     return container

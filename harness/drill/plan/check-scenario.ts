@@ -42,6 +42,7 @@ const Shape = z.strictObject({
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   requires: Requires.optional(),
   selectors: z.array(z.string()).optional(),
+  destroysHosts: z.boolean().optional(),
   metrics: z.array(z.string()).optional(),
   objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
   cluster: ClusterOptions.omit({ target: true, names: true }).optional(),

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
-import { freeze, kill } from '../faults/processes.ts'
+import { outOfMemory } from '../faults/memory.ts'
+import { freeze } from '../faults/processes.ts'
 import { type Scenario, scenario } from '../scenario.ts'
 import { sequence } from '../sequence.ts'
 import { readCatalogue } from './catalogue.ts'
@@ -14,15 +15,13 @@ import {
 
 const { scenarios } = await readCatalogue()
 
-test('needs follow from the cluster, the faults and the load, and from the declared ones', () => {
-  const load = { perSecond: 1, lengthMs: 1, writes: 0 }
+test('needs follow from the cluster and the faults, and from the declared ones', () => {
   const needs = listNeededCapabilities({
     cluster: { database: true },
-    fault: kill(),
+    fault: outOfMemory(),
     requires: ['disk', 'tls'],
-    load,
   })
-  expect(needs).toEqual(['database', 'process', 'disk', 'load'])
+  expect(needs).toEqual(['database', 'memory', 'disk'])
 })
 
 test.for<[string, Scenario | undefined, string, string[]]>([
@@ -43,8 +42,8 @@ test.for<[string, Scenario | undefined, string, string[]]>([
 })
 
 test('a fault whose need the scenario has not declared is refused', () => {
-  expect(() => checkDeclared([kill()], ['disk'])).toThrow("requires: ['process']")
-  expect(() => checkDeclared([kill()], ['process'])).not.toThrow()
+  expect(() => checkDeclared([outOfMemory()], ['disk'])).toThrow("requires: ['memory']")
+  expect(() => checkDeclared([outOfMemory()], ['memory'])).not.toThrow()
 })
 
 test('each scenario runs on some target, and at least 40 on each', () => {

@@ -22,18 +22,17 @@ const CAPABILITY_BY_OPTION = {
   auditMiB: 'disk',
 } as const satisfies Partial<Record<keyof ClusterOptions, Capability>>
 
-/** Lists the capabilities that a scenario needs for its cluster, its faults, its load and its code. */
+/** Lists the capabilities that a scenario needs for its cluster, its faults and its code. */
 export function listNeededCapabilities(
-  scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'requires' | 'applications'>,
+  scenario: Pick<Scenario, 'cluster' | 'fault' | 'requires'>,
 ): readonly Capability[] {
-  const { cluster = {}, fault = [], load, requires = [], applications } = scenario
+  const { cluster = {}, fault = [], requires = [] } = scenario
   const ofCluster = Object.entries(CAPABILITY_BY_OPTION).flatMap(([option, capability]) =>
     cluster[option as keyof typeof CAPABILITY_BY_OPTION] ? capability : [],
   )
   const ofFaults = [fault].flat().flatMap(({ kind }) => kind.needs ?? [])
   const declared = requires.filter((each): each is Capability => each in REQUIREMENTS)
-  const ofClients = [load ? 'load' : [], applications ? 'applications' : []] as const
-  return [...new Set([...ofCluster, ...ofFaults, ...declared, ...ofClients.flat()])]
+  return [...new Set([...ofCluster, ...ofFaults, ...declared])]
 }
 
 /** Lists the optional features of the container engine that a scenario uses on a target. */

@@ -43,8 +43,8 @@ export const readProcedures = (
     return procedure
   })
 
-const destroysHosts = ({ fault = [], requires = [] }: Scenario): boolean =>
-  requires.includes('machine') || [fault].flat().some(({ kind }) => kind.name === 'host-destroyed')
+const destroysHosts = ({ fault = [], destroysHosts = false }: Scenario): boolean =>
+  destroysHosts || [fault].flat().some(({ kind }) => kind.name === 'host-destroyed')
 
 /**
  * Lists the scenarios that run a procedure, the most typical first. They are sorted by their number

@@ -57,7 +57,7 @@ export function describeSetup(
     ]
     return { part: `application ${each.name}`, value: digest(read) }
   })
-  return [...(system.setup ?? describeSandbox(system, cluster)), ...procedures, ...clients]
+  return [...describeSandbox(system, cluster), ...procedures, ...clients]
 }
 
 function describeSandbox({ target, files }: System, cluster: ClusterOptions): Setup {
@@ -77,12 +77,12 @@ function describeSandbox({ target, files }: System, cluster: ClusterOptions): Se
 }
 
 /** Describes one of the user's clusters as the project declares it. */
-export function describeRealCluster(name: string, project: Project, seal = project.server.seal) {
+function describeRealCluster(name: string, project: Project) {
   const { address, nodes } = getClusterEntry(name, project)
   return toSetup({
     address: new URL(address).origin,
     release: project.server.version,
-    seal: seal ?? 'awskms',
+    seal: project.server.seal ?? 'awskms',
     'number of nodes': Object.keys(nodes).length || (project.server.nodes ?? 3),
     'Raft multiplier': project.server.raft?.['performance-multiplier'],
     ...describeFiles(Object.assign({}, ...TARGETS.map((each) => each.listServerFiles(project)))),

@@ -40,7 +40,6 @@ export function findSkipReason(
   { servers, lacks = {} }: Available = {},
 ): SkipReason | undefined {
   const reason =
-    system.skipRule?.(scenario, system) ??
     checkTarget(scenario, system) ??
     checkProduct(
       scenario,

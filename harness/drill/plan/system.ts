@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
-import type { SandboxTarget, ServerFiles, Target } from '../../cluster/target.ts'
+import type { ServerFiles, Target } from '../../cluster/target.ts'
 import { readAlerts } from '../../cluster/user-alerts.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -14,18 +14,16 @@ import type {
   NodeCount,
   Product,
   Replacement,
-  Setup,
   SiteNames,
   UserConfig,
 } from '../../verdict/record/plan.ts'
-import type { Scenario } from '../scenario.ts'
 
 /** The system under test. Each command resolves it once, and plans all scenarios from it. */
-export type System<T extends Target = Target> = {
+export type System = {
   /** The project, with the objectives of this target and the seal of the server configuration. */
   readonly project: Project
   readonly overrides: Overrides
-  readonly target: T
+  readonly target: Target
   readonly runbook: UserRunbook
   /** The options of every cluster, before a scenario adds its own. */
   readonly cluster: ClusterOptions & { readonly nodes: NodeCount; readonly names: SiteNames }
@@ -37,13 +35,7 @@ export type System<T extends Target = Target> = {
   readonly files: ServerFiles
   /** What the sandbox replaces in the Helm values and in the alert rules. */
   readonly replacements?: Readonly<Record<'values' | 'alerts', readonly Replacement[] | undefined>>
-  /** Describes a real cluster for the audit report. Unset for a sandbox. */
-  readonly setup?: Setup
-  /** An additional skip rule, which is checked before the common rules. */
-  readonly skipRule?: (scenario: Scenario, system: System) => SkipReason | undefined
 }
-
-export type SandboxSystem = System<SandboxTarget>
 
 /** The command-line options that affect a plan. */
 export type Overrides = {
@@ -76,7 +68,7 @@ export function resolveSystem(
   written: Project,
   overrides: Overrides = {},
   synthetic = overrides.data,
-): SandboxSystem {
+): System {
   const { file, server, backups } = written
   const { product: asked = 'auto', vaultVersion, bandwidth = backups.bandwidth } = overrides
   const product = asked === 'auto' ? (server.product ?? asked) : asked
@@ -97,7 +89,7 @@ export function resolveSystem(
   const project = applyConfiguredSeal(config, applyTargetObjectives(target.name, written))
   const paths = Object.keys(server.secrets ?? {})
   const isSizeUnknown = config && (options?.nodes ?? server.nodes) === undefined
-  const system = buildSystem(project, target, {
+  const cluster = {
     ...options,
     ...(isSizeUnknown && { caveats: [...(options?.caveats ?? []), UNKNOWN_SIZE] }),
     ...(config && { config }),
@@ -109,34 +101,20 @@ export function resolveSystem(
     ...(bandwidth && { bandwidth }),
     ...(written.runbook.tools.length > 0 && { tools: written.runbook.tools }),
     ...readKeyShares(project),
-  })
+    ...(target.name !== TARGETS[0].name && { target: target.name }),
+    ...(project.server.seal && { seal: project.server.seal }),
+    nodes: options?.nodes ?? server.nodes ?? 3,
+    names: target.adaptNames(resolveSiteNames(project)),
+  }
+  const runbook = resolveRunbook(project)
   const replacements = { values, alerts: rules?.replacements }
-  return { ...system, overrides, product, version, files, replacements }
+  return { project, overrides, target, runbook, cluster, product, version, files, replacements }
 }
 
 const UNKNOWN_SIZE = 'your cluster is assumed to have three nodes; set server.nodes'
 
-/** Builds a system on any target, without reading the files that describe the servers. */
-export function buildSystem<T extends Target>(
-  project: Project,
-  target: T,
-  options: ClusterOptions = {},
-): System<T> {
-  const { seal, product = 'auto' } = project.server
-  const nodes = options.nodes ?? project.server.nodes ?? 3
-  const cluster = {
-    ...options,
-    ...(target.name !== TARGETS[0].name && { target: target.name }),
-    ...(seal && { seal }),
-    nodes,
-    names: target.adaptNames(resolveSiteNames(project)),
-  }
-  const runbook = resolveRunbook(project)
-  return { project, overrides: {}, target, runbook, cluster, product, files: {} }
-}
-
 /** Returns the Raft timing of the configuration, else of `server.raft`, else the default. */
-export function readRaftTiming({ server }: Project, config?: UserConfig): ClusterOptions {
+function readRaftTiming({ server }: Project, config?: UserConfig): ClusterOptions {
   const raft = config ? undefined : server.raft
   const raftMultiplier = raft?.['performance-multiplier'] ?? readRaftMultiplier(config)
   return { raftMultiplier, autopilotMs: raft?.['autopilot-interval'] }

@@ -48,7 +48,7 @@ export async function startLoad(
   plan: LoadPlan,
   { folder, clock, host, signal }: LoadOptions,
 ): Promise<Load> {
-  const load = cluster.need('load')
+  const load = cluster.load
   const { k6 } = await resolveImages(await connectEngine(), ['k6'], { offline: true })
   for (let tenant = 0; tenant < TENANTS; tenant++) {
     const path = `secret/data/tenants/load-${tenant}/credentials`

@@ -47,7 +47,7 @@ export class Stubs {
     this.#cluster = cluster
     this.#events = events
     this.#state(createDeploymentState).deployments = deployments
-    this.#state(createKnowledge).keyring = new Keyring(cluster.need('admin'), () => '')
+    this.#state(createKnowledge).keyring = new Keyring(cluster.data, () => '')
   }
 
   /**
@@ -84,11 +84,7 @@ export class Stubs {
    */
   watch(screen: () => string, typing: () => Terminal | undefined, incident?: Incident): void {
     this.#getActiveTerminal = typing
-    const keyring = new Keyring(
-      this.#cluster.need('admin'),
-      screen,
-      this.#cluster.data.transit?.keys,
-    )
+    const keyring = new Keyring(this.#cluster.data, screen, this.#cluster.data.transit?.keys)
     Object.assign(this.#state(createKnowledge), { keyring, incident, begunMs: this.#cluster.now() })
   }
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { emptyBucket } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
+import type { Controls } from '../../cluster/controls.ts'
 import { getDataDisk } from '../../cluster/disks.ts'
 import { waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
@@ -15,7 +16,7 @@ import { ignore } from '../engine/containers.ts'
 import { findServingRegion, serveZone } from './dns.ts'
 import { buildDockerAwsLink, buildShaping } from './link-faults.ts'
 import { receiveAlerts } from './monitoring.ts'
-import { buildApplicationsCapability } from './pod.ts'
+import { buildApplications } from './pod.ts'
 import { DockerStack } from './stack.ts'
 import { logIn } from './stubs/login.ts'
 import { DOCKER } from './target.ts'
@@ -23,6 +24,49 @@ import { buildTransitCapability } from './transit.ts'
 
 export class DockerCluster extends DockerStack {
   readonly target = DOCKER
+
+  get process(): Controls['process'] {
+    return buildProcess(this)
+  }
+
+  get machine(): Controls['machine'] {
+    return buildMachine(this)
+  }
+
+  get firewall(): Controls['firewall'] {
+    return {
+      shell: (host) => this.rootShell(host),
+      ip: async (host) => this.ip(host),
+      observerIp: this.data.gateway,
+    }
+  }
+
+  get partitions(): Controls['partitions'] {
+    return createIptablesPartitions(this.firewall, this.names)
+  }
+
+  get awsLink(): Controls['awsLink'] {
+    return buildDockerAwsLink(this)
+  }
+
+  get load(): Controls['load'] {
+    return buildLoad(this)
+  }
+
+  get applications(): Controls['applications'] {
+    return buildApplications(this, {
+      url: formatPublicAddress(this.names),
+      balancerIps: listRegions(this.data.options.secondRegion).map(({ balancer }) =>
+        this.ip(balancer),
+      ),
+      dns: this.data.dns,
+      authority: this.data.authority,
+    })
+  }
+
+  get release(): Controls['release'] {
+    return { install: (node, version) => this.install(node, version) }
+  }
 
   get can(): Partial<Capabilities> {
     return buildDockerCapabilities(this)
@@ -65,38 +109,9 @@ export class DockerCluster extends DockerStack {
 
 /** `monitoring`, `regions`, `database` and `transit` exist only if the cluster's options say so. */
 function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
-  const { gateway, monitoring, dns, dnsEndpoint, options, transit } = cluster.data
-  const firewall: Capabilities['firewall'] = {
-    shell: (host) => cluster.tools(host),
-    ip: async (host) => cluster.ip(host),
-    observerIp: gateway,
-  }
+  const { monitoring, dnsEndpoint, options, transit } = cluster.data
   return {
-    admin: cluster.data,
-    rootShell: { open: (node) => cluster.tools(node) },
-    process: {
-      async find(node) {
-        const state = await cluster.server(node).state()
-        return state?.running ? { id: String(state.pid), isFrozen: state.paused } : undefined
-      },
-      crash: (node) => cluster.server(node).signal('SIGKILL'),
-      stop: (node) => cluster.server(node).stop(),
-      freeze: (node) => cluster.server(node).pause(),
-      async thaw(node) {
-        if ((await cluster.server(node).state())?.paused) await cluster.server(node).unpause()
-      },
-    },
-    machine: {
-      exists: async (node) => (await cluster.server(node).state()) !== undefined,
-      // The container's ID identifies the disk, because both are created and removed together.
-      findDiskId: async (node) => (await cluster.server(node).raw.inspect().catch(ignore(404)))?.Id,
-      destroy: (node) => cluster.destroyNode(node),
-      provide: (node) => cluster.provideNode(node),
-    },
-    firewall,
-    partitions: createIptablesPartitions(firewall, cluster.names),
     shaping: buildShaping(cluster),
-    awsLink: buildDockerAwsLink(cluster),
     disk: buildDisk(cluster),
     memory: {
       limit: (node, bytes) => cluster.server(node).limitMemory(bytes),
@@ -119,14 +134,6 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
       start: () => cluster.balancer.start(),
     },
     logins: { logIn: (host, context, user) => logIn(host, { ...context, cluster }, user) },
-    release: { install: (node, version) => cluster.install(node, version) },
-    load: buildLoadCapability(cluster),
-    applications: buildApplicationsCapability(cluster, {
-      url: formatPublicAddress(cluster.names),
-      balancerIps: listRegions(options.secondRegion).map(({ balancer }) => cluster.ip(balancer)),
-      dns,
-      authority: cluster.data.authority,
-    }),
     ...(monitoring && {
       monitoring: {
         ...monitoring,
@@ -140,6 +147,27 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
     }),
   }
 }
+
+const buildProcess = (cluster: DockerStack): Controls['process'] => ({
+  async find(node) {
+    const state = await cluster.server(node).state()
+    return state?.running ? { id: String(state.pid), isFrozen: state.paused } : undefined
+  },
+  crash: (node) => cluster.server(node).signal('SIGKILL'),
+  stop: (node) => cluster.server(node).stop(),
+  freeze: (node) => cluster.server(node).pause(),
+  async thaw(node) {
+    if ((await cluster.server(node).state())?.paused) await cluster.server(node).unpause()
+  },
+})
+
+const buildMachine = (cluster: DockerStack): Controls['machine'] => ({
+  exists: async (node) => (await cluster.server(node).state()) !== undefined,
+  // The container's ID identifies the disk, because both are created and removed together.
+  findDiskId: async (node) => (await cluster.server(node).raw.inspect().catch(ignore(404)))?.Id,
+  destroy: (node) => cluster.destroyNode(node),
+  provide: (node) => cluster.provideNode(node),
+})
 
 async function readSealToken({ server, paths }: DockerStack, node: string): Promise<Secret> {
   const settings = readHcl(String(await server(node).read(paths.config)))
@@ -172,7 +200,7 @@ function buildDisk(cluster: DockerStack): Capabilities['disk'] {
   }
 }
 
-function buildLoadCapability(cluster: DockerStack): Capabilities['load'] {
+function buildLoad(cluster: DockerStack): Controls['load'] {
   const url = formatPublicAddress({ ...cluster.names, hostname: 'balancer' })
   const ip = cluster.ip('balancer')
   const network = { name: cluster.data.network, ip: ip.replace(/\d+$/, '249') }

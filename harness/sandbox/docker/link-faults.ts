@@ -1,6 +1,7 @@
 import { AWS_PORT, probeAws } from '../../cluster/aws/aws.ts'
-import type { AwsError, Shape } from '../../cluster/capabilities.ts'
+import type { Shape } from '../../cluster/capabilities.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
+import type { AwsError, Controls } from '../../cluster/controls.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import { AWS_LINK, getLinkIp, OWN_LINK } from './layout.ts'
@@ -10,9 +11,9 @@ import type { DockerStack } from './stack.ts'
 const LINK = 'aws'
 
 /** Builds the capability that breaks a host's link to LocalStack, through the host's Toxiproxy. */
-export const buildDockerAwsLink = (cluster: DockerStack): Capabilities['awsLink'] => ({
+export const buildDockerAwsLink = (cluster: DockerStack): Controls['awsLink'] => ({
   async prepare(host) {
-    await cluster.tools(host)
+    await cluster.rootShell(host)
   },
   block(host, how, id) {
     if (how === 'refused') return cluster.links(host).update(LINK, { enabled: false })
@@ -42,7 +43,7 @@ export const buildDockerAwsLink = (cluster: DockerStack): Capabilities['awsLink'
     for (const host of hosts) await cluster.links(host).update(LINK, { upstream })
     await cluster.container(`aws-error-${id}`).remove()
   },
-  probe: async (host) => probeAws(await cluster.tools(host), AWS_LINK),
+  probe: async (host) => probeAws(await cluster.rootShell(host), AWS_LINK),
 })
 
 /** Builds an HAProxy configuration that responds to every call with the error. */
@@ -58,7 +59,7 @@ frontend aws
 export const buildShaping = (cluster: DockerStack): Capabilities['shaping'] => ({
   async prepare(host, to) {
     await listLinks(cluster, host, to)
-    await cluster.tools(host)
+    await cluster.rootShell(host)
   },
   async add(host, to, id, shape) {
     const toxic: Toxic = { ...toToxicSettings(shape), name: nameToxic(id), stream: 'downstream' }
@@ -119,6 +120,6 @@ best = first_response()
 for _ in range(9):
     if time.monotonic() < end: best = min(best, first_response())
 print(round(best * 1000))`
-  const tools = await cluster.tools(host)
+  const tools = await cluster.rootShell(host)
   return Number(await tools.script(`python3 -c '${code}'`, 30_000))
 }

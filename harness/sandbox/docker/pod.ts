@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path/posix'
 import { createInterface } from 'node:readline'
-import type { Capabilities } from '../../cluster/cluster.ts'
+import type { Controls } from '../../cluster/controls.ts'
 import {
   type OnResponse,
   type Pod,
@@ -40,10 +40,7 @@ type Access = {
 /** The port is above the range from which Linux assigns ports to the application. */
 const RELAY_PORT = 61999
 
-export function buildApplicationsCapability(
-  stack: SandboxStack,
-  access: Access,
-): Capabilities['applications'] {
+export function buildApplications(stack: SandboxStack, access: Access): Controls['applications'] {
   const { url, balancerIps, dns } = access
   const hosts = dns === undefined ? { [new URL(url).hostname]: balancerIps[0] ?? '' } : {}
   const createPod = (spec: PodSpec) => createConfinedPod(stack, { ...access, hosts }, spec)

@@ -139,7 +139,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
    * node or a load balancer, `ssh` logs in here, even while the server is down. The container then
    * mounts the host's disks, and has the same programs as the operator's host.
    */
-  tools(netns: string): Promise<Container> {
+  rootShell(netns: string): Promise<Container> {
     // Concurrent faults may need the same container.
     const known = this.#starting.get(netns)
     const tools = known ?? this.#startTools(netns).finally(() => this.#starting.delete(netns))
@@ -176,7 +176,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
 
   /** Returns a node's tools container, with the Vault CLI installed. */
   async provideNodeShell(node: string): Promise<Container> {
-    const shell = await this.tools(node)
+    const shell = await this.rootShell(node)
     if (!(await shell.has(this.#cliPath))) await this.#link(shell)
     return shell
   }
@@ -248,7 +248,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     }
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
     // A tmpfs volume keeps its data only while a running container mounts it.
-    if (options.dataMiB || options.auditMiB) await this.tools(node)
+    if (options.dataMiB || options.auditMiB) await this.rootShell(node)
     const spec = await this.buildServerSpec(node)
     await this.create(node, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
     await this.server(node).start()
@@ -267,7 +267,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     const id = await this.#link(container, images[product])
     if (host === 'operator') return
     this.#installed.set(host, id)
-    await this.#link(await this.tools(host), images[product])
+    await this.#link(await this.rootShell(host), images[product])
   }
 
   override get wasChanged(): boolean {
@@ -418,7 +418,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     if (plugin !== undefined) await container.put([plugin])
     await container.start()
     // A procedure must never reach the real AWS, or anything else outside the stack.
-    const tools = await this.tools('operator')
+    const tools = await this.rootShell('operator')
     await tools.script('ip route del default || true')
     const { bandwidth } = this.data.options
     if (bandwidth !== undefined) await limitBandwidth(tools, bandwidth)

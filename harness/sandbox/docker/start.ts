@@ -5,7 +5,7 @@ import {
   prepareAccount,
   REQUEST_LOG_HOOK,
 } from '../../cluster/aws/aws.ts'
-import { resolveSiteNames, type SandboxData } from '../../cluster/cluster.ts'
+import { type ClusterData, resolveSiteNames } from '../../cluster/cluster.ts'
 import {
   initializeLeader,
   unsealJoined,
@@ -124,7 +124,7 @@ async function formCluster(
   cluster: DockerCluster,
   startOthers: () => Promise<unknown>,
   signal: AbortSignal | undefined,
-): Promise<Pick<SandboxData, 'rootToken' | 'keys' | 'clientsToken'>> {
+): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
   const [first = '', ...joiners] = cluster.nodes
   const others = startOthers().then(() =>
     Promise.all([...joiners.map((node) => cluster.provideNode(node)), startBalancer(cluster)]),

@@ -1,6 +1,6 @@
 import { REGION } from '../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../cluster/cluster.ts'
-import { SANDBOX_OFFERS, type SandboxTarget } from '../../cluster/target.ts'
+import type { Target } from '../../cluster/target.ts'
 import { ANY_TRANSIT_ADDRESS, chooseAutoUnseal } from '../../cluster/transit.ts'
 import { buildSiteOverrides, listAuditFiles } from '../../cluster/vault/config.ts'
 import { readFile } from '../../lib/read-file.ts'
@@ -10,11 +10,11 @@ import { listLinkIps } from './layout.ts'
 import { STUBS } from './stubs/table.ts'
 
 /** The Docker target: containers that imitate systemd hosts, behind HAProxy. */
-export const DOCKER: SandboxTarget = {
+export const DOCKER: Target = {
   name: 'docker',
   title: 'Docker',
   offers: [
-    ...SANDBOX_OFFERS,
+    'transit',
     'shaping',
     'disk',
     'memory',

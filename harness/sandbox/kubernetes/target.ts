@@ -1,14 +1,14 @@
-import { SANDBOX_OFFERS, type SandboxTarget } from '../../cluster/target.ts'
+import type { Target } from '../../cluster/target.ts'
 import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../verdict/record/plan.ts'
 import { buildPodSandbox } from './local/install-vault.ts'
 import { listPodNames } from './nodes.ts'
 import { adaptToLoad, checkRepository, readHelmFiles } from './read-files.ts'
 
 /** A Helm release in a disposable Kubernetes with at least three worker machines. */
-export const KUBERNETES: SandboxTarget = {
+export const KUBERNETES: Target = {
   name: 'kubernetes',
   title: 'Kubernetes',
-  offers: [...SANDBOX_OFFERS, 'power', 'pods', 'drain', 'namespace', 'rebuild', 'workloads'],
+  offers: ['transit', 'power', 'pods', 'drain', 'namespace', 'rebuild', 'workloads'],
   operator: { platform: 'kubernetes', stubs: [] },
   listServerFiles: ({ targets: { kubernetes } }) => ({
     values: kubernetes.values,

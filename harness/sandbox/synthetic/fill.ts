@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream'
-import type { Cluster, SandboxData } from '../../cluster/cluster.ts'
+import type { Cluster, ClusterData } from '../../cluster/cluster.ts'
 import { inNewFolder } from '../../cluster/snapshot/unpack.ts'
 import { type VaultApi, VaultError } from '../../cluster/vault/api.ts'
 import { products } from '../../cluster/vault/products.ts'
@@ -22,7 +22,7 @@ const MARKER = 'secret/data/drill/before-synthetic-data'
  * @throws if the server cannot read back each kind of data
  */
 export async function fillCluster(
-  data: SealData & Pick<SandboxData, 'product' | 'version' | 'rootToken'>,
+  data: SealData & Pick<ClusterData, 'product' | 'version' | 'rootToken'>,
   leader: VaultApi,
   signal?: AbortSignal,
 ): Promise<void> {

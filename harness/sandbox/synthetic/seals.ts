@@ -1,12 +1,12 @@
 import { createKmsClient } from '../../cluster/aws/aws.ts'
-import type { SandboxData } from '../../cluster/cluster.ts'
+import type { ClusterData } from '../../cluster/cluster.ts'
 import { createTransitApi, type TransitData } from '../../cluster/transit.ts'
 import { DECRYPT } from '../../cluster/vault/transit.ts'
 import { decodeFields } from '../../lib/protobuf.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { decrypt, type Unwrap } from './barrier.ts'
 
-export type SealData = Pick<SandboxData, 'options' | 'awsUrl' | 'transit' | 'keys'>
+export type SealData = Pick<ClusterData, 'options' | 'awsUrl' | 'transit' | 'keys'>
 
 /** Returns a function that decrypts with the sandbox's seal. */
 export function createUnwrap({ options, awsUrl, transit, keys }: SealData): Unwrap {

@@ -33,15 +33,14 @@ const AUDIT_LOG_OF_ROOT: FaultKind = {
 /** Nothing listens there. */
 const loopbackOf = ({ names }: Cluster): string => `127.0.0.1:${names.clusterPort}`
 
-const DEAD_VOTER: FaultKind<'process'> = {
-  needs: ['process'],
+const DEAD_VOTER: FaultKind = {
   name: 'dead-voter',
   description: 'restarts the cluster with a further Raft voter, whose host does not exist',
   selectors: ['all'],
   isRepairable: true,
   prepare: startTools,
   async inject(cluster) {
-    await each(cluster.nodes, cluster.can.process.stop)
+    await each(cluster.nodes, cluster.process.stop)
     await writePeers(cluster, [
       ...peersOf(cluster),
       { id: 'retired', address: loopbackOf(cluster) },
@@ -51,8 +50,7 @@ const DEAD_VOTER: FaultKind<'process'> = {
   witness: (cluster) => [() => findLoopbackVoter(cluster)],
 }
 
-const LOOPBACK_ADDRESS: FaultKind<'process'> = {
-  needs: ['process'],
+const LOOPBACK_ADDRESS: FaultKind = {
   name: 'loopback-address',
   description:
     'restarts the cluster with the loopback address as the Raft address of the last node',
@@ -62,7 +60,7 @@ const LOOPBACK_ADDRESS: FaultKind<'process'> = {
     const node = cluster.nodes.at(-1) ?? ''
     const wrong = { id: getNodeId(node, cluster.names), address: loopbackOf(cluster) }
     const others = cluster.nodes.filter((each) => each !== node)
-    await each(cluster.nodes, cluster.can.process.stop)
+    await each(cluster.nodes, cluster.process.stop)
     await writePeers(cluster, [...peersOf(cluster, others), wrong])
     // This node could still reach the others and win the election, so it starts afterwards.
     await startNodes(cluster, others)

@@ -15,7 +15,7 @@ const PROMPT = /<ready (\d+)>$/
 export async function followPage(drill: Drill, procedure: string) {
   const { before, steps } = readProcedure(drill.findProcedure(procedure).path)
   const { cluster } = drill
-  const { keys, rootToken } = cluster.need('admin')
+  const { keys, rootToken } = cluster.data
   const host = await cluster.operator()
   let terminal: NodeJS.ReadWriteStream | undefined
   let screen = ''

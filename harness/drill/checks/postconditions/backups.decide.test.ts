@@ -42,7 +42,7 @@ testDecision(decide.describeUnreadable, [
 
 const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: ['k1', 'k2'] }
 const snapshot = { mounts: [{ id: 'm1' }, { id: 'm2' }], savedAt: '1970-01-01T00:00:10Z', seal }
-const source = { mount: 'm2', seal: 'awskms', canAskKms: true, readKeyState: async () => 'Enabled' }
+const source = { mount: 'm2', seal: 'awskms', readKeyState: async () => 'Enabled' }
 const whyUseless = (ofSnapshot: object, ofSource: Partial<decide.SourceCluster> = {}) =>
   decide.explainUnusable({ ...snapshot, ...ofSnapshot }, { ...source, ...ofSource }, 10)
 
@@ -63,7 +63,6 @@ testDecision(whyUseless, [
     [{}, { readKeyState: async (key) => (key === 'k2' ? 'Disabled' : 'Enabled') }],
     'a snapshot whose KMS key is Disabled',
   ],
-  ["the cluster is the user's", [{}, { canAskKms: false, readKeyState: notAsked }], undefined],
   [
     'its keys are not in KMS',
     [{ seal: { ...seal, type: 'transit' } }, { seal: 'transit', readKeyState: notAsked }],

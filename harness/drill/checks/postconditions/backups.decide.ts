@@ -39,7 +39,6 @@ export function describeUnreadable(item: ExaminedBackup, file: Listed): Examined
 export type SourceCluster = {
   readonly mount: string | undefined
   readonly seal: string
-  readonly canAskKms: boolean
   readonly readKeyState: (key: string) => Promise<string | undefined>
 }
 
@@ -57,7 +56,7 @@ export async function explainUnusable(
   if (!mounts.some(({ id }) => id === source.mount)) return 'a snapshot of another cluster'
   if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
   if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
-  for (const key of seal.type === 'awskms' && source.canAskKms ? seal.keyIds : []) {
+  for (const key of seal.type === 'awskms' ? seal.keyIds : []) {
     const state = await source.readKeyState(key)
     if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
   }

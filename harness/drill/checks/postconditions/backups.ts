@@ -15,7 +15,6 @@ import { observe } from './service.ts'
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
-  worksWithoutAdmin: true,
   prepare({ cluster, events }) {
     const prefix = cluster.names.backupPrefix
     const [begun, begunUtcMs] = [events.clock.now(), cluster.now()]
@@ -62,9 +61,8 @@ async function identify(cluster: Cluster): Promise<decide.SourceCluster> {
   type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
   const mount = (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
-  const canAskKms = cluster.can.admin !== undefined
   const readKeyState = async (key: string) => (await describeKmsKey(cluster, key))?.KeyState
-  return { mount, seal: type, canAskKms, readKeyState }
+  return { mount, seal: type, readKeyState }
 }
 
 /**

@@ -26,8 +26,6 @@ export type Condition = {
    * next fault, the healing or the end of the scenario.
    */
   readonly isDisruptive?: true
-  /** The check reads only the states of the nodes, the clients' path, and the backups. */
-  readonly worksWithoutAdmin?: true
 } & ({ readonly prepare: Prepare } | { readonly observe: ObserveCluster })
 
 /**
@@ -63,11 +61,10 @@ export async function prepareChecks(
   context: ProcedureRun,
   conditions: readonly Condition[],
 ): Promise<readonly PreparedCheck[]> {
-  const { cluster, procedure } = context
+  const { procedure } = context
   const all = conditions.map(async (condition): Promise<PreparedCheck[]> => {
     const { id, title, isDisruptive = false } = condition
-    const isAllowed = condition.worksWithoutAdmin || cluster.can.admin !== undefined
-    const observe = isAllowed ? await prepareCondition(condition, context) : lacksRights
+    const observe = await prepareCondition(condition, context)
     if (observe === undefined) return []
     return [{ check: { kind: 'postcondition', procedure, id, title, observe }, isDisruptive }]
   })
@@ -79,9 +76,6 @@ export function prepareCondition(condition: Condition, context: ProcedureRun): R
   if ('prepare' in condition) return condition.prepare(context)
   return (signal) => condition.observe(context, signal)
 }
-
-const lacksRights: Observe = () =>
-  Promise.reject(new Unchecked('the check needs the root token, which a live drill does not have'))
 
 /**
  * Reads the state before a procedure. For a repair, it reads once and in the background, so as not

@@ -39,7 +39,7 @@ export const SHARES_ROTATED: Condition = {
     const sample = await takeSample(context, async () => {
       const stored = await readStoredShares(cluster)
       const accepts = (shares: decide.Shares) => areAccepted(cluster, shares)
-      const old = await decide.findValidShares(stored, cluster.need('admin').keys, accepts)
+      const old = await decide.findValidShares(stored, cluster.data.keys, accepts)
       return { stored, old }
     })
     return async (signal) =>
@@ -86,7 +86,7 @@ export const KMS_KEY_REPLACED: Condition = {
 /** Returns the KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { status, snapshot } = await fetchSnapshot(http, cluster.need('admin').rootToken)
+  const { status, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
   return decide.parseSealKeys(status, snapshot)
 }
 

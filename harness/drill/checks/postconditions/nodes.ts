@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import { connect } from 'node:tls'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
-import { Unchecked } from '../check.ts'
 import { type Condition, type ProcedureRun, takeSample } from './condition.ts'
 import * as decide from './nodes.decide.ts'
 import { eventually } from './service.ts'
@@ -32,16 +31,14 @@ const disksAre = (
 ): Condition => ({
   id: `${wanted}-disks`,
   title,
-  worksWithoutAdmin: true,
   prepare(context) {
     const { cluster } = context
     const nodes = listNodes(context)
     if (nodes.length === 0) return undefined
     const begun = cluster.now()
     return async () => {
-      if (!cluster.can.rootShell) throw new Unchecked('the drill has no shell on your hosts')
       const births = await mapNodes(nodes, async (node) => {
-        const shell = await cluster.need('rootShell').open(node)
+        const shell = await cluster.rootShell(node)
         return Number(await shell.script(`stat -c %W ${cluster.paths.data}/raft/raft.db`))
       })
       return decide.disksAre(wanted, begun, births)

@@ -10,10 +10,7 @@ import * as decide from './requests.decide.ts'
 export const noWriteRefused = (rules: decide.RefusalRules): Condition => ({
   id: 'no-write-refused',
   title: 'no write stays refused',
-  worksWithoutAdmin: true,
   prepare({ cluster, events }) {
-    // The logs of a real cluster are not ours to read.
-    if (cluster.can.admin === undefined) return undefined
     const begun = events.clock.now()
     const offsetMs = cluster.now() - begun
     return async () => {

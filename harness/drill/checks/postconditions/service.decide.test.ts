@@ -22,7 +22,6 @@ const hosts = {
 testDecision(decide.listExpectedNodes, [
   ['a lost host is left to another procedure', [nodes, hosts], ['a', 'c']],
   ['a lost host must be back', [nodes, { ...hosts, includesLostHosts: true }], nodes],
-  ['the target knows no hosts', [nodes, { ...hosts, exists: async () => undefined }], nodes],
   ['a node is partitioned', [nodes, { ...hosts, mayBeUnreachable: (node) => node === 'c' }], ['a']],
 ])
 

@@ -19,14 +19,14 @@ type Hosts = {
   /** Whether the procedure must also bring back the nodes whose hosts are gone. */
   readonly includesLostHosts: boolean
   readonly mayBeUnreachable: (node: string) => boolean
-  readonly exists: (node: string) => Promise<boolean | undefined>
+  readonly exists: (node: string) => Promise<boolean>
 }
 
 /** Returns the nodes that must serve after a procedure. */
 export async function listExpectedNodes(nodes: Nodes, hosts: Hosts): Promise<Nodes> {
   const expected: string[] = []
   for (const node of nodes.filter((each) => !hosts.mayBeUnreachable(each))) {
-    const isLost = (await hosts.exists(node)) === false
+    const isLost = !(await hosts.exists(node))
     if (hosts.includesLostHosts || !isLost) expected.push(node)
   }
   return expected

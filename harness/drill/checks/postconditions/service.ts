@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { Cluster } from '../../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../../cluster/cluster.ts'
 import { FIRST_REGION, nameRegion, type Region, SECOND_REGION } from '../../../cluster/regions.ts'
 import { checkReplication } from '../../../cluster/replication.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
@@ -33,10 +33,9 @@ export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Pr
 const nodesServe = (id: string, title: string, includesLostHosts: boolean): Condition => ({
   id,
   title,
-  worksWithoutAdmin: true,
   observe: ({ cluster, mayBeUnreachable }, signal) =>
     inServingRegion(cluster, async (serving) => {
-      const exists = async (node: string) => serving.can.machine?.exists(node)
+      const exists = serving.machine.exists
       const hosts = { includesLostHosts, mayBeUnreachable, exists }
       const expected = await decide.listExpectedNodes(serving.nodes, hosts)
       await eventually(serving, signal, async () =>
@@ -70,7 +69,7 @@ export const NO_STANDBY_BEHIND: Condition = {
 async function write(cluster: Cluster): Promise<void> {
   const http = new HttpClient(cluster.endpoint('balancer'), { keepAlive: false })
   await new VaultApi('the load balancer', http, cluster.data.clientsToken)
-    .call('POST', `${cluster.clientPath}${PROBES}/write`, { body: { data: {} }, withinMs: 3000 })
+    .call('POST', `${CLIENT_PATH}${PROBES}/write`, { body: { data: {} }, withinMs: 3000 })
     .finally(() => http.close())
 }
 
@@ -78,7 +77,6 @@ async function write(cluster: Cluster): Promise<void> {
 export const writesSucceed = (count = 3): Condition => ({
   id: 'writes-succeed',
   title: 'clients can write',
-  worksWithoutAdmin: true,
   observe: ({ cluster }, signal) =>
     inServingRegion(cluster, (serving) =>
       eventually(serving, signal, () => decide.writesSucceed(count, () => write(serving))),
@@ -117,10 +115,9 @@ export const SECOND_REGION_CLOSED: Condition = {
 export const DATA_REPLACED: Condition = {
   id: 'data-replaced',
   title: 'the data was restored from a backup',
-  worksWithoutAdmin: true,
   async prepare(context) {
     const { cluster } = context
-    const path = `${cluster.clientPath}${PROBES}/${randomUUID()}`
+    const path = `${CLIENT_PATH}${PROBES}/${randomUUID()}`
     const call = (method: string, body?: object) =>
       inServingRegion(cluster, (each) => each.vault('balancer').call(method, path, { body }))
     const written = await takeSample(context, () => call('POST', { data: {} }))

@@ -13,7 +13,6 @@ import * as decide from './workloads.decide.ts'
 export const BACKUPS_CONTINUE: Condition = {
   id: 'backups-continue',
   title: 'backups by CronJob, if there were any, still work',
-  worksWithoutAdmin: true, // it applies only after a procedure has left a CronJob
   isDisruptive: true,
   prepare(context) {
     const { cluster, events } = context

@@ -28,7 +28,7 @@ const NEW_DATA: readonly ChangeRule[] = ['adds secrets', 'adds entries']
 /**
  * Compares inventories to find what procedures change besides their job. The baseline of a repair is
  * from before its fault, so that nothing is read during the recovery. Changes by faults are ignored.
- * After a restore, an item may also have its state from the snapshot. Reading needs the root token.
+ * After a restore, an item may also have its state from the snapshot.
  */
 export class SideEffects {
   readonly #parts: Parts

@@ -113,7 +113,7 @@ function readFilter(word: string): (instance: Ec2Instance) => boolean {
 /** Each node's host is an instance, with the node's name in the tag `Name`. */
 async function runEc2(call: Ec2Call, context: HostContext): Promise<Response> {
   const { cluster } = context
-  const machine = cluster.need('machine')
+  const machine = cluster.machine
   const nodes = cluster.allNodes.filter(
     (node) => nameRegion(getHostRegion(node), cluster.names) === call.region,
   )

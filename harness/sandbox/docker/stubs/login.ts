@@ -43,8 +43,8 @@ export async function logIn(
     new HostUnreachable(`ssh: connect to host ${name} port 22: ${why}`)
   const isNode = cluster.allNodes.includes(host)
   if (await cluster.isPartitioned(host)) throw refuse('Connection timed out')
-  if (isNode && !(await cluster.need('machine').exists(host))) throw refuse('No route to host')
-  const container = await (isNode ? cluster.provideNodeShell(host) : cluster.tools(host))
+  if (isNode && !(await cluster.machine.exists(host))) throw refuse('No route to host')
+  const container = await (isNode ? cluster.provideNodeShell(host) : cluster.rootShell(host))
   const setUp = `${buildUsersScript(names, isNode)}\n${buildBackupFolderScript(names)}`
   await prepareOnce(context, container, host, `${setUp}\n${START_SESSIONS} ${host}`)
   return user === 'root'

@@ -105,7 +105,7 @@ export const terraform: HostStub<Call> = {
   },
   readsInput: ({ asks }) => asks && 'line',
   async run(call, context) {
-    context.cluster.need('machine')
+    context.cluster.machine
     switch (call.verb) {
       case 'init':
         return done('Terraform has been successfully initialized!\n')
@@ -222,7 +222,7 @@ async function makePlan(call: Call, { cluster, state }: HostContext): Promise<Pl
   const scope = [...new Set(call.targets ?? region)]
   const missing = scope.find((node) => !cluster.allNodes.includes(node))
   if (missing !== undefined) throw new Unsupported(`this cluster has no host ${missing}`)
-  const there = await Promise.all(scope.map(cluster.need('machine').exists))
+  const there = await Promise.all(scope.map(cluster.machine.exists))
   const existing = scope.filter((_, i) => there[i])
   if (call.destroys) return { serial, create: [], destroy: existing }
   const destroy = existing.filter((node) => replaced.includes(node))
@@ -246,7 +246,7 @@ async function apply(
   { cluster, events, state }: HostContext,
 ): Promise<void> {
   const known = state(terraformState)
-  const machine = cluster.need('machine')
+  const machine = cluster.machine
   const gone = destroy.filter((node) => !create.includes(node))
   await Promise.all([
     ...gone.map((node) => machine.destroy(node)),

@@ -1,32 +1,17 @@
 import { parse } from 'yaml'
 import type { Capabilities } from '../../../cluster/cluster.ts'
-import { createIptablesPartitions } from '../../../cluster/iptables.ts'
-import { buildApplicationsCapability } from '../../docker/pod.ts'
+import type { Controls } from '../../../cluster/controls.ts'
 import { buildTransitCapability } from '../../docker/transit.ts'
-import { buildFirewallCapability, buildKubernetesAwsLink } from './firewall.ts'
 import { CHART } from './install-vault.ts'
 import { waitForKubernetes } from './kubernetes.ts'
 import { readKubeconfig } from './operator-host.ts'
 import { requireServerImage } from './pod-images.ts'
-import { buildMachineCapability, buildProcessCapability } from './processes.ts'
 import type { KubernetesStack } from './stack.ts'
 import { buildNamespaceCapability, buildWorkloadsCapability } from './workloads.ts'
 
 export function buildKubernetesCapabilities(cluster: KubernetesStack): Partial<Capabilities> {
-  const { transit, address: url, addresses, authority } = cluster.data
+  const { transit } = cluster.data
   return {
-    process: buildProcessCapability(cluster),
-    machine: buildMachineCapability(cluster),
-    firewall: buildFirewallCapability(cluster),
-    partitions: createIptablesPartitions(buildFirewallCapability(cluster), cluster.names),
-    awsLink: buildKubernetesAwsLink(cluster),
-    load: buildLoadCapability(cluster),
-    // Applications run outside of Kubernetes, so they survive its loss.
-    applications: buildApplicationsCapability(cluster, {
-      url,
-      authority,
-      balancerIps: [addresses.control],
-    }),
     power: {
       findMachine: (node) => cluster.findWorker(node),
       isOn: async (machine) => (await cluster.container(machine).state())?.running === true,
@@ -45,12 +30,11 @@ export function buildKubernetesCapabilities(cluster: KubernetesStack): Partial<C
     ...(transit && {
       transit: buildTransitCapability(cluster, transit, async () => transit.token),
     }),
-    release: buildReleaseCapability(cluster),
   }
 }
 
-/** Builds the `load` capability. Like the other clients, k6 runs outside of Kubernetes. */
-function buildLoadCapability(cluster: KubernetesStack): Capabilities['load'] {
+/** Builds `cluster.load`. Like the other clients, k6 runs outside of Kubernetes. */
+export function buildLoad(cluster: KubernetesStack): Controls['load'] {
   const { addresses, address, endpoints } = cluster.data
   const { protocol, port } = new URL(address)
   const url = `${protocol}//balancer:${port}`
@@ -113,8 +97,8 @@ const buildRebuildCapability = (cluster: KubernetesStack): Capabilities['rebuild
   },
 })
 
-/** Builds the `release` capability. It sets the StatefulSet's tag, which each new pod then uses. */
-const buildReleaseCapability = (cluster: KubernetesStack): Capabilities['release'] => ({
+/** Builds `cluster.release`. It sets the StatefulSet's tag, which each new pod then uses. */
+export const buildRelease = (cluster: KubernetesStack): Controls['release'] => ({
   // The switch to OnDelete is not undone, because RollingUpdate would restart the pods.
   get sideEffect() {
     const values = parse(cluster.data.options.kubernetes?.values ?? '')

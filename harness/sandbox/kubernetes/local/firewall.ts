@@ -1,14 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AWS_PORT, probeAws } from '../../../cluster/aws/aws.ts'
-import type { AwsError, Blockage } from '../../../cluster/capabilities.ts'
-import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { AwsError, Blockage, Controls } from '../../../cluster/controls.ts'
 import type { ScriptRunner, Shell } from '../../../cluster/shell.ts'
 import { buildPidExpression } from './processes.ts'
 import type { KubernetesStack } from './stack.ts'
 
-/** Builds the `firewall` capability. `balancer` is the control host, with the clients' NodePort. */
-export function buildFirewallCapability(cluster: KubernetesStack): Capabilities['firewall'] {
+/** Builds `cluster.firewall`. `balancer` is the control host, with the clients' NodePort. */
+export function buildFirewall(cluster: KubernetesStack): Controls['firewall'] {
   const { control, operator, observer } = cluster.data.addresses
   const addresses: Readonly<Record<string, string>> = { balancer: control, operator }
   return {
@@ -42,7 +41,7 @@ async function findPodIp(cluster: KubernetesStack, node: string): Promise<string
  * Builds the capability that breaks the link to LocalStack with firewall rules. A node's rules are
  * on its worker host, so they affect every pod there, including the node's next one.
  */
-export const buildKubernetesAwsLink = (cluster: KubernetesStack): Capabilities['awsLink'] => ({
+export const buildKubernetesAwsLink = (cluster: KubernetesStack): Controls['awsLink'] => ({
   async prepare(host) {
     await findRuleHost(cluster, host)
   },

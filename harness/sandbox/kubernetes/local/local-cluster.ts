@@ -1,19 +1,23 @@
 import type Dockerode from 'dockerode'
 import type { Capabilities, Server } from '../../../cluster/cluster.ts'
+import type { Controls } from '../../../cluster/controls.ts'
+import { createIptablesPartitions } from '../../../cluster/iptables.ts'
 import type { Shell } from '../../../cluster/shell.ts'
 import { minutes, seconds } from '../../../lib/time.ts'
 import { getErrorMessage, NotYet, until } from '../../../lib/until.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
+import { buildApplications } from '../../docker/pod.ts'
 import { type Container, ignore } from '../../engine/containers.ts'
 import { toInterference } from '../../stack.ts'
 import { explainOutage } from '../explain-outage.ts'
 import { findExternalPodChanges, type PodEvent, type PodObject } from '../others.ts'
 import { KUBERNETES } from '../target.ts'
-import { buildKubernetesCapabilities } from './capabilities.ts'
+import { buildKubernetesCapabilities, buildLoad, buildRelease } from './capabilities.ts'
+import { buildFirewall, buildKubernetesAwsLink } from './firewall.ts'
 import type { Inventory } from './inventory.ts'
 import { createOperatorHost } from './operator-host.ts'
 import { findMissingImages, requireServerImage } from './pod-images.ts'
-import { signalServer } from './processes.ts'
+import { buildMachine, buildProcess, signalServer } from './processes.ts'
 import { resetVault } from './reset.ts'
 import { type KubernetesClusterData, KubernetesStack } from './stack.ts'
 
@@ -38,9 +42,42 @@ export class LocalCluster extends KubernetesStack {
     this.origin = origin
   }
 
+  get process(): Controls['process'] {
+    return buildProcess(this)
+  }
+
+  get machine(): Controls['machine'] {
+    return buildMachine(this)
+  }
+
+  get firewall(): Controls['firewall'] {
+    return buildFirewall(this)
+  }
+
+  get partitions(): Controls['partitions'] {
+    return createIptablesPartitions(this.firewall, this.names)
+  }
+
+  get awsLink(): Controls['awsLink'] {
+    return buildKubernetesAwsLink(this)
+  }
+
+  get load(): Controls['load'] {
+    return buildLoad(this)
+  }
+
+  get applications(): Controls['applications'] {
+    // Applications run outside of Kubernetes, so they survive its loss.
+    const { address: url, addresses, authority } = this.data
+    return buildApplications(this, { url, authority, balancerIps: [addresses.control] })
+  }
+
+  get release(): Controls['release'] {
+    return buildRelease(this)
+  }
+
   get can(): Partial<Capabilities> {
-    const rootShell = { open: (node: string) => this.tools(node) }
-    return { ...buildKubernetesCapabilities(this), admin: this.data, rootShell }
+    return buildKubernetesCapabilities(this)
   }
 
   override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
@@ -48,7 +85,7 @@ export class LocalCluster extends KubernetesStack {
     return resetVault(this, this.origin.installed, restart).catch(() => false)
   }
 
-  async tools(node: string): Promise<Shell> {
+  async rootShell(node: string): Promise<Shell> {
     const { run, images } = this.data
     const container = this.container(`${node}-tools`)
     if (!(await container.state())?.running) {

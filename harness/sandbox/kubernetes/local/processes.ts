@@ -1,4 +1,4 @@
-import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Controls } from '../../../cluster/controls.ts'
 import { findLastingProblem, NotYet } from '../../../lib/until.ts'
 import type { Container } from '../../engine/containers.ts'
 import type { KubernetesStack } from './stack.ts'
@@ -10,7 +10,7 @@ type ContainerdTask = { readonly id: string; readonly worker: Container }
 
 const GRACE_MS = 10_000
 
-export const buildProcessCapability = (cluster: KubernetesStack): Capabilities['process'] => ({
+export const buildProcess = (cluster: KubernetesStack): Controls['process'] => ({
   async find(node) {
     const task = await findTask(cluster, node)
     const state = task && (await readProcessState(task))
@@ -33,8 +33,8 @@ export const buildProcessCapability = (cluster: KubernetesStack): Capabilities['
   thaw: (node) => signalServer(cluster, node, 'SIGCONT'),
 })
 
-/** Builds the `machine` capability. The StatefulSet recreates the host (pod) and the disk (PVC). */
-export function buildMachineCapability(cluster: KubernetesStack): Capabilities['machine'] {
+/** Builds `cluster.machine`. The StatefulSet recreates the host (pod) and the disk (PVC). */
+export function buildMachine(cluster: KubernetesStack): Controls['machine'] {
   type Claim = { readonly metadata: { readonly uid: string } }
   const getClaimPath = (node: string) => `persistentvolumeclaims/data-${node}`
   const destroy = async (node: string) => {

@@ -105,7 +105,7 @@ test('without its namespace, a cluster still responds, and blames nobody', async
   endWatch()
   expect(await cluster.server('vault-0').state()).toBeUndefined()
   expect([...(await cluster.healths()).values()]).toEqual([undefined, undefined, undefined])
-  expect(await (await cluster.tools('vault-0')).script(`ls ${cluster.paths.data}/`)).toBe('')
+  expect(await (await cluster.rootShell('vault-0')).script(`ls ${cluster.paths.data}/`)).toBe('')
   expect(Object.keys(await cluster.logs())).toEqual(expect.arrayContaining([...cluster.nodes]))
   expect(await cluster.findLeftovers()).toEqual([])
   expect(await reset()).toBe(false)
