@@ -35,7 +35,7 @@ async function showFindings(drill: Drill, procedure: string): Promise<void> {
 const START_APPLICATIONS = `
   redis-server --save '' --daemonize yes > /dev/null
   read_with() { python3 -c "from application import *; $2" > $1 2> /dev/null & }
-  read_with no-cache "follow(lambda: vault.read_secret('$key'))"
+  read_with no-cache "follow(lambda: fetch('$key'))"
   read_with cache "follow(lambda: read('$key'))"
   read_with cache-later "time.sleep(270); follow(lambda: read('$key'))"
   wait_for 60 test -s cache && wait_for 60 test -s no-cache`
@@ -46,7 +46,7 @@ async function useApplication(drill: Drill): Promise<void> {
   const type = (commands: string) =>
     run(
       drill,
-      `export VAULT_ADDR PYTHONPATH=~/runbook REQUESTS_CA_BUNDLE=$VAULT_CACERT LOGURU_LEVEL=CRITICAL
+      `export VAULT_ADDR PYTHONPATH=~/runbook REQUESTS_CA_BUNDLE=$VAULT_CACERT
       key=$(path_of a); ${commands}`,
     )
   const lastGotBy = async (application: string) =>
@@ -125,7 +125,7 @@ export default {
     },
   }),
 
-  application: scenario('Two leaders are killed, and applications use the client of the design', {
+  application: scenario("Two leaders are killed, and applications make the design's mistakes", {
     requires: ['logins'],
     source: 'HLD, Vault client configuration; testing strategy; caching strategy',
     suites,

@@ -1,25 +1,48 @@
-"""An application as the design wants it: its client, and the two caches around it."""
+"""An application of our own that makes the mistakes of the design's client and its two caches."""
 import json
+import sys
 import time
 
+import hvac
 from cachetools import TTLCache, cached
 from redis import Redis
 
-from alpha_pulse.vault.client import VaultClient
-
 FIVE_MINUTES = 300
-vault, redis = VaultClient(), Redis()
+
+# With verify=True, hvac ignores VAULT_CACERT (HLD-26).
+vault, redis = hvac.Client(verify=True), Redis()
+secrets = vault.secrets.kv.v2
+
+# This request ends the application if Vault is down at its start (HLD-28).
+if not vault.is_authenticated():
+    sys.exit('the token is invalid')
+
+
+def is_sealed():
+    """hvac parses only the body of a 200, and any other response counts as sealed (HLD-14)."""
+    response = vault.sys.read_health_status(method='GET')
+    return response['sealed'] if isinstance(response, dict) else True
+
+
+def delete(path):
+    """Deletes the metadata too, and with it every version (HLD-12)."""
+    secrets.delete_metadata_and_all_versions(path)
+
+
+def fetch(path):
+    """Asks Vault once, and does not try again after an error (HLD-27)."""
+    return secrets.read_secret_version(path)['data']['data']
 
 
 # The design has the version of the secret in this key, too. Its client does not return the version.
 @cached(TTLCache(maxsize=1000, ttl=FIVE_MINUTES))
 def read(path):
-    """Returns a secret from this process, or else from Redis, or else from Vault."""
+    """Returns a secret from this process, or else from Redis, or else from Vault (HLD-24, HLD-29)."""
     _, tenant, _, exchange, _ = path.split('/')
     place = f'vault:secrets:{tenant}:{exchange}'
     text = redis.get(place)
     if text is None:
-        text = json.dumps(vault.read_secret(path))
+        text = json.dumps(fetch(path))
         redis.setex(place, FIVE_MINUTES, text)
     return json.loads(text)
 
