@@ -4,6 +4,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { listProcedureNames } from '../runbook/built-in.ts'
 import { type ImportFinding, mergeProposedEntries } from '../runbook/import/findings.ts'
 import type { FileImport } from '../runbook/import/import-file.ts'
+import { getProcedureByRole } from '../runbook/procedure-table.ts'
 import { NAMED_VALUES } from '../runbook/substitutions.ts'
 
 /** The text to import, and the procedure that it replaces. */
@@ -61,7 +62,7 @@ async function chooseProcedure(
   if (given.as !== undefined || !isNew) return given
   const options = listProcedureNames().map((value) => ({ value }))
   const message = 'Which built-in procedure does it replace?'
-  const initialValue = replaces ?? 'backup'
+  const initialValue = replaces ?? getProcedureByRole('backup')
   return {
     ...given,
     as: await answer(prompts.select({ message, options, initialValue, maxItems: 8 })),

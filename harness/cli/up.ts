@@ -3,6 +3,7 @@ import { CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { prepareSandbox, type StartOptions, startSandbox } from '../drill/library/start.ts'
 import { align } from '../lib/columns.ts'
+import { getProcedureByRole } from '../runbook/procedure-table.ts'
 import { SANDBOX } from '../sandbox/engine/sweep.ts'
 import { print, printResultAsJson } from './print.ts'
 import { buildProductOption, ON, PROJECT, VERSION } from './run-options.ts'
@@ -39,7 +40,7 @@ async function up(given: UpOptions) {
   const operator = await sandbox.openOperator()
   if (sandbox.cluster.can.logins) {
     print('saving a snapshot')
-    await operator.run('backup')
+    await operator.run(getProcedureByRole('backup'))
   }
   await operator.close()
   return printAccess(sandbox)

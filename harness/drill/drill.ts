@@ -8,6 +8,7 @@ import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
 import { describeSite } from '../runbook/prepare-host.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
+import { hasNeed, hasRole } from '../runbook/procedure-table.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { listInjectedFaults, ofType } from '../verdict/judge/timeline.ts'
@@ -301,15 +302,16 @@ export class Drill {
     const attempt = { procedure, values, isRepair }
     const context = { ...attempt, cluster, events, origin, mayBeUnreachable, runAgain }
     const isPartial = (options.interrupt ?? options.lastStep) !== undefined
+    const isBackup = hasRole(procedure, 'backup')
     const run = async () => {
       const onStep = this.#withTimeForApplications(options.onStep)
       const take = () => operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
-      if (procedure === 'backup' && !isRepair && !isPartial && this.#needsHistory()) {
+      if (isBackup && !isRepair && !isPartial && this.#needsHistory()) {
         const { objectives, signal } = this
         const order = { isFirst: !this.#hasRunBackup, needsNewest: options.onStep !== undefined }
         await backUpWithHistory({ ...context, ...order, objectives, signal }, take)
       } else await take()
-      this.#hasRunBackup ||= procedure === 'backup'
+      this.#hasRunBackup ||= isBackup
       // A scenario may have healed a fault meanwhile.
       for (const fault of faults.filter((each) => this.#activeFaults.has(each))) {
         this.#activeFaults.set(fault, 'a procedure ran')
@@ -335,7 +337,7 @@ export class Drill {
   #needsHistory(): boolean {
     const { plan, procedures = {} } = this.#parts
     const hasRpo = plan.objectives.some(({ kind }) => kind === 'rpo')
-    return hasRpo || 'recover-secrets' in procedures
+    return hasRpo || Object.keys(procedures).some((name) => hasNeed(name, 'backup-history'))
   }
 
   /**

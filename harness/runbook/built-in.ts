@@ -11,6 +11,7 @@ import { PLATFORMS, type Platform } from '../cluster/target.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
 import { DEFAULT_NAMES, type Product, Seal, type SiteNames } from '../verdict/record/plan.ts'
+import { PROCEDURES } from './procedure-table.ts'
 
 export const RUNBOOK = join(import.meta.dirname, '../../runbook')
 
@@ -22,17 +23,12 @@ export type RunbookSite = {
   readonly names?: SiteNames | undefined
 }
 
-/** A team may have a page of its own for these jobs. The built-in runbook uses another page. */
-const MERGED: Readonly<Record<string, string>> = { 'unseal-nodes': 'start-nodes' }
-
 /** Returns the file name of the page that does a procedure's job. */
-export const namePage = (procedure: string): string => `${MERGED[procedure] ?? procedure}.md`
+export const namePage = (procedure: string): string =>
+  `${PROCEDURES.get(procedure)?.page ?? procedure}.md`
 
 /** Lists the names of the built-in procedures of all sites, such as `restore-cluster`. */
-export function listProcedureNames(): readonly string[] {
-  const pages = [...readSources().keys()].filter((file) => /^[a-z-]+\.md$/.test(file))
-  return [...pages.map((file) => basename(file, '.md')), ...Object.keys(MERGED)].sort()
-}
+export const listProcedureNames = (): readonly string[] => [...PROCEDURES.keys()].sort()
 
 /** Returns the platforms and the seals that have a built-in procedure. */
 export const findScope = (procedure: string) => readScope(namePage(procedure))

@@ -31,6 +31,7 @@ import {
   type Step,
   shortenPath,
 } from './procedure.ts'
+import { hasRole } from './procedure-table.ts'
 import { DEFAULT_HOST } from './programs.ts'
 import { answerPrompts } from './prompts.ts'
 import { checkSettings } from './settings.ts'
@@ -67,7 +68,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
     checkSettings(read, site, source !== undefined)
     const procedure = read.isFreeForm ? read : setValues(prepareSteps(read, operator, site), values)
     checkStubCalls(procedure, names, operator.stubs, name)
-    const role = /^(after-restore|repair-logins)$/.test(name) && { continuesRepair: true as const }
+    const role = hasRole(name, 'follow-up') && { continuesRepair: true as const }
     const prepared = addPreparation({ ...procedure, ...role }, seal)
     return seal === 'shamir' ? ensureKeyHolderStep(prepared, source) : prepared
   }

@@ -5,6 +5,7 @@ import type { Target } from '../../cluster/target.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ScenarioObjective } from '../../project/objectives.ts'
 import { findMissingPrerequisite } from '../../runbook/find-procedure.ts'
+import { hasNeed } from '../../runbook/procedure-table.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { FEATURES, type Feature } from '../../sandbox/try-engine.ts'
@@ -92,9 +93,6 @@ export const findRequiredProduct = ({ requires }: Scenario): Product | undefined
   Product.options.find((product) => requires?.includes(product)) ??
   (requires?.includes('standbyReads') ? 'openbao' : undefined)
 
-/** Procedures that need another node, in the built-in runbook or in a user's. */
-const WITH_PEERS = ['host-lost', 'recover-quorum', 'replace-node', 'writes-fail']
-
 /** Returns the size of the smallest cluster on which a scenario can run. */
 export function countRequiredNodes(scenario: Scenario): NodeCount {
   const { cluster = {}, requires = [], body, fault = [], objectives } = scenario
@@ -105,7 +103,7 @@ export function countRequiredNodes(scenario: Scenario): NodeCount {
     cluster.secondRegion ||
     objectives.some(isFailover) ||
     [fault].flat().some(needsPeers) ||
-    Object.keys(collectProcedures(scenario)).some((name) => WITH_PEERS.includes(name))
+    Object.keys(collectProcedures(scenario)).some((name) => hasNeed(name, 'peers'))
   return needsOthers ? 3 : 1
 }
 

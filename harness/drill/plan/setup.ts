@@ -21,6 +21,7 @@ import {
   getProcedureOrigin,
 } from '../../runbook/find-procedure.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
+import { getProcedureByRole } from '../../runbook/procedure-table.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES, type Setup } from '../../verdict/record/plan.ts'
@@ -94,7 +95,7 @@ export function describeWatch(name: string, project: Project, expects?: string):
   const cluster = describeRealCluster(name, project)
   if (expects !== 'restore') return cluster
   const options = { runbook: resolveRunbook(project), operator: TARGETS[0].operator }
-  return [...cluster, describeProcedure('restore-cluster', project, options)]
+  return [...cluster, describeProcedure(getProcedureByRole('restore'), project, options)]
 }
 
 function describeProcedure(name: string, project: Project, options: FindOptions) {

@@ -9,6 +9,7 @@ import {
 } from '../../project/user-config.ts'
 import { findScope } from '../../runbook/built-in.ts'
 import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
+import { getProcedureByRole } from '../../runbook/procedure-table.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { FEATURES, type MissingFeatures } from '../../sandbox/try-engine.ts'
 import type { Product } from '../../verdict/record/plan.ts'
@@ -121,7 +122,7 @@ function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: 
     return { why: 'needs to know the seal of your servers', hint }
   }
   // A procedure that claims to unseal after the loss of the KMS key is drilled on the real seal.
-  const unseal = own.find((each) => each === runbook.procedures['unseal-nodes'])
+  const unseal = own.find((each) => each === runbook.procedures[getProcedureByRole('unseal')])
   const text = seal === 'awskms' && unseal ? readMarkdown(unseal.path) : ''
   if (/(operator |sys\/)unseal|kms enable-key/.test(text) && !isBuiltInFormat(text))
     return undefined

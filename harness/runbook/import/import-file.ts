@@ -3,6 +3,7 @@ import type { OperatorHost } from '../../cluster/target.ts'
 import type { Project } from '../../project/project.ts'
 import { listProcedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
+import { getProcedureByRole, guessReplacedProcedure, hasRole } from '../procedure-table.ts'
 import { DEFAULT_HOST } from '../programs.ts'
 import { resolveRunbook, splitHeading } from '../user-runbook.ts'
 import {
@@ -23,7 +24,6 @@ import { findSection, readParts } from './markdown.ts'
 import { findMissingHosts } from './needs.ts'
 import { proposeCommand, readProgram } from './program.ts'
 import { propose } from './propose.ts'
-import { guessReplacedProcedure } from './rules.ts'
 
 /** A section with commands, and the built-in procedure that it may replace. */
 type Candidate = { title: string; line: number; depth: number; replaces: string | undefined }
@@ -100,7 +100,7 @@ function guessBySection({ title, parts }: ReturnType<typeof findSection>): strin
 function guessProcedure(title: string, text: string): string | undefined {
   const name = guessReplacedProcedure(title)
   const isInPlace = /snapshot[ -](restore|force)/.test(text) && !/\binit/i.test(text)
-  return name === 'restore-cluster' && isInPlace ? 'restore-in-place' : name
+  return hasRole(name, 'restore') && isInPlace ? getProcedureByRole('restore-in-place') : name
 }
 
 /**
@@ -128,7 +128,7 @@ function importProgram(
   const findings: ImportFinding[] = []
   if (settings === undefined) {
     const says = `${file} is a program, and is imported as ${name ?? 'NAME'}; use --as to change that`
-    const question = `${says}. How do you call it?${name === 'backup' ? '' : ' $(drill-value snapshot-name) is the newest backup'}`
+    const question = `${says}. How do you call it?${hasRole(name, 'backup') ? '' : ' $(drill-value snapshot-name) is the newest backup'}`
     findings.push(
       ...(/ANSWER|ARGUMENT|INVENTORY/.test(command)
         ? requireEntry(1, question, buildProcedureKeys(context, 'run'), command)

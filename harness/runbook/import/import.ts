@@ -8,6 +8,7 @@ import { readDuration } from '../durations.ts'
 import { chooseFolders } from '../files.ts'
 import { KEY_HOLDERS } from '../key-holders.ts'
 import { type Procedure, readMarkdown, type Step, shortenPath } from '../procedure.ts'
+import { guessReplacedProcedure, hasRole } from '../procedure-table.ts'
 import { hasLogins } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import {
@@ -31,7 +32,7 @@ import { findNeeds, findPlaceholders } from './needs.ts'
 import { readProgram } from './program.ts'
 import { isCommand, type Piece, readPieces } from './read-lines.ts'
 import { type Draft, readSteps } from './read-steps.ts'
-import { ALTERNATIVE, guessReplacedProcedure } from './rules.ts'
+import { ALTERNATIVE } from './rules.ts'
 
 export type Imported = {
   readonly procedure: Procedure
@@ -217,7 +218,7 @@ export function findCandidateSections(
   const jobs = leaves.map(({ title }) => guessReplacedProcedure(title))
   const isMixed =
     all.slice(1).some(({ title }) => ALTERNATIVE.test(title)) ||
-    (jobs.includes('backup') && jobs.includes('restore-cluster'))
+    (jobs.some((job) => hasRole(job, 'backup')) && jobs.some((job) => hasRole(job, 'restore')))
   return leaves.length > 1 && (isMixed || basename(path) !== `${name}.md`) ? all : []
 }
 

@@ -7,6 +7,7 @@ import { listProcedureNames } from '../built-in.ts'
 import { readProcedureTexts, resolveScriptPath } from '../files.ts'
 import { ENVIRONMENT } from '../lint.ts'
 import type { Procedure, Step } from '../procedure.ts'
+import { hasNeed } from '../procedure-table.ts'
 import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import {
@@ -129,7 +130,7 @@ export function findMissingHosts(
   context: ImportContext,
 ): readonly ImportFinding[] {
   const { name = '', runbook, operator } = context
-  const isForLostHosts = ['restore-cluster', 'replace-node'].includes(name) && procedure.isFreeForm
+  const isForLostHosts = hasNeed(name, 'new-hosts') && procedure.isFreeForm
   if (!isForLostHosts || runbook.replacesHosts || !hasLogins(operator)) return []
   const { executed } = applySubstitutions(
     readProcedureTexts(procedure).join('\n'),

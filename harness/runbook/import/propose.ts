@@ -1,5 +1,6 @@
 import type { Project } from '../../project/project.ts'
 import type { Step } from '../procedure.ts'
+import { hasRole } from '../procedure-table.ts'
 import { buildProcedureKeys, type ImportContext, type ImportFinding } from './findings.ts'
 import { type ExpandedCommand, readCalls } from './needs.ts'
 
@@ -119,7 +120,7 @@ const proposeHosts = (
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
     const says = `"${name}" runs on a node, but the procedure does not say which. Use "down" for all unavailable nodes, or "survivor" for one remaining node; the drill then finds them for the operator`
     // Propose `down` for procedures that act on unavailable nodes. Otherwise, ask the user.
-    const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
+    const isOpen = !hasRole(context.name, 'start', 'unseal')
     const value = isOpen ? 'NODES' : 'down'
     return { line, says, entry: { keys: buildProcedureKeys(context, 'hosts'), value, isOpen } }
   })

@@ -210,19 +210,3 @@ export function findNamedHosts(text: string, nodes: readonly string[]): string |
 /** Whether `name` is the host's full name, or the short name that a prompt shows. */
 export const matchesHostName = (host: string, name: string): boolean =>
   name === host || name === host.split('.')[0]
-
-const TITLES: Readonly<Record<string, RegExp>> = {
-  'verify-backup': /(verif|test|check|validat).*(backup|snapshot)/i,
-  'recover-quorum': /quorum|peers\.json/i,
-  'restore-in-place': /restor.*(in.place|running|existing)|roll.?back.*(data|snapshot)|go back/i,
-  'restore-cluster': /restor|rebuild|(total|complete|full).*loss|(everything|all).* (gone|lost)/i,
-  backup: /^(?!.*\b(get|fetch|download|load|copy|find|list)\b).*(back ?up|snapshot)/i,
-  'unseal-nodes': /unseal|sealed/i,
-  'replace-node': /replac.*(node|server|instance)/i,
-  'rolling-restart': /rolling/i,
-  'start-nodes': /start|crash|\bdown\b/i,
-}
-
-/** Guesses from a section's title which built-in procedure the section replaces. */
-export const guessReplacedProcedure = (title: string): string | undefined =>
-  Object.keys(TITLES).find((name) => TITLES[name]?.test(title))

@@ -3,17 +3,8 @@ import { seconds } from '../../../lib/time.ts'
 import { describeLastSeen, isBug, until } from '../../../lib/until.ts'
 import type { Procedure } from '../../../runbook/procedure.ts'
 import type { Values } from '../../../runbook/substitutions.ts'
-import type { ChangeRule } from '../../../verdict/record/changes.ts'
 import type { EventLog } from '../../../verdict/record/event-log.ts'
 import { type Check, Unchecked } from '../check.ts'
-
-/** What must be true after a procedure, whether it is built-in or the user's. */
-export type Postcondition = {
-  /** Checked in this order. The first one that is missed ends the scenario. */
-  readonly conditions: readonly Condition[]
-  /** The procedure's intended changes. Any other change is a side effect, and fails the run. */
-  readonly changes?: readonly ChangeRule[]
-}
 
 /** A fact about the cluster or its account. It never depends on the commands of a procedure. */
 export type Condition = {

@@ -1,14 +1,16 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CHECKOUT } from '../../../../tests/support/checkout.ts'
-import { listProcedureNames, namePage } from '../../../runbook/built-in.ts'
+import { listProcedureNames, namePage, RUNBOOK } from '../../../runbook/built-in.ts'
+import { PROCEDURES } from '../../../runbook/procedure-table.ts'
 import { covers } from '../../../verdict/record/changes.ts'
-import { listConditions, POSTCONDITIONS } from './table.ts'
+import { listConditions } from './table.ts'
 
-test('each procedure of the runbook has a row with a condition, and no other name has one', () => {
-  const rows = Object.keys(POSTCONDITIONS).filter((name) => listConditions(name).length > 0)
-  expect(rows.toSorted()).toEqual(listProcedureNames().toSorted())
+test('each page of the runbook has a row, and each row has a page and a condition', () => {
+  const pages = readdirSync(RUNBOOK).filter((file) => /^[a-z-]+\.md$/.test(file))
+  expect(new Set(listProcedureNames().map(namePage))).toEqual(new Set(pages))
+  expect(listProcedureNames().filter((name) => listConditions(name).length === 0)).toEqual([])
 })
 
 test.each([
@@ -16,7 +18,7 @@ test.each([
   ['policies', 'admin', false],
   ['secrets-engines', 'scratch/', false],
 ] as const)('an upgrade that adds to %s the item %s is meant to: %s', (part, name, isMeant) => {
-  const rules = POSTCONDITIONS.upgrade?.changes ?? []
+  const rules = PROCEDURES.get('upgrade')?.changes ?? []
   expect(rules.some((rule) => covers(rule, { verb: 'adds', part, name }))).toBe(isMeant)
 })
 
@@ -36,7 +38,7 @@ test('docs/postconditions.md is up to date (vitest --update writes it)', async (
   )
   await expect(`# Postconditions
 
-<!-- Generated from harness/drill/checks/postconditions. -->
+<!-- Generated from harness/runbook/procedure-table.ts. -->
 
 A procedure that reaches its end must have done its job. vault-drill checks this in scenarios, in \`explore\` and in \`runbook run\`. It looks at the cluster and at AWS, not at the commands. So each row also applies to your procedure of that name. A missed condition ends the scenario as FAILED. In a verdict, its ID begins with \`postcondition:\`.
 

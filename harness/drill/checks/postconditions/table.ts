@@ -1,4 +1,5 @@
 import { isBuiltInFormat, readMarkdown } from '../../../runbook/procedure.ts'
+import { type ConditionName, PROCEDURES } from '../../../runbook/procedure-table.ts'
 import type { UserRunbook } from '../../../runbook/user-runbook.ts'
 import {
   BACKUP_SCHEDULED,
@@ -7,7 +8,7 @@ import {
   LOST_KEY_NOTICED,
   NEWEST_BACKUP_TESTED,
 } from './backups.ts'
-import type { Condition, Postcondition } from './condition.ts'
+import type { Condition } from './condition.ts'
 import {
   BARRIER_KEY_NEW,
   KMS_KEY_ENABLED,
@@ -46,73 +47,43 @@ import {
 } from './service.ts'
 import { BACKUPS_CONTINUE, PODS_LOG_IN } from './workloads.ts'
 
-/** Conditions for a working cluster. An empty cluster fails them: it lacks the clients' token. */
-const SERVES = [ALL_NODES_VOTE, writesSucceed()]
-
-/** Keyed by procedure name. A row also applies to the user's procedure of that name. */
-export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
-  'after-restore': { conditions: [REVOCATIONS_REPEATED, ROLES_UNLOCKED] },
-  'audit-blocked': { conditions: [writesSucceed()] },
-  'audit-key-custody': { conditions: [EVERY_BACKUP_TESTED] },
-  backup: { conditions: [BACKUP_STORED], changes: ['adds backups'] },
-  'generate-root-token': {
-    conditions: [ROOT_TOKEN_GENERATED],
-    changes: ['changes policies oncall'],
-  },
-  'host-lost': { conditions: [writesSucceed(20)] },
-  'lift-rate-limit': { conditions: [writesSucceed(20)] },
-  'migrate-seal': { conditions: [SEAL_MIGRATED, ALL_NODES_VOTE] },
-  'monthly-drill': { conditions: [ALL_DISKS_NEW, ...SERVES], changes: ['adds backups'] },
-  'out-of-memory': { conditions: [NODES_STARTED] },
-  'raise-trailing-logs': { conditions: [ALL_NODES_VOTE], changes: ['changes raft-peers'] },
-  'recover-quorum': { conditions: SERVES },
-  'recover-secrets': { conditions: [SECRETS_RECOVERED] },
-  'recovery-mode': { conditions: SERVES },
-  'region-failback': {
-    conditions: [FIRST_REGION_SERVES, ...SERVES, SECOND_REGION_CLOSED],
-    changes: ['adds raft-peers', 'removes raft-peers'],
-  },
-  'region-failover': {
-    conditions: [SECOND_REGION_SERVES, ...SERVES],
-    changes: ['adds raft-peers', 'removes raft-peers'],
-  },
-  'renew-certificate': { conditions: [CERTIFICATE_RENEWED] },
-  'renew-seal-token': { conditions: [SEAL_TOKEN_ACCEPTED, NODES_RESTARTED, ALL_NODES_VOTE] },
-  'repair-logins': { conditions: [PODS_LOG_IN] },
-  'repair-ownership': { conditions: SERVES },
-  'replace-node': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
-  'restart-backups': { conditions: [BACKUP_STORED, BACKUP_SCHEDULED], changes: ['adds backups'] },
-  'restart-balancer': { conditions: [writesSucceed()] },
-  'restore-cluster': { conditions: [...SERVES, BACKUPS_CONTINUE] },
-  'restore-in-place': { conditions: [DATA_REPLACED, ...SERVES] },
-  'restore-key': { conditions: [KMS_KEY_ENABLED, NODES_STARTED] },
-  'restore-node-id': { conditions: [NODES_STARTED, DISKS_KEPT] },
-  'revoke-orphaned-credentials': { conditions: [ORPHANS_DROPPED] },
-  'rolling-restart': { conditions: [NODES_RESTARTED, NODES_STARTED] },
-  'rotate-barrier-key': { conditions: [BARRIER_KEY_NEW] },
-  'rotate-kms-key': {
-    conditions: [NODES_STARTED, KMS_KEY_REPLACED],
-    changes: ['adds kms-keys', 'changes kms-aliases', 'adds backups'],
-  },
-  'rotate-recovery-keys': {
-    conditions: [SHARES_ROTATED],
-    changes: ['adds key-shares', 'changes key-shares', 'removes key-shares AWSPENDING'],
-  },
-  'standby-behind': { conditions: [writesSucceed(), NO_STANDBY_BEHIND] },
-  'start-nodes': { conditions: [NODES_STARTED] },
-  'two-clusters': { conditions: SERVES },
-  'undelete-secret': { conditions: [SECRET_UNDELETED] },
-  'undo-upgrade': { conditions: [DOWNGRADED, ALL_NODES_VOTE] },
-  'unlock-data-file': { conditions: [NODES_STARTED, DISKS_KEPT] },
-  'unseal-nodes': { conditions: [NODES_STARTED] },
-  'unseal-transit': { conditions: [SEAL_TOKEN_ACCEPTED, NODES_STARTED] },
-  // Vault 2 adds the policy `default-ceiling`. Its new built-in secrets engine is not compared.
-  upgrade: {
-    conditions: [UPGRADED, ALL_NODES_VOTE],
-    changes: ['adds backups', 'adds policies default-ceiling'],
-  },
-  'verify-backup': { conditions: [NEWEST_BACKUP_TESTED, LOST_KEY_NOTICED] },
-  'writes-fail': { conditions: [writesSucceed()] },
+/** The check of each condition that a row of the procedures names. */
+const CONDITIONS: Readonly<Record<ConditionName, Condition>> = {
+  'all-disks-new': ALL_DISKS_NEW,
+  'all-nodes-vote': ALL_NODES_VOTE,
+  'backup-scheduled': BACKUP_SCHEDULED,
+  'backup-stored': BACKUP_STORED,
+  'backups-continue': BACKUPS_CONTINUE,
+  'barrier-key-new': BARRIER_KEY_NEW,
+  'certificate-renewed': CERTIFICATE_RENEWED,
+  'data-replaced': DATA_REPLACED,
+  'disks-kept': DISKS_KEPT,
+  downgraded: DOWNGRADED,
+  'every-backup-tested': EVERY_BACKUP_TESTED,
+  'first-region-serves': FIRST_REGION_SERVES,
+  'kms-key-enabled': KMS_KEY_ENABLED,
+  'kms-key-replaced': KMS_KEY_REPLACED,
+  'lost-key-noticed': LOST_KEY_NOTICED,
+  'many-writes-succeed': writesSucceed(20),
+  'named-disks-new': NAMED_DISKS_NEW,
+  'newest-backup-tested': NEWEST_BACKUP_TESTED,
+  'no-standby-behind': NO_STANDBY_BEHIND,
+  'nodes-restarted': NODES_RESTARTED,
+  'nodes-started': NODES_STARTED,
+  'orphans-dropped': ORPHANS_DROPPED,
+  'pods-log-in': PODS_LOG_IN,
+  'revocations-repeated': REVOCATIONS_REPEATED,
+  'roles-unlocked': ROLES_UNLOCKED,
+  'root-token-generated': ROOT_TOKEN_GENERATED,
+  'seal-migrated': SEAL_MIGRATED,
+  'seal-token-accepted': SEAL_TOKEN_ACCEPTED,
+  'second-region-closed': SECOND_REGION_CLOSED,
+  'second-region-serves': SECOND_REGION_SERVES,
+  'secret-undeleted': SECRET_UNDELETED,
+  'secrets-recovered': SECRETS_RECOVERED,
+  'shares-rotated': SHARES_ROTATED,
+  upgraded: UPGRADED,
+  'writes-succeed': writesSucceed(),
 }
 
 /**
@@ -124,7 +95,7 @@ export function listConditions(
   runbook?: UserRunbook,
   hasOtherClients = false,
 ): readonly Condition[] {
-  const ofJob = POSTCONDITIONS[procedure]?.conditions ?? []
+  const ofJob = PROCEDURES.get(procedure)?.postcondition.map((name) => CONDITIONS[name]) ?? []
   const source = runbook?.procedures[procedure]
   // The built-in procedures, and their copies, check each response themselves.
   if (!source || isBuiltInFormat(readMarkdown(source.path))) return ofJob

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { seconds } from '../../../lib/time.ts'
 import { ignoreTimeout, NotYet, until } from '../../../lib/until.ts'
+import { PROCEDURES } from '../../../runbook/procedure-table.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { type Change, type ChangeRule, covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import type { Plan } from '../../record/plan.ts'
-import { POSTCONDITIONS } from '../postconditions/table.ts'
 import { checkSideEffects } from './changes.decide.ts'
 import type { Items } from './inventory.decide.ts'
 import { IN_SNAPSHOT, type Reading } from './inventory.ts'
@@ -167,7 +167,7 @@ export class SideEffects {
   #classifyIntent(change: Change, procedures: readonly string[]): 'job' | 'declared' | 'no' {
     const isCovered = (getRules: (procedure: string) => readonly string[] | undefined) =>
       procedures.some((procedure) => getRules(procedure)?.some((rule) => covers(rule, change)))
-    if (isCovered((procedure) => POSTCONDITIONS[procedure]?.changes)) return 'job'
+    if (isCovered((procedure) => PROCEDURES.get(procedure)?.changes)) return 'job'
     return isCovered((procedure) => this.#parts.plan.sideEffects?.[procedure]) ? 'declared' : 'no'
   }
 }

@@ -1,0 +1,169 @@
+/** What the harness knows about each procedure. Other code asks these rows, and compares no names. */
+
+import type { ChangeRule } from '../verdict/record/changes.ts'
+
+/**
+ * The part that a procedure plays in a drill. Most procedures have none.
+ * - `backup`: stores the snapshot that a restore uses
+ * - `restore`: restores a snapshot into new, empty nodes
+ * - `restore-in-place`: restores a snapshot into the running cluster
+ * - `start`: brings back the nodes that do not serve
+ * - `unseal`: does the same for sealed nodes, also after the loss of the KMS key
+ * - `follow-up`: continues the repair that another procedure began
+ */
+type Role = 'backup' | 'restore' | 'restore-in-place' | 'start' | 'unseal' | 'follow-up'
+
+/**
+ * - `peers`: a cluster with more than one node
+ * - `new-hosts`: a step or a site that provisions the hosts that were lost
+ * - `backup-history`: older backups beside the newest, so that it has to choose the right one
+ */
+type Need = 'peers' | 'new-hosts' | 'backup-history'
+
+type Row<Condition extends string> = {
+  readonly role?: Role
+  readonly needs?: readonly Need[]
+  /**
+   * What must be true afterwards, checked in this order. The first condition that is missed ends
+   * the scenario. `drill/checks/postconditions/` has a check for each name.
+   */
+  readonly postcondition: readonly Condition[]
+  /** The intended changes. Any other change is a side effect, and fails the run. */
+  readonly changes?: readonly ChangeRule[]
+  /** The built-in page that does this job, if the procedure has no page of its own. */
+  readonly page?: string
+  /** Matches the titles that teams give to this procedure. */
+  readonly title?: RegExp
+}
+
+/** Conditions for a working cluster. An empty cluster fails them: it lacks the clients' token. */
+const SERVES = ['all-nodes-vote', 'writes-succeed'] as const
+
+/**
+ * A row also applies to the user's procedure of that name. The first `title` that matches wins, so
+ * the rows with one come first, from the specific to the general. The others are alphabetical.
+ */
+const TABLE = {
+  'verify-backup': {
+    postcondition: ['newest-backup-tested', 'lost-key-noticed'],
+    title: /(verif|test|check|validat).*(backup|snapshot)/i,
+  },
+  'recover-quorum': { needs: ['peers'], postcondition: SERVES, title: /quorum|peers\.json/i },
+  'restore-in-place': {
+    role: 'restore-in-place',
+    postcondition: ['data-replaced', ...SERVES],
+    title: /restor.*(in.place|running|existing)|roll.?back.*(data|snapshot)|go back/i,
+  },
+  'restore-cluster': {
+    role: 'restore',
+    needs: ['new-hosts'],
+    postcondition: [...SERVES, 'backups-continue'],
+    title: /restor|rebuild|(total|complete|full).*loss|(everything|all).* (gone|lost)/i,
+  },
+  backup: {
+    role: 'backup',
+    postcondition: ['backup-stored'],
+    changes: ['adds backups'],
+    title: /^(?!.*\b(get|fetch|download|load|copy|find|list)\b).*(back ?up|snapshot)/i,
+  },
+  'unseal-nodes': {
+    role: 'unseal',
+    page: 'start-nodes',
+    postcondition: ['nodes-started'],
+    title: /unseal|sealed/i,
+  },
+  'replace-node': {
+    needs: ['peers', 'new-hosts'],
+    postcondition: ['all-nodes-vote', 'named-disks-new'],
+    title: /replac.*(node|server|instance)/i,
+  },
+  'rolling-restart': { postcondition: ['nodes-restarted', 'nodes-started'], title: /rolling/i },
+  'start-nodes': {
+    role: 'start',
+    postcondition: ['nodes-started'],
+    title: /start|crash|\bdown\b/i,
+  },
+
+  'after-restore': { role: 'follow-up', postcondition: ['revocations-repeated', 'roles-unlocked'] },
+  'audit-blocked': { postcondition: ['writes-succeed'] },
+  'audit-key-custody': { postcondition: ['every-backup-tested'] },
+  'generate-root-token': {
+    postcondition: ['root-token-generated'],
+    changes: ['changes policies oncall'],
+  },
+  'host-lost': { needs: ['peers'], postcondition: ['many-writes-succeed'] },
+  'lift-rate-limit': { postcondition: ['many-writes-succeed'] },
+  'migrate-seal': { postcondition: ['seal-migrated', 'all-nodes-vote'] },
+  'monthly-drill': { postcondition: ['all-disks-new', ...SERVES], changes: ['adds backups'] },
+  'out-of-memory': { postcondition: ['nodes-started'] },
+  'raise-trailing-logs': { postcondition: ['all-nodes-vote'], changes: ['changes raft-peers'] },
+  'recover-secrets': { needs: ['backup-history'], postcondition: ['secrets-recovered'] },
+  'recovery-mode': { postcondition: SERVES },
+  'region-failback': {
+    postcondition: ['first-region-serves', ...SERVES, 'second-region-closed'],
+    changes: ['adds raft-peers', 'removes raft-peers'],
+  },
+  'region-failover': {
+    postcondition: ['second-region-serves', ...SERVES],
+    changes: ['adds raft-peers', 'removes raft-peers'],
+  },
+  'renew-certificate': { postcondition: ['certificate-renewed'] },
+  'renew-seal-token': {
+    postcondition: ['seal-token-accepted', 'nodes-restarted', 'all-nodes-vote'],
+  },
+  'repair-logins': { role: 'follow-up', postcondition: ['pods-log-in'] },
+  'repair-ownership': { postcondition: SERVES },
+  'restart-backups': {
+    postcondition: ['backup-stored', 'backup-scheduled'],
+    changes: ['adds backups'],
+  },
+  'restart-balancer': { postcondition: ['writes-succeed'] },
+  'restore-key': { role: 'start', postcondition: ['kms-key-enabled', 'nodes-started'] },
+  'restore-node-id': { postcondition: ['nodes-started', 'disks-kept'] },
+  'revoke-orphaned-credentials': { postcondition: ['orphans-dropped'] },
+  'rotate-barrier-key': { postcondition: ['barrier-key-new'] },
+  'rotate-kms-key': {
+    postcondition: ['nodes-started', 'kms-key-replaced'],
+    changes: ['adds kms-keys', 'changes kms-aliases', 'adds backups'],
+  },
+  'rotate-recovery-keys': {
+    postcondition: ['shares-rotated'],
+    changes: ['adds key-shares', 'changes key-shares', 'removes key-shares AWSPENDING'],
+  },
+  'standby-behind': { postcondition: ['writes-succeed', 'no-standby-behind'] },
+  'two-clusters': { postcondition: SERVES },
+  'undelete-secret': { postcondition: ['secret-undeleted'] },
+  'undo-upgrade': { postcondition: ['downgraded', 'all-nodes-vote'] },
+  'unlock-data-file': { postcondition: ['nodes-started', 'disks-kept'] },
+  'unseal-transit': { postcondition: ['seal-token-accepted', 'nodes-started'] },
+  // Vault 2 adds the policy `default-ceiling`. Its new built-in secrets engine is not compared.
+  upgrade: {
+    postcondition: ['upgraded', 'all-nodes-vote'],
+    changes: ['adds backups', 'adds policies default-ceiling'],
+  },
+  'writes-fail': { needs: ['peers'], postcondition: ['writes-succeed'] },
+} as const satisfies Readonly<Record<string, Row<string>>>
+
+export type ConditionName = (typeof TABLE)[keyof typeof TABLE]['postcondition'][number]
+
+/** The rows by procedure name. A file that is run by its path has no row. */
+export const PROCEDURES: ReadonlyMap<string, Row<ConditionName>> = new Map(Object.entries(TABLE))
+
+/** Whether a procedure has one of these roles. */
+export const hasRole = (procedure: string | undefined, ...roles: readonly Role[]): boolean =>
+  roles.some((role) => PROCEDURES.get(procedure ?? '')?.role === role)
+
+/** Whether a procedure has this need, in the built-in runbook or in a user's. */
+export const hasNeed = (procedure: string, need: Need): boolean =>
+  PROCEDURES.get(procedure)?.needs?.includes(need) ?? false
+
+/** Returns the name of the procedure with a role that only one has. */
+export function getProcedureByRole(role: Exclude<Role, 'start' | 'follow-up'>): string {
+  const name = PROCEDURES.keys().find((each) => hasRole(each, role))
+  if (name === undefined) throw new Error(`no procedure has the role ${role}`)
+  return name
+}
+
+/** Guesses from a section's title which built-in procedure the section replaces. */
+export const guessReplacedProcedure = (title: string): string | undefined =>
+  PROCEDURES.keys().find((name) => PROCEDURES.get(name)?.title?.test(title))
