@@ -1,3 +1,4 @@
+#!/usr/bin/env node
 import module from 'node:module'
 import { setFlagsFromString } from 'node:v8'
 import { runCommandLine } from './cli/command-line.ts'

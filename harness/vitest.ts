@@ -3,12 +3,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import { test as base, type TestContext } from 'vitest'
 import { describeVerdict } from './cli/print-verdict.ts'
 import { DRILL } from './drill/kind.ts'
 import type { Sandbox } from './drill/library/sandbox.ts'
 import { type StartOptions, startCluster } from './drill/library/start.ts'
+import { locateModule } from './lib/module-path.ts'
 import { say } from './lib/say.ts'
 import { minutes } from './lib/time.ts'
 import { readRun } from './report/read-run.ts'
@@ -107,8 +107,7 @@ function buildRunArguments({ project, product, vaultVersion, on, offline }: Star
 
 /** Starts a run in a child process, so that the test runner cannot affect its timing. */
 function startRun(args: readonly string[]) {
-  const cli = fileURLToPath(new URL('./cli.ts', import.meta.url))
-  const child = spawn(process.execPath, [cli, 'run', '--json', ...args], {
+  const child = spawn(process.execPath, [locateModule('cli'), 'run', '--json', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const outputs = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])

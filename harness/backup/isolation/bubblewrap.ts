@@ -6,9 +6,9 @@ import { dirname, extname } from 'node:path'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { listInheritable } from '../../lib/descriptors.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
+import { locateModule } from '../../lib/module-path.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { readHostPlugin } from '../host-binary.ts'
 import { keepLog } from '../server-log.ts'
@@ -160,7 +160,7 @@ function startInside(binary: string, stack: AsyncDisposableStack) {
 
 function spawnBubblewrap(binary: string) {
   const isRoot = process.geteuid?.() === 0
-  const source = fileURLToPath(new URL('./inside.ts', import.meta.url))
+  const source = locateModule('backup/isolation/inside')
   const script = `/drill/inside.m${extname(source).slice(1)}`
   const stdio: ('ignore' | 'pipe' | 'ipc' | number)[] = ['ignore', 'pipe', 'pipe', 'ipc']
   /** Mounts a program. If only root can reach it, bubblewrap copies it from a descriptor. */

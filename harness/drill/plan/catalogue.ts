@@ -3,6 +3,7 @@ import { registerHooks } from 'node:module'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Target } from '../../cluster/target.ts'
+import { locateModule } from '../../lib/module-path.ts'
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -15,7 +16,7 @@ import { checkScenario } from './check-scenario.ts'
 const FOLDER = join(import.meta.dirname, '../../../scenarios')
 
 // A scenario in any folder can import { scenario, kill, … } from 'vault-drill'.
-const LIBRARY = new URL('../../index.ts', import.meta.url).href
+const LIBRARY = pathToFileURL(locateModule('index')).href
 registerHooks({
   resolve: (name, context, next) =>
     name === 'vault-drill' ? { url: LIBRARY, shortCircuit: true } : next(name, context),

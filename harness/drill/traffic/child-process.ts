@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { markForeign } from '../../lib/foreign-text.ts'
+import { locateModule } from '../../lib/module-path.ts'
 
 type Child = {
   readonly process: ChildProcess
@@ -12,9 +13,10 @@ type Child = {
 /**
  * Forks a module of the harness. Send the child its setup as a message, because arguments and
  * environment variables would expose the token to other users of this host.
+ * @param module its name, as for {@link locateModule}
  */
 export function startProcess(module: string): Child {
-  const child = fork(new URL(module, import.meta.url), {
+  const child = fork(locateModule(module), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
     execArgv: [],
     // Detached, so that Ctrl-C reaches only the harness, which decides when to stop the child.

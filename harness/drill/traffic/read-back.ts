@@ -12,7 +12,7 @@ type ReadBackOptions = Omit<ReadBackSetup, 'token'> & {
  * result. The process takes almost a second to load, so create the reader early.
  */
 export class Reader {
-  readonly #child = startProcess('./read-back-process.ts')
+  readonly #child = startProcess('drill/traffic/read-back-process')
 
   constructor() {
     this.#child.end.catch(() => {}) // `readBack` reports it

@@ -38,7 +38,7 @@ export class Clients {
     this.died = death.signal
     this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
     this.#steadyMs = steadyMs
-    this.#child = startProcess('./clients.ts')
+    this.#child = startProcess('drill/traffic/clients')
     this.#child.send({ ...setup, token: token.reveal() })
     this.#child.process.on('message', (status: ClientsStatus) => {
       this.#latest = status
