@@ -54,9 +54,9 @@ export const DEFAULT_PROJECT: Project = {
   findLine: () => 1,
 }
 
-/** Whether this is the example project in vault-drill's own repository. */
+/** Whether this is the example project in a checkout of vault-drill, whichever installation runs. */
 export const isExample = ({ file }: Project): boolean =>
-  file !== undefined && realpathSync(file) === join(import.meta.dirname, '../..', PROJECT_FILE)
+  file !== undefined && existsSync(join(dirname(realpathSync(file)), 'harness/project/project.ts'))
 
 /**
  * Reads the project: the named file, or else `vault-drill.yaml` in the working directory or the nearest
