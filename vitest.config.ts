@@ -7,7 +7,7 @@ const NATIVE = { experimental: { viteModuleRunner: false, nodeLoader: false } }
 /** The limits only end a test that hangs. */
 const WITHOUT_CLUSTERS = { testTimeout: 300_000, hookTimeout: 300_000 }
 const WITH_CLUSTERS = {
-  globalSetup: 'tests/support/get-images.ts',
+  globalSetup: ['tests/support/get-images.ts', 'tests/support/package.ts'],
   testTimeout: 1_800_000,
   hookTimeout: 1_800_000,
 }

@@ -14,7 +14,6 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
 import { resolveImages } from '../harness/sandbox/images/images.ts'
-import { installPackage } from './support/install-package.ts'
 
 /** The packed file, installed in an empty folder: what a user has without this checkout. */
 const folder = mkdtempSync(join(tmpdir(), 'package-'))
@@ -24,8 +23,10 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const image = (await resolveImages(await connectEngine(), ['operator'])).operator.reference
 
-beforeAll(async () => {
-  await installPackage(folder)
+beforeAll(() => {
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
+  // Install scripts are allowed here, as in most projects. They must not need a compiler.
+  execSync('CC=false CXX=false npm install --offline --cache ./empty "$PACKED"', { cwd: folder })
   execSync(
     'npm install --ignore-scripts typescript@7 @types/node@24 vitest@5 testcontainers@12 node-vault@0.12',
     { cwd: folder },

@@ -11,7 +11,7 @@ import { CHECKOUT } from './support/checkout.ts'
 import { runShell, shell } from './support/run-shell.ts'
 
 const folder = join(CHECKOUT, 'reports/red-night')
-const RUN = 'node "$CHECKOUT/harness/cli.ts" run --parallel 1'
+const RUN = 'vault-drill run --parallel 1'
 const COMMIT = 'git -c user.name=Ada -c user.email=ada@example.com commit -qam change --allow-empty'
 /** Takes all cores for 3 s after the fault of each attempt. Real-time priority needs root. */
 const NEIGHBOUR = `exec > >(while IFS= read -r line; do

@@ -17,7 +17,7 @@ import type { Product } from '../harness/verdict/record/plan.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { shell } from './support/run-shell.ts'
 import { TestHosts } from './support/test-hosts.ts'
-import { buildNodeImage, buildTestImage, PACK } from './support/test-images.ts'
+import { buildNodeImage, buildTestImage } from './support/test-images.ts'
 
 const IMAGE = 'registry.example.com/vault-drill:1'
 const SHIPPED = ['alerts.yml', 'cronjob.yaml', 'vault-drill.service', 'vault-drill.timer'].map(
@@ -174,7 +174,7 @@ let packed: Promise<string> | undefined
 /** Builds the image of docs/container.md, and adds OpenBao's KMS plugin as the docs say. */
 async function buildToolImage(product: Product): Promise<string> {
   packed ??= inNewFolder(async (folder) => {
-    await shell(`${PACK}; cp "$CHECKOUT/compose/vault-drill/Dockerfile" .`, folder)
+    await shell('cp "$PACKED" "$CHECKOUT/compose/vault-drill/Dockerfile" .', folder)
     return buildTestImage('tool:vault', folder, { NODE: await buildNodeImage() })
   })
   const plugin = await loadKmsPlugin(product, resolveRelease(product))

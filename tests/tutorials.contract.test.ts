@@ -1,30 +1,44 @@
 /**
- * Executes docs/tutorials in one folder, which starts with the packed file, a snapshot and its keys.
- * When a page is out of date, the failure shows what the command prints now.
+ * Executes docs/tutorials as an ordinary user, in one folder that starts with the packed file, a
+ * snapshot and its keys. When a page is out of date, the failure shows what the command prints now.
  */
 
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { parse } from 'yaml'
+import { hours } from '../harness/lib/time.ts'
 import { CHECKOUT } from './support/checkout.ts'
+import { runGitHubJob } from './support/github-job.ts'
+import { createOrdinaryUser, type OrdinaryUser } from './support/ordinary-user.ts'
 import { shell } from './support/run-shell.ts'
-import { PACK } from './support/test-images.ts'
 
-const home = mkdtempSync(join(tmpdir(), 'tutorials-'))
-const project = join(home, 'dr')
-const ENVIRONMENT = `export HOME=${home} PATH=${home}/bin:$PATH npm_config_prefix=${home} npm_config_offline=true`
-const type = (command: string) => shell(`${ENVIRONMENT}\n${command}`, project)
+let user: OrdinaryUser
 
 beforeAll(async () => {
-  mkdirSync(project)
-  await shell(`${PACK}; node "$CHECKOUT/tests/support/save-snapshot.ts"`, project)
+  user = await createOrdinaryUser('node "$CHECKOUT/tests/support/save-snapshot.ts"')
 })
 afterAll(async () => {
-  await type('vault-drill down')
-  rmSync(home, { recursive: true })
+  await user.run('vault-drill down')
+  user[Symbol.dispose]()
 })
+
+/** The page shows these two commands of the generated job. */
+const NIGHT = "vault-drill run --suite nightly --on docker --project './'"
+const SIGN =
+  "vault-drill evidence sign reports/latest --key ~/drill-key --operator 'CI <ci@example.com>'"
+let signed = ''
+
+/** Types a command. In place of the night and its signing, the whole job runs, as it was written. */
+async function type(command: string): Promise<string> {
+  if (command === SIGN) return signed
+  if (command !== NIGHT) return user.shell(command)
+  const key = readFileSync(join(user.home, 'drill-key'), 'utf8')
+  const { commands } = await runGitHubJob(user, 'drill', { 'secrets.DRILL_SIGNING_KEY': key })
+  for (const { status, printed } of Object.values(commands)) expect.soft(status, printed).toBe(0)
+  await user.shell(`grep -F "run: ${NIGHT}" .github/workflows/vault-drill.yml`)
+  signed = commands['Sign the run, whatever its result']?.printed ?? ''
+  return commands['Run the drills']?.printed ?? ''
+}
 
 /** Removes what differs between two runs: numbers, with their units, and the width of columns. */
 const normalize = (line: string): string =>
@@ -36,6 +50,7 @@ const normalize = (line: string): string =>
 
 test.for(['backup', 'disaster', 'nightly', 'evidence'])(
   'each command of %s.md prints what the page shows',
+  { timeout: hours(2) },
   async (name) => {
     const page = readFileSync(join(CHECKOUT, `docs/tutorials/${name}.md`), 'utf8')
     const steps = [...page.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)]
@@ -52,12 +67,7 @@ test.for(['backup', 'disaster', 'nightly', 'evidence'])(
   },
 )
 
-test('the CI job finds the package in the folder', () => {
-  const { env } = parse(readFileSync(join(project, '.github/workflows/vault-drill.yml'), 'utf8'))
-  expect(existsSync(join(project, env.PACKAGE))).toBe(true)
-})
-
 test('another installation verifies the archive', async () => {
   const verify = '"$CHECKOUT/drill" evidence verify quarter.tar.gz --signers allowed_signers'
-  expect(await shell(verify, project)).toContain('the report follows from 3 signed runs')
+  expect(await shell(verify, user.project)).toContain('the report follows from 3 signed runs')
 })

@@ -7,7 +7,7 @@ jobs:
     uses: ./.github/workflows/test-all.yml
   # The site's generator is not pinned, so it runs without the right to publish.
   site:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
       - run: sh scripts/build-site && tar -czf docs.tar.gz site
@@ -15,7 +15,7 @@ jobs:
         with: { name: site, path: docs.tar.gz }
   publish:
     needs: [test, site]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions: { contents: write, packages: write, id-token: write, attestations: write }
     steps:
       - uses: actions/checkout@v5

@@ -37,6 +37,7 @@ const Run = z
 const Case = z.strictObject({
   about: z.string(),
   files: z.enum(['folder', 'checkout']).default('folder'),
+  needs: z.string().optional(),
   setup: z.string().optional(),
   runs: z.array(Run).min(1),
 })
@@ -64,7 +65,7 @@ export const readCases = (): readonly CaseRun[] =>
 export const scenarioOf = ({ command }: CaseRun): string | undefined =>
   /^run (\w\S*)/.exec(command)?.[1]
 
-/** Whether a run needs a process of its own, and Docker. The other runs are unit tests. */
+/** Whether a run needs Docker. The other runs are quick, and are end-to-end tests. */
 export const needsContainers = ({ command, setup, files }: CaseRun): boolean =>
   files === 'checkout' ||
   setup !== undefined ||

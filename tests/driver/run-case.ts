@@ -2,28 +2,18 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { shellQuote } from '../../harness/lib/quoted.ts'
 import { STATE } from '../../harness/lib/state-folder.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
-import { callDrill } from '../support/call-drill.ts'
 import { CHECKOUT } from '../support/checkout.ts'
+import { WITH_PRIVATE_IMPORTS } from '../support/package.ts'
 import { type Ended, runShell, shell } from '../support/run-shell.ts'
-import { CASES, type CaseRun, EXIT_CODES, type Failure, needsContainers } from './cases.ts'
+import { CASES, type CaseRun, EXIT_CODES, type Failure } from './cases.ts'
 
-/** What a copy of the checkout needs to run a scenario. */
-const CHECKOUT_PARTS = [
-  'harness',
-  'scenarios',
-  'runbook',
-  'load',
-  'compose',
-  'source-documents',
-  'tests/scenarios',
-  'vault-drill.yaml',
-  'package.json',
-  'version.json',
-]
+/** The example project and the test project. Both name applications in `scenarios`. */
+const PROJECT_PARTS = ['vault-drill.yaml', 'source-documents', 'tests/scenarios', 'scenarios']
+/** What a copy needs to run as a checkout. */
+const SOURCE_PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose']
 
 /**
  * Copies the files of a case, changes them, runs the command, and checks its answer. The copy and its
@@ -34,9 +24,7 @@ export async function runCase(run: CaseRun): Promise<void> {
   const copy = copyFiles(run)
   for (const [file, text] of applyEdits(run)) writeFileSync(join(copy, file), text)
   if (run.setup) await shell(run.setup, copy)
-  const { status, printed } = needsContainers(run)
-    ? await startCommand(run, copy)
-    : await callCommand(run, copy)
+  const { status, printed } = await startCommand(run, copy)
 
   const context = `${run.title ?? run.about}\n${copy}: vault-drill ${run.command}\n${printed}`
   const output = printed.replaceAll(/\s+/g, ' ')
@@ -51,14 +39,20 @@ export async function runCase(run: CaseRun): Promise<void> {
 const sourceOf = ({ files, folder }: CaseRun): string =>
   files === 'checkout' ? CHECKOUT : join(CASES, folder)
 
+/** Only a case that edits the source of vault-drill runs a checkout. All others run the package. */
+const editsSource = ({ files, edits }: CaseRun): boolean =>
+  files === 'checkout' && edits.some(([file]) => SOURCE_PARTS.includes(file.split('/')[0] ?? ''))
+
 /** The copy is inside the checkout, so that its programs find `node_modules`. */
 function copyFiles(run: CaseRun): string {
   const copy = join(CHECKOUT, 'reports/cases', run.id.replaceAll(':', '-'))
   rmSync(copy, { recursive: true, force: true })
-  for (const part of run.files === 'checkout' ? CHECKOUT_PARTS : ['.']) {
-    cpSync(join(sourceOf(run), part), join(copy, part), { recursive: true })
-  }
-  if (run.files === 'checkout') {
+  const parts = new Set([
+    ...(run.files === 'checkout' ? PROJECT_PARTS : ['.']),
+    ...(editsSource(run) ? [...SOURCE_PARTS, 'package.json', 'version.json'] : []),
+  ])
+  for (const part of parts) cpSync(join(sourceOf(run), part), join(copy, part), { recursive: true })
+  if (editsSource(run)) {
     mkdirSync(STATE, { recursive: true })
     symlinkSync(STATE, join(copy, '.drill'))
     symlinkSync(join(CHECKOUT, 'node_modules'), join(copy, 'node_modules'))
@@ -86,16 +80,9 @@ export function applyEdits(run: CaseRun): ReadonlyMap<string, string> {
 
 /** The command runs in a shell, because some commands take keys from file descriptors. */
 function startCommand(run: CaseRun, copy: string): Promise<Ended> {
-  const cli = join(run.files === 'checkout' ? copy : CHECKOUT, 'harness/cli.ts')
-  return runShell(`exec ${shellQuote(process.execPath)} ${shellQuote(cli)} ${run.command}`, copy)
-}
-
-async function callCommand({ command }: CaseRun, copy: string): Promise<Ended> {
-  const words = [...command.matchAll(/"([^"]*)"|\S+/g)].map(([word, inQuotes]) => inQuotes ?? word)
-  const before = process.cwd()
-  process.chdir(copy)
-  const { status, stdout, stderr } = await callDrill(words).finally(() => process.chdir(before))
-  return { status, printed: stdout + stderr }
+  return editsSource(run)
+    ? runShell(`exec node harness/cli.ts ${run.command}`, copy)
+    : runShell(`exec vault-drill ${run.command}`, copy, { env: WITH_PRIVATE_IMPORTS })
 }
 
 const failuresOf = ({ objectives, timeline }: Verdict): readonly Failure[] => [

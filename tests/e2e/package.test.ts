@@ -1,29 +1,34 @@
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import type { ScenarioRun } from '../../harness/report/run-kind.ts'
 import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
 import { openPage, startBrowser } from '../support/browser.ts'
 import { CHECKOUT } from '../support/checkout.ts'
-import { installPackage } from '../support/install-package.ts'
-import { runShell, shell } from '../support/run-shell.ts'
+import { createOrdinaryUser, type OrdinaryUser } from '../support/ordinary-user.ts'
+import { shell } from '../support/run-shell.ts'
 
-const DRILL = 'node_modules/.bin/vault-drill'
+let user: OrdinaryUser
 
-test('the packed file runs a drill, whose report opens in a browser and can be signed', async () => {
-  const home = mkdtempSync(join(tmpdir(), 'package-'))
-  onTestFinished(() => rmSync(home, { recursive: true }))
-  await installPackage(home)
+beforeAll(async () => {
+  user = await createOrdinaryUser()
+  await user.shell(
+    `npm install --global --ignore-scripts ./vault-drill-*.tgz
+    vault-drill init --rto 10min --rpo 15min
+    sed -i 's/# raft: .*/raft: { performance-multiplier: 1, autopilot-interval: 500ms }/' vault-drill.yaml`,
+  )
+})
+afterAll(() => user[Symbol.dispose]())
 
-  await shell(`${DRILL} init --rto 10min --rpo 15min`, home)
-  const raft = 'raft: { performance-multiplier: 1, autopilot-interval: 500ms }'
-  await shell(`sed -i.bak 's/# raft: .*/${raft}/' vault-drill.yaml`, home)
-  await shell(`${DRILL} run leader-crash --product vault --limit failover=30s`, home)
-  const { verdict, folder, entry } = (await readRun(join(home, 'reports/latest'), KINDS))
-    .scenarios[0] as ScenarioRun
+async function readLatest(): Promise<ScenarioRun> {
+  return (await readRun(join(user.project, 'reports/latest'), KINDS)).scenarios[0] as ScenarioRun
+}
+
+test('an ordinary user runs a drill, whose report opens in a browser and can be signed', async () => {
+  await user.shell('vault-drill run leader-crash --product vault --limit failover=30s')
+  const { verdict, folder, entry } = await readLatest()
   const failover = verdict.objectives.find(({ id }) => id === 'failover')
   expect(failover?.low).toBeGreaterThan(0)
   // Only a sampler that has recognized the cluster's containers knows the foreign share.
@@ -32,25 +37,39 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
   expect(host[0]?.from).toBeLessThan(history[0]?.call ?? 0)
 
   await using browser = await startBrowser()
-  const page = await openPage(browser, join(home, 'reports/latest/report.html'))
+  const page = await openPage(browser, join(user.project, 'reports/latest/report.html'))
   await page.locator(`[id="${entry.folder}"] canvas`).first().waitFor()
   const row = page.locator(`[id="${entry.folder}"] tr`, { hasText: 'Failover' }).first()
   expect((await row.textContent())?.replaceAll(/\s+/g, ' ')).toContain(failover?.measured)
 
-  const verify = `${DRILL} evidence verify reports/latest --signers signers`
-  await shell(
+  const verify = 'vault-drill evidence verify reports/latest --signers signers'
+  await user.shell(
     `ssh-keygen -q -t ed25519 -N '' -f key
     echo "ada@example.com $(cat key.pub)" > signers
-    ${DRILL} evidence sign reports/latest --key key --operator 'Ada <ada@example.com>'
+    vault-drill evidence sign reports/latest --key key --operator 'Ada <ada@example.com>'
     ${verify}`,
-    home,
   )
   // A failover alone meets neither the RTO nor the RPO, so the report exits with 1.
-  await runShell(`${DRILL} evidence report --archive audit.tar.gz`, home)
-  await shell(`./drill evidence verify ${home}/audit.tar.gz --signers ${home}/signers`, CHECKOUT)
+  await user.run('vault-drill evidence report --archive audit.tar.gz')
+  await shell(
+    `./drill evidence verify ${user.project}/audit.tar.gz --signers ${user.project}/signers`,
+    CHECKOUT,
+  )
   appendFileSync(join(folder, 'plan.json'), '\n')
-  expect(await runShell(verify, home)).toEqual({
+  expect(await user.run(verify)).toEqual({
     status: 1,
     printed: expect.stringContaining('plan.json'),
   })
+})
+
+test('an ordinary user runs a load test with k6', async () => {
+  // Another cluster runs beside this one, so the limit says nothing about speed.
+  await user.shell('vault-drill run load-slo:small --limit p99=5s')
+  const { verdict } = await readLatest()
+  expect(verdict.objectives).toContainEqual(
+    expect.objectContaining({
+      result: 'met',
+      measured: expect.stringMatching(/ in \d{4} requests/),
+    }),
+  )
 })

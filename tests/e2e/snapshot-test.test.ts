@@ -1,4 +1,4 @@
-import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -13,7 +13,7 @@ import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveRelease } from '../../harness/sandbox/images/images.ts'
 import { EventLog } from '../../harness/verdict/record/event-log.ts'
-import { callDrill } from '../support/call-drill.ts'
+import { runShell } from '../support/run-shell.ts'
 import { TUNED_CLUSTER } from '../support/tuned-raft.ts'
 
 /** The one snapshot test of CI. `snapshot-test.contract.test.ts` has each product, seal and option. */
@@ -49,28 +49,16 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
 
   const token = join(folder, 'token')
   writeFileSync(token, cluster.data.rootToken.reveal(), { mode: 0o600 })
-  const descriptor = openSync(token, 'r')
-  onTestFinished(() => closeSync(descriptor))
-  const { stdout, stderr, status } = await callDrill(
-    [
-      'snapshot',
-      'test',
-      `s3://${cluster.names.bucket}/`,
-      '--token-fd',
-      String(descriptor),
-      '--out',
-      folder,
-    ],
-    {
-      AWS_PROFILE: undefined,
-      AWS_ENDPOINT_URL: cluster.data.awsUrl,
-      AWS_REGION: REGION,
-      AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
-      AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
-    },
-  )
-  expect(stdout + stderr).toMatch(/^PASSED s3:.*\.snap/m)
+  const env = {
+    AWS_ENDPOINT_URL: cluster.data.awsUrl,
+    AWS_REGION: REGION,
+    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+  }
+  const command = `vault-drill snapshot test s3://${cluster.names.bucket}/ --token-fd 3 3< token`
+  const { status, printed } = await runShell(`unset AWS_PROFILE; ${command}`, folder, { env })
+  expect(printed).toMatch(/^PASSED s3:.*\.snap/m)
   // a, b, c and one that the start of the cluster wrote
-  expect(stdout).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
+  expect(printed).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
   expect(status).toBe(0)
 })

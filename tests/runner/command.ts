@@ -25,6 +25,5 @@ export const testCommand = (): Command =>
       process.chdir(CHECKOUT)
       const { ALL_CASES } = await import('../driver/all-cases.ts')
       const { runTests } = await import('./run-tests.ts')
-      const caseIds = ALL_CASES.filter(needsContainers).map(({ id }) => id)
-      process.exitCode = await runTests({ ...options, filters }, caseIds)
+      process.exitCode = await runTests({ ...options, filters }, ALL_CASES.filter(needsContainers))
     })

@@ -13,7 +13,8 @@ const FILES = {
   '.gitignore': '*',
   'vitest.config.mjs': `export default ${JSON.stringify({ test: { projects } })}`,
   'run.mjs': `import { runTests } from ${JSON.stringify(join(import.meta.dirname, './run-tests.ts'))}
-    process.exit(await runTests(JSON.parse(process.argv[2]), ['good/1', 'bad/1']))`,
+    const CASES = [{ id: 'good/1' }, { id: 'bad/1', needs: 'INPUT' }]
+    process.exit(await runTests(JSON.parse(process.argv[2]), CASES))`,
   'good.unit.mjs': "test('passes', () => {})",
   'skips.unit.mjs': "test('passes', () => {}); test.skip('needs a tool', () => {})",
   'hook.unit.mjs': "test('passes', () => {}); afterAll(() => expect(1).toBe(2))",
@@ -26,15 +27,24 @@ const FILES = {
   'all.cases.mjs': "test('good/1', () => {}); test('bad/1', () => expect(1).toBe(2))",
 }
 
-test('the summary and the exit code account for failures, skips and other commits', async () => {
+const commit = 'git -c user.name=a -c user.email=a commit --no-gpg-sign --allow-empty -m a'
+
+async function createRepository(files: Readonly<Record<string, string>>): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'run-tests-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text)
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
   symlinkSync(join(CHECKOUT, 'node_modules'), join(folder, 'node_modules'))
-  const commit = 'git -c user.name=a -c user.email=a commit --no-gpg-sign --allow-empty -m a'
   await shell(`git init; ${commit}`, folder)
+  return folder
+}
+
+const runCommand = (...filters: readonly string[]) =>
+  `node run.mjs '${JSON.stringify({ filters, all: true, resume: true })}'`
+
+test('the summary and the exit code account for failures, skips and other commits', async () => {
+  const folder = await createRepository(FILES)
   const resume = (...filters: readonly string[]) =>
-    runShell(`node run.mjs '${JSON.stringify({ filters, all: true, resume: true })}'`, folder)
+    runShell(`INPUT=given ${runCommand(...filters)}`, folder)
 
   const first = await resume()
   expect(first.printed).toContain('not run: skips.unit.mjs\n  needs a tool (skipped)')
@@ -48,4 +58,15 @@ test('the summary and the exit code account for failures, skips and other commit
   await shell(commit, folder)
   expect(await resume('bad/1')).toMatchObject({ status: 0 })
   expect(await resume('cases')).toMatchObject({ status: 2 })
+})
+
+test('a case without its private input is listed, and counts only if a filter names it', async () => {
+  const files = Object.entries(FILES).filter(([name]) => !name.endsWith('.unit.mjs'))
+  const folder = await createRepository(Object.fromEntries(files))
+  expect(await runShell(runCommand(), folder)).toEqual({
+    status: 0,
+    printed: expect.stringContaining('not run: bad/1\n  needs INPUT'),
+  })
+  expect(await runShell(runCommand('bad/1'), folder)).toMatchObject({ status: 2 })
+  expect(await runShell(`INPUT=given ${runCommand()}`, folder)).toMatchObject({ status: 1 })
 })

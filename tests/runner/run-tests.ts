@@ -3,19 +3,28 @@ import { hash } from 'node:crypto'
 import { createVitest } from 'vitest/node'
 import { print } from '../../harness/cli/print.ts'
 import { CASES, nameOf, Recorder } from './recorder.ts'
-import { exitCodeOf, forgetResult, isPending, readResult, summarize } from './results.ts'
+import {
+  exitCodeOf,
+  forgetResult,
+  isPending,
+  readResult,
+  saveResult,
+  summarize,
+} from './results.ts'
 import { type Item, type Selection, select } from './selection.ts'
 
 /**
  * Runs tests of the Vitest configuration in the working directory, and prints the summary.
- * @param caseIds the titles of the tests in the project `cases`
+ * @param cases the tests in the project `cases`. One that `needs` an unset environment variable is
+ *   listed as not run. It counts for the exit code only if a filter has selected it.
  * @returns the exit code: see `exitCodeOf`
  * @throws {WrongInput} for an invalid selection
  */
 export async function runTests(
   options: Selection & { readonly resume?: boolean },
-  caseIds: readonly string[],
+  cases: readonly { readonly id: string; readonly needs?: string | undefined }[],
 ): Promise<number> {
+  const caseIds = cases.map(({ id }) => id)
   const commit = describeCommit()
   const recorder = new Recorder(commit)
   const vitest = await createVitest({
@@ -37,10 +46,18 @@ export async function runTests(
   const selected = select(items, options)
   const pending = selected.filter((item) => !options.resume || isPending(readResult(item), commit))
   for (const item of pending) forgetResult(item)
+  const withoutInput = pending.filter((item) => {
+    const { needs } = cases.find(({ id }) => id === item.name) ?? {}
+    if (needs === undefined || process.env[needs]) return false
+    saveResult({ ...readResult(item), commit, tests: [`needs ${needs}`] })
+    return true
+  })
 
   // Vitest exits on Ctrl-C, and an interrupted run needs its summary most.
   process.once('exit', () => print(...summarize(selected.map(readResult))))
-  const names = new Set(pending.map(({ name }) => name))
+  const names = new Set(
+    pending.filter((item) => !withoutInput.includes(item)).map(({ name }) => name),
+  )
   const testNames = caseIds.filter((id) => names.has(id))
   const specifications = files.flatMap((file) => {
     if (file.project.name !== CASES) return names.has(nameOf(file)) ? file : []
@@ -52,8 +69,11 @@ export async function runTests(
     await vitest.standalone()
     await vitest.runTestSpecifications(specifications)
   }
+  const required = selected.filter(
+    (item) => options.filters.length > 0 || !withoutInput.includes(item),
+  )
   // Vitest also fails for errors that belong to no item.
-  return process.exitCode ? 1 : exitCodeOf(selected.map(readResult), commit)
+  return process.exitCode ? 1 : exitCodeOf(required.map(readResult), commit)
 }
 
 /** Returns `0a1b2c3d`, or `0a1b2c3d+4e5f` with a checksum of uncommitted changes. */

@@ -5,19 +5,27 @@ import { CHECKOUT } from './checkout.ts'
 /** `printed` has both output streams. `status` is null after a signal. */
 export type Ended = { readonly status: number | null; readonly printed: string }
 
-/**
- * Goes before a command. It sends SIGTERM to the command's process group when the test process ends,
- * or shortly before Vitest would abandon the test. So the output is kept, and no cluster is left.
- */
-export const SUPERVISED = 'setpriv --pdeathsig TERM timeout --verbose --kill-after 1m 28m'.split(
-  ' ',
-)
+export type ShellOptions = {
+  /** Further environment variables. */
+  readonly env?: Readonly<Record<string, string>>
+  /** The default ends the script shortly before Vitest would abandon its test. */
+  readonly limitMinutes?: number
+}
 
-/** Runs a Bash script with `set -e` and without colours. `$CHECKOUT` is the repository. */
-export async function runShell(script: string, cwd: string): Promise<Ended> {
-  const env = { ...process.env, CHECKOUT, NO_COLOR: '1' }
-  const [program = '', ...args] = [...SUPERVISED, 'bash', '-ec', script]
-  const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] })
+/**
+ * Runs a Bash script with `set -e` and without colours. `$CHECKOUT` is the repository. Its process
+ * group gets SIGTERM when the test process ends, or at the limit. So the output is kept, and no
+ * cluster is left.
+ */
+export async function runShell(
+  script: string,
+  cwd: string,
+  { limitMinutes = 28, ...options }: ShellOptions = {},
+): Promise<Ended> {
+  const env = { ...process.env, CHECKOUT, NO_COLOR: '1', ...options.env }
+  const timeout = ['timeout', '--verbose', '--kill-after', '1m', `${limitMinutes}m`]
+  const args = ['--pdeathsig', 'TERM', ...timeout, 'bash', '-ec', script]
+  const child = spawn('setpriv', args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] })
   let printed = ''
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text) => (printed += text))

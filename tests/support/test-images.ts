@@ -36,9 +36,6 @@ export const buildNodeImage = (): Promise<string> =>
     return buildTestImage('like-node', folder)
   })
 
-/** A script that packs the checkout into the current folder. */
-export const PACK = '(cd "$CHECKOUT" && npm pack --loglevel error --pack-destination "$OLDPWD")'
-
 /** A script that copies this host's Node and npm to `local/`, where any user can run them. */
 export const COPY_NODE = `mkdir -p local/bin local/lib/node_modules; cp "$(command -v node)" local/bin/
   cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." local/lib/node_modules/npm

@@ -7,7 +7,7 @@ import { buildRunLabels } from '../../harness/sandbox/engine/sweep.ts'
 import { type ImageName, resolveImages } from '../../harness/sandbox/images/images.ts'
 import { CHECKOUT } from './checkout.ts'
 import { shell } from './run-shell.ts'
-import { buildNodeImage, buildTestImage, PACK } from './test-images.ts'
+import { buildNodeImage, buildTestImage } from './test-images.ts'
 
 const FIXTURE = join(CHECKOUT, 'fixtures/user-machine')
 const PROJECT = '/home/runner/my project'
@@ -56,12 +56,12 @@ export async function startUserMachine(run: string) {
     )
   }
 
-  const fill = `${PACK}; node "$CHECKOUT/tests/support/save-snapshot.ts"
+  const fill = `cp "$PACKED" .; node "$CHECKOUT/tests/support/save-snapshot.ts"
     cp "$CHECKOUT"/fixtures/user-machine/{library.js,vault-drill.yaml} .
     echo '{ "type": "module" }' > package.json
     docker cp . '${machine.name}:${PROJECT}'`
   await inNewFolder((folder) => shell(fill, folder))
   await machine.script(`chown -R runner: '${PROJECT}'`)
-  await asUser('npm install --offline ./vault-drill-*.tgz')
+  await asUser('npm install --ignore-scripts --offline ./vault-drill-*.tgz')
   return { asUser, loadImages }
 }

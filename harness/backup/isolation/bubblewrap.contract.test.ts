@@ -41,7 +41,7 @@ const never = new AbortController().signal
 const patient = { timeout: minutes(2), interval: 500 }
 
 const testCommand = (name: string) =>
-  `node "$CHECKOUT/harness/cli.ts" snapshot test ${name}.snap --shares-fd 0 < ${name}.keys`
+  `vault-drill snapshot test ${name}.snap --shares-fd 0 < ${name}.keys`
 
 async function save(server: OneServer, name: string): Promise<void> {
   await server.save(join(folder, `${name}.snap`))

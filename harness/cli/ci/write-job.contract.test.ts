@@ -1,102 +1,139 @@
-/** Runs the steps of each generated job, as a user who is not root. */
+/**
+ * Runs the steps of each generated job, as a user who is not root, on nights that are red, leak a
+ * secret, or have shards. tests/tutorials.contract.test.ts runs the job with the whole night.
+ */
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { runShell, shell } from '../../../tests/support/run-shell.ts'
-import { COPY_NODE, PACK } from '../../../tests/support/test-images.ts'
+import { runGitHubJob } from '../../../tests/support/github-job.ts'
+import { createOrdinaryUser } from '../../../tests/support/ordinary-user.ts'
+import { shell } from '../../../tests/support/run-shell.ts'
 import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
 import { ensureTool } from '../../lib/packages/packages.ts'
 import { shellQuote } from '../../lib/quoted.ts'
 import { CI_FILES, type CiSystem } from './write-job.ts'
 
-const home = mkdtempSync(join(tmpdir(), 'ci-'))
-const DRILL = 'node "$CHECKOUT/harness/cli.ts"'
-
-beforeAll(async () => {
-  await shell(
-    `${PACK}; ${COPY_NODE}; ssh-keygen -q -t ed25519 -N '' -f key
-    echo "ci@example.com $(cat key.pub)" > signers; chown -R nobody .`,
-    home,
-  )
-})
-afterAll(() => rmSync(home, { recursive: true }))
+/** Writes the root token of its sandbox into its own run, where no filter can mask it. */
+const LEAK = `import { writeFileSync } from 'node:fs'
+import { noLostWrites, scenario } from 'vault-drill'
+export default scenario('', {
+  body: async ({ cluster }) =>
+    writeFileSync('reports/latest/leak/note.txt', cluster.data.rootToken.reveal()),
+  objectives: [noLostWrites()],
+})`
 
 /** Writes a job into a new repository, whose project is in `dr/`. No cluster meets its failover. */
-async function writeJob(system: CiSystem, scenarios: readonly string[]) {
-  const folder = mkdtempSync(join(home, 'repository-'))
-  await shell(
-    `git init -q; mkdir dr; cd dr; cp ${home}/*.tgz .
+async function writeJob(system: CiSystem, scenarios: readonly string[], shards = 1) {
+  const user = await createOrdinaryUser(
+    `git init -q; mkdir dr; mv *.tgz dr; cd dr
+    echo ${shellQuote(LEAK)} > leak.scenario.ts
     sed 's/failover: 30s/failover: 300ms/' "$CHECKOUT/fixtures/user-machine/vault-drill.yaml" > vault-drill.yaml
-    echo 'suites: { nightly: [${scenarios}] }' >> vault-drill.yaml
-    ${DRILL} init --ci ${system} --shards ${scenarios.length}; chown -R nobody ..`,
-    folder,
+    printf '%s\\n' 'scenarios: [leak.scenario.ts]' 'suites: { nightly: [${scenarios}] }' >> vault-drill.yaml
+    vault-drill init --ci ${system} --shards ${shards}
+    cd ../..; ssh-keygen -q -t ed25519 -N '' -f key; echo "ci@example.com $(cat key.pub)" > signers`,
   )
-  const text = readFileSync(join(folder, CI_FILES[system]), 'utf8')
+  const text = readFileSync(join(user.project, CI_FILES[system]), 'utf8')
   expect(text).not.toContain(tmpdir())
-  const asRunner = (script: string, env: object) => {
-    const all = {
-      HOME: home,
-      DRILL_SIGNING_KEY: readFileSync(join(home, 'key'), 'utf8').trim(),
-      ...env,
-    }
-    const variables = Object.entries(all).map(([name, value]) => shellQuote(`${name}=${value}`))
-    const user = '--reuid nobody --regid "$(stat -c %g /var/run/docker.sock)" --clear-groups'
-    const path = `PATH=$(tr '\\n' : < .path):${home}/local/bin:/usr/bin:/bin`
-    return runShell(
-      `[ -e .path ] || install -o nobody /dev/null .path
-      setpriv ${user} env -i ${path} ${variables.join(' ')} bash -ec ${shellQuote(script)}`,
-      folder,
-    )
+  return {
+    ...user,
+    file: parse(text),
+    key: readFileSync(join(user.home, 'key'), 'utf8').trim(),
+    verify: (path: string) =>
+      shell(`vault-drill evidence verify ${path} --signers ../signers`, user.project),
   }
-  const verify = (path: string) =>
-    shell(`${DRILL} evidence verify ${path} --signers ../signers`, folder)
-  return { folder, file: parse(text), asRunner, verify }
 }
+
+type GitHubJob = Awaited<ReturnType<typeof runGitHubJob>>
+
+/** Lists the paths that the job has uploaded or cached, by the first line of each. */
+const listStored = ({ actions }: GitHubJob) =>
+  actions
+    .filter(({ uses }) => /upload|save/.test(uses ?? ''))
+    .map((step) => step.with?.path?.split('\n')[0])
+
+const IMAGES = expect.stringContaining('images.tar')
 
 test('actionlint accepts the jobs for GitHub, and our own workflows', async () => {
   // Without ShellCheck, actionlint silently skips the scripts.
   await ensureTool('shellcheck', ['--version'], ['shellcheck'])
   const actionlint = shellQuote(await ensureHostProgram('actionlint'))
-  await shell(`${actionlint} "$CHECKOUT"/.github/workflows/*`, home)
-  for (const scenarios of [['standby-loss'], ['standby-loss', 'leader-crash']]) {
-    await shell(actionlint, (await writeJob('github', scenarios)).folder)
+  await shell(`${actionlint} "$CHECKOUT"/.github/workflows/*`, tmpdir())
+  for (const shards of [1, 2]) {
+    using user = await writeJob('github', ['standby-loss', 'leader-crash'], shards)
+    await shell(`${actionlint} ${CI_FILES.github}`, user.project)
   }
 })
 
-test('the job for GitHub installs the package, runs the night, and signs it', async () => {
-  const { folder, file, asRunner, verify } = await writeJob('github', ['standby-loss'])
-  const env = {
-    ...file.env,
-    RUNNER_TEMP: folder,
-    GITHUB_PATH: '.path',
-    GITHUB_STEP_SUMMARY: 'summary',
-  }
-  const { steps } = file.jobs.drill
-  for (const { run = ':' } of steps) {
-    const { status, printed } = await asRunner(run, env)
-    expect(status, printed).toBe(0)
-  }
+test('the job for GitHub signs a red night, and then stores no night with a secret', async () => {
+  using user = await writeJob('github', ['leader-crash'])
+  const secrets = { 'secrets.DRILL_SIGNING_KEY': user.key }
+  const red = await runGitHubJob(user, 'drill', secrets)
+  expect(red.commands['Run the drills']).toMatchObject({ status: 1 })
+  expect(listStored(red)).toEqual(['reports/latest/', 'reports/2*/run.json', IMAGES])
+  expect(red.summary).toContain('leader-crash')
   // An artifact has neither hidden files nor empty folders.
-  await shell(
-    `cp -rL ${steps.at(-1).with.path} artifact; find artifact '(' -name '.*' -o -type d -empty ')' -delete`,
-    folder,
+  await user.shell(
+    "cp -rL reports/latest/ artifact; find artifact '(' -name '.*' -o -type d -empty ')' -delete",
   )
-  expect(await verify('artifact')).toContain('What the run shows: Passed')
+  expect(await user.verify('artifact')).toContain('What the run shows: Failed')
+
+  await user.shell("sed -i 's/leader-crash/leak/' dr/vault-drill.yaml")
+  const cached = red.values.get('steps.export.outputs.key') as string
+  const context = { ...secrets, 'steps.cached.outputs.cache-matched-key': cached }
+  const leaking = await runGitHubJob(user, 'drill', context)
+  expect(leaking.commands).toMatchObject({
+    'Load the images of earlier nights': { status: 0 },
+    'Sign the run, whatever its result': { printed: expect.stringContaining('there is a secret') },
+  })
+  expect(listStored(leaking)).not.toContainEqual(expect.stringContaining('reports'))
+  expect(leaking.summary).toBe('')
+})
+
+test('the job for GitHub uploads a shard, unless it has a secret', async () => {
+  using user = await writeJob('github', ['standby-loss', 'leak'], 2)
+  // Exporting the images takes long, and another test covers it.
+  await user.shell(`sed -i '/xargs docker save/d' ${CI_FILES.github}`)
+  const uploads = []
+  for (const shard of ['1', '2']) {
+    const job = await runGitHubJob(user, 'drill', { 'matrix.shard': shard })
+    const [scenario] = globSync('*/plan.json', { cwd: join(user.project, 'reports/latest') })
+    uploads.push([scenario, listStored(job).includes('reports/latest/')])
+  }
+  expect(Object.fromEntries(uploads)).toEqual({
+    'standby-loss/plan.json': true,
+    'leak/plan.json': false,
+  })
 })
 
 test('with shards, the job for GitLab signs a red night, and stays red', async () => {
-  const { file, asRunner, verify } = await writeJob('gitlab', ['standby-loss', 'leader-crash'])
-  const { variables, before_script: before } = file['.vault-drill']
-  for (const index of [1, 2]) {
-    const env = { ...variables, CI_NODE_INDEX: index, CI_NODE_TOTAL: 2 }
-    await asRunner([...before, ...file['vault-drill'].script].join('\n'), env)
-    await asRunner(`${file['vault-drill'].after_script}; rm -r reports`, env)
+  using user = await writeJob('gitlab', ['standby-loss', 'leader-crash'], 2)
+  const { variables, before_script: before } = user.file['.vault-drill']
+  const { script, after_script: after } = user.file['vault-drill']
+  for (const index of ['1', '2']) {
+    const env = { ...variables, CI_NODE_INDEX: index, CI_NODE_TOTAL: '2' }
+    await user.run([...before, ...script].join('\n'), { env })
+    await user.shell([...after, 'rm -r reports'].join('\n'), { env })
   }
-  const script = [...before, ...file['vault-drill-sign'].script].join('\n')
-  const { status, printed } = await asRunner(script, { ...variables, CI_JOB_ID: 7 })
+  const env = { ...variables, CI_JOB_ID: '7', DRILL_SIGNING_KEY: user.key }
+  const sign = [...before, ...user.file['vault-drill-sign'].script].join('\n')
+  const { status, printed } = await user.run(sign, { env })
   expect(status, printed).toBe(1)
-  expect(await verify('evidence-7')).toContain('1 failed, 1 passed')
+  expect(await user.verify('evidence-7')).toContain('1 failed, 1 passed')
+})
+
+test('the job for GitLab stores no night with a secret', async () => {
+  using user = await writeJob('gitlab', ['leak'])
+  const { variables, before_script: before } = user.file['.vault-drill']
+  const { script, cache, artifacts } = user.file['vault-drill']
+  const env = { ...variables, CI_JOB_ID: '7', DRILL_SIGNING_KEY: user.key }
+  expect(await user.run([...before, ...script].join('\n'), { env })).toEqual({
+    status: 64,
+    printed: expect.stringContaining('there is a secret'),
+  })
+  expect(artifacts.paths).toEqual(['evidence-$CI_JOB_ID'])
+  expect(existsSync(join(user.project, 'evidence-7'))).toBe(false)
+  expect(globSync(cache.paths, { cwd: user.project })).toEqual([])
 })

@@ -13,6 +13,17 @@ export const CI_FILES = {
 }
 export type CiSystem = keyof typeof CI_FILES
 
+/** The protected environment of the job that signs. */
+const SIGNING_ENVIRONMENT = 'vault-drill-signing'
+
+/** Fails unless the run has ended, and has then found none of its secrets in its files. */
+const CHECK_SHARD = `node -e 'const { ended, leaks } = require("./reports/latest/run.json"); process.exit(Number(!ended || Boolean(leaks)))'`
+
+const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
+  github: `Create the environment ${SIGNING_ENVIRONMENT}, and limit it to the default branch. Store the private key as its secret DRILL_SIGNING_KEY.`,
+  gitlab: `Store the private key as the protected variable DRILL_SIGNING_KEY, for the environment ${SIGNING_ENVIRONMENT}.`,
+}
+
 const LAST_STEPS: Readonly<Record<CiSystem, string>> = {
   github: 'In the settings of Actions, raise the retention of artifacts to 400 days.',
   gitlab: `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule. If your "stages" lack "test", change the job's stage.`,
@@ -45,10 +56,12 @@ export function writeCiJob(system: CiSystem, project: Project, shards = 1): stri
   const liquid = new Liquid({ outputDelimiterLeft: '<%=', outputDelimiterRight: '%>' })
   const template = readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8')
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, liquid.parseAndRenderSync(template, { packed, target, folder, shards }))
+  const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
+  const job = liquid.parseAndRenderSync(template, { ...fixed, packed, target, folder, shards })
+  writeFileSync(path, job)
   return `Wrote ${path}. To finish:
   1. Commit the job and the project, with ${packed} beside ${project.file}. Or set PACKAGE in the job to its URL.
-  2. Create a key: ssh-keygen -t ed25519 -N '' -f ~/drill-key
-  3. Store the private key as the CI secret DRILL_SIGNING_KEY, and set SIGNER in the job.
+  2. Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job.
+  3. ${KEY_PLACES[system]}
   4. ${LAST_STEPS[system]}`
 }

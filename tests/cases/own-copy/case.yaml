@@ -1,5 +1,5 @@
 about: A copy of the built-in runbook works at a site with its own region, keys and backup prefix.
-setup: node "$CHECKOUT/harness/cli.ts" init --runbook
+setup: vault-drill init --runbook
 runs:
   - name: restore
     command: run full-restore

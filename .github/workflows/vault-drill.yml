@@ -1,0 +1,91 @@
+name: vault-drill
+on:
+  schedule: [{ cron: '0 3 * * *' }]
+  workflow_dispatch:
+permissions: { contents: read }
+env:
+  PACKAGE: ./vault-drill-1.0.0.tgz
+  SIGNER: CI <ci@example.com>
+jobs:
+  drill:
+    # Limit this environment to the default branch, so that no other branch can read its key.
+    environment: vault-drill-signing
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v6
+        with: { node-version: 24 }
+      - name: Pack the checkout
+        run: npm ci --ignore-scripts && npm pack
+      - name: Install vault-drill
+        run: |
+          npm install --global --ignore-scripts --prefix "$RUNNER_TEMP/tools" "$PACKAGE"
+          echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
+      - uses: actions/cache/restore@v5
+        id: cached
+        with:
+          path: |
+            ${{ runner.temp }}/images.tar
+            ~/.local/state/vault-drill/tools
+          key: vault-drill-images-${{ strategy.job-index }}-
+          restore-keys: vault-drill-images-${{ strategy.job-index }}-
+      - name: Load the images of earlier nights
+        if: ${{ steps.cached.outputs.cache-matched-key }}
+        run: docker load --input "$RUNNER_TEMP/images.tar"
+      # With the earlier results, a red night names what has changed since the last pass.
+      - uses: actions/cache/restore@v5
+        with:
+          path: |
+            reports/2*/run.json
+            reports/2*/*/*.json
+          key: vault-drill-results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: vault-drill-results-${{ strategy.job-index }}-
+      - name: Run the drills
+        run: vault-drill run --suite nightly --on docker --project './'
+      # Signing refuses a run that contains a secret. Such a run does not leave the runner.
+      - name: Sign the run, whatever its result
+        id: sign
+        if: ${{ !cancelled() }}
+        env:
+          DRILL_SIGNING_KEY: ${{ secrets.DRILL_SIGNING_KEY }}
+        run: |
+          key=$(mktemp) && trap 'rm "$key"' EXIT
+          echo "$DRILL_SIGNING_KEY" > "$key"
+          vault-drill evidence sign reports/latest --key "$key" --operator "$SIGNER"
+          cat reports/latest/report.md >> "$GITHUB_STEP_SUMMARY"
+      - uses: actions/upload-artifact@v6
+        if: ${{ !cancelled() && steps.sign.outcome == 'success' }}
+        with:
+          name: evidence-${{ github.run_id }}-${{ github.run_attempt }}
+          path: reports/latest/
+          retention-days: 400 # an audit period of a year; the repository's limit also applies
+      - uses: actions/cache/save@v5
+        if: ${{ !cancelled() && steps.sign.outcome == 'success' }}
+        with:
+          path: |
+            reports/2*/run.json
+            reports/2*/*/*.json
+          key: vault-drill-results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
+      # The name of an image changes with its contents.
+      - name: Export the images if they have changed
+        id: export
+        if: ${{ !cancelled() }}
+        env:
+          PREFIX: vault-drill-images-${{ strategy.job-index }}-
+          CACHED: ${{ steps.cached.outputs.cache-matched-key }}
+        run: |
+          names=$(vault-drill images list --names)
+          key=$PREFIX$(sha256sum <<< "$names" | cut -c 1-16)
+          if [ -n "$names" ] && [ "$key" != "$CACHED" ]; then
+            xargs docker save --output "$RUNNER_TEMP/images.tar" <<< "$names"
+            echo "key=$key" >> "$GITHUB_OUTPUT"
+          fi
+      - uses: actions/cache/save@v5
+        if: ${{ !cancelled() && steps.export.outputs.key }}
+        with:
+          path: |
+            ${{ runner.temp }}/images.tar
+            ~/.local/state/vault-drill/tools
+          key: ${{ steps.export.outputs.key }}
