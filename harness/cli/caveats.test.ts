@@ -31,7 +31,7 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'built-in-generate-root': [{}, 'without a token is assumed'],
   chart: [{ chart: 'vault-0.31.0' }, 'installed vault-0.31.0'],
   'postcondition-not-checked': [{ procedure: 'a', title: 'b', why: 'c' }, 'checked that b: c'],
-  'no-provisioning-time': [{ keptHosts: false }, 'does not include the provisioning'],
+  'no-provisioning-time': [{}, 'does not include the provisioning'],
   'rpo-assumed': [{}, 'assumes the backup schedule'],
   'application-not-proven': [{ name: 'shop' }, 'each instance of shop'],
   'application-not-run': [{ name: 'shop', why: 'no image' }, 'did not run: no image'],

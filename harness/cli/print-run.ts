@@ -13,7 +13,6 @@ import { StatusLine } from './status-line.ts'
 
 /** Prints what happens in a run: a line for each event, and each verdict. */
 export class RunScreen {
-  readonly #kind: RunKind
   readonly #status: StatusLine
   readonly #nameWidth: number
   readonly #isAlone: boolean
@@ -21,9 +20,8 @@ export class RunScreen {
   readonly #alerts = new Map<string, string>()
 
   /** @param hasStatus whether a status line shows what each scenario is doing */
-  constructor(kind: RunKind, jobs: readonly Job[], hasStatus: boolean) {
+  constructor(jobs: readonly Job[], hasStatus: boolean) {
     printUserInputs(jobs)
-    this.#kind = kind
     this.#status = new StatusLine(jobs, hasStatus)
     this.#isAlone = jobs.length <= 1
     this.#nameWidth = this.#isAlone ? 0 : Math.max(...jobs.map(({ label }) => label.length))
@@ -33,7 +31,7 @@ export class RunScreen {
     this.#status.follow(job, event)
     if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
-    const text = describeEvent(event, this.#kind)
+    const text = describeEvent(event)
     if (text === undefined) return
     const time = formatElapsedPrefix(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''

@@ -93,7 +93,7 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const isAttended = open.some(({ plan }) => plan.attended)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
   // The status line would overwrite the user's input.
-  const screen = new RunScreen(DRILL, open, process.stdout.isTTY && !isAttended)
+  const screen = new RunScreen(open, process.stdout.isTTY && !isAttended)
   return runAll({
     ...work,
     keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),

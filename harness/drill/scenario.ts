@@ -139,15 +139,8 @@ export const scenario = (title: string, parts: Omit<Scenario, 'title'>): Scenari
  */
 export function runbook(procedure: string, values: Values = {}): Action {
   const run = (drill: Drill) => drill.runProcedure(procedure, { values })
-  const action = Object.assign(run, { procedure, values })
-  procedureCalls.add(action)
-  return action
+  return Object.assign(run, { procedure, values })
 }
-
-const procedureCalls = new WeakSet<Action>()
-
-/** Whether {@link runbook} created the action. Any other function could also set `procedure`. */
-export const isProcedureCall = (action: Action): boolean => procedureCalls.has(action)
 
 /**
  * Waits until the alert is delivered, and runs the procedure that it names. The scenario needs

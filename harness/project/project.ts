@@ -75,7 +75,7 @@ export function loadProject(named?: string): Project {
   return readProject(file)
 }
 
-/** Returns the project with the general limits of a sandbox target or of a live cluster. */
+/** Returns the project with the general limits of a sandbox target or of a watched cluster. */
 export function applyTargetObjectives(target: string, project: Project): Project {
   const objectives = { ...project.objectives }
   for (const { target: on, scenarios, latency, ...own } of objectives.overrides) {

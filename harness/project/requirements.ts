@@ -21,7 +21,7 @@ const Entry = z
     limit: Limit.optional().describe('A duration or an error rate. Each scenario must enforce it.'),
     'limit-source': Text.optional().describe('Where the limit comes from, if not from `source`.'),
     scenarios: z.array(Text).default([]).describe('The scenarios that test it.'),
-    on: Text.optional().describe('The cluster on which they run. Default: the sandbox.'),
+    on: Text.optional().describe('For a watch: its name below `clusters`.'),
     every: Interval.optional().describe('How often it must be proved. Default: `evidence.every`.'),
     controls: z
       .array(Text)

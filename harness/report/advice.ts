@@ -115,7 +115,7 @@ export const ADVICE: readonly Advice[] = [
 /** Returns what to do about an inconclusive run, and `undefined` for any other result. */
 export function findAdvice({ result, reasons: [reason], cluster }: Verdict): string | undefined {
   if (result !== 'inconclusive') return undefined
-  // `ADVICE` assumes a sandbox, where a run can simply be repeated. Live clusters get other advice.
+  // `ADVICE` assumes a sandbox, where a run can simply be repeated. A watch gets other advice.
   if (cluster !== undefined) return 'Before the next drill, read docs/watch.md.'
   return ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action
 }

@@ -80,9 +80,9 @@ const CAVEATS = {
     ({ procedure, title, why }) =>
       `after ${procedure}, it could not be checked that ${title}: ${why}`,
   ),
-  'no-provisioning-time': important<{ keptHosts: boolean }>(
-    ({ keptHosts }) =>
-      `the RTO does not include the provisioning of hosts, because ${keptHosts ? 'the hosts stayed' : 'containers take seconds'}; set site.provisioning-time in the project file`,
+  'no-provisioning-time': important(
+    () =>
+      'the RTO does not include the provisioning of hosts, because containers take seconds; set site.provisioning-time in the project file',
   ),
   'rpo-assumed': important(
     () =>

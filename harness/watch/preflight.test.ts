@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { stringify } from 'yaml'
-import { Reader } from '../drill/traffic/read-back.ts'
 import { Recorder } from '../drill/traffic/recorder.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
 import { HttpClient } from '../lib/http.ts'
@@ -135,7 +134,7 @@ test('a watch is refused if its record cannot be written', async () => {
   await expect(preflight('own', await serve(), { ...REQUEST, out })).rejects.toThrow('--out')
 })
 
-test('client processes use the proxy and the certificate, and record no text of the server', async () => {
+test('probes use the proxy and the certificate, and record no text of the server', async () => {
   let tunnels = 0
   const proxy = createProxy().on('connect', ({ url = '' }, socket) => {
     tunnels++
@@ -149,26 +148,19 @@ test('client processes use the proxy and the certificate, and record no text of 
   const project = await serve({
     secret: [200, { ...secret, errors: ['CANARY permission denied'] }],
   })
-  const { endpoint, token } = await connect('own', project)
+  const { endpoint } = await connect('own', project)
+  tunnels = 0
   const [clock, http] = [new Clock(), new HttpClient(endpoint)]
   const recorder = new Recorder(folder, clock, { path: 'secret/data/', token: () => 'test' })
   const request = { client: 'watch', lane: 'write', key: 'a', via: 'balancer', due: 0 } as const
   const written = await recorder.send(http, { ...request, f: 'write' }, 60_000)
   const health = await recorder.send(http, { ...request, f: 'health' }, 60_000)
+  const read = await recorder.send(http, { ...request, lane: 'read', f: 'read' }, 60_000)
   recorder.close()
   expect([written.error, health.outcome]).toEqual(['HTTP 200, permission denied', 'unknown'])
-  tunnels = 0
-  await new Reader().readBack({
-    folder,
-    origin: clock.origin,
-    path: 'secret/data/',
-    via: 'balancer',
-    endpoint,
-    token: token.current,
-  })
   const history = readFileSync(join(folder, 'history.jsonl'), 'utf8')
   expect(tunnels).toBeGreaterThan(0)
-  expect(history).toMatch(/"read-back".*"outcome":"ok"/)
+  expect(read.outcome).toBe('ok')
   expect(history).not.toContain('CANARY')
 })
 

@@ -3,8 +3,8 @@ import { type Selection, select } from './selection.ts'
 
 const ITEMS = [
   { project: 'unit', name: 'cases.test.ts' },
-  { project: 'e2e', name: 'live.test.ts' },
-  { project: 'contract', name: 'live.contract.test.ts' },
+  { project: 'e2e', name: 'watch.test.ts' },
+  { project: 'contract', name: 'watch.contract.test.ts' },
   { project: 'cases', name: 'controls/rate-limit' },
   { project: 'cases', name: 'controls/rate-limit-after-failover' },
 ]
@@ -13,7 +13,7 @@ test.for<[Partial<Selection>, readonly number[]]>([
   [{}, [0, 1]],
   [{ all: true }, [0, 1, 2, 3, 4]],
   [{ filters: ['cases'] }, [3, 4]],
-  [{ filters: ['live', 'unit', 'e2e'] }, [0, 1, 2]],
+  [{ filters: ['watch', 'unit', 'e2e'] }, [0, 1, 2]],
   [{ filters: ['controls/rate-limit'], all: true }, [3]],
   [{ all: true, shard: '1/2' }, [0, 2, 4]],
   [{ all: true, shard: '2/2' }, [1, 3]],

@@ -144,7 +144,7 @@ function listDrillCaveats({ plan, events }: Facts): readonly Caveat[] {
     if (chart !== undefined) caveats.push({ code: 'chart', chart })
   }
   if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
-    caveats.push({ code: 'no-provisioning-time', keptHosts: false })
+    caveats.push({ code: 'no-provisioning-time' })
   }
   const restores = ofType(events, 'restore')
   const hasSchedule = plan.objectives.some(

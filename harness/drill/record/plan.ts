@@ -116,5 +116,5 @@ export const Plan = AnyPlan.extend({
 })
 export type Plan = z.infer<typeof Plan>
 
-/** The record of a scenario, in a sandbox or on a live cluster. */
+/** The record of a scenario. */
 export type DrillRecord = RunRecord<Plan>

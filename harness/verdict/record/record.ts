@@ -181,7 +181,7 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('cluster', {
     nodes: list(z.string()),
     leader: z.string(),
-    /** The cluster's start-up time: 0 for a reused cluster, and unset for a live cluster. */
+    /** The cluster's start-up time, or 0 for a reused cluster. */
     bootMs: Ms.optional(),
     /** The scenarios that have used this cluster before, in their order. */
     usedBy: list(z.string()).optional(),
