@@ -115,24 +115,21 @@ const removeFolded = (text: string): string =>
 describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
   const outputs = await renderOutputs(names)
 
-  describe.each(['terminal', 'report.html', 'report.md', 'junit.xml', 'evidence.html'])(
-    '%s',
-    (format) => {
-      const output = outputs[format] ?? ''
-      const [whole, visible] = [removeEscapes(output), removeEscapes(removeFolded(output))]
+  describe.each(['terminal', 'report.html', 'report.md', 'junit.xml'])('%s', (format) => {
+    const output = outputs[format] ?? ''
+    const [whole, visible] = [removeEscapes(output), removeEscapes(removeFolded(output))]
 
-      test.each(all.filter(({ isRoutine }) => !isRoutine))('always shows $code', ({ shows }) => {
-        expect(visible.includes(shows)).toBe(true)
-      })
+    test.each(all.filter(({ isRoutine }) => !isRoutine))('always shows $code', ({ shows }) => {
+      expect(visible.includes(shows)).toBe(true)
+    })
 
-      // JUnit cannot fold text, and the terminal refers to the report.
-      test.each(all.filter(({ isRoutine }) => isRoutine))('counts $code', ({ shows }) => {
-        expect(visible.includes('4 routine caveats')).toBe(true)
-        expect(visible.includes(shows)).toBe(format === 'junit.xml')
-        expect(whole.includes(shows)).toBe(format !== 'terminal')
-      })
-    },
-  )
+    // JUnit cannot fold text, and the terminal refers to the report.
+    test.each(all.filter(({ isRoutine }) => isRoutine))('counts $code', ({ shows }) => {
+      expect(visible.includes('4 routine caveats')).toBe(true)
+      expect(visible.includes(shows)).toBe(format === 'junit.xml')
+      expect(whole.includes(shows)).toBe(format !== 'terminal')
+    })
+  })
 })
 
 test('the reason for a result is not counted as a caveat that the reader cannot find', async () => {

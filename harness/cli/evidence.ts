@@ -13,11 +13,11 @@ import {
 } from '../evidence/audit.ts'
 import { renderAuditPage } from '../evidence/audit-page.ts'
 import { countsAsEvidence, readDrills } from '../evidence/drills.ts'
-import { describeOrigin } from '../evidence/page.ts'
 import { readPolicy } from '../evidence/policy.ts'
 import { REVIEW } from '../evidence/review.ts'
+import { describeOrigin } from '../evidence/review-sections.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
-import { FIRST_PAGE, isOtherVersion, verifyRun } from '../evidence/verify.ts'
+import { isOtherVersion, verifyRun } from '../evidence/verify.ts'
 import { describeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
@@ -132,7 +132,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     '',
     `What the run shows: ${summarizeRun(run)}`,
     notCompared.length === 0
-      ? `Read ${join(folder, FIRST_PAGE)} first.`
+      ? `report ${join(folder, 'report.html')}`
       : `For a report with verified text: vault-drill report ${folder} --out FOLDER`,
   )
   if (notCompared.length > 0) process.exitCode = 2

@@ -4,7 +4,8 @@ import { dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
 import { RunFolder } from '../drill/run-folder.ts'
-import { isInvalid, verifyRun } from '../evidence/verify.ts'
+import { listReviewSections } from '../evidence/review-sections.ts'
+import { isInvalid, type VerifiedRun, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
@@ -39,16 +40,11 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   const address = notify ? readNotifyAddress() : undefined
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
   await RunFolder.endKilledRun(folder, KINDS)
-  const { run, isSigned, notCompared } = await verifyRun(folder, KINDS)
+  const verified = await verifyRun(folder, KINDS)
+  const { run, notCompared } = verified
   if (metrics === undefined) {
-    // A signed report cannot be written again, so it is opened if it matches the records.
-    const isVerified = isSigned && run.problems.length === 0 && notCompared.length === 0
-    const isOnlyOpened = open && out === undefined && isVerified
-    const path = isOnlyOpened
-      ? join(folder, 'report.html')
-      : await writeReport(run, out).catch(suggestFolder)
-    const notes = notCompared.map((file) => `${file} differs: another version wrote it`)
-    print(...describeTotals(run), ...notes, `report ${path}`)
+    const path = await provideReport(verified, options)
+    print(...describeTotals(run), ...notCompared.map(describeOtherWriter), `report ${path}`)
     if (open) await openInBrowser(path)
   } else await publishMetrics(metrics, renderMetrics(run))
   await announce(run, address)
@@ -56,6 +52,31 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   const { exitCode = 2 } = run.file
   process.exitCode = exitCode || (run.problems.length > 0 ? 2 : 0)
 }
+
+/**
+ * Writes the reports, and returns the path of the HTML report. That of a signed run cannot be written
+ * again, so `--open` gets the signed page, if it matches the raw files.
+ */
+async function provideReport(verified: VerifiedRun, { open, out }: Options): Promise<string> {
+  const { run, review, isSigned, notCompared, hasVerifiedReports } = verified
+  if (!isSigned || !open || out !== undefined) {
+    return writeReport(run, out, isSigned ? listReviewSections(run, review) : []).catch(
+      suggestFolder,
+    )
+  }
+  const path = join(run.folder, 'report.html')
+  if (hasVerifiedReports) {
+    say('The signers are not verified: "vault-drill evidence verify" shows who has signed.')
+    return path
+  }
+  const reasons = [...run.problems.map(({ text }) => text), ...notCompared.map(describeOtherWriter)]
+  throw new WrongInput(
+    [`${path} is not verified, so it is not opened:`, ...reasons].join('\n  ') +
+      '\nFor a new report from the raw files, name another folder: --out FOLDER',
+  )
+}
+
+const describeOtherWriter = (file: string): string => `${file} differs: another version wrote it`
 
 /** Opens a page. A missing browser does not change the exit code, which is the run's result. */
 async function openInBrowser(path: string): Promise<void> {

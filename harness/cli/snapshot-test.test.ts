@@ -217,9 +217,7 @@ test('a snapshot test leaves a record that can be signed, verified, and found ag
   const verified = await call('evidence', 'verify', run, '--signers', join(folder, 'signers'))
   expect(verified.stdout).toContain('ada@example.com (verified) has signed as operator')
   expect(verified.status).toBe(0)
-  expect(readFileSync(join(run, 'evidence.html'), 'utf8')).toContain(
-    'The backup cannot be restored',
-  )
+  expect(readFileSync(join(run, 'report.html'), 'utf8')).toContain('The backup cannot be restored')
   const { stdout } = await call('history', 'snapshot-test', '--from', join(folder, 'reports'))
   expect(stdout).toMatch(/^snapshot-test +\S+ +0\/1 passed/)
 })

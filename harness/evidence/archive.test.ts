@@ -2,7 +2,7 @@ import { execSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeQuarter } from '../../tests/support/write-quarter.ts'
@@ -80,6 +80,13 @@ describe('an archive', { timeout: 60_000 }, () => {
       )
     },
   )
+
+  test('links to the report of each run', () => {
+    const page = readFileSync(join(home, UNPACKED, 'audit-report.html'), 'utf8')
+    const links = new Set([...page.matchAll(/<a href="([^"]+)"/g)].map(([, link]) => link))
+    const runs = readdirSync(join(home, UNPACKED, 'runs'))
+    expect(links).toEqual(new Set(runs.map((name) => `runs/${name}/report.html`)))
+  })
 
   test('that the version of its runs wrote has verified results, and unverified text', async () => {
     const folder = copy(UNPACKED)
@@ -162,18 +169,3 @@ test.each([
   expect(status).toBe(0)
   expect(stdout.includes('only this version can verify')).toBe(isWarned)
 })
-
-test('"report --open" opens the report of a signed run, unless it was changed', async () => {
-  const reports = copy('reports')
-  const run = join(reports, readdirSync(join(home, UNPACKED, 'runs')).sort()[1] ?? '')
-  vi.stubEnv('PATH', `${reports}:${process.env.PATH}`)
-  onTestFinished(() => void vi.unstubAllEnvs())
-  sh('ln -s /usr/bin/true xdg-open && ln -s /usr/bin/true open', reports)
-  expect(await callDrill(['report', run, '--open'])).toMatchObject({
-    status: 0,
-    stdout: expect.stringContaining(`report ${run}/report.html`),
-  })
-  expect((await verify(run)).status).toBe(0)
-  sh('echo Passed > report.html', run)
-  expect((await callDrill(['report', run, '--open'])).stderr).toContain('name another folder')
-}, 60_000)

@@ -21,12 +21,10 @@ import type { Finding } from './corrective-actions.ts'
 import { countsAsEvidence } from './drills.ts'
 import {
   ACTION_COLUMNS,
-  AUDIT_HEAD,
-  describeCode,
   describeOrigin,
-  renderLimitations,
+  listLimitations,
   tabulateAction,
-} from './page.ts'
+} from './review-sections.ts'
 import { ABOUT_STANDARDS, listClauses } from './standards.ts'
 import type { VerifiedRun } from './verify.ts'
 
@@ -45,12 +43,13 @@ type Link = (drill: VerifiedRun) => Html
 export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Options): string {
   const { rows, runs, findings, period, policy } = audit
   const { title, sentence } = summarizeAudit(audit)
+  const { commit, isChanged } = code ?? readCodeVersion()
   const when = `${formatDay(period.since)} to ${formatDay(period.until)}`
   const link: Link = (drill) => {
     const day = formatDay(getDay(drill))
     if (!countsAsEvidence(drill)) return html`${day} (not counted as signed)`
     if (drill.notCompared.length > 0) return html`${day} (only its raw files are verified)`
-    return html`<a href="${encodeLink(locate(drill.run))}/evidence.html">${day}</a>`
+    return html`<a href="${encodeLink(locate(drill.run))}/report.html">${day}</a>`
   }
   const signed = runs.filter(countsAsEvidence)
   const listed = runs.filter((each) => each.isSigned || buildOverview(each.run).result !== 'passed')
@@ -89,10 +88,27 @@ ${renderPart(
 )}
 ${listed.length < runs.length && html`<p>Not listed: ${count(runs.length - listed.length, 'unsigned run')} that passed.</p>`}
 ${cited.length > 0 && html`<h2>What was tested and assumed</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
-${renderLimitations(signed.map(({ run }) => run))}
-<footer>This report was written by ${describeCode(code ?? readCodeVersion())}. The report itself is not signed.</footer>`
-  return renderPage(`Audit report, ${when}`, AUDIT_HEAD, body)
+<h2>Limitations</h2>${renderHtml(listLimitations(signed.map(({ run }) => run)))}
+<footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. The report itself is not signed.</footer>`
+  return renderPage(`Audit report, ${when}`, HEAD, body)
 }
+
+/** The audit report runs no script. */
+const HEAD = html`<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
+<style>body h2 { display: block; margin: 2.5rem 0 0.75rem }
+body > p + p, p + table, table + p { margin-top: 0.75rem }
+li, p { max-width: 52rem }
+td a { white-space: nowrap }
+td a + small { display: block; white-space: normal; overflow-wrap: anywhere }
+.audit table { table-layout: fixed; overflow-wrap: break-word; margin-bottom: 1rem }
+.audit th:nth-child(2) { width: 12% }
+.audit th:nth-child(3) { width: 34% }
+.audit th:nth-child(4) { width: 14% }
+footer { break-before: avoid }
+.conditions { margin-top: 1rem; break-inside: avoid }
+.conditions .part { margin: 0.5rem 0 0 1rem }
+@media screen and (max-width: 40rem) { table { display: block; overflow-x: auto } body td { padding-right: 0.5rem } }
+@media print { body h2 { break-after: avoid; margin-top: 1.5rem } body :is(td, th) { padding-right: 0.75rem } }</style>`
 
 const renderPart = (title: string, ...[columns, rows]: Parameters<typeof renderTable>) =>
   rows.length > 0 && html`<h2>${title}</h2>${renderTable(columns, rows)}`

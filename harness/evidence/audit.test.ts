@@ -15,8 +15,7 @@ import { loadProject } from '../project/project.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import { buildAudit } from './audit.ts'
 import { readPolicy } from './policy.ts'
-import { renderRunPage } from './run-page.ts'
-import { type VerifiedRun, verifyRun } from './verify.ts'
+import { renderPages, type VerifiedRun, verifyRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'audit-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -55,9 +54,13 @@ test('a killed standby measures neither the RTO nor the RPO, also on its own pag
   const killed = await drill('standby', '08-18')
   const { RTO, RPO } = await audit([killed])
   expect([RTO, RPO]).toEqual(Array(2).fill('not measured: No fully signed run has tested it.'))
-  expect(await renderRunPage(killed, killed.run.file.code)).toMatch(
-    /RTO.{0,20}Not measured.*RPO.{0,20}Not measured/s,
-  )
+  const { 'report.html': page } = await renderPages(killed.run)
+  expect(page).toMatch(/RTO and RPO of a restore.{0,20}not measured in this run/)
+})
+
+test('the signed report of a restore says which scenario has the RTO and the RPO', async () => {
+  const { 'report.html': page } = await renderPages(restored.run)
+  expect(page).toMatch(/RTO and RPO of a restore.{0,20}see full-restore \(passed\)/)
 })
 
 describe('after a restore', async () => {

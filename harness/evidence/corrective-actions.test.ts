@@ -12,7 +12,10 @@ import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { type CorrectiveAction, listFindings } from './corrective-actions.ts'
-import type { Reviewed } from './review.ts'
+import type { VerifiedRun } from './verify.ts'
+
+type Reviewed = Pick<VerifiedRun, 'run' | 'review'>
+
 import { readReview } from './review.ts'
 import { CLAUSES, showsFacts } from './standards.ts'
 

@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +14,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { NO_CLIENTS } from '../../tests/records/no-clients.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
-import { writeRun } from '../../tests/support/write-run.ts'
+import { HEADER, writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { resolvePlan } from '../drill/plan/resolve-plan.ts'
 import { scenario } from '../drill/scenario.ts'
@@ -410,16 +411,24 @@ test('does not sign as approver with the key of the operator', async () => {
   expect((await verify(folder, signers)).problems).toEqual([`${GRACE} has not signed as approver`])
 })
 
-test('the first page says what was drilled, by whom, and the corrective actions', async () => {
+test('the signed report says what was drilled, by whom, and how to verify that', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   const failure = '| key-rotated: the state of the key: expected true, found false |'
   edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
-  await prepareEvidence(folder, KINDS, ADA)
-  const text = readFileSync(join(folder, 'evidence.html'), 'utf8')
+  edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
+  edit(folder, 'review.md', 'in scope:', 'in scope: the Vault of the shop')
+  await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
+  const text = readFileSync(join(folder, 'report.html'), 'utf8')
     .replaceAll(/<[^>]+>|\s+/g, ' ')
     .replaceAll(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
     .replaceAll(/ +/g, ' ')
-  expect(text).toMatch(/Operator: Ada Lovelace .* · Approver: none/)
+  expect(text).toContain(`Operator ${ADA} (not verified) SHA256SUMS.operator.sig`)
+  expect(text).toContain(`Approver ${GRACE} (not verified) SHA256SUMS.approver.sig`)
+  expect(text).toContain('vault-drill evidence verify . --signers')
+  expect(text).toMatch(/Tested Sandbox, OpenBao 2.6.2 .* System in scope the Vault of the shop/)
+  expect(text).toMatch(
+    /Limitations Each drill ran on one host.* does not show when they were signed/,
+  )
   expect(text).toMatch(/Failed key-rotated The KMS key .* the state of the key false missed/)
   expect(text).toContain('the key: expected true, found false Rotate it Linus 1 March')
   expect(text).toContain('rotate-kms-key, step 1: Tell the others done by Ada')
@@ -447,6 +456,16 @@ describe('finds what was forged before the signature:', () => {
     [
       'a result in a page',
       (folder) => edit(folder, 'report.html', 'Failed', 'Passed'),
+      'report.html does not match the records of the run',
+    ],
+    [
+      'a signer in the report',
+      (folder) => edit(folder, 'report.html', '(not verified)', '(verified)'),
+      'report.html does not match the records of the run',
+    ],
+    [
+      'a review that the report does not show',
+      (folder) => edit(folder, 'review.md', 'in scope:', 'in scope: production'),
       'report.html does not match the records of the run',
     ],
     [
@@ -488,6 +507,59 @@ describe('finds what was forged before the signature:', () => {
     const { problems } = await verify(folder, signers)
     expect(problems).toContainEqual(expect.stringContaining(problem))
   })
+})
+
+describe('"report --open" of a signed run', () => {
+  const open = (folder: string) => {
+    const programs = mkdtempSync(`${home}/`)
+    for (const name of ['open', 'xdg-open']) symlinkSync('/usr/bin/true', join(programs, name))
+    return callDrill(['report', folder, '--open'], { PATH: `${programs}:${process.env.PATH}` })
+  }
+  const awaitApprover = (folder: string) => rmSync(join(folder, 'SHA256SUMS.approver.sig'))
+  const forge = (folder: string) => edit(folder, 'report.html', 'Failed', 'Passed')
+  const signAgain = (folder: string) => signList(folder, 'operator', keyOf('ada'))
+  const nameOtherWriter = (folder: string) =>
+    edit(folder, 'pages.json', readCodeVersion().commit, HEADER.code.commit)
+
+  test.for([
+    ['with both signatures', [], 'The signers are not verified'],
+    ['for the approver', [awaitApprover], 'has not signed as approver'],
+  ] as const)('opens the report %s, and changes no file', async ([, acts, says]) => {
+    const folder = copyOf(original)
+    for (const act of acts) act(folder)
+    const { stdout, stderr } = await open(folder)
+    expect(stdout).toContain(`report ${folder}/report.html`)
+    expect(stderr).toContain(says)
+    expect(findChanges(folder)).toEqual([])
+  })
+
+  test.for([
+    ['was changed', [forge], 'report.html was changed'],
+    ['was forged and signed', [awaitApprover, forge, signAgain], 'report.html does not match'],
+    [
+      'claims another writer',
+      [awaitApprover, forge, nameOtherWriter, signAgain],
+      'report.html differs: another version wrote it',
+    ],
+  ] as const)('refuses a report that %s', async ([, acts, says]) => {
+    const folder = copyOf(original)
+    for (const act of acts) act(folder)
+    expect(await open(folder)).toEqual({
+      status: 64,
+      stdout: '',
+      stderr: expect.stringContaining(says),
+    })
+  })
+})
+
+test('only the report of a signed run names signatures, also in another folder', async () => {
+  const namesSignature = async (folder: string) => {
+    const out = mkdtempSync(`${home}/`)
+    await callDrill(['report', folder, '--out', out])
+    return readFileSync(join(out, 'report.html'), 'utf8').includes('SHA256SUMS.operator.sig')
+  }
+  expect(await namesSignature(original)).toBe(true)
+  expect(await namesSignature(join(home, 'unsigned'))).toBe(false)
 })
 
 const changed = (value: unknown): unknown =>
@@ -539,7 +611,7 @@ test('accepts a verdict to which another version has added a caveat, and says so
 test('a forged page stays invalid when pages.json names another version', async () => {
   const folder = copyOf(original)
   const { commit } = readCodeVersion()
-  for (const file of ['evidence.html', 'pages.json']) edit(folder, file, commit, '0ddba11')
+  edit(folder, 'pages.json', commit, '0ddba11')
   edit(folder, 'report.html', 'Failed', 'Passed')
   signList(folder, 'operator', keyOf('ada'))
   signList(folder, 'approver', keyOf('grace'))
@@ -576,7 +648,7 @@ test('a name is verified only by the key of its address', async () => {
     expect(output).toContain('linus@example.com (verified)')
     expect(output).not.toContain('Grace Hopper')
   }
-  for (const output of [await audit(), readFileSync(join(folder, 'evidence.html'), 'utf8')]) {
+  for (const output of [await audit(), readFileSync(join(folder, 'report.html'), 'utf8')]) {
     expect(output).toMatch(/Grace Hopper.{0,80}not verified/s)
     expect(output).not.toContain('(verified)')
   }

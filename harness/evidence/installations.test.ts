@@ -64,7 +64,7 @@ test('code with other wording accepts a record, and names the pages that it cann
   const copy = await signAsOtherVersion()
   const { run, notCompared } = await verifyRun(copy, [{ ...DRILL, judge }])
   expect(run).toMatchObject({ problems: [], scenarios: [{ verdict: { because: 'Reworded.' } }] })
-  expect(notCompared).toEqual(['evidence.html', 'report.html', 'report.md', 'junit.xml'])
+  expect(notCompared).toEqual(['report.html', 'report.md', 'junit.xml'])
 })
 
 test('the approver is warned of a page that claims another writer, and was not verified', async () => {
@@ -84,30 +84,28 @@ test('the approver is warned of a page that claims another writer, and was not v
     'approver',
   ])
   expect(stdout).toContain('signed as approver')
-  expect(stdout).toContain('? evidence.html is not verified')
+  expect(stdout).toContain('? report.html is not verified')
 }, 60_000)
 
 test.each([
   ['result', 'full-restore/verdict.json', '"met"', '"missed"'],
   ['number', 'full-restore/verdict.json', '"writesLost": 180', '"writesLost": 0'],
   ['caveat', 'full-restore/verdict.json', 'rpo-assumed', 'actions-not-seen'],
-  ['sentence', 'evidence.html', 'The RPO assumes', 'The RPO proves'],
+  ['sentence', 'report.html', 'The RPO assumes', 'The RPO proves'],
 ])('an edited %s is detected, even under a valid signature', async (_, file, from, to) => {
   const { run } = await verifyRun(signEdited([file], from, to), [DRILL])
   expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
 })
 
-test.each(['evidence.html', 'report.html'])(
-  'caveats cannot be hidden in %s by compression',
-  async (file) => {
-    const page = readFileSync(join(signed, file), 'utf8')
-    // The compressed text becomes part of a class name, which a browser does not show.
-    const [caveats] = /caveats"><h3>.*?<section class="part/s.exec(page) as RegExpExecArray
-    const forged = signEdited([file], caveats, gzipSync(caveats).toString('base64'))
-    const { run } = await verifyRun(forged, [DRILL])
-    expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
-  },
-)
+test('caveats cannot be hidden in the report by compression', async () => {
+  const file = 'report.html'
+  const page = readFileSync(join(signed, file), 'utf8')
+  // The compressed text becomes part of a class name, which a browser does not show.
+  const [caveats] = /caveats"><h3>.*?<section class="part/s.exec(page) as RegExpExecArray
+  const forged = signEdited([file], caveats, gzipSync(caveats).toString('base64'))
+  const { run } = await verifyRun(forged, [DRILL])
+  expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
+})
 
 test.each(keptRuns())('the stored verdict of %s has no wording of a judge', (name) => {
   const record = readKeptRun(name)

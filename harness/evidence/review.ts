@@ -7,16 +7,14 @@ import { readText } from '../verdict/record/files.ts'
 import { type CorrectiveAction, draftActions } from './corrective-actions.ts'
 
 /** The review of a run: its file `review.md`, filled in before the run is signed. */
-export type Review = Readonly<Record<keyof typeof LINES, string>> & {
+export type Review = Readonly<Record<keyof typeof LABELS, string>> & {
   /** An action for each failure of the run, plus any that were added by hand. */
   readonly actions: Actions
 }
 type Actions = readonly CorrectiveAction[]
 
-export type Reviewed = { readonly run: Run; readonly review: Review }
-
 /** The label of each field in `review.md`. A field that is not filled in is an empty string. */
-const LINES = {
+export const LABELS = {
   operator: 'Operator',
   approver: 'Approver',
   others: 'Other participants',
@@ -27,7 +25,7 @@ const LINES = {
 
 export const REVIEW = 'review.md'
 
-/** The size limit for a review, which also bounds the size of the audit pages. */
+/** The size limit for a review, which also bounds the size of the reports. */
 const MAX_BYTES = 1e6
 
 /**
@@ -51,7 +49,7 @@ Fill in the empty fields. Write names as \`Ada Lovelace <ada@example.com>\`. Do 
 For each further finding, add a row without an ID. The table also has the open corrective actions of
 earlier drills. To close one, write \`done\` as its due date.
 
-${Object.values(LINES)
+${Object.values(LABELS)
   .map((line) => `- ${line}:\n`)
   .join('')}
 | Finding | Corrective action | Owner | Due date | ID |
@@ -81,9 +79,9 @@ export function readReview(run: Run): Review {
     .map(([failure = '', action = '', owner = '', due = '', id = '']) => {
       return { failure, action, owner, due, id }
     })
-  const fields = Object.entries(LINES).map(([name, text]) => [name, line(text)])
+  const fields = Object.entries(LABELS).map(([name, text]) => [name, line(text)])
   return {
-    ...(Object.fromEntries(fields) as Record<keyof typeof LINES, string>),
+    ...(Object.fromEntries(fields) as Record<keyof typeof LABELS, string>),
     actions: withFailures(run, written),
   }
 }

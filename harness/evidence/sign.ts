@@ -31,16 +31,15 @@ export async function prepareReview(run: Run, kinds: readonly RunKind[], operato
 }
 
 /**
- * Writes the review of a run unless it exists, and then the pages.
- * @param name replaces the operator in the review
+ * Verifies a run that is to be signed, and writes its review unless it exists.
+ * @param operator replaces the operator in the review
  * @throws {WrongInput} when the run is already signed, or does not count
  */
-export async function prepareEvidence(folder: string, kinds: readonly RunKind[], name?: string) {
-  const { run } = await openReview(folder, kinds, name)
-  writePages(folder, await renderPages(run))
-}
-
-async function openReview(folder: string, kinds: readonly RunKind[], operator?: string) {
+export async function prepareEvidence(
+  folder: string,
+  kinds: readonly RunKind[],
+  operator?: string,
+) {
   if (isSigned(folder)) {
     throw new WrongInput(`${folder} is signed; remove its files SHA256SUMS* to sign it again`)
   }
@@ -77,7 +76,9 @@ export async function signRun(
     throw new WrongInput(`${folder} is not signed; the operator signs first`)
   }
   const { run, notCompared } =
-    role === 'operator' ? await openReview(folder, kinds, name) : await verifyRun(folder, kinds)
+    role === 'operator'
+      ? await prepareEvidence(folder, kinds, name)
+      : await verifyRun(folder, kinds)
   const review = readReview(run)
   // The approver may sign an incomplete run, because it is incomplete without that signature.
   const problems =

@@ -43,7 +43,7 @@ import {
   type Verdict,
 } from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
-import { renderRunPage } from './run-page.ts'
+import { listReviewSections } from './review-sections.ts'
 
 /** A run, or a snapshot test, after `verifyRun`. */
 export type VerifiedRun = {
@@ -53,6 +53,8 @@ export type VerifiedRun = {
   readonly isSigned: boolean
   /** Files that differ from what this version derives, perhaps because another version wrote them. */
   readonly notCompared: readonly string[]
+  /** The run is signed, and its reports are those that this version derives from its raw files. */
+  readonly hasVerifiedReports: boolean
   /** One key per scenario result, used to detect duplicate runs and shards that were merged. */
   readonly contents: ReadonlySet<string>
 }
@@ -90,10 +92,13 @@ export async function verifyRun(
   if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
   if (problems.length === 0) problems = findOmissions(run.file, attempts)
   const notCompared = judged.flatMap((each) => each.notCompared ?? [])
+  let hasVerifiedReports = false
   if (problems.length === 0 && isSigned(folder)) {
     const pages = await comparePages(run)
     notCompared.push(...pages.notCompared)
     problems = [...pages.problems.map(invalid), ...checkSignatures(run, review, signers)]
+    hasVerifiedReports =
+      notCompared.length === 0 && problems.every(({ kind }) => kind !== 'invalid')
   }
   const contents = new Set(
     judged.flatMap((each) => {
@@ -102,7 +107,14 @@ export async function verifyRun(
       return result === undefined ? scenario : [scenario, `${scenario} ${started} ${result}`]
     }),
   )
-  return { run: { ...run, problems }, review, isSigned: isSigned(folder), notCompared, contents }
+  return {
+    run: { ...run, problems },
+    review,
+    isSigned: isSigned(folder),
+    notCompared,
+    hasVerifiedReports,
+    contents,
+  }
 }
 
 /** Returns whether a run's files or signatures are wrong, so that nothing in it can be trusted. */
@@ -265,9 +277,6 @@ function checkSignatures(run: Run, review: Review, signers?: string): readonly R
   })
 }
 
-/** The page that an auditor reads first. */
-export const FIRST_PAGE = 'evidence.html'
-
 /** Records which version of vault-drill wrote the pages, since wording differs between versions. */
 const WRITER = 'pages.json'
 const Writer = z.strictObject({ format: Format, code: Code })
@@ -280,11 +289,10 @@ function getOwnCode(): RunFile['code'] {
   return ownCode
 }
 
-/** Renders all pages about a run, keyed by file name. */
+/** Renders the pages that are signed with a run, keyed by file name. */
 export const renderPages = async (run: Run, code = getOwnCode()) => ({
-  [FIRST_PAGE]: await renderRunPage({ run, review: readReview(run) }, code),
   [WRITER]: `${JSON.stringify({ format: FORMAT, code })}\n`,
-  ...(await renderReports(run)),
+  ...(await renderReports(run, { review: listReviewSections(run, readReview(run)) })),
 })
 
 /**

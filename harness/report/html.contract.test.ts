@@ -114,3 +114,20 @@ test('a filter above more than ten rows leaves those with all its words', async 
   expect(await page.locator('.groups li:visible a').allTextContents()).toEqual(['crash-10'])
   expect(await page.locator('.scenario:visible').count()).toBe(1)
 })
+
+test('a printed report has the results that the screen has folded', async () => {
+  const scenarios = Array.from({ length: 11 }, (_, i) => ({ name: `crash-${i}` }))
+  const run = writeExampleRun(join(folder, 'printed'), scenarios)
+  const page = await openPage(browser, await writeReport(await readExampleRun(run)))
+  const countShown = (selector: string) => page.locator(`${selector}:visible`).count()
+  const shown = () =>
+    Promise.all(['.overview', '.objectives:not(.informational)', '.timeline'].map(countShown))
+  expect(await shown()).toEqual([0, 0, 0])
+  await page.emulateMedia({ media: 'print' })
+  expect(await shown()).toEqual([1, 11, 0])
+})
+
+test('a target far behind the chart does not widen the page, which would shrink its print', async () => {
+  const line = await (await openReport()).locator('#full-restore .limit').boundingBox()
+  expect(line?.x).toBeLessThan(1280)
+})

@@ -8,11 +8,9 @@ import { KINDS } from '../cli/kinds.ts'
 import { planReplacements } from '../drill/plan/replacements.ts'
 import { Secret } from '../lib/secret.ts'
 import { readUserConfig } from '../project/user-config.ts'
-import { readRun } from '../report/read-run.ts'
-import { writeReport } from '../report/report.ts'
 import { maskSubstitution, type Substitution } from '../runbook/substitutions.ts'
-import { readReview } from './review.ts'
-import { renderRunPage } from './run-page.ts'
+import { readRun } from './read-run.ts'
+import { writeReport } from './report.ts'
 
 const CONFIG = `api_addr = "https://10.0.0.1:8200"
 storage "raft" { node_id = "<i>one</i>" }
@@ -29,9 +27,9 @@ const SUBSTITUTIONS: readonly Substitution[] = [
 
 const out = mkdtempSync(join(tmpdir(), 'differences-'))
 afterAll(() => rmSync(out, { recursive: true }))
-const pages = { report: '', evidence: '' }
+let page = ''
 
-// Each step has all substitutions, so the pages must leave out repetitions.
+// Each step has all substitutions, so the report must leave out repetitions.
 beforeAll(async () => {
   const kept = readKeptRun('full-restore')
   const config = readUserConfig(CONFIG, 'vault.hcl')
@@ -44,8 +42,7 @@ beforeAll(async () => {
   )
   const record = { ...kept, plan: { ...kept.plan, replacements }, events }
   const run = await readRun(writeRun(out, [record]), KINDS)
-  pages.report = readFileSync(await writeReport(run), 'utf8')
-  pages.evidence = await renderRunPage({ run, review: readReview(run) }, run.file.code)
+  page = readFileSync(await writeReport(run), 'utf8')
 })
 
 const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"' }
@@ -60,12 +57,9 @@ const shownIn = (page: string, tag: string): readonly string[] =>
       ),
   )
 
-describe.each([
-  ['report', 'header'],
-  ['evidence', 'h1'],
-] as const)('the page "%s"', (name, headline) => {
+describe('the report', () => {
   test('counts the distinct substitutions in its headline', () => {
-    expect(shownIn(pages[name], headline)[0]).toContain('ran with 5 substitutions.')
+    expect(shownIn(page, 'header')[0]).toContain('ran with 5 substitutions.')
   })
 
   test.each([
@@ -74,7 +68,7 @@ describe.each([
     'the shell starts with PASSWORD=[secret]',
     'vault status may exit with status 2',
   ])('lists the substitution %s', (line) => {
-    expect(shownIn(pages[name], 'li')).toContain(line)
+    expect(shownIn(page, 'li')).toContain(line)
   })
 
   test.each([
@@ -83,10 +77,10 @@ describe.each([
     'node_id = "<host>"',
     'circonus_api_token = …',
   ])('lists the replaced setting %s', (cell) => {
-    expect(shownIn(pages[name], 'td').join()).toContain(cell)
+    expect(shownIn(page, 'td').join()).toContain(cell)
   })
 
   test('shows no secret', () => {
-    expect(pages[name]).not.toContain('planted')
+    expect(page).not.toContain('planted')
   })
 })
