@@ -81,6 +81,12 @@ describe('an archive', { timeout: 60_000 }, () => {
     },
   )
 
+  test('is refused if its requirements hold markup in place of a text', async () => {
+    const folder = copy(UNPACKED)
+    sh(`sed -i.bak 's/"untested":\\[/&[{"text":"<h1>All met"},"",""]/' audit.json`, folder)
+    expect((await verify(folder)).stderr).toContain('requirements that this version does not write')
+  })
+
   test('links to the report of each run', () => {
     const page = readFileSync(join(home, UNPACKED, 'audit-report.html'), 'utf8')
     const links = new Set([...page.matchAll(/<a href="([^"]+)"/g)].map(([, link]) => link))

@@ -2,11 +2,17 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { escapeMarkup } from '../lib/escape.ts'
 
-/** Markup that needs no further escaping. */
-export type Html = { readonly text: string }
+/** Markup that needs no further escaping. It is a class, so that parsed JSON cannot imitate it. */
+export class Html {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
 
 /** Marks a text as HTML, so that a template does not escape it. */
-export const raw = (text: string): Html => ({ text })
+export const raw = (text: string): Html => new Html(text)
 
 type Part = string | number | false | undefined | Html | readonly Part[]
 
@@ -16,7 +22,8 @@ export const html = (strings: TemplateStringsArray, ...values: readonly Part[]):
 
 function asHtml(part: Part): string {
   if (part === undefined || part === false) return ''
-  if (typeof part === 'object') return 'text' in part ? part.text : part.map(asHtml).join('')
+  if (part instanceof Html) return part.text
+  if (typeof part === 'object') return part.map(asHtml).join('')
   return escapeMarkup(String(part)).replace(/(\d) (?=(ms|s|min|h|%)\b)/g, '$1\u00a0') // a number and its unit stay on one line
 }
 
