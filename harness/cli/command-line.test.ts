@@ -49,7 +49,6 @@ test.each<[line: string, status: number, output: RegExp]>([
   ['run full-restore --limit rto=10min --dry-run', 0, /RTO +target 10 min/],
   ['run full-restore --limit rpo=45min --dry-run', 0, /RPO +target 45 min/],
   ['list snapshot', 0, /^ {2}full-restore /m],
-  ['list --suite smoke', 0, /^ {2}leader-crash /m],
   ['restore', 64, /"vault-drill snapshot test" or "vault-drill run full-restore"/],
 ])('the guess "%s" works, or names the right command', async (line, status, output) => {
   const called = await drill(line)
@@ -73,7 +72,6 @@ test.each([
   ['down --everything', 'unknown option --everything. See vault-drill down --help'],
   ['inject kill', 'name a target: vault-drill inject kill leader'],
   ['list zebra', 'no scenario matches "zebra"'],
-  ['list --suite smok', 'smoke'],
 ])('"%s" is refused with the way out', async (line, advice) => {
   expect(await drill(line)).toEqual({
     status: 64,

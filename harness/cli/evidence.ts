@@ -1,7 +1,7 @@
 import { existsSync, realpathSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import chalk from 'chalk'
-import { Command, Option } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { isArchive, verifyArchive, writeArchive } from '../evidence/archive.ts'
 import {
   type Audit,
@@ -31,7 +31,7 @@ import {
   hashFile,
   type Role,
 } from '../verdict/record/signature.ts'
-import { buildSinceOption, buildUntilOption, checkPeriod, FROM } from './history.ts'
+import { FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { PROJECT } from './run-options.ts'
@@ -71,8 +71,16 @@ export function evidenceCommand(): Command {
     .description('print and write the audit report of a period; exit with 1 unless each row is met')
     .addOption(FROM)
     .addOption(PROJECT)
-    .addOption(buildSinceOption(startOfQuarter(), 'the start of this quarter'))
-    .addOption(buildUntilOption())
+    .addOption(
+      new Option('--since <date>', 'the first day, such as 2026-10-01')
+        .argParser(parseDate)
+        .default(startOfQuarter(), 'the start of this quarter'),
+    )
+    .addOption(
+      new Option('--until <date>', 'the last day')
+        .argParser(parseDate)
+        .default(new Date().toISOString().slice(0, 10), 'today'),
+    )
     .addOption(signers())
     .option('--out <file>', 'where to write the report', 'audit-report.html')
     .addOption(new Option('--archive <file>', 'write a .tar.gz with its runs').conflicts('out'))
@@ -158,6 +166,11 @@ async function printArchive(path: string, signers: string): Promise<void> {
   process.exitCode = unverified.length > 0 ? 2 : 0
 }
 
+function parseDate(text: string): string {
+  if (/^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text))) return text
+  throw new InvalidArgumentError('Write it like 2026-10-01.')
+}
+
 type Runs = Period & { readonly project?: string; readonly from: string; readonly signers?: string }
 
 async function report(options: Runs & Readonly<{ out: string; archive?: string }>): Promise<void> {
@@ -174,7 +187,7 @@ async function report(options: Runs & Readonly<{ out: string; archive?: string }
 async function readAudit({ from, project, signers, since, until }: Runs) {
   const today = new Date().toISOString().slice(0, 10)
   if (since > today) throw new WrongInput(`--since ${since} is in the future`)
-  checkPeriod({ since, until })
+  if (since > until) throw new WrongInput(`--since ${since} is after --until ${until}`)
   const { drills, unreadable } = await readDrills(from, KINDS, { signers })
   for (const { why } of unreadable) say(`skipped: ${why}`)
   const policy = await readPolicy(loadProject(project))

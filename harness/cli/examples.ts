@@ -26,7 +26,6 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   ],
   list: [
     ['list snapshot', 'scenarios about snapshots'],
-    ['list --suite smoke'],
     ['list --faults', 'what "inject" takes'],
   ],
   run: [
@@ -73,13 +72,13 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['runbook run restore-cluster --step'],
     ['runbook run "DR.md#Everything is gone"'],
   ],
-  explore: [['explore --for 8h'], ['explore --seed b --steps 6 --procedures']],
+  explore: [['explore --for 8h'], ['explore --seed b --procedures']],
   report: [
     ['report --open', 'the latest run'],
     ['report parts/* --out reports/nightly', 'merge shards'],
     ['report --metrics drill.prom'],
   ],
-  history: [['history'], ['history full-restore --since 2026-10-01']],
+  history: [['history'], ['history full-restore']],
   evidence: [
     ['evidence sign reports/latest', 'write the review form'],
     ['evidence report --signers allowed_signers'],
@@ -96,7 +95,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['evidence report --signers allowed_signers --archive q4.tar.gz'],
   ],
   up: [['up'], ['up --product openbao --monitoring'], ['up --on kubernetes']],
-  status: [['status'], ['status --json']],
+  status: [['status']],
   inject: [['inject kill leader'], ['inject host-destroyed standby']],
   heal: [['heal']],
   shell: [['shell'], ['shell -- vault operator raft list-peers']],

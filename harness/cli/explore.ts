@@ -8,23 +8,15 @@ import { loadProject } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { readSystem } from './check-system.ts'
 import { prepareRun } from './prepare-run.ts'
-import {
-  buildDurationOption,
-  buildProductOption,
-  PROJECT,
-  parseCount,
-  VERSION,
-} from './run-options.ts'
+import { buildDurationOption, buildProductOption, PROJECT, VERSION } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
 import { createStopSignal } from './stop-signal.ts'
 
 type Options = Overrides & {
   readonly for: number
   readonly seed: string
-  readonly steps: number
   readonly kinds: readonly Kind[]
   readonly procedures?: true
-  readonly parallel?: number
 }
 
 export const exploreCommand = (): Command =>
@@ -32,7 +24,6 @@ export const exploreCommand = (): Command =>
     .description('chaos testing: run random fault sequences, and shrink failures')
     .addOption(buildDurationOption('--for', 'how long to search, such as 8h', '1h'))
     .option('--seed <text>', 'random seed; reuse it to resume a search', 'a')
-    .option('--steps <n>', 'steps in a round', parseCount(50), 4)
     .addOption(
       new Option('--kinds <kinds...>', 'kinds of faults').choices(KINDS).default(KINDS, 'all'),
     )
@@ -40,7 +31,6 @@ export const exploreCommand = (): Command =>
     .addOption(buildProductOption('"both" splits the time evenly', 'both', 'auto').default('auto'))
     .addOption(VERSION)
     .addOption(PROJECT)
-    .option('--parallel <n>', 'concurrent rounds (default: by cores and memory)', parseCount(32))
     .action(explore)
 
 async function explore(options: Options): Promise<void> {

@@ -1,6 +1,5 @@
 import chalk from 'chalk'
-import { Command, InvalidArgumentError, Option } from 'commander'
-import type { Period } from '../evidence/audit.ts'
+import { Command, Option } from 'commander'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -11,50 +10,19 @@ import {
   readHistory,
   type Trend,
 } from '../report/history.ts'
-import { print, printJson } from './print.ts'
+import { print } from './print.ts'
 
 export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
-
-/** Builds the `--since` option. `day` is its default, and `name` describes that in the help. */
-export const buildSinceOption = (day: string, name: string): Option =>
-  new Option('--since <date>', 'the first day, such as 2026-10-01')
-    .argParser(parseDate)
-    .default(day, name)
-
-export const buildUntilOption = (): Option =>
-  new Option('--until <date>', 'the last day')
-    .argParser(parseDate)
-    .default(new Date().toISOString().slice(0, 10), 'today')
-
-function parseDate(text: string): string {
-  if (/^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text))) return text
-  throw new InvalidArgumentError('Write it like 2026-10-01.')
-}
-
-/** @throws {WrongInput} when the period ends before it starts */
-export function checkPeriod({ since, until }: Period): void {
-  if (since > until) throw new WrongInput(`--since ${since} is after --until ${until}`)
-}
 
 export const historyCommand = (): Command =>
   new Command('history')
     .description('show recovery times across runs, regressions and flaky scenarios')
     .argument('[scenario]', 'only this scenario, with its distribution and latest results')
     .addOption(FROM)
-    .addOption(buildSinceOption('0000-01-01', 'all'))
-    .addOption(buildUntilOption())
-    .option('--json', 'print JSON')
     .action(history)
 
-type Options = Period & { readonly from: string; readonly json?: true }
-
-function history(scenario: string | undefined, { from, json, ...period }: Options): void {
-  checkPeriod(period)
-  const isInPeriod = (day: string) => day >= period.since && day <= period.until
-  const past = readHistory(from).filter(
-    (each) =>
-      (scenario ?? each.scenario) === each.scenario && isInPeriod(each.started.slice(0, 10)),
-  )
+function history(scenario: string | undefined, { from }: { readonly from: string }): void {
+  const past = readHistory(from).filter((each) => (scenario ?? each.scenario) === each.scenario)
   const trends = buildTrends(past)
   if (trends.length === 0) {
     throw new WrongInput(`${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`)
@@ -65,8 +33,7 @@ function history(scenario: string | undefined, { from, json, ...period }: Option
     '',
     ...trends.flatMap(listTrendWarnings),
   ]
-  if (json) printJson(trends)
-  else print(lines.join('\n').trimEnd())
+  print(lines.join('\n').trimEnd())
 }
 
 const MARKS = {

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { CHECKOUT } from '../../tests/support/checkout.ts'
+import { readCatalogue } from '../drill/plan/catalogue.ts'
+import { loadProject } from '../project/project.ts'
 
 const list = async (...args: readonly string[]) => (await callDrill(['list', ...args])).stdout
-const rowsOf = async (...args: readonly string[]): Promise<readonly Record<string, unknown>[]> =>
-  JSON.parse(await list(...args, '--json'))
 
 test.each([[[]], [['--faults']]])('list %j fits 100 columns', async (args) => {
   const lines = (await list(...args)).split('\n')
@@ -15,15 +16,16 @@ test.each([[[]], [['--faults']]])('list %j fits 100 columns', async (args) => {
 })
 
 test('each scenario is listed below a heading for its topic', async () => {
-  const [rows, text] = [await rowsOf(), await list()]
-  expect(rows.filter(({ group }) => group === 'Other')).toEqual([])
-  for (const { name } of rows) expect(text).toContain(`\n  ${name} `)
+  const { scenarios } = await readCatalogue([], loadProject(CHECKOUT))
+  const text = await list()
+  expect(text).not.toMatch(/^Other$/m)
+  for (const name of scenarios.keys()) expect(text).toContain(`\n  ${name} `)
 })
 
-test('a text and a suite narrow the list together', async () => {
-  const names = (await rowsOf('restore', '--suite', 'smoke')).map(({ name }) => name)
-  expect(names).toEqual(['full-restore'])
-  expect(await list('full-restore')).toMatch(/^ {2}full-restore +\d+ (s|min) {2}\w/m)
+test('a text narrows the list', async () => {
+  const text = await list('full-restore')
+  expect(text).toMatch(/^ {2}full-restore +\d+ (s|min) {2}\w/m)
+  expect(text).not.toContain('leader-crash')
 })
 
 test('what a target cannot run is listed with the missing capability', async () => {

@@ -1,8 +1,7 @@
 import chalk from 'chalk'
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import { FAULTS } from '../drill/faults/catalogue.ts'
-import { type Catalogue, readCatalogue, search, select } from '../drill/plan/catalogue.ts'
-import { findUnmetNeed } from '../drill/plan/needs.ts'
+import { type Catalogue, readCatalogue, search } from '../drill/plan/catalogue.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario.ts'
@@ -11,30 +10,24 @@ import { say } from '../lib/say.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
-import { TARGETS } from '../sandbox/targets.ts'
-import { print, printJson } from './print.ts'
+import { print } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
 export const listCommand = (): Command =>
   new Command('list')
     .description('list scenarios and suites, or faults')
     .argument('[text...]', 'only entries with these words in their name, title or keywords')
-    .option('--suite <suite>', 'only the scenarios of this suite')
-    .addOption(
-      new Option('--faults', 'list faults, with their targets and settings').conflicts('suite'),
-    )
-    .option('--json', 'print JSON')
+    .option('--faults', 'list faults, with their targets and settings')
     .addOption(ON)
     .addOption(PROJECT)
     .action(async (words: readonly string[], options: Options) => {
-      await (options.faults ? listFaults : listScenarios)(words.join(' '), options)
+      if (options.faults) listFaults(words.join(' '))
+      else await listScenarios(words.join(' '), options)
     })
 
 type Options = {
-  readonly suite?: string
   readonly on?: string
   readonly faults?: true
-  readonly json?: true
   readonly project?: string
 }
 
@@ -64,24 +57,21 @@ const [OTHER, PROJECT_GROUP] = ['Other', 'Scenarios of this project']
 const HEADINGS = [...Object.keys(GROUPS), OTHER, PROJECT_GROUP]
 
 async function listScenarios(text: string, options: Options): Promise<void> {
-  const { suite, json } = options
   const system = resolveSystem(loadProject(options.project), options)
   const catalogue = await readCatalogue([], system.project, system.target)
   const { scenarios, suites, broken } = catalogue
   for (const { file, why } of broken) say(`${chalk.yellow('not readable')} ${file}: ${why}`)
-  const names = suite === undefined ? scenarios.keys() : select(catalogue, { names: [], suite })
   const found = search(text, scenarios)
-  const rows = [...names]
+  const rows = [...scenarios.keys()]
     .filter((name) => found.includes(name))
     .map((name) => buildScenarioRow(name, catalogue, system))
   if (rows.length === 0)
     throw new WrongInput(`no scenario matches "${text}"; vault-drill list shows all`)
-  if (json) return printJson(rows)
   for (const heading of HEADINGS) {
     const group = rows.filter((row) => row.group === heading)
     if (group.length > 0) print(chalk.bold(heading), ...describeGroup(group), '')
   }
-  if (text !== '' || suite !== undefined) return
+  if (text !== '') return
   const about = [...suites].map(([name, { description, scenarios }]) => {
     return [`  ${chalk.cyan(name)}`, String(scenarios.length).padStart(3), description]
   })
@@ -89,22 +79,19 @@ async function listScenarios(text: string, options: Options): Promise<void> {
 }
 
 function buildScenarioRow(name: string, catalogue: Catalogue, system: System) {
-  const { scenarios, suites, userScenarios } = catalogue
+  const { scenarios, userScenarios } = catalogue
   const { product } = system.project.server
   const scenario = scenarios.get(name) as Scenario
   const { title, takesMs } = scenario
   const [file = ''] = name.split(':')
   const [topic = OTHER] =
     Object.entries(GROUPS).find(([, files]) => files.split(' ').includes(file)) ?? []
-  const targets = TARGETS.filter((target) => !findUnmetNeed(target, scenario, system.runbook))
   return {
     name,
     title,
     takesMs,
     group: userScenarios.includes(name) ? PROJECT_GROUP : topic,
-    targets: targets.map((target) => target.name),
     notApplicable: findSkipReason(name, scenario, system, product && { servers: [{ product }] }),
-    suites: [...suites].filter(([, each]) => each.scenarios.includes(name)).map(([each]) => each),
   }
 }
 
@@ -128,16 +115,12 @@ function describeGroup(rows: readonly ReturnType<typeof buildScenarioRow>[]): re
 const formatRoughly = (ms: number): string =>
   ms < 60_000 ? formatMs(ms) : `${Math.round(ms / 60_000)} min`
 
-function listFaults(text: string, { json }: Options) {
+function listFaults(text: string) {
   const faults = FAULTS.filter(({ name, description }) =>
     `${name} ${description}`.toLowerCase().includes(text.toLowerCase()),
-  ).map((kind) => {
-    const { name, description, selectors, settings = {}, needs = [] } = kind
-    return { name, description, targets: selectors, settings, needs }
-  })
+  )
   if (faults.length === 0) throw new WrongInput(`no fault matches "${text}"`)
-  if (json) return printJson(faults)
-  for (const { name, description, targets, settings, needs } of faults) {
+  for (const { name, description, selectors, settings = {}, needs = [] } of faults) {
     const details = [
       `${description}${needs.length > 0 ? ` (needs ${needs.join(', ')})` : ''}`,
       ...Object.entries(settings).map(
@@ -146,6 +129,6 @@ function listFaults(text: string, { json }: Options) {
       ),
     ]
     const lines = details.flatMap((each) => wrap(each, COLUMNS - 4)).map((line) => `    ${line}`)
-    print(`${chalk.cyan(name)} ${targets.join(' | ')}`, ...lines)
+    print(`${chalk.cyan(name)} ${selectors.join(' | ')}`, ...lines)
   }
 }

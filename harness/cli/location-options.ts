@@ -21,7 +21,6 @@ export type LocationFlags = {
   readonly endpoint?: string
   readonly passphraseFd?: number
   readonly identityFd?: number
-  readonly json?: true
 }
 
 /**

@@ -196,16 +196,7 @@ function printUncheckedProcedures({ runbook }: System, { scenarios, all }: Selec
 }
 
 /** Options that may be given with --resume, because they change no result. */
-const WITH_RESUME = [
-  'resume',
-  'parallel',
-  'failFast',
-  'offline',
-  'operator',
-  'keep',
-  'notify',
-  'json',
-]
+const WITH_RESUME = ['resume', 'parallel', 'offline', 'operator', 'keep', 'notify', 'json']
 
 /**
  * Reopens an interrupted run. Everything that affects a result comes from the run's folder.

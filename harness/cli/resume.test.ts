@@ -35,7 +35,7 @@ test.each([
 
 test('a run that is resumed may have another speed and another operator', async () => {
   const operator = ['--operator', 'Ada Lovelace <ada@example.com>']
-  const { stderr, status } = await resume(newRun(), '--parallel', '1', '--fail-fast', ...operator)
+  const { stderr, status } = await resume(newRun(), '--parallel', '1', ...operator)
   expect(stderr).toContain('Docker is not installed')
   expect(status).toBe(10)
 })

@@ -14,7 +14,6 @@ export type Options = Overrides & {
   readonly out: string
   readonly dryRun?: true
   readonly json?: true
-  readonly failFast?: true
   readonly offline?: boolean
   readonly operator?: string
   readonly keep?: 'failed'
@@ -101,7 +100,6 @@ export const buildRunCommand = (): Command =>
         .default([1, 1], '1/1'),
     )
     .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
-    .option('--fail-fast', 'start no further scenario after one that did not pass')
     .option('--offline', 'pull nothing from a container registry')
     .option('--operator <person>', 'the responsible person: "Ada Lovelace <ada@example.com>"')
     .option('--attended', 'stop at each manual step, and ask who did it')

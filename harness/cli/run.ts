@@ -99,7 +99,6 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
     keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
     // One person can attend only one scenario at a time.
     parallel: isAttended ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
-    failFast: options.failFast,
     ...(isAttended && { askWho: askWho(signal) }),
     signal,
     onEvent: screen.event,

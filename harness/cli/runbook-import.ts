@@ -18,7 +18,7 @@ import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
 import { resolveRunbook, SNAPSHOT_CHECKS, splitHeading } from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
 import type { Choice } from './ask-import.ts'
-import { print, printJson } from './print.ts'
+import { print } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
 type Options = {
@@ -26,7 +26,6 @@ type Options = {
   readonly as?: string
   readonly on?: string
   readonly write?: true
-  readonly json?: true
 }
 
 export const importCommand = (): Command =>
@@ -37,7 +36,6 @@ export const importCommand = (): Command =>
     .option('--as <procedure>', 'the built-in procedure that your procedure replaces')
     .addOption(ON)
     .option('--write', 'ask nothing: add the proposals, and mark the open questions as gaps')
-    .option('--json', 'print JSON')
     .action(runImport)
 
 async function runImport(reference: string, options: Options): Promise<void> {
@@ -57,19 +55,14 @@ async function runImport(reference: string, options: Options): Promise<void> {
   const read = ({ reference, as }: Choice) =>
     importFile(reference, loadProject(options.project), { as, operator })
   let choice: Choice = { reference, as: options.as }
-  const isAttended = process.stdin.isTTY && process.stdout.isTTY && !options.write && !options.json
+  const isAttended = process.stdin.isTTY && process.stdout.isTTY && !options.write
   if (isAttended && project.file !== undefined && !isExample(project)) {
     const { askImport } = await import('./ask-import.ts')
     choice = await askImport(project.file, choice, read)
   }
   const imported = read(choice)
-  const { pieces, sections, findings, needsSection, procedure } = imported
+  const { pieces, sections, needsSection } = imported
   if (options.write) write(imported, project)
-  if (options.json) {
-    const lines = pieces.map(({ line, text, kind, rule }) => ({ line, text, kind, rule }))
-    printJson({ lines, steps: procedure.steps, sections, needsSection, findings })
-    return
-  }
   if (pieces.length > 0) printLines(imported)
   const rows = sections.map(({ title, line, depth, replaces = '' }) => {
     return [`${line}`.padStart(5), '  '.repeat(Math.min(depth, 5) - 1) + title, replaces]

@@ -18,6 +18,7 @@ type Options = LocationFlags & {
   readonly metrics?: string
   readonly project?: string
   readonly out: string
+  readonly json?: true
 }
 
 export const snapshotRpoCommand = (): Command =>

@@ -219,9 +219,9 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       test("a user's procedure runs, the keys do not leak, and no data is left when it is killed", async () => {
         const { keys } = cluster.data
         const procedure = checksThatExpect('a')
-        const options = [...SHARES, '--json', '--procedure', procedure]
+        const options = [...SHARES, '--procedure', procedure]
         const good = await testSnapshot(cluster, backup, options, keys)
-        expect(JSON.parse(good.said).result).toBe('passed')
+        expect(good.said).toMatch(/^PASSED /m)
         expect(good.exitCode).toBe(0)
 
         const wrong = [...SHARES, '--procedure', checksThatExpect('b')]

@@ -24,7 +24,7 @@ import type { Event } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { reportSingleRun } from './kinds.ts'
 import { getLocation, type LocationFlags, PLACE, readAccess } from './location-options.ts'
-import { print, printJson } from './print.ts'
+import { print } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { buildProductOption, PROJECT, parseVersion } from './run-options.ts'
@@ -93,7 +93,6 @@ export const snapshotTestCommand = (): Command =>
     .option('--offline', 'pull nothing from a container registry')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
-    .option('--json', 'print JSON')
     .action(runAndPublish)
 
 /** Runs the test, and replaces the metrics of the last one however it ends. */
@@ -120,7 +119,7 @@ async function runAndPublish(named: string | undefined, options: Options): Promi
 }
 
 async function runTest(named: string | undefined, options: Options) {
-  const { offline = false, vaultConfig, json } = options
+  const { offline = false, vaultConfig } = options
   const project = loadProject(options.project)
   const place = named ?? getLocation(project)
   const config = vaultConfig ?? project.server.config
@@ -150,19 +149,13 @@ async function runTest(named: string | undefined, options: Options) {
       offline,
       options: process.argv.slice(2),
       signal,
-      onEvent: json ? () => {} : printEvent,
+      onEvent: printEvent,
     })
     const { run, scenario, report } = await reportSingleRun(folder, signal)
-    if (json) {
-      const { result, because, objectives: checks, caveats } = verdict
-      const { name: file, snapshot } = backup
-      printJson({ file, ...snapshot, result, because, checks, caveats, report })
-    } else {
-      const explained = { ...scenario, verdict: explain() }
-      const sections = await readSections(explained)
-      const title = formatSnapshotTitle(backup.name, verdict)
-      print(...describeVerdict(title, explained.verdict, { sections }), '', `report ${report}`)
-    }
+    const explained = { ...scenario, verdict: explain() }
+    const sections = await readSections(explained)
+    const title = formatSnapshotTitle(backup.name, verdict)
+    print(...describeVerdict(title, explained.verdict, { sections }), '', `report ${report}`)
     return run
   })
 }

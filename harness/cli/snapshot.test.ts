@@ -45,14 +45,11 @@ test('a valid snapshot names the keys that unseal it', async () => {
   expect(status).toBe(0)
 })
 
-test('a backup comes through a pipe, and programs get JSON', () => {
-  const args = [join(import.meta.dirname, '../cli.ts'), 'snapshot', 'inspect', '-', '--json']
+test('a backup comes through a pipe', () => {
+  const args = [join(import.meta.dirname, '../cli.ts'), 'snapshot', 'inspect', '-']
   const input = readFileSync(fixture)
   const { stdout, status } = spawnSync(process.execPath, args, { input, encoding: 'utf8' })
-  expect(JSON.parse(stdout)).toMatchObject({
-    seal: { type: 'shamir', keyIds: [] },
-    version: '2.6.2',
-  })
+  expect(stdout).toMatch(/^-: valid, .* unseal keys\n +server +OpenBao 2\.6\.2$/m)
   expect(status).toBe(0)
 })
 

@@ -15,7 +15,7 @@ import { count } from '../lib/count.ts'
 import { hideFromChildren } from '../lib/descriptors.ts'
 import { formatMs } from '../lib/time.ts'
 import { addLocationOptions, type LocationFlags, PLACE, readAccess } from './location-options.ts'
-import { print, printJson } from './print.ts'
+import { print } from './print.ts'
 import { snapshotRpoCommand } from './snapshot-rpo.ts'
 import { snapshotTestCommand } from './snapshot-test.ts'
 
@@ -36,10 +36,9 @@ const inspectCommand = (): Command =>
   new Command('inspect')
     .description('check that snapshots are valid, and show their contents; needs no keys')
     .argument('<location>', PLACE)
-    .option('--json', 'print JSON: a list, or one object for a single file')
     .action(inspect)
 
-async function inspect(place: string, { json, ...flags }: LocationFlags) {
+async function inspect(place: string, flags: LocationFlags) {
   const all: Seen[] = []
   const listed = await listLocation(place, readAccess(place, flags))
   const sources = listed.toSorted((a, b) => a.name.localeCompare(b.name))
@@ -53,12 +52,10 @@ async function inspect(place: string, { json, ...flags }: LocationFlags) {
         const snapshot =
           content === undefined ? describeNonSnapshot(is) : await readSnapshot(content)
         all.push({ name, source, snapshot, isOther: content === undefined, isLocked })
-        if (!json) print(`${name}: ${describe(snapshot)}`)
+        print(`${name}: ${describe(snapshot)}`)
       }
     }
   })
-  const list = all.map(({ name, snapshot }) => ({ file: name, ...snapshot }))
-  if (json) printJson(sources[0]?.name === place && list.length === 1 ? list[0] : list)
   const bad = all.filter((each) => isBad(each, all))
   if (bad.length > 0) process.exitCode = bad.every(({ isLocked }) => isLocked) ? 2 : 1
 }

@@ -9,17 +9,15 @@ import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
-import { print, printJson } from './print.ts'
+import { print } from './print.ts'
 import { openSandbox } from './sandbox.ts'
 
 export const statusCommand = (): Command =>
   new Command('status')
     .description('show nodes, Raft health and active faults, and try a write')
-    .option('--json', 'print JSON')
-    .action(async ({ json }: { readonly json?: true }) => {
+    .action(async () => {
       const status = await readStatus(await openSandbox())
-      if (json) printJson(status)
-      else print(...describeStatus(status))
+      print(...describeStatus(status))
       process.exitCode = status.write.error === undefined && status.clusters.length < 2 ? 0 : 1
     })
 

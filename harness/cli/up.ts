@@ -5,29 +5,22 @@ import { prepareSandbox, type StartOptions, startSandbox } from '../drill/librar
 import { align } from '../lib/columns.ts'
 import { getProcedureByRole } from '../runbook/procedure-table.ts'
 import { SANDBOX } from '../sandbox/engine/sweep.ts'
-import { print, printResultAsJson } from './print.ts'
-import { buildProductOption, ON, PROJECT, VERSION } from './run-options.ts'
+import { print } from './print.ts'
+import { buildProductOption, ON, PROJECT } from './run-options.ts'
 import { FOLDER, findSandbox, keepCluster } from './sandbox.ts'
 import { createStopSignal } from './stop-signal.ts'
-
-type UpOptions = StartOptions & { readonly json?: true }
 
 export const upCommand = (): Command =>
   new Command('up')
     .description('start a sandbox cluster, which stays until "down"')
     .addOption(buildProductOption('default: server.product'))
-    .addOption(VERSION)
     .option('--offline', 'pull nothing from a container registry')
     .option('--monitoring', 'add Prometheus and Alertmanager; built-in alerts fire 10 times sooner')
     .addOption(ON)
     .addOption(PROJECT)
-    .option('--json', 'print the addresses as JSON')
-    .action(async (options: UpOptions) => {
-      await (options.json ? printResultAsJson(() => up(options)) : up(options))
-    })
+    .action(up)
 
-/** @returns the output of `--json` */
-async function up(given: UpOptions) {
+async function up(given: StartOptions): Promise<void> {
   const options = { ...given, signal: createStopSignal() }
   const present = await findSandbox()
   if (present !== undefined) {
@@ -43,11 +36,11 @@ async function up(given: UpOptions) {
     await operator.run(getProcedureByRole('backup'))
   }
   await operator.close()
-  return printAccess(sandbox)
+  printAccess(sandbox)
 }
 
 /** Prints the next commands and the environment for clients. The root token stays in its file. */
-function printAccess({ cluster, env: { VAULT_ADDR, VAULT_CACERT } }: Sandbox) {
+function printAccess({ cluster, env: { VAULT_ADDR, VAULT_CACERT } }: Sandbox): void {
   const { product, version, awsUrl } = cluster.data
   const { nodes, names } = cluster
   const environment = {
@@ -78,5 +71,4 @@ function printAccess({ cluster, env: { VAULT_ADDR, VAULT_CACERT } }: Sandbox) {
     ...Object.entries(environment).map(([name, value]) => `  export ${name}='${value}'`),
     `  export VAULT_TOKEN=$(${tokenCommand})`,
   )
-  return { product, version, nodes, bucket: names.bucket, environment, tokenCommand }
 }

@@ -45,8 +45,6 @@ type RunOptions = PreparedRun & {
   readonly keep?: ((cluster: Cluster) => boolean) | undefined
   /** Runs each scenario once, even when the host was too busy for a clear result. */
   readonly onlyOnce?: true
-  /** No further scenario starts after one that did not pass. */
-  readonly failFast?: true | undefined
   /** Asks who has done a manual step. */
   readonly askWho?: ProcedureOptions['askWho']
   /** Stops the run; its reason says why. */
@@ -65,12 +63,10 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   const open = jobs.filter(({ plan }) => folder.getState(plan) === 'open')
   const clusters = options.clusters ?? new Clusters(engine, images, signal)
   clusters.expect(open.map(({ plan }) => plan))
-  let isOver = false
   const runEach = async (queue: Iterable<Job>) => {
     for (const job of queue) {
-      if (isOver || signal.aborted) return
-      const isPassed = await runJob(job, clusters, options)
-      if (options.failFast && !isPassed) isOver = true
+      if (signal.aborted) return
+      await runJob(job, clusters, options)
     }
   }
   const runTogether = async (some: readonly Job[], parallel: number) => {
@@ -136,7 +132,7 @@ async function runJob(
   job: Job,
   clusters: Clusters,
   { engine, images, folder, keep, signal, askWho, onEvent, onVerdict }: RunOptions,
-): Promise<boolean> {
+): Promise<void> {
   const { plan } = job
   const run = {
     ...job,
@@ -153,8 +149,7 @@ async function runJob(
   onVerdict?.(job, verdict, signal.aborted || folder.getState(plan) === 'done')
   const isPassed = verdict.result === 'passed'
   const { cluster } = await run.started.catch(() => ({ cluster: undefined })) // the record says why
-  if (cluster === undefined) return isPassed
+  if (cluster === undefined) return
   if (!isPassed && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
   else await clusters.giveBack(cluster, verdict)
-  return isPassed
 }

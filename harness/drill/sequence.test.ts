@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { resolvePlan } from './plan/resolve-plan.ts'
 import { drawSteps, KINDS, measureLeaderGap, parseFaults, sequence, shrink } from './sequence.ts'
 
-const draw = (seed: string) => drawSteps(seed, { steps: 8, kinds: KINDS, procedures: true })
+const draw = (seed: string) => drawSteps(seed, { kinds: KINDS, procedures: true })
 
 test('the same seed draws the same steps, and another one draws others', () => {
   expect(draw('a 1')).toEqual(draw('a 1'))
@@ -19,16 +19,16 @@ test('every step that is drawn can be done', () => {
   for (const step of faults) expect(parseFaults(step).length).toBeGreaterThan(0)
 })
 
-test('a round of the usual length is now and then healed in the middle', () => {
+test('a round is now and then healed in the middle', () => {
   const rounds = Array.from({ length: 100 }, (_, i) =>
-    drawSteps(`${i}`, { steps: 4, kinds: KINDS, procedures: false }),
+    drawSteps(`${i}`, { kinds: KINDS, procedures: false }),
   )
   expect(rounds.filter((steps) => steps.slice(0, -2).includes('heal')).length).toBeGreaterThan(10)
 })
 
 test('a round ends when no node can lead any more, because the next steps would only be skipped', () => {
   const rounds = Array.from({ length: 100 }, (_, i) =>
-    drawSteps(`${i}`, { steps: 4, kinds: ['process'], procedures: false }),
+    drawSteps(`${i}`, { kinds: ['process'], procedures: false }),
   )
   const short = rounds.filter((steps) => steps.length < 8).map((steps) => steps.at(-2))
   expect(short).toContain('stop standbys')

@@ -200,8 +200,8 @@ const OTHERS: readonly string[] = ['standby', 'standbys', 'all']
 const PROCEDURES = ['start-nodes', 'rolling-restart', 'backup', 'rotate-barrier-key'] as const
 /** Pauses are short, so that the next step falls within the 10 s backoff after some events. */
 const PAUSES = ['200ms', '1s', '2500ms'] as const
-/** Everything is healed after this many steps. Hardly any bug needs a longer sequence. */
-const PART = 4
+/** The number of steps in a round. Hardly any bug needs a longer sequence. */
+const STEPS = 4
 
 /**
  * Draws the random steps of a round: a fault, then repeated leader changes, because most cluster
@@ -210,7 +210,7 @@ const PART = 4
  */
 export function drawSteps(
   seed: string,
-  { steps, kinds, procedures }: { steps: number; kinds: readonly Kind[]; procedures: boolean },
+  { kinds, procedures }: { kinds: readonly Kind[]; procedures: boolean },
 ): readonly string[] {
   const names: readonly string[] = kinds.flatMap((kind) => FAULTS[kind])
   const ends = names.filter((name) => ENDS_OF_LEAD.includes(name))
@@ -222,7 +222,7 @@ export function drawSteps(
   const others = names.filter((name) => listTargets(name).length > 0)
   /** The number of nodes that cannot lead until all is healed. */
   let gone = 0
-  return Array.from({ length: steps }).flatMap((_, i) => {
+  return Array.from({ length: STEPS }).flatMap((_, i) => {
     const pick = <T>(what: string, from: readonly T[]) => {
       return choose(seed, `${i} ${what}`, from as readonly [T, ...T[]])
     }
@@ -237,16 +237,14 @@ export function drawSteps(
     const heal = () => 'heal'
     const usual = [changeLead, changeLead, changeLead, changeLead, both, heal]
     const later = procedures ? [...usual, runProcedure, runProcedure] : usual
-    const isFirst = i % PART === 0
-    if (isFirst) gone = 0
     // One node of three has no quorum, so nothing more can happen until all is healed.
     if (gone > 1) return []
-    const step = isFirst ? drawFault() : pick('verb', later)()
+    const step = i === 0 ? drawFault() : pick('verb', later)()
     for (const [name = '', target] of step.split(' + ').map((part) => part.split(' '))) {
       if (ENDS_OF_LEAD.includes(name)) gone += target === 'standbys' ? 2 : 1
       if (name === 'heal') gone = 0
     }
-    return [...(isFirst && i > 0 ? ['heal'] : []), step, `wait ${pick('pause', PAUSES)}`]
+    return [step, `wait ${pick('pause', PAUSES)}`]
   })
 }
 

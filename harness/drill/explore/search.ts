@@ -20,14 +20,11 @@ import { formatSearchSummary, type Problem, readRounds, Summary } from './findin
 
 export type SearchOptions = {
   readonly seed: string
-  /** The number of steps in each round. */
-  readonly steps: number
   readonly kinds: readonly Kind[]
   readonly procedures?: true
   readonly product: Product
   readonly project?: string | undefined
   readonly vaultVersion?: string | undefined
-  readonly parallel?: number
   /** Plans a run of the scenarios in `file`, `repeat` times each, below the folder `out`. */
   readonly prepare: (file: string, out: string, repeat: number) => Promise<PreparedRun>
 }
@@ -90,7 +87,7 @@ export class Search {
     this.#options = options
     this.#version = version
     this.#signal = signal
-    this.#parallel = options.parallel ?? chooseParallelism(engine)
+    this.#parallel = chooseParallelism(engine)
     this.#folder = join('reports', `explore-${options.seed}-${options.product}-${version}`)
     mkdirSync(this.#folder, { recursive: true })
     // The lock is released when this process ends.
@@ -142,10 +139,10 @@ export class Search {
   }
 
   async #playRounds(): Promise<void> {
-    const { seed, steps, kinds, procedures = false } = this.#options
+    const { seed, kinds, procedures = false } = this.#options
     const from = this.#summary.drawn + 1
     const drawn = Array.from({ length: this.#parallel }, (_, i) =>
-      drawSteps(`${seed} ${from + i}`, { steps, kinds, procedures }),
+      drawSteps(`${seed} ${from + i}`, { kinds, procedures }),
     )
     const code = drawn.map(
       (its, i) => `'${from + i}': ${formatSequence('Random faults', its, true)}`,
