@@ -11,8 +11,9 @@ import { readEventFile } from '../verdict/record/read-record.ts'
 import { StoredVerdict } from '../verdict/record/verdict.ts'
 import { buildSnapshotInventory } from './judge/expected-data.ts'
 import { countTotals } from './judge/losses.ts'
-import { SNAPSHOT_TEST } from './kinds.ts'
+import { BACKUP_EVENTS } from './record/events.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
+import { SnapshotPlan } from './record/plan.ts'
 
 /** How far back to look for the tests with the most data, which reveal a gradual loss. */
 const DECLINE_MS = hours(30 * 24)
@@ -126,11 +127,11 @@ async function readTests({ out, location, snapshot }: Search) {
 async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {
   const path = join(folder, 'plan.json')
   // Check the run's kind, because a scenario's name may also contain "snapshot-test".
-  if (readJson(path, AnyPlan.loose()).kind !== SNAPSHOT_TEST.name) return undefined
-  const plan = readJson(path, SNAPSHOT_TEST.schema)
+  if (readJson(path, AnyPlan.loose()).kind !== 'snapshot-test') return undefined
+  const plan = readJson(path, SnapshotPlan)
   const { backup, run } = plan
   if (backup.choice?.kind === 'random') return undefined
-  const events = await readEventFile(folder, SNAPSHOT_TEST)
+  const events = await readEventFile(folder, { events: BACKUP_EVENTS })
   const inventory = buildSnapshotInventory({ plan, events })
   if (inventory === undefined || run === undefined) return undefined
   const { started, objectives } = readJson(join(folder, 'verdict.json'), StoredVerdict)

@@ -89,6 +89,35 @@ export async function resolveLocationExpectations(options: Options, files: reado
   return { secrets: stated.secrets, ...(await findBaselines(search)) }
 }
 
+/** Returns the objectives of a backup location. */
+export function buildLocationObjectives(
+  {
+    project,
+    periodMs: namedPeriodMs,
+  }: { readonly project: Project; readonly periodMs: number | undefined },
+  { every, copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
+  periodMs: number,
+): readonly Objective[] {
+  const { limit: rpoMs, source } = resolveBackupRpo(project)
+  const about = { kind: 'location', periodMs, source: project.file } as const
+  const ofRpo = { ...about, limitMs: rpoMs, source }
+  const objectives: Objective[] = [
+    // This objective comes first, because a bad file often explains a missed age or gap.
+    { ...ofRpo, id: 'files', measure: 'files' },
+    { ...ofRpo, id: 'age', measure: 'age' },
+    { ...ofRpo, id: 'gap', measure: 'gap', isWholePeriod: namedPeriodMs !== undefined },
+  ]
+  if (every) objectives.push({ ...about, id: 'interval', measure: 'interval', limitMs: every })
+  if (copy !== undefined) {
+    const limitMs = lagMs ?? rpoMs
+    objectives.push({ ...about, id: 'copy-lag', measure: 'copy-lag', limitMs, rpoMs })
+  }
+  if (retention !== undefined) {
+    objectives.push({ ...about, id: 'retention', measure: 'retention', limitMs: retention, rpoMs })
+  }
+  return [...objectives, { id: 'expected-data', kind: 'expected-data', source: 'snapshot rpo' }]
+}
+
 /** Returns the keys below `backups` that the user has set, and the values of `backups.expect`. */
 export function readBackupKeys(project: Project) {
   const { expect = {}, ...others } = isUserProject(project) ? project.backups : {}

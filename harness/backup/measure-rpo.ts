@@ -7,12 +7,11 @@ import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
-import type { Objective } from '../verdict/record/objectives.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import {
+  buildLocationObjectives,
   describeBackups,
   readBackupKeys,
-  resolveBackupRpo,
   resolveLocationExpectations,
 } from './expectations.ts'
 import { SNAPSHOT_RPO } from './kinds.ts'
@@ -118,30 +117,4 @@ async function recordListing(
 function asValue(error: Error): Error {
   if (isBug(error)) throw error
   return error
-}
-
-/** Returns the objectives of a backup location. */
-export function buildLocationObjectives(
-  { project, periodMs: namedPeriodMs }: Pick<Measurement, 'project' | 'periodMs'>,
-  { every, copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
-  periodMs: number,
-): readonly Objective[] {
-  const { limit: rpoMs, source } = resolveBackupRpo(project)
-  const about = { kind: 'location', periodMs, source: project.file } as const
-  const ofRpo = { ...about, limitMs: rpoMs, source }
-  const objectives: Objective[] = [
-    // This objective comes first, because a bad file often explains a missed age or gap.
-    { ...ofRpo, id: 'files', measure: 'files' },
-    { ...ofRpo, id: 'age', measure: 'age' },
-    { ...ofRpo, id: 'gap', measure: 'gap', isWholePeriod: namedPeriodMs !== undefined },
-  ]
-  if (every) objectives.push({ ...about, id: 'interval', measure: 'interval', limitMs: every })
-  if (copy !== undefined) {
-    const limitMs = lagMs ?? rpoMs
-    objectives.push({ ...about, id: 'copy-lag', measure: 'copy-lag', limitMs, rpoMs })
-  }
-  if (retention !== undefined) {
-    objectives.push({ ...about, id: 'retention', measure: 'retention', limitMs: retention, rpoMs })
-  }
-  return [...objectives, { id: 'expected-data', kind: 'expected-data', source: 'snapshot rpo' }]
 }

@@ -190,7 +190,7 @@ async function readAudit({ from, project, signers, since, until }: Runs) {
   if (since > until) throw new WrongInput(`--since ${since} is after --until ${until}`)
   const { drills, unreadable } = await readDrills(from, KINDS, { signers })
   for (const { why } of unreadable) say(`skipped: ${why}`)
-  const policy = await readPolicy(loadProject(project))
+  const policy = await readPolicy(loadProject(project), KINDS)
   if (signers === undefined) say('The signers are not verified: any key counts without --signers.')
   return buildAudit(drills, policy, { since, until: until < today ? until : today }, unreadable)
 }

@@ -11,6 +11,7 @@ import type { Event } from '../verdict/record/record.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson } from '../verdict/record/signature.ts'
 import { judgeDrill } from './judge/judge.ts'
+import { listDrillProofs } from './proofs.ts'
 import { Plan } from './record/plan.ts'
 
 /** A scenario that runs in a sandbox. */
@@ -19,6 +20,15 @@ export const DRILL: RunKind<Plan> = {
   schema: Plan.extend({ kind: z.literal('drill') }),
   judge: judgeDrill,
   listInputLines,
+  listProofs: listDrillProofs,
+  describeTested: ({ name, upgradeTo, cluster, load, site }) => ({
+    name,
+    upgradeTo,
+    size: cluster,
+    // A load that doubles its rate has no single rate to compare.
+    rate: load?.doublings ? undefined : load?.perSecond,
+    provisioningMs: site?.provisioningMs,
+  }),
   generalAdvice:
     'To inspect the cluster, repeat the scenario with --keep failed, and run vault-drill shell.',
   listArguments: listDrillArguments,

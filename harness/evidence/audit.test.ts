@@ -33,7 +33,7 @@ async function drill(
 
 /** Returns each row of the third quarter as `status: sentences`, by the first word of its title. */
 async function audit(drills: readonly VerifiedRun[], settings?: Settings) {
-  const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings))))
+  const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), KINDS))
   const { rows } = buildAudit(drills, JSON.parse(policy), {
     since: '2026-07-01',
     until: '2026-09-30',
@@ -309,7 +309,7 @@ test.each([
 test('a limit for one scenario in Docker adds no row', async () => {
   const overrides = [{ scenarios: ['leader-crash'], target: 'docker', failover: '5s' }]
   const objectives = { ...OBJECTIVES, failover: '30s', overrides }
-  const { demands } = await readPolicy(loadProject(writeProject(home, { objectives })))
+  const { demands } = await readPolicy(loadProject(writeProject(home, { objectives })), KINDS)
   expect(demands.slice(2).map(({ title }) => title)).toEqual(['Failover'])
 })
 

@@ -1,9 +1,10 @@
 /** Decides the audit table. The page, the terminal and the exit code only display it. */
 
 import { count } from '../lib/count.ts'
+import { prefer } from '../lib/prefer.ts'
 import { toSentence } from '../lib/sentence.ts'
 import { formatDate, formatMs, hours } from '../lib/time.ts'
-import type { ScenarioRun } from '../report/run-kind.ts'
+import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
@@ -11,7 +12,7 @@ import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { type Finding, listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
-import { getPart, isRunOf, listChanges, type Proof, prefer } from './proofs.ts'
+import { getPart, isRunOf, listChanges } from './proofs.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /** The first and the last day in UTC, such as `2026-10-01`. */

@@ -1,11 +1,13 @@
 import { suggestName } from '../lib/nearest.ts'
+import { prefer } from '../lib/prefer.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed } from '../project/objectives.ts'
 import type { Project } from '../project/project.ts'
 import { describeLimit, type Requirement, readRequirements } from '../project/requirements.ts'
+import type { Proof, RunKind } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import { getLimit, getPart, listProofs, type Proof, prefer } from './proofs.ts'
+import { getLimit, getPart, listProofs } from './proofs.ts'
 
 /** What a project has to prove: the audit table before any run is read. It is plain data. */
 export type Policy = {
@@ -52,8 +54,8 @@ const OBJECTIVES = [
  * Derives the rows of the audit table from a project.
  * @throws {WrongInput} for a requirement whose scenario does not exist or does not enforce its limit
  */
-export async function readPolicy(project: Project): Promise<Policy> {
-  const proofs = await listProofs(project)
+export async function readPolicy(project: Project, kinds: readonly RunKind[]): Promise<Policy> {
+  const proofs = await listProofs(project, kinds)
   const expand = (requirement: Requirement) =>
     requirement.scenarios.map((name) => buildRequirement(requirement, name, proofs, project))
   const requirements = readRequirements(project)

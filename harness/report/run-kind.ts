@@ -1,4 +1,7 @@
-import type { AnyPlan } from '../verdict/record/plan.ts'
+import type { Project } from '../project/project.ts'
+import type { Size } from '../verdict/record/amounts.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
+import type { AnyPlan, Setup } from '../verdict/record/plan.ts'
 import type { RecordKind } from '../verdict/record/read-record.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { RunFile, ScenarioEntry } from '../verdict/record/run-file.ts'
@@ -13,6 +16,13 @@ import type { Section } from './section.ts'
 export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   /** The limitations of this kind of run, for the audit report. */
   readonly limitations: Section
+  /**
+   * Lists the runs of this kind that are possible in a project, for the audit report.
+   * @throws {WrongInput} if one of the project's files cannot be read
+   */
+  listProofs(project: Project): readonly Proof[] | Promise<readonly Proof[]>
+  /** Returns what the audit report compares with a proof, besides the fields that all plans have. */
+  describeTested?(plan: Planned): Tested
   /** The next step after a failure for which no specific advice is known. */
   readonly generalAdvice?: string
   /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
@@ -31,6 +41,31 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   readonly metrics?: readonly Metric[]
   /** Returns labels for all Prometheus series of a run. They replace the label `product`. */
   labelMetrics?(plan: Planned): Readonly<Record<string, string>>
+}
+
+/** A run that could serve as evidence, as today's project would plan it. */
+export type Proof = {
+  /** The name by which a requirement refers to the run, such as `full-restore` or `watch:failover`. */
+  readonly name: string
+  /** The user's cluster. Unset for a sandbox and for backups. */
+  readonly cluster?: string | undefined
+  readonly isUserScenario?: boolean
+  readonly objectives: readonly Objective[]
+  readonly setup: Setup
+  /** Unset if the project accepts any. Only a sandbox has a version, a size and a request rate. */
+  readonly product?: string | undefined
+  readonly version?: string | undefined
+  readonly size?: Size
+  readonly rate?: number | undefined
+  readonly provisioningMs?: number | undefined
+  /** Why the scenario does not apply to the project. */
+  readonly notApplicable?: string | undefined
+}
+
+/** The fields of a {@link Proof}, as a run had them. */
+type Tested = Pick<Proof, 'name' | 'size' | 'rate' | 'provisioningMs'> & {
+  /** A further release that the run has tested. */
+  readonly upgradeTo?: string | undefined
 }
 
 export type Metric = {

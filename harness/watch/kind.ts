@@ -1,5 +1,8 @@
-import { type RunKind, repeatCommand } from '../report/run-kind.ts'
+import { describeWatch } from '../drill/plan/setup.ts'
+import type { Project } from '../project/project.ts'
+import { type Proof, type RunKind, repeatCommand } from '../report/run-kind.ts'
 import { judgeWatch } from './judge/judge.ts'
+import { listWatchObjectives } from './preflight.ts'
 import { describeWatchEvent, WATCH_EVENTS } from './record/events.ts'
 import { WATCH_RULES, WatchPlan } from './record/plan.ts'
 
@@ -15,6 +18,8 @@ export const WATCH: RunKind<WatchPlan> = {
   isJudgedWhenKilled: true,
   describeSubject: ({ watch }) => `Real cluster ${watch.cluster} (${watch.address})`,
   listArguments: repeatCommand('watch'),
+  listProofs: listWatchProofs,
+  describeTested: ({ watch }) => ({ name: nameWatch(watch.expects) }),
   limitations: {
     title: 'Watched drills',
     items: [
@@ -24,3 +29,18 @@ export const WATCH: RunKind<WatchPlan> = {
     ],
   },
 }
+
+/** Lists a watch of each of the user's clusters, for each value of `--expect` and without one. */
+function listWatchProofs(project: Project): readonly Proof[] {
+  return Object.keys(project.clusters).flatMap((cluster) =>
+    ([undefined, 'failover', 'restore'] as const).map((expects) => ({
+      name: nameWatch(expects),
+      cluster,
+      product: project.server.product,
+      objectives: listWatchObjectives(cluster, project, expects),
+      setup: describeWatch(cluster, project, expects),
+    })),
+  )
+}
+
+const nameWatch = (expects?: string): string => (expects ? `watch:${expects}` : 'watch')

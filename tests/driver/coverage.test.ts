@@ -1,6 +1,7 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
 import { readPolicy } from '../../harness/evidence/policy.ts'
 import { isNamed } from '../../harness/project/objectives.ts'
@@ -30,11 +31,11 @@ const CONTROLS = new Map(
 const GUARD = 'regression guard'
 
 test('each scenario of a requirement exists, and enforces its limit', async () => {
-  await expect(readPolicy(project)).resolves.toBeDefined()
+  await expect(readPolicy(project, KINDS)).resolves.toBeDefined()
 })
 
 test('a limit is called a regression guard exactly where the project calls it so', async () => {
-  const wrong = (await readPolicy(project)).demands
+  const wrong = (await readPolicy(project, KINDS)).demands
     .filter(({ isRequirement, target }) => isRequirement && target !== undefined)
     .filter(({ target, proofs, shown }) => {
       const objectives = proofs[0]?.objectives.filter(({ id }) => shown.includes(id))

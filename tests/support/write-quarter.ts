@@ -3,9 +3,10 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } f
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { listProofs, type Proof } from '../../harness/evidence/proofs.ts'
+import { listProofs } from '../../harness/evidence/proofs.ts'
 import { prepareEvidence, signRun } from '../../harness/evidence/sign.ts'
 import { loadProject } from '../../harness/project/project.ts'
+import type { Proof } from '../../harness/report/run-kind.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { readKeptRun } from './kept-run.ts'
 import { writeRun } from './write-run.ts'
@@ -40,7 +41,7 @@ export type Replayed = keyof typeof RECORDS
 /** Returns the observations of a real run, as if a project had planned it and started it at `time`. */
 export async function replay(what: Replayed, time: string, project: string): Promise<RunRecord> {
   const [file, name] = RECORDS[what]
-  const proofs = await listProofs(loadProject(project))
+  const proofs = await listProofs(loadProject(project), KINDS)
   const { objectives, setup, provisioningMs } = proofs.find((each) => each.name === name) as Proof
   const kept = readKeptRun(file)
   const shiftMs =

@@ -82,7 +82,10 @@ export function readPlan<Kind extends RecordKind>(folder: string, kinds: readonl
 }
 
 /** Reads `events.jsonl`. @throws {WrongInput} with the line and field of a malformed event */
-export function readEventFile(folder: string, kind: RecordKind): Promise<readonly Event[]> {
+export function readEventFile(
+  folder: string,
+  kind: Pick<RecordKind, 'events'>,
+): Promise<readonly Event[]> {
   const schema = z.discriminatedUnion('type', [CommonEvent, ...(kind.events?.schemas ?? [])])
   return Array.fromAsync(readLines(join(folder, 'events.jsonl'), schema as z.ZodType<Event>))
 }

@@ -1,0 +1,52 @@
+import { prefer } from '../lib/prefer.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { findRate } from '../project/objectives.ts'
+import type { Project } from '../project/project.ts'
+import type { Proof } from '../report/run-kind.ts'
+import { resolveAmounts } from '../sandbox/synthetic/count.ts'
+import { TARGETS } from '../sandbox/targets.ts'
+import { readCatalogue } from './plan/catalogue.ts'
+import { findUnmetNeed } from './plan/needs.ts'
+import { planObjectives } from './plan/plan-objectives.ts'
+import { planCluster } from './plan/resolve-plan.ts'
+import { describeSetup } from './plan/setup.ts'
+import { findSkipReason } from './plan/skip-reasons.ts'
+import { resolveSystem, type System } from './plan/system.ts'
+
+/**
+ * Lists each scenario of a project, in the sandboxes that are closest to the user's system.
+ * @throws {WrongInput} if a scenario or a file that describes the servers cannot be read
+ */
+export async function listDrillProofs(project: Project): Promise<readonly Proof[]> {
+  const { scenarios, userScenarios, broken } = await readCatalogue([], project)
+  if (broken.length > 0) {
+    throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
+  }
+  const amounts = await resolveAmounts(project)
+  const sandboxes = TARGETS.map(({ name }) => resolveSystem(project, { on: name }, amounts))
+  const isConfigured = ({ files }: System) => (files.config ?? files.values) !== undefined
+  const { nodes } = (sandboxes.find(isConfigured) ?? (sandboxes[0] as System)).cluster
+  const { product, version } = project.server
+  return [...scenarios].flatMap(([name, scenario]) => {
+    const plan = (system: System): Proof => {
+      const options = planCluster(name, scenario, system)
+      const size = { synthetic: options.synthetic, bandwidth: options.bandwidth }
+      return {
+        name,
+        isUserScenario: userScenarios.includes(name),
+        objectives: planObjectives(name, scenario, system),
+        setup: describeSetup(name, scenario, system, options),
+        product,
+        version,
+        size,
+        rate: findRate(name, system.project),
+        provisioningMs: project.site['provisioning-time'],
+        notApplicable: findSkipReason(name, scenario, system)?.why,
+      }
+    }
+    // A sandbox without the user's configuration or size counts only if no other can run the scenario.
+    const able = prefer(sandboxes, (each) => !findUnmetNeed(each.target, scenario, each.runbook))
+    const best = prefer(prefer(able, isConfigured), ({ cluster }) => cluster.nodes === nodes)
+    return best.map(plan)
+  })
+}
