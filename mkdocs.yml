@@ -20,7 +20,7 @@ nav:
       - Your system: [configuration.md, kubernetes.md, applications.md, alerts.md, size.md, noise.md]
       - watch.md
       - CI and audits: [ci.md, inconclusive.md, images.md, container.md, evidence.md]
-      - More drills: [first-scenario.md, library.md, bugs.md]
+      - More drills: [first-scenario.md, library.md, compose.md, bugs.md]
   - Reference:
       - cli.md
       - project-file.md

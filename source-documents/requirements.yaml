@@ -321,6 +321,10 @@
 
 # Not tested.
 
+- title: Docker Compose starts a development cluster of three nodes
+  source: HLD, development environment
+  not-tested: no scenario uses `compose/compose.yaml`; `./drill test compose.contract` starts it with look-alikes of the public images, and measures a failover
+
 - title: Key shares are stored in AWS Secrets Manager
   source: RB 9.1
   not-tested: vault-drill stores them there itself

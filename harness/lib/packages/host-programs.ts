@@ -18,7 +18,7 @@ import { composeFolder, getPinned } from './recipe.ts'
 /** The folder for downloaded programs that run on this host, outside of containers. */
 export const TOOLS = join(STATE, 'tools')
 
-type HostProgram = 'actionlint' | 'age' | 'helm' | 'rclone'
+type HostProgram = 'actionlint' | 'age' | 'docker-compose' | 'helm' | 'rclone'
 
 /**
  * Returns the path of a program. If the program is not in `PATH`, its pinned version is downloaded
@@ -47,7 +47,7 @@ export function ensureHostProgramSync(name: HostProgram): string {
 }
 
 function locate(name: HostProgram) {
-  const version = getPinned(`${name.toUpperCase()}_VERSION`)
+  const version = getPinned(`${name.toUpperCase().replace('-', '_')}_VERSION`)
   const own = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name))
   return { version, path: own.find(existsSync) ?? join(TOOLS, `${name}-${version}`, name) }
 }
