@@ -1,13 +1,21 @@
-import { assert, test } from 'vitest'
+import { assert, expect, test } from 'vitest'
 import { readCases } from '../driver/cases.ts'
 import { runCase } from '../driver/run-case.ts'
+import { useEngineProxy } from '../support/engine-proxy.ts'
+
+test('an application recovers from a snapshot restore, on an engine that answers late', async () => {
+  const withheld = await useEngineProxy()
+  await runCaseById('logs-in-once/2')
+  expect(withheld.ports).toBeGreaterThan(0)
+})
 
 test.for([
-  ['an application recovers from a snapshot restore', 'logs-in-once/2'],
   ["a user's procedure restarts a node", 'try-restart/2'],
   ["a user's procedure fails because of its side effects", 'damage/1'],
-])('%s', async ([, id]) => {
+])('%s', ([, id]) => runCaseById(id))
+
+async function runCaseById(id: string | undefined): Promise<void> {
   const run = readCases().find((each) => each.id === id)
   assert(run, `tests/cases has no run ${id}`)
   await runCase(run)
-})
+}

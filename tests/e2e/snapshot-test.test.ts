@@ -13,12 +13,14 @@ import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveRelease } from '../../harness/sandbox/images/images.ts'
 import { EventLog } from '../../harness/verdict/record/event-log.ts'
+import { useEngineProxy } from '../support/engine-proxy.ts'
 import { runShell } from '../support/run-shell.ts'
 import { TUNED_CLUSTER } from '../support/tuned-raft.ts'
 
 /** The one snapshot test of CI. `snapshot-test.contract.test.ts` has each product, seal and option. */
 
 test('the snapshot that the backup procedure stores in S3 is restored and read', async () => {
+  await useEngineProxy()
   const engine = await connectEngine()
   const run = `snapshot-source-${process.pid}`
   const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))

@@ -58,6 +58,11 @@ test("Docker's file API cannot write to the programs either", async () => {
   await expect(shell.put([file])).rejects.toThrow(/read-only/)
 })
 
+test('the server finds the socket of a syslog audit device', async () => {
+  const server = new Container(engine.docker, `drill-${run}-server`)
+  await server.script('test -S /var/run/syslog')
+})
+
 test('the server has a network of its own', async () => {
   const { NetworkSettings } = await engine.docker.getContainer(`drill-${run}-netns`).inspect()
   expect(Object.keys(NetworkSettings.Networks)).toEqual([`drill-${run}-isolated`])

@@ -37,7 +37,8 @@ export async function isolateInContainers(
         labels: buildRunLabels(run),
         network: { of: netns.name },
         endsWith: netns.name,
-        volumes: { [memory]: '/memory', [sockets]: '/var/run' },
+        // The syslog audit device dials /var/run/syslog. In our images, /var/run links to /run.
+        volumes: { [memory]: '/memory', [sockets]: '/run' },
       })
       await server.start()
       return server

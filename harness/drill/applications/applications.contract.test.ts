@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { SERVER_IMAGE } from '../../cluster/pod.ts'
 import { Clock } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
+import { Container } from '../../sandbox/engine/containers.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Application } from '../../verdict/record/applications.ts'
@@ -105,6 +106,25 @@ test.each(['1.1', '2'])('the relay keeps HTTP/%s, and reports only proof', async
   expect(result?.output).toBe(`${version} `.repeat(4))
   await pod.remove()
   expect(responses).toEqual(['refused', 'served'])
+})
+
+test('a volume below /var/run is mounted where that symlink leads', async () => {
+  const mounts = [{ volume: 'token', target: '/var/run/secrets', isReadOnly: false }]
+  const container = { name: 'shop', image: SERVER_IMAGE, restart: 'no', env: {}, files: [] }
+  const pod = await vault.cluster.applications.createPod({
+    name: 'mounting',
+    volumes: { token: [{ path: 'token', content: 'a' }] },
+    containers: [{ ...container, mounts }],
+  })
+  const shop = new Container(
+    (await connectEngine()).docker,
+    `drill-${vault.cluster.data.run}-app-mounting-shop`,
+  )
+  expect((await shop.raw.inspect()).Mounts.map((each) => each.Destination)).toContain(
+    '/run/secrets',
+  )
+  expect(String(await shop.read('/var/run/secrets/token'))).toBe('a')
+  await pod.remove()
 })
 
 test('services start in order, share their volumes, and log no secret', async () => {

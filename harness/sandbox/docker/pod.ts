@@ -20,6 +20,7 @@ import {
   ignore,
   NO_DNS,
   NO_HEALTH_CHECK,
+  resolveMounts,
   sayNotRemoved,
   toMounts,
 } from '../engine/containers.ts'
@@ -182,15 +183,21 @@ async function createPodContainer(
     ReadOnly: isReadOnly,
   }))
   const container = new Container(docker, `${netns.name}-${spec.name}`)
+  const image = isServer ? data.images.operator.reference : spec.image
+  const labels = buildRunLabels(data.run)
+  const Mounts = await resolveMounts(docker, { name: container.name, image, labels }, [
+    ...mounts,
+    ...toMounts(isServer ? PROGRAMS : {}),
+  ])
   await docker.createContainer({
     name: container.name,
-    Image: isServer ? data.images.operator.reference : spec.image,
+    Image: image,
     ...(entrypoint && { Entrypoint: [...entrypoint] }),
     ...(command && { Cmd: [...command] }),
     ...(user && { User: user }),
     ...(workingDir && { WorkingDir: workingDir }),
     Env: formatEnv(spec.env),
-    Labels: { ...buildRunLabels(data.run), [APPLICATION_LABEL]: 'true' },
+    Labels: { ...labels, [APPLICATION_LABEL]: 'true' },
     Healthcheck: NO_HEALTH_CHECK,
     HostConfig: {
       NetworkMode: `container:${netns.name}`,
@@ -199,7 +206,7 @@ async function createPodContainer(
       // The binary in some Vault images does not start without IPC_LOCK.
       CapAdd: ['IPC_LOCK'],
       RestartPolicy: { Name, ...(retries && { MaximumRetryCount: Number(retries) }) },
-      Mounts: [...mounts, ...toMounts(isServer ? PROGRAMS : {})],
+      Mounts,
       LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },
     },
   })

@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { demultiplex, isDockerError, splitByVolume } from './containers.ts'
+import { demultiplex, findEndpoint, isDockerError, splitByVolume } from './containers.ts'
 
 const piece = (text: string, stream: 1 | 2 = 1): Buffer => {
   const header = Buffer.from([stream, 0, 0, 0, 0, 0, 0, 0])
@@ -28,6 +28,30 @@ test.each([
 ])('whether it is a failure of Docker that %s', (_, message, isIt) => {
   const refused = Object.assign(new Error(message), { statusCode: 500 })
   expect(isDockerError(new Error('it does not stop', { cause: refused }))).toBe(isIt)
+})
+
+const inspected = (PortBindings: object | null, Ports: object | null, IPAddress = '10.0.0.2') =>
+  ({
+    HostConfig: { PortBindings },
+    NetworkSettings: { Ports, Networks: { a: { IPAddress } } },
+  }) as never
+const PUBLISHED = { '8200/tcp': [{ HostPort: '' }] }
+
+test.for([
+  ['a published port', inspected(PUBLISHED, { '8200/tcp': [{ HostPort: '4' }] }), '127.0.0.1', 4],
+  ['a container that publishes nothing', inspected(null, { '8200/tcp': null }), '10.0.0.2', 8200],
+] as const)('%s is reached at its endpoint', ([, seen, host, port]) => {
+  expect(findEndpoint(seen, 8200)).toEqual({ host, port })
+})
+
+test.for([
+  ['the engine lists no ports yet', inspected(PUBLISHED, null), 'no host port'],
+  ['the port has no binding yet', inspected(PUBLISHED, { '8200/tcp': [] }), 'no host port'],
+  ['its binding is still empty', inspected(PUBLISHED, PUBLISHED), 'no host port'],
+  ['only another port is published', inspected({ '53/udp': [] }, {}), 'publishes only 53/udp'],
+  ['the container has no address yet', inspected({}, {}, ''), 'no address'],
+] as const)('there is no endpoint while %s', ([, seen, message]) => {
+  expect(() => findEndpoint(seen, 8200)).toThrow(message)
 })
 
 test('each file of a new container is uploaded to the innermost volume that holds it', () => {

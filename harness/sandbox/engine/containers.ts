@@ -8,7 +8,7 @@ import type { File, Folder } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import { say } from '../../lib/say.ts'
 import { formatMs } from '../../lib/time.ts'
-import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
+import { getErrorMessage, NotYet, pause, until } from '../../lib/until.ts'
 
 const HEADER_BYTES = 8
 
@@ -138,8 +138,8 @@ export class Container {
 
   /** Returns the memory limit in bytes, if there is one. */
   async memoryLimit(): Promise<number | undefined> {
-    const bytes = (await this.raw.inspect().catch(ignore(404)))?.HostConfig.Memory
-    return bytes === 0 || bytes === UNLIMITED_BYTES ? undefined : bytes
+    const seen = await this.raw.inspect().catch(ignore(404))
+    return seen && getMemoryLimit(seen)
   }
 
   /** Returns `undefined` if the container does not exist. */
@@ -167,20 +167,36 @@ export class Container {
     return (await this.raw.wait()).StatusCode
   }
 
-  /** Returns the container's IP address in a network. */
-  async readIp(network: string): Promise<string> {
-    return (await this.raw.inspect()).NetworkSettings.Networks[network]?.IPAddress ?? ''
+  /**
+   * Returns the container's IP address in a network.
+   * @throws if the container does not run, or gets no address
+   */
+  readIp(network: string): Promise<string> {
+    return this.#waitForNetwork(`an address in ${network}`, ({ NetworkSettings }) => {
+      const ip = NetworkSettings.Networks[network]?.IPAddress
+      if (!ip) throw new NotYet('the engine shows no address')
+      return ip
+    })
   }
 
-  /** Returns the address at which this host reaches a port of the container. */
-  async endpoint(port: Port): Promise<Endpoint> {
-    const { Ports, Networks } = (await this.raw.inspect()).NetworkSettings
-    const published = Ports?.[formatPort(port)]?.[0]?.HostPort
-    if (published !== undefined) return { host: '127.0.0.1', port: Number(published) }
-    return {
-      host: Object.values(Networks)[0]?.IPAddress ?? '',
-      port: Number.parseInt(String(port), 10),
+  /**
+   * Returns the address at which this host reaches a port of the container. A published port can
+   * change with each start.
+   * @throws if the container does not run, or the port does not become reachable
+   */
+  endpoint(port: Port): Promise<Endpoint> {
+    return this.#waitForNetwork(`an address for port ${port}`, (seen) => findEndpoint(seen, port))
+  }
+
+  /** Polls `find`, because Docker Desktop completes the network settings after the start. */
+  async #waitForNetwork<T>(what: string, find: (seen: Inspected) => T): Promise<T> {
+    const probe = async () => {
+      const seen = await this.raw.inspect().catch(ignore(404))
+      return seen?.State.Running ? find(seen) : undefined
     }
+    const found = await until(`${this.name} has ${what}`, probe, { withinMs: 30_000 })
+    if (found === undefined) throw new Error(`${this.name} lacks ${what}: it is not running`)
+    return found
   }
 
   /**
@@ -198,15 +214,20 @@ export class Container {
       AttachStdin: input !== undefined,
     })
     const stream = await exec.start({ hijack: input !== undefined, stdin: input !== undefined })
-    const timer = setTimeout(
-      () => stream.destroy(new ExecTimeoutError(this.name, command, withinMs)),
-      withinMs,
-    )
+    const timeOut = () => new ExecTimeoutError(this.name, command, withinMs)
+    const timer = setTimeout(() => stream.destroy(timeOut()), withinMs)
+    const deadlineMs = performance.now() + withinMs
     try {
       if (input !== undefined) stream.end(input)
       const output = (await buffer(demultiplex(stream))).toString(encoding)
-      const { ExitCode } = await exec.inspect()
-      return { exitCode: ExitCode ?? -1, output }
+      let seen = await exec.inspect()
+      // The output can end before the engine has recorded the exit.
+      while (seen.Running) {
+        if (performance.now() > deadlineMs) throw timeOut()
+        await pause(10)
+        seen = await exec.inspect()
+      }
+      return { exitCode: seen.ExitCode ?? -1, output }
     } finally {
       clearTimeout(timer)
     }
@@ -336,6 +357,36 @@ export class Container {
   [Symbol.asyncDispose] = this.discard
 }
 
+type Inspected = Dockerode.ContainerInspectInfo
+
+/**
+ * Returns the endpoint of a port. A container publishes ports if this host has no route to it, so
+ * only a container that publishes none is reached by its own address.
+ * @throws {NotYet} while the engine does not show that endpoint
+ */
+export function findEndpoint(
+  { HostConfig, NetworkSettings }: Pick<Inspected, 'HostConfig' | 'NetworkSettings'>,
+  port: Port,
+): Endpoint {
+  const published = Object.keys(HostConfig.PortBindings ?? {})
+  if (published.length === 0) {
+    const host = Object.values(NetworkSettings.Networks)[0]?.IPAddress
+    if (!host) throw new NotYet('the engine shows no address')
+    return { host, port: Number.parseInt(String(port), 10) }
+  }
+  const hostPort = Number(NetworkSettings.Ports?.[formatPort(port)]?.[0]?.HostPort)
+  if (hostPort > 0) return { host: '127.0.0.1', port: hostPort }
+  throw new NotYet(
+    published.includes(formatPort(port))
+      ? 'the engine shows no host port; restart Docker if this happens again'
+      : `the container publishes only ${published.join(', ')}`,
+  )
+}
+
+/** Returns the memory limit of an inspected container in bytes, if there is one. */
+const getMemoryLimit = ({ HostConfig: { Memory } }: Inspected): number | undefined =>
+  Memory === 0 || Memory === UNLIMITED_BYTES ? undefined : Memory
+
 /** Reports a failed clean-up, which must not change a verdict. */
 export const sayNotRemoved = (problem: unknown): void =>
   say(
@@ -364,9 +415,10 @@ const NESTING: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
 /** Creates a container and copies its files into it, without starting it. */
 export async function createContainer(docker: Dockerode, spec: ContainerSpec): Promise<Container> {
   const { network, publish = [] } = spec
+  const image = spec.image.reference
   await docker.createContainer({
     name: spec.name,
-    Image: spec.image.reference,
+    Image: image,
     Entrypoint: [...(spec.entrypoint ?? spec.image.entrypoint)],
     ...(spec.command && { Cmd: [...spec.command] }),
     // Default to root, because the image's own user could not write to a new volume.
@@ -384,7 +436,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       ...(spec.seesHostProcesses && { PidMode: 'host' }),
       ExtraHosts: [...(spec.hosts ?? [])],
       ...(spec.dns && { Dns: [spec.dns] }),
-      Mounts: toMounts(spec.volumes),
+      Mounts: await resolveMounts(docker, { ...spec, image }, toMounts(spec.volumes)),
       PortBindings: Object.fromEntries(
         publish.map((port) => [formatPort(port), [{ HostIp: '127.0.0.1', HostPort: '' }]]),
       ),
@@ -414,6 +466,28 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     await container.put(files, folders, root)
   }
   return container
+}
+
+/**
+ * Returns the mounts with `/var/run` in their targets replaced by the folder that it links to in the
+ * image. Docker 29.5.1 cannot copy files into a container with a mount below that symlink (moby
+ * #52653). In some images, such as distroless ones, it is no symlink, and `/run` is another folder.
+ */
+export async function resolveMounts(
+  docker: Dockerode,
+  { name, image, labels }: Pick<ContainerSpec, 'name' | 'labels'> & { readonly image: string },
+  mounts: readonly Dockerode.MountSettings[],
+): Promise<Dockerode.MountSettings[]> {
+  const varRun = /^\/var\/run(?=\/|$)/
+  if (!mounts.some(({ Target }) => varRun.test(Target))) return [...mounts]
+  await using unstarted = await createContainer(docker, {
+    name: `${name}-unstarted`,
+    image: { reference: image, entrypoint: ['none'] }, // Docker requires a command
+    labels,
+    network: { name: 'none' },
+  })
+  const folder = resolve('/var', (await unstarted.resolvePath('/var/run')) ?? 'run')
+  return mounts.map((mount) => ({ ...mount, Target: mount.Target.replace(varRun, () => folder) }))
 }
 
 /**
