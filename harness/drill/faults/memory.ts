@@ -25,7 +25,7 @@ export const OUT_OF_MEMORY: FaultKind<'memory'> = {
       await checkUnreachable(cluster, node)
       return `the kernel has killed ${node} for lack of memory`
     }),
-  // A restart clears the OOM flag without fixing the cause, so check the limit too.
+  // A restart hides the OOM kill without fixing the cause, so check the limit too.
   remains: ({ can }, { on }) =>
     on.map((node) => async () => {
       const bytes = (await can.memory.getLimit(node)) ?? Number.POSITIVE_INFINITY

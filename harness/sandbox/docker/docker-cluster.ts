@@ -116,11 +116,7 @@ function buildDockerCapabilities(cluster: DockerStack): Partial<Capabilities> {
     memory: {
       limit: (node, bytes) => cluster.server(node).limitMemory(bytes),
       getLimit: (node) => cluster.server(node).memoryLimit(),
-      async wasKilled(node) {
-        const { State } = await cluster.server(node).raw.inspect()
-        // Some engines keep OOMKilled set after the next start.
-        return !State.Running && State.OOMKilled
-      },
+      wasKilled: (node) => cluster.server(node).wasOomKilled(),
     },
     certificates: {
       issue: (host, folder) => cluster.issueCertificateFiles(host, folder),

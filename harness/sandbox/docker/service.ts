@@ -4,10 +4,11 @@ import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import type { RestartDecision } from '../../cluster/cluster.ts'
 import { seconds } from '../../lib/time.ts'
-import { getErrorMessage } from '../../lib/until.ts'
+import { getErrorMessage, ignoreTimeout, NotYet, until } from '../../lib/until.ts'
 import type { ServicePolicy } from '../../verdict/record/plan.ts'
-import { Container, ignore } from '../engine/containers.ts'
+import { Container, getMemoryLimit, ignore } from '../engine/containers.ts'
 import { timeInContainers } from '../engine/engine.ts'
+import { isOomKill, KILLED } from '../engine/oom-kill.ts'
 
 export type ActiveState = 'active' | 'activating' | 'inactive' | 'failed'
 type Result = 'success' | 'exit-code' | 'signal' | 'oom-kill' | 'start-limit-hit'
@@ -21,7 +22,7 @@ export type LogLine = { readonly at: Date; readonly text: string; readonly isFro
 /** Docker's and Podman's event for the removal of a container. */
 const REMOVALS = ['destroy', 'remove']
 
-type Exit = Pick<Dockerode.ContainerInspectInfo['State'], 'ExitCode' | 'OOMKilled' | 'StartedAt'>
+type Exit = Dockerode.ContainerInspectInfo['State']
 
 /**
  * A container that behaves like a systemd service, with a restart policy and a start limit.
@@ -46,8 +47,12 @@ export class Service extends Container {
   /** Replaces the status derived from the exit code, until the container starts again. */
   #override: { readonly startedAt: string; readonly status: UnitStatus } | undefined
   #events: Promise<Readable> | undefined
-  /** When the container last got SIGKILL or SIGTERM through Docker, from any client. */
-  #signalledAt = 0
+  /** The signals that the container got through Docker, from any client. Times are Docker's, in ms. */
+  readonly #signals: { readonly signal: number; readonly at: number }[] = []
+  /** The time of the last `die` event. All signals before that exit have then arrived. */
+  #diedAt = 0
+  /** The `StartedAt` of the last supervised process that an OOM kill has ended. */
+  #oomKilledStart: string | undefined
 
   /** @param unit the unit's name, without `.service` */
   constructor(docker: Dockerode, name: string, unit: string, policy: ServicePolicy) {
@@ -124,10 +129,20 @@ export class Service extends Container {
     await this.#noticeExit()
     const { State } = await this.raw.inspect()
     if (State.Running) return { state: 'active', result: 'success' }
-    const result = classifyExit(State)
+    const result = this.#classifyExit(State)
     if (this.#restartTimer !== undefined) return { state: 'activating', result }
     if (this.#override?.startedAt === State.StartedAt) return this.#override.status
     return { state: result === 'success' ? 'inactive' : 'failed', result }
+  }
+
+  /**
+   * Whether the process is down after an OOM kill. If this vault-drill process did not supervise it,
+   * only a kill that Docker has reported is known.
+   */
+  async wasOomKilled(): Promise<boolean> {
+    await this.#noticeExit()
+    const { State } = await this.raw.inspect()
+    return !State.Running && this.#classifyExit(State) === 'oom-kill'
   }
 
   /** The lines that the service manager has logged about this unit. */
@@ -156,7 +171,7 @@ export class Service extends Container {
       return true
     }
     // Like systemd, report `start-limit-hit` only if the last exit was clean.
-    const before = classifyExit((await this.raw.inspect()).State)
+    const before = this.#classifyExit((await this.raw.inspect()).State)
     const result = before === 'success' ? 'start-limit-hit' : before
     await this.#settle({ state: 'failed', result })
     this.#log(`${this.#unit}: Start request repeated too quickly.`)
@@ -175,10 +190,14 @@ export class Service extends Container {
   async #noticeExit(): Promise<void> {
     const supervised = this.#supervised
     if (supervised === undefined) return
-    const exit = (await this.raw.inspect().catch(ignore(404)))?.State
-    if (exit === undefined || exit.Running || supervised !== this.#supervised) return
+    const seen = await this.raw.inspect().catch(ignore(404))
+    if (seen === undefined || seen.State.Running) return
+    const exit = seen.State
+    const isOom = await this.#recognizeOomKill(seen)
+    if (supervised !== this.#supervised) return
     this.#supervised = undefined
-    const result = classifyExit(exit)
+    if (isOom) this.#oomKilledStart = exit.StartedAt
+    const result = this.#classifyExit(exit)
     if (result !== 'success') {
       this.#log(`${this.#unit}: Main process exited, ${describeExit(exit)}`)
       this.#log(`${this.#unit}: Failed with result '${result}'.`)
@@ -188,10 +207,42 @@ export class Service extends Container {
     this.#restartTimer = setTimeout(() => {
       this.#restartTimer = undefined
       // Do not undo a stop by another vault-drill process, such as `inject kill`.
-      if (!supervised.isSignalled && this.#signalledAt > Date.parse(exit.StartedAt)) return
+      const isStopped = this.#listSignals(exit).some((signal) => signal === 9 || signal === 15)
+      if (isStopped && !supervised.isSignalled) return
       this.#restarting = this.#restartByPolicy()
     }, seconds(restartSec))
     for (const listener of this.listeners) listener('restarts')
+  }
+
+  /** Whether a supervised process was OOM-killed. Waits for the events that could rule that out. */
+  async #recognizeOomKill(seen: Dockerode.ContainerInspectInfo): Promise<boolean> {
+    const { State } = seen
+    if (State.ExitCode !== KILLED || getMemoryLimit(seen) === undefined) return false
+    const hasAllSignals = () => {
+      if (this.#events === undefined) return false // the container was removed
+      if (this.#diedAt < Date.parse(State.StartedAt)) throw new NotYet('no die event has arrived')
+      return true
+    }
+    const wait = { withinMs: seconds(10), everyMs: 10 }
+    if (!(await until(`${this.name} has exited`, hasAllSignals, wait).catch(ignoreTimeout))) {
+      return false
+    }
+    return isOomKill({ exitCode: KILLED, signals: this.#listSignals(State), isLimited: true })
+  }
+
+  #classifyExit(exit: Exit): Result {
+    const { ExitCode: exitCode, OOMKilled: isReported, StartedAt } = exit
+    if (CLEAN_EXIT_CODES.includes(exitCode)) return 'success'
+    if (StartedAt === this.#oomKilledStart) return 'oom-kill'
+    // A limit proves nothing here: it may be newer than the exit, and signals may be unknown.
+    const signals = this.#listSignals(exit)
+    if (isOomKill({ exitCode, signals, isLimited: false, isReported })) return 'oom-kill'
+    return exitCode > 128 ? 'signal' : 'exit-code'
+  }
+
+  /** Lists the signals that a process has got through Docker. */
+  #listSignals({ StartedAt }: Exit): readonly number[] {
+    return this.#signals.filter(({ at }) => at > Date.parse(StartedAt)).map(({ signal }) => signal)
   }
 
   async #restartByPolicy(): Promise<void> {
@@ -224,10 +275,14 @@ export class Service extends Container {
       const { Action, Actor, timeNano } = JSON.parse(line)
       // The filter also matches longer names, such as `vault-1-tools`.
       if (Actor.Attributes.name !== this.name) continue
-      // Podman may fail to inspect a container during its removal.
-      if (Action === 'die') await this.#noticeExit().catch(() => {})
       if (REMOVALS.includes(Action)) return this.#forget()
-      if (['9', '15'].includes(Actor.Attributes.signal)) this.#signalledAt = timeNano / 1e6
+      const at = timeNano / 1e6
+      if (Action === 'kill') this.#signals.push({ signal: Number(Actor.Attributes.signal), at })
+      if (Action !== 'die') continue
+      this.#diedAt = at
+      // Not awaited, because it may wait for a later event. Podman may fail to inspect a container
+      // during its removal.
+      this.#noticeExit().catch(() => {})
     }
   }
 
@@ -268,12 +323,6 @@ export class StartLimit {
 
 /** The exits that systemd counts as clean: status 0, SIGHUP, SIGINT, SIGPIPE and SIGTERM. */
 const CLEAN_EXIT_CODES = [0, 129, 130, 141, 143]
-
-function classifyExit({ ExitCode, OOMKilled }: Exit): Result {
-  if (CLEAN_EXIT_CODES.includes(ExitCode)) return 'success'
-  if (OOMKilled) return 'oom-kill'
-  return ExitCode > 128 ? 'signal' : 'exit-code'
-}
 
 const STATUS_NAMES: Readonly<Record<number, string>> = {
   1: 'FAILURE',

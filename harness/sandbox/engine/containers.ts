@@ -384,7 +384,7 @@ export function findEndpoint(
 }
 
 /** Returns the memory limit of an inspected container in bytes, if there is one. */
-const getMemoryLimit = ({ HostConfig: { Memory } }: Inspected): number | undefined =>
+export const getMemoryLimit = ({ HostConfig: { Memory } }: Inspected): number | undefined =>
   Memory === 0 || Memory === UNLIMITED_BYTES ? undefined : Memory
 
 /** Reports a failed clean-up, which must not change a verdict. */

@@ -27,26 +27,46 @@ test.for<[string, object, string[]]>([
   expect(reported).toEqual([...acts, 'paused vault-2'].map((act) => `another process ${act}`))
 })
 
-test.for<[string, readonly string[], readonly string[]]>([
-  ['an OOM kill under a limit is not external', ['update', 'oom'], ['changed the limits of']],
-  ['an OOM kill without a limit is external', ['oom'], ['killed']],
-  ['a late end is of an earlier signal', ['9', '15'], ['sent a signal to', 'sent a signal to']],
-])('%s', async ([, actions, acts]) => {
+/** `limit` and `lift` are updates, which leave these memory limits. A number is a signal. */
+const MEMORY: Readonly<Record<string, number>> = { limit: 2 ** 24, lift: 2 ** 50 }
+const SIGNAL = 'sent a signal to'
+
+test.for<[string, string, readonly string[]]>([
+  ['an OOM kill under a limit is not external', 'limit start oom die', []],
+  ['Docker need not report that kill', 'limit start die start die', []],
+  ['its exit may be reported after the limit was lifted', 'limit start lift die', []],
+  ['an OOM kill without a limit is external', 'oom die', ['killed']],
+  ['a kill of a process that started without the limit is', 'limit lift start die', ['killed']],
+  ['an update that sets no limit explains no kill', 'lift die', ['killed']],
+  ['"docker kill" under a limit is external', 'limit start 9 die', [SIGNAL]],
+  ['a late end is of an earlier signal', '9 15 die', [SIGNAL, SIGNAL]],
+])('%s', async ([, story, acts]) => {
   const { ID, Attributes } = about('vault-1')
-  const events = [...actions, 'die', 'pause'].map((each) => {
+  const actions = [...story.split(' '), 'pause']
+  const events = actions.map((each) => {
     const Actor = { ID, Attributes: { ...Attributes, exitCode: '137', signal: each } }
-    return `${JSON.stringify({ Type: 'container', Action: Number(each) ? 'kill' : each, Actor })}\n`
+    const Action = Number(each) ? 'kill' : each in MEMORY ? 'update' : each
+    return `${JSON.stringify({ Type: 'container', Action, Actor })}\n`
   })
-  expect(await watchUntilPause(events)).toEqual(
+  const limits = actions.flatMap((each) => MEMORY[each] ?? [])
+  const reported = await watchUntilPause(events, {}, limits)
+  // This client has sent no request, so the updates and starts are external too.
+  expect(reported.filter((act) => !/limits|started/.test(act))).toEqual(
     [...acts, 'paused'].map((act) => `another process ${act} vault-1`),
   )
 })
 
-/** Returns the changes that are reported for these events. The last event must be a pause. */
-async function watchUntilPause(events: readonly string[], Networks = {}) {
+/**
+ * Returns the changes that are reported for these events. The last event must be a pause.
+ * @param limits the container's memory limit in each inspection, in bytes
+ */
+async function watchUntilPause(events: readonly string[], Networks = {}, limits: number[] = []) {
   const server = createServer(({ url = '' }, response) => {
     if (url.startsWith('/events')) response.write(events.join(''))
-    else response.end(JSON.stringify({ Name: '/drill-a-vault-1', NetworkSettings: { Networks } }))
+    else {
+      const seen = { NetworkSettings: { Networks }, HostConfig: { Memory: limits.shift() } }
+      response.end(JSON.stringify({ Name: '/drill-a-vault-1', ...seen }))
+    }
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => server.close().closeAllConnections())

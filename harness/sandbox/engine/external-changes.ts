@@ -2,7 +2,8 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import { getErrorMessage } from '../../lib/until.ts'
-import { ignore } from './containers.ts'
+import { Container, ignore } from './containers.ts'
+import { isOomKill } from './oom-kill.ts'
 import { RUN } from './sweep.ts'
 
 /** The events that the engine emits for each kind of request that changes a container. */
@@ -110,10 +111,13 @@ export async function watchExternalChanges(
   const stream = await docker.getEvents({ filters: { type: ['container', 'network'] } })
   /** The signals that each container has received since it started, by container ID. */
   const signals = new Map<string, readonly number[]>()
-  /** Containers with a memory limit. Any other OOM kill means that the host ran out of memory. */
-  const limited = new Set<string>()
+  /**
+   * Until when an exit counts as under a memory limit, by container ID. Any other OOM kill means that
+   * the host ran out of memory. A kill can be reported after the limit was lifted.
+   */
+  const limitedUntil = new Map<string, number>()
 
-  const describeContainerChange = (event: DockerEvent): string | undefined => {
+  const describeContainerChange = async (event: DockerEvent): Promise<string | undefined> => {
     const { ID, Attributes } = event.Actor
     const [action = '', command = ''] = event.Action.split(/: (.*)/s)
     if (Attributes[RUN] !== run) return undefined
@@ -121,13 +125,23 @@ export async function watchExternalChanges(
     const name = (Attributes.name ?? '').replace(`drill-${run}-`, '')
     const sent = signals.get(ID) ?? []
     if (action === 'kill') signals.set(ID, [...sent, Number(Attributes.signal)])
-    if (action === 'update') limited.add(ID)
-    if (action === 'oom' && limited.has(ID)) signals.set(ID, [...sent, SIGKILL])
-    if (action === 'start') signals.delete(ID)
+    const hadLimit = limitedUntil.get(ID) === Number.POSITIVE_INFINITY
+    if (action === 'update') {
+      const hasLimit = (await new Container(docker, ID).memoryLimit()) !== undefined
+      if (hasLimit) limitedUntil.set(ID, Number.POSITIVE_INFINITY)
+      else if (hadLimit) limitedUntil.set(ID, performance.now() + LATE_MS)
+    }
+    if (action === 'start') {
+      signals.delete(ID)
+      if (!hadLimit) limitedUntil.delete(ID)
+    }
     if (action === 'die') {
       forgetKills(docker, event)
+      const exitCode = Number(Attributes.exitCode)
+      const isLimited = performance.now() < (limitedUntil.get(ID) ?? 0)
+      if (isOomKill({ exitCode, signals: sent, isLimited })) return undefined
       // A process killed by a signal has the exit code 128 + signal.
-      const signal = Number(Attributes.exitCode) - 128
+      const signal = exitCode - 128
       // Check whether a signal sent through the engine explains the exit. Any exit code matches NaN
       // (Podman omits the signal) and SIGKILL (a hung process reports no exit code).
       const isKnown = sent.some((each) => [signal, SIGKILL, Number.NaN].includes(each))
