@@ -26,12 +26,12 @@ const LIST_LEFTOVERS = `docker ps --all --format '{{.Names}}'
   docker network ls --format '{{.Name}}' | sed -n /drill/p
   ps -u runner -o args= | sed -n '/^[^ ]*node /p'`
 
-const PUBLISHED = 'through a published port'
+const PUBLISHED = 'through published ports'
 
 describe.for([
   ['rootless Podman', { DOCKER_HOST: 'unix:///run/user/1000/podman.sock' }, PUBLISHED],
   ['rootless Docker', { DOCKER_HOST: 'unix:///run/user/1000/docker.sock' }, PUBLISHED],
-  ['Docker', { DOCKER_HOST: 'unix:///var/run/docker.sock', ...DEAD_PROXY }, 'by its address'],
+  ['Docker', { DOCKER_HOST: 'unix:///var/run/docker.sock', ...DEAD_PROXY }, 'by its addresses'],
   ['Docker behind TCP', { DOCKER_HOST: 'tcp://127.0.0.1:2375' }, PUBLISHED],
 ] as const)('on %s', ([name, env, route]) => {
   const isRootless = name.startsWith('rootless')
@@ -54,7 +54,7 @@ describe.for([
   // This machine delegates no cgroup to its user, so its rootless engines lack all three features.
   test('doctor says how containers are reached, and what the engine lacks', async () => {
     const printed = await machine.asUser('vault-drill doctor', env)
-    expect(printed).toContain(`ok   reach a container ${route}`)
+    expect(printed).toContain(`ok   start a cluster, and reach it ${route}`)
     expect(printed.match(/^warn cannot/gm) ?? []).toHaveLength(isRootless ? 3 : 0)
   })
 

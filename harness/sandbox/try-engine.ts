@@ -2,11 +2,10 @@
 
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { fetchDirect } from '../lib/http.ts'
-import { getErrorMessage, until } from '../lib/until.ts'
-import { type Container, type ContainerSpec, createContainer } from './engine/containers.ts'
+import { getErrorMessage } from '../lib/until.ts'
+import { type Container, createContainer } from './engine/containers.ts'
 import { type Engine, EngineMissing } from './engine/engine.ts'
-import { createNetwork } from './engine/network.ts'
+import { KILLED } from './engine/oom-kill.ts'
 import { buildRunLabels, removeRun } from './engine/sweep.ts'
 import { type ImageOptions, resolveImages } from './images/images.ts'
 
@@ -43,9 +42,6 @@ export const FEATURES = {
   },
 }
 
-/** The exit status after SIGKILL. */
-const KILLED = 137
-
 export type Feature = keyof typeof FEATURES
 
 /** The engine's error for each feature that it lacks. */
@@ -61,11 +57,19 @@ export async function findMissingFeatures(
   options: ImageOptions,
 ): Promise<MissingFeatures> {
   if (wanted.length === 0) return {}
-  await using trial = await beginTrial(engine, options)
-  const container = await trial.launch('features', {
+  const { toolbox } = await resolveImages(engine, ['toolbox'], options)
+  const run = `trial-${randomBytes(3).toString('hex')}`
+  await using stack = new AsyncDisposableStack()
+  stack.defer(() => removeRun(engine.docker, run))
+  const container = await createContainer(engine.docker, {
+    name: `drill-${run}-features`,
+    image: toolbox,
+    labels: buildRunLabels(run),
+    network: { name: 'none' },
     capabilities: ['SYS_PTRACE'],
     isUnconfined: true,
   })
+  await container.start()
   const missing: MissingFeatures = {}
   // The memory limit comes last, because it stays.
   for (const feature of Object.keys(FEATURES) as Feature[]) {
@@ -89,56 +93,4 @@ export function requireLack(feature: Feature, cause: unknown): string {
     `the container engine failed to ${title}: ${message}. Run the command again, or name only scenarios that do not need this`,
     { cause },
   )
-}
-
-/**
- * Does what every run does, on a small scale.
- * @param onStep gets the title of each step before it begins
- * @throws the engine's error for the first step that fails
- */
-export async function tryEssentials(engine: Engine, onStep: (title: string) => void) {
-  onStep('pull or build an image')
-  await using trial = await beginTrial(engine, {})
-  onStep('start a container with a fixed address')
-  const { name, address } = await createNetwork(engine.docker, trial.run)
-  const owner = await trial.launch('owner', {
-    entrypoint: ['python3', '-m', 'http.server', '--directory=/mnt', '8200'],
-    network: { name, ip: address(1000) },
-    publish: engine.isLocal ? [] : [8200],
-  })
-  onStep(`reach a container ${engine.isLocal ? 'by its address' : 'through a published port'}`)
-  const { host, port } = await owner.endpoint(8200)
-  await until('the container responds', () => fetchDirect(`http://${host}:${port}`), {
-    withinMs: 30_000,
-  })
-  onStep('share namespaces, and mount a volume in memory')
-  const DriverOpts = { type: 'tmpfs', device: 'tmpfs' }
-  await engine.docker.createVolume({ Name: name, Labels: buildRunLabels(trial.run), DriverOpts })
-  const member = await trial.launch('member', {
-    network: { of: owner.name },
-    endsWith: owner.name,
-    volumes: { [name]: '/memory' },
-    capabilities: ['NET_ADMIN'],
-  })
-  onStep('set firewall rules in a container')
-  await member.script('iptables -A OUTPUT -j REJECT && iptables -t nat -L -n')
-  onStep('remove containers')
-  await member.remove()
-  await owner.remove()
-}
-
-async function beginTrial(engine: Engine, options: ImageOptions) {
-  const { toolbox: image } = await resolveImages(engine, ['toolbox'], options)
-  const run = `trial-${randomBytes(3).toString('hex')}`
-  const common = { image, labels: buildRunLabels(run), network: { name: 'none' } }
-  return {
-    run,
-    async launch(name: string, spec: Partial<ContainerSpec>): Promise<Container> {
-      const whole = { ...common, ...spec, name: `drill-${run}-${name}` }
-      const container = await createContainer(engine.docker, whole)
-      await container.start()
-      return container
-    },
-    [Symbol.asyncDispose]: () => removeRun(engine.docker, run),
-  }
 }

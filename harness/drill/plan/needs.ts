@@ -37,7 +37,10 @@ export function listNeededCapabilities(
 }
 
 /** Lists the optional features of the container engine that a scenario uses on a target. */
-export function listEngineFeatures(scenario: Scenario, target: Target): readonly Feature[] {
+export function listEngineFeatures(
+  scenario: Pick<Scenario, 'requires' | 'fault'>,
+  target: Target,
+): readonly Feature[] {
   if (!target.usesEngineFeatures) return []
   const { requires = [], fault = [] } = scenario
   const used = [...requires, ...listFaultRequirements([fault].flat())]

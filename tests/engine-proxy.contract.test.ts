@@ -1,0 +1,37 @@
+/** What a user runs first, on an engine that answers late or not at all. */
+
+import { expect, test } from 'vitest'
+import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
+import { CHECKOUT } from './support/checkout.ts'
+import { useEngineProxy } from './support/engine-proxy.ts'
+import { WITH_PRIVATE_IMPORTS } from './support/package.ts'
+import { runShell } from './support/run-shell.ts'
+
+/** Runs a command in the example project, expects it to exit with 0, and returns its output. */
+async function drill(args: string): Promise<string> {
+  const options = { env: WITH_PRIVATE_IMPORTS }
+  const { status, printed } = await runShell(`exec vault-drill ${args}`, CHECKOUT, options)
+  expect(status, printed).toBe(0)
+  return printed
+}
+
+test('doctor finds nothing wrong', async () => {
+  const withheld = await useEngineProxy()
+  const printed = await drill('doctor')
+  expect(printed).toContain('ok   start a cluster, and reach it through published ports')
+  expect(printed).toContain('ok   inject and heal out-of-memory')
+  expect(withheld.ports).toBeGreaterThan(0)
+})
+
+test('the smoke suite passes', async () => {
+  const withheld = await useEngineProxy()
+  await inNewFolder((out) => drill(`run --out ${out}`))
+  expect(withheld.ports).toBeGreaterThan(0)
+  expect(withheld.exitCodes).toBeGreaterThan(0)
+})
+
+test("out-of-memory passes without Docker's report", async () => {
+  const withheld = await useEngineProxy()
+  await inNewFolder((out) => drill(`run out-of-memory --out ${out}`))
+  expect(withheld.oomEvents).toBeGreaterThan(0)
+})
