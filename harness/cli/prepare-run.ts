@@ -93,7 +93,7 @@ export async function prepareRun(
 }
 
 /** Names a run after its only scenario or its only scenario file. Any other run is `run`. */
-export function nameRunFolder(plans: readonly Plan[]): string {
+function nameRunFolder(plans: readonly Plan[]): string {
   const about = new Set(plans.map(({ name }) => (plans.length > 1 ? name.split(':')[0] : name)))
   const [name = 'run'] = about.size === 1 ? about : []
   return name
@@ -266,7 +266,7 @@ function planRepeats(
   return seeds.flatMap((each) => planScenarios(chosen, system, servers, each))
 }
 
-export function buildJobs(
+function buildJobs(
   plans: readonly Plan[],
   scenarios: Catalogue['scenarios'],
   runbook: UserRunbook,

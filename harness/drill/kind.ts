@@ -61,7 +61,7 @@ function listInputLines({ cluster: { config, alerts }, run }: Plan) {
 type Rules = { groups?: { rules?: Readonly<Record<string, string>>[] }[] }
 
 /** Lists the manual steps of a drill, and the changes that its restore has undone. */
-export function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {
+function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {
   const steps = collectManualSteps([scenario]).map((step) => {
     const { procedure, number, title, asked = '', by, manualMs } = step
     const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
@@ -85,7 +85,7 @@ export function listDrillSections(scenario: ScenarioRun, events: readonly Event[
 }
 
 /** Lists the command-line arguments that repeat a scenario. */
-export function listDrillArguments(
+function listDrillArguments(
   { entry, plan, verdict }: ScenarioRun<Plan>,
   inputs: RunFile['inputs'],
 ): readonly string[] {

@@ -35,7 +35,7 @@ type Setting = {
   readonly replaceLostHosts?: () => Promise<boolean>
 }
 
-export type ShellPlace = {
+type ShellPlace = {
   /** The node on which the shell runs, or an empty string for the operator's host. */
   readonly node: string
   readonly folders: Procedure['folders']

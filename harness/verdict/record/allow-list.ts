@@ -101,7 +101,7 @@ function maskTexts(value: unknown, key = ''): unknown {
   return typeof value === 'object' && value !== null ? mapFields(value, maskTexts) : value
 }
 
-export const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
+const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
   Object.fromEntries(Object.entries(value).map(([key, field]) => [key, map(field as never, key)]))
 
 /** Allows these fields to be recorded, by giving each the rule `name`. */

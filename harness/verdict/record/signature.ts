@@ -216,9 +216,6 @@ function sshKeygen(args: readonly string[], folder?: string) {
   return { status, stdout }
 }
 
-/** Returns the name in `Ada Lovelace <ada@example.com>`. */
-export const parsePersonName = (person: string): string => (person.split(' <')[0] ?? '').trimEnd()
-
 /**
  * Names a person in any output. A key proves only the address that the allowed signers list for it,
  * and not the name beside that address. So a verified person is shown by the address alone.
