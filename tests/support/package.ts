@@ -15,7 +15,8 @@ export default async function installPackage(): Promise<(() => void) | undefined
   // Outside the checkout, the package cannot use a dependency that it does not bundle.
   const folder = mkdtempSync(join(tmpdir(), 'installed-'))
   await shell(
-    `(cd "$CHECKOUT" && npm pack --loglevel error --pack-destination "$OLDPWD")
+    `chmod 755 . # some tests run the command as another user
+    (cd "$CHECKOUT" && npm pack --loglevel error --pack-destination "$OLDPWD")
     npm install --global --prefix . --ignore-scripts --offline --cache ./empty ./vault-drill-*.tgz`,
     folder,
   )

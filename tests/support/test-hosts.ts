@@ -17,10 +17,10 @@ const fixture = (path: string) => readFileSync(join(FIXTURE, path))
 
 export const NODES = ['kv-a', 'kv-b', 'kv-c'] as const
 
-/** Ada's shell on the workstation. `drill` is this checkout. */
+/** Ada's shell on the workstation. `drill` is the installed package. */
 const PROFILE = `export VAULT_ADDR=https://secrets:8443 VAULT_CACERT=/etc/tls/ca.pem NO_COLOR=1
 export PATH=$PATH:~/team NODE_COMPILE_CACHE=/tmp/compile-cache
-drill() { /opt/node/node /opt/vault-drill/harness/cli.ts "$@"; }
+drill() { /opt/node/node /opt/package/bin/vault-drill "$@"; }
 cd ~/team`
 
 /** The cluster of `fixtures/test-hosts`, in a network of its own without a way out. */
@@ -89,7 +89,11 @@ export class TestHosts {
       await this.host(name).put(files)
       await this.host(name).start()
     }
-    const Binds = [`${ROOT}:/opt/vault-drill:ro`, `${dirname(process.execPath)}:/opt/node:ro`]
+    const Binds = [
+      `${ROOT}:/opt/vault-drill:ro`,
+      `${dirname(process.env.PACKED as string)}:/opt/package:ro`,
+      `${dirname(process.execPath)}:/opt/node:ro`,
+    ]
     await start('desk', ['sleep', 'infinity'], [ca], {
       Binds,
       Init: true,
