@@ -608,6 +608,16 @@ test('accepts a verdict to which another version has added a caveat, and says so
   })
 })
 
+test('a forged pass is wrong, even if it says that its judge has thrown', async () => {
+  const folder = copyOf(join(home, 'unsigned'))
+  const path = join(folder, 'key-rotated/verdict.json')
+  const forged = { result: 'passed', reasons: ['judge-error'], objectives: [] }
+  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), ...forged }))
+  expect((await verify(folder, signers)).problems).toContainEqual(
+    expect.stringContaining('key-rotated/verdict.json is wrong'),
+  )
+})
+
 test('a forged page stays invalid when pages.json names another version', async () => {
   const folder = copyOf(original)
   const { commit } = readCodeVersion()

@@ -106,8 +106,11 @@ export const isAboutData = (reason: Reason): boolean =>
   (DATA_REASONS as readonly Reason[]).includes(reason)
 
 /** Returns whether the judge has thrown, so that the verdict says nothing about the record. */
-export const isUnjudged = ({ reasons }: Pick<StoredVerdict, 'reasons'>): boolean =>
-  reasons.includes('judge-error')
+export const isUnjudged = ({
+  result,
+  reasons,
+}: Pick<StoredVerdict, 'result' | 'reasons'>): boolean =>
+  result === 'error' && reasons.includes('judge-error')
 
 /** The SLO in one phase of a run. */
 const SloPhase = z.strictObject({
