@@ -76,6 +76,8 @@ jobs:
           PREFIX: vault-drill-images-${{ strategy.job-index }}-
           CACHED: ${{ steps.cached.outputs.cache-matched-key }}
         run: |
+          # Pull requests can read the cache, and your own image may be private, or its tag may move.
+          if compgen -e DRILL_IMAGE_; then exit 0; fi
           names=$(vault-drill images list --names)
           key=$PREFIX$(sha256sum <<< "$names" | cut -c 1-16)
           if [ -n "$names" ] && [ "$key" != "$CACHED" ]; then

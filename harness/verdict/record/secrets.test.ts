@@ -73,5 +73,7 @@ describe('findTokens', () => {
   ])('%s', async ([, text, isFound]) => {
     writeFileSync(join(folder, 'vault.log'), text)
     expect(await findTokens(folder)).toEqual(isFound ? ['vault.log'] : [])
+    // A run records all that would prevent its signing, because a shard is uploaded unsigned.
+    expect(await findSecrets(folder, [])).toEqual(isFound ? ['vault.log'] : [])
   })
 })

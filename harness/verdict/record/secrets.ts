@@ -6,15 +6,17 @@ import { MAX_TEXT_BYTES, readInPieces } from './files.ts'
 import { listRegularFiles } from './signature.ts'
 
 /**
- * Returns the files of a run that contain a secret: as it is, or in base64 or hex. Packed files
- * are unpacked, and so are the logs in `report.html`. A run must search before it ends, because the
- * secrets are unknown afterwards.
+ * Returns the files of a run that contain a secret: as it is, or in base64 or hex. That includes all
+ * that {@link findTokens} finds. Packed files are unpacked, and so are the logs in `report.html`. A
+ * run must search before it ends, because the secrets are unknown afterwards.
  */
-export const findSecrets = (
+export function findSecrets(
   folder: string,
   secrets: readonly Secret[],
-): Promise<readonly string[]> =>
-  findFiles(folder, buildWordMatcher(secrets.flatMap((secret) => listEncodings(secret.reveal()))))
+): Promise<readonly string[]> {
+  const hasSecret = buildWordMatcher(secrets.flatMap((secret) => listEncodings(secret.reveal())))
+  return findFiles(folder, (text) => hasSecret(text) || hasCredential(text))
+}
 
 /**
  * Searches for many words at once. A long run has hundreds of secrets and 100 MB of files, so one
