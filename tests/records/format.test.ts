@@ -23,7 +23,7 @@ test('each kind of run has a signed record (tests/records/keep-signed.ts adds on
   expect(kept).toEqual(new Set(KINDS.map(({ name }) => name)))
 })
 
-// Never write these files again. A change that breaks one also breaks the evidence that users keep.
+// Never replace the file of a published version. What breaks it also breaks the evidence of users.
 test.for(ARCHIVES)('the signed record %s is still valid', (path) =>
   inNewFolder(async (folder) => {
     await shell(`tar -xzf ${shellQuote(join(SIGNED, path))}`, folder)

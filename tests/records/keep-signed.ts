@@ -5,7 +5,7 @@
 
 import { appendFileSync, cpSync, existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'
 import { homedir, hostname } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { readPackageVersion } from '../../harness/cli/package-version.ts'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
@@ -30,7 +30,8 @@ if (commit === 'unknown' || commit !== readCodeVersion().commit) {
   throw new Error(`${folder} was made by the commit ${commit}. Repeat the run with this commit`)
 }
 const archive = join(SIGNED, readPackageVersion(), `${scenario.kind.name}.tar.gz`)
-if (existsSync(archive)) throw new Error(`${archive} exists already, and must never change`)
+if (existsSync(archive))
+  throw new Error(`${archive} exists. Delete it only if its version is not published`)
 
 await inNewFolder(async (home) => {
   const [run, key] = [join(home, 'run'), join(home, 'key')]
@@ -41,7 +42,7 @@ await inNewFolder(async (home) => {
   removeEmbeddedFiles(run)
   mkdirSync(dirname(archive), { recursive: true })
   await shell(`tar --owner 0 --group 0 -c . | gzip -9n > ${shellQuote(archive)}`, run)
-  const line = `ada@example.com ${readFileSync(`${key}.pub`, 'utf8').trim()}\n`
+  const line = `ada@example.com ${readFileSync(`${key}.pub`, 'utf8').trim()} ${relative(SIGNED, archive)}\n`
   appendFileSync(join(SIGNED, 'allowed_signers'), line)
 })
 
