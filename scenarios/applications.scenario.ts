@@ -10,7 +10,7 @@ import {
   scenario,
   seconds,
 } from 'vault-drill'
-import { shipAuditLogs } from './support/changes-after-backup.ts'
+import { shipAuditLogs } from './support/audit-logs.ts'
 
 /** Returns the absolute path of a file of the example clients. */
 export const example = (path: string): string => join(import.meta.dirname, 'applications', path)

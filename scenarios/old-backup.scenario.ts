@@ -10,14 +10,8 @@ import {
   seconds,
 } from 'vault-drill'
 import { FIRST_REGION, nameRegion } from '../harness/cluster/regions.ts'
-import {
-  CHANGES,
-  type Change,
-  find,
-  LEASE_MS,
-  run,
-  shipAuditLogs,
-} from './support/changes-after-backup.ts'
+import { shipAuditLogs } from './support/audit-logs.ts'
+import { CHANGES, type Change, find, LEASE_MS, run } from './support/changes-after-backup.ts'
 
 /** Changes things after the backup, restores it, and fixes what the restore has reverted. */
 async function restoreOldBackup(
@@ -72,7 +66,7 @@ async function restoreOldBackup(
 
 /** Checks that the output of after-restore names each change, and nothing that did not change. */
 async function checkNamedChanges(drill: Drill, kinds: readonly Change[]): Promise<void> {
-  const printed = await run(drill, 'cat ../after-restore/{changes,differences}')
+  const printed = await run(drill, 'cat ../after-restore/{revocations,changes,differences}')
   const [unnamed, invented]: [string[], string[]] = [[], []]
   for (const { what, named } of kinds) {
     if (named === undefined) continue

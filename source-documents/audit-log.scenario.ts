@@ -1,13 +1,8 @@
 import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
 import { listNodeDisks } from '../harness/cluster/disks.ts'
 import { fingerprintSecrets } from '../harness/drill/stored-secrets.ts'
-import {
-  COLLECT_LOGS,
-  find,
-  run,
-  shipAuditLogs,
-  tenantAccess,
-} from '../scenarios/support/changes-after-backup.ts'
+import { COLLECT_LOGS, shipAuditLogs } from '../scenarios/support/audit-logs.ts'
+import { find, run, tenantAccess } from '../scenarios/support/changes-after-backup.ts'
 
 export default scenario(
   'The leader crashes while the log host is down, and no audit entry is lost',

@@ -144,7 +144,7 @@ export const CHANGES: readonly Change[] = [
     check:
       'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number new.$it) || wrong it is valid again',
     advice: 'repeat the revocation with after-restore',
-    named: 'jq -r .data.certificate new.$it',
+    named: 'jq .data.certificate new.$it',
     isFixed: true,
   },
   {
@@ -194,20 +194,3 @@ export const CHANGES: readonly Change[] = [
   },
   tenantAccess,
 ]
-
-/** The command that starts the audit log collector. */
-export const COLLECT_LOGS = 'rsyslogd -f ~/runbook/audit-collector.conf'
-
-/** Makes the nodes forward their audit logs to the operator's host. */
-export async function shipAuditLogs(drill: Drill): Promise<void> {
-  await run(drill, COLLECT_LOGS)
-  const content = await run(
-    drill,
-    `sed "s/OPERATOR/$(hostname -I | cut -d" " -f1)/; s,/var/log/vault/audit.log,$VAULT_AUDIT_LOG," ~/runbook/audit-sender.conf`,
-  )
-  for (const node of drill.cluster.nodes) {
-    const host = await drill.cluster.rootShell(node)
-    await host.put([{ path: '/etc/rsyslog.conf', content }])
-    await host.script('rsyslogd')
-  }
-}

@@ -46,7 +46,7 @@ runs:
 
   - name: no-unlock
     edits:
-      - [runbook/after-restore.md, "for role in $(cat locked); do", "for role in; do"]
+      - [runbook/after-restore.md, "done < locked", "done < /dev/null"]
     command: run applications:repaired --product vault
     result: failed
     fails-with:
