@@ -165,6 +165,49 @@ test.each<[string, string, World, string | RegExp]>([
   expect(await type(command, world)).toMatch(expected)
 })
 
+const DELETION = {
+  type: 'response',
+  time: '2026-03-10T14:15:00.123456789Z',
+  request: { operation: 'delete', path: 'secret/metadata/a/key' },
+}
+const EARLIER = { ...DELETION, time: '2026-03-10T14:00:00Z' }
+const earlier = (request: object) =>
+  JSON.stringify({ ...EARLIER, request: { ...EARLIER.request, ...request } })
+
+test.each([
+  ['is truncated', JSON.stringify(EARLIER).slice(0, -1)],
+  ['has no request', JSON.stringify({ ...EARLIER, request: 'secret/metadata/a/key' })],
+  ['has a command as its time', JSON.stringify({ ...EARLIER, time: '$(id)' })],
+  ['has a number as its time', JSON.stringify({ ...EARLIER, time: 1 })],
+  ['is nested too deeply', `{"secret/metadata/":${'['.repeat(20_000)}}`],
+  ['has failed', JSON.stringify({ ...EARLIER, error: 'permission denied' })],
+  ['is in a namespace', earlier({ namespace: { path: 'team/' } })],
+  ['only contains the path', earlier({ path: 'secret/metadata/b/secret/metadata/a/key' })],
+])('the time of a deletion does not come from an audit entry that %s', async (_, line) => {
+  const world: World = [['vault-1.*grep', `${line}\n${JSON.stringify(DELETION)}\n`]]
+  expect(await type('check deletion a/', world)).toBe('2026-03-10T14:15:00.123456+00:00\nexit 0\n')
+})
+
+const peerLog = (id: string): World => [
+  ...states(429, 0, 0),
+  ...host('node_id = "new"'),
+  ['journalctl', `initial configuration: servers="[{ID:${id} Address:vault-1:8201}]"`],
+]
+const leaseLog = (lease: string): World => [
+  ...states(503, 503, 503),
+  ['journalctl', `election won: term=3\nfailed to decode lease entry ${lease}: invalid`],
+]
+
+// biome-ignore format: one row in each line
+test.each([
+  ['changed-ids', peerLog('node.a-1'), 'vault-1 node.a-1\nexit 0'],
+  ['changed-ids', peerLog("a';id;'"), /^STOP: .*unusual ID.*\nexit 1/],
+  ['damaged-lease', leaseLog('auth/token/create/h1'), 'vault-1 auth/token/create/h1\nexit 0'],
+  ['damaged-lease', leaseLog('../../../core/keyring'), /^STOP: .*not a lease.*\nexit 1/],
+])('check %s passes on only a harmless name from a server log (%#)', async (name, world, expected) => {
+  expect(await type(`check ${name}`, world)).toMatch(expected)
+})
+
 const TIMES = ['20251231-230000', '20260310-140000', '20260310-143000']
 const BUCKET: World = [
   ['list-objects', { Contents: TIMES.map((time) => ({ Key: `vault-snapshot-${time}.snap` })) }],

@@ -1,5 +1,7 @@
 """Checks that find the cause of one kind of incident."""
-import json, re
+import re
+
+from audit_log import Entry
 
 from . import cluster
 from .cluster import IN_KUBERNETES, NODES, SERVING, for_each, note, poll, require, select, setting, state, wait_for
@@ -93,6 +95,8 @@ def changed_ids():
         lines = re.findall('initial configuration.*', cluster.log(node, 5000))
         for id, address in re.findall(r'ID:(\S+) Address:([^\s}]+)', ''.join(lines[-1:])):
             if cluster.is_at(node, address) and id != cluster.configured_id(node):
+                # The ID becomes a part of a command on the node, and a log can quote a client's text.
+                require(re.fullmatch(r'\w[\w.:@-]*', id, re.ASCII), f'the log of {node} has the unusual ID {ascii(id)}. Nothing is listed.')
                 changed.append(f'{node} {id}')
     print(*require(changed, 'no standby has a changed ID.'), sep='\n')
 
@@ -106,6 +110,8 @@ def damaged_lease():
     node = max(terms, key=terms.get)
     leases = re.findall(r'failed to (?:decode|read) lease entry ([\w./=@-]+):', ''.join([*logs.values(), logs[node]]))
     require(leases and terms[node], 'the logs name no damaged lease, or no election.')
+    # The CLI resolves "..", so such a name would delete another storage entry.
+    require('..' not in leases[-1].split('/'), f'the log names {ascii(leases[-1])}, which is not a lease.')
     note(f'{node} has led last. The damaged lease is {leases[-1]}.')
     print(node, leases[-1])
 
@@ -115,16 +121,15 @@ def deletion(folder: str):
     """Prints the time of the first permanent deletion below a folder, from the audit logs."""
     input_('folder', folder)
     times = []
-    for line in re.findall(r'\{.*"secret/(?:metadata|destroy)/.*\}$', ''.join(for_each(cluster.audit_log).values()), re.M):
+    for line in '\n'.join(for_each(cluster.audit_log).values()).split('\n'):
         try:
-            entry = json.loads(line)
+            entry = Entry(line)
         except ValueError:
-            continue  # A killed server leaves half a line.
-        request = entry['request']
-        deletes = re.match(f'(delete secret/metadata|(update|create) secret/destroy)/{re.escape(folder)}', f'{request["operation"]} {request["path"]}')
-        if deletes and entry['type'] == 'response' and not entry.get('error') and not request['namespace'].get('path'):
-            times.append(entry['time'])
-    print(min(require(times, f'the audit logs have no deletion below {folder}.')))
+            continue  # A killed server leaves half a line, and the output of a pod has other lines too.
+        endpoint = {'delete': 'metadata', 'update': 'destroy', 'create': 'destroy'}.get(entry.operation)
+        if endpoint and entry.path.startswith(f'secret/{endpoint}/{folder}') and entry.has_succeeded and not entry.namespace:
+            times.append(entry.time)
+    print(min(require(times, f'the audit logs have no deletion below {folder}.')).isoformat())
 
 
 @command
