@@ -28,8 +28,10 @@ testDecision(decide.secretUndeleted, [
   ['a newer version is deleted', ['a', 3, values({ x: 1 }, undefined)], differs],
 ])
 
-const bySelf = { type: 'response', auth: { accessor: 'caller' }, request: {} }
-const byAccessor = { ...bySelf, request: { data: { accessor: 'named' } } }
+const data = { accessor: 'named' }
+const request = { path: 'auth/token/revoke-self' }
+const bySelf = { type: 'response', auth: { accessor: 'caller' }, request }
+const byAccessor = { ...bySelf, request: { path: 'auth/token/revoke-accessor', data } }
 const logOf = (...entries: object[]) =>
   entries.map((entry) => `vault-1 ${JSON.stringify(entry)}\n`).join('')
 
@@ -38,6 +40,11 @@ testDecision(decide.parseRevocations, [
     'tokens were revoked in both ways',
     [0, logOf(bySelf, byAccessor)],
     new Set(['caller', 'named']),
+  ],
+  [
+    'a token that revokes itself names another one',
+    [0, logOf({ ...bySelf, request: { ...request, data } })],
+    new Set(['caller']),
   ],
   ['there is only a request', [0, logOf({ ...bySelf, type: 'request' })], new Set()],
   ['the revocation failed', [0, logOf({ ...bySelf, error: 'permission denied' })], new Set()],

@@ -38,7 +38,10 @@ export function parseRevocations(exitCode: number, output: string): ReadonlySet<
     entries
       .map((line) => JSON.parse(line))
       .filter(({ type, error }) => type === 'response' && !error)
-      .map(({ request, auth }) => request.data?.accessor ?? auth?.accessor),
+      .map(({ request, auth }) =>
+        // revoke-self ignores its parameters, so a client can name any accessor there.
+        request.path === 'auth/token/revoke-self' ? auth?.accessor : request.data?.accessor,
+      ),
   )
 }
 
