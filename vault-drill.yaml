@@ -33,6 +33,8 @@ objectives:
     - scenarios: [region:failover, region:failback]
       rto: { limit: 25min, source: "RB 6.1, 8.2" }
       dns: { limit: 5min, source: "RB 6.1, 8.2" }
+    - target: production
+      rto: { limit: 25min, source: RB 8.2 }
     - scenarios: [node-replacement]
       repair-time: { limit: 15min, source: RB 4.2 }
     - scenarios: [applications:repaired]
@@ -83,6 +85,16 @@ objectives:
     # After the election, the new leader labels its pod, and kube-proxy follows the Service.
     - target: kubernetes
       failover: { limit: 10s, source: *guard }
+
+# For "watch": people run the drills of RB 8.1 and 8.2 on these clusters. The addresses are invented.
+clusters:
+  staging:
+    address: https://vault.staging.example.com:8200
+    path: secret/vault-drill
+  production:
+    address: https://vault.example.com:8200
+    path: secret/vault-drill
+    canary: secret/canary # dates the backup in the second region
 
 requirements: source-documents/requirements.yaml
 

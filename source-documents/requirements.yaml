@@ -146,6 +146,20 @@
   scenarios: [runbook:monthly-drill]
   controls: [monthly-drill-destroys-nothing]
 
+- title: Each month, people restore the real staging cluster
+  source: RB 8.1
+  limit: 30min
+  on: staging
+  every: month
+  scenarios: [watch:restore]
+
+- title: Each quarter, people fail production over to the second region
+  source: RB 8.2
+  limit: 25min
+  on: production
+  every: quarter
+  scenarios: [watch:restore]
+
 - title: The KMS unseals nodes after a restart
   source: RB 5.1
   scenarios: [quorum-loss:disks-kept, kms-outage:key-disabled-restart]

@@ -17,8 +17,10 @@ const ROOT = join(import.meta.dirname, '../..')
 const project = loadProject(ROOT)
 const { scenarios } = await readCatalogue([], project)
 const requirements = readRequirements(project)
-const tested = requirements.filter((each) => each['not-tested'] === undefined)
-const untested = requirements.filter((each) => !tested.includes(each))
+const untested = requirements.filter((each) => each['not-tested'] !== undefined)
+/** No sandbox can prove these. `watched-drills.test.ts` has their controls. */
+const watched = requirements.filter((each) => each.on !== undefined)
+const tested = requirements.filter((each) => !untested.includes(each) && !watched.includes(each))
 const named = requirements.flatMap((each) => each.scenarios)
 /** The scenario of each negative control, by the control's name. */
 const CONTROLS = new Map(
@@ -117,6 +119,10 @@ function coveragePage(): string {
     const { title, source, scenarios, controls } = each
     return [title, describeLimit(each) ?? '', source, code(scenarios), code(controls)]
   })
+  const watchedRows = watched.map((each) => {
+    const { title, source, scenarios, on = '' } = each
+    return [title, describeLimit(each) ?? '', source, code(scenarios), code([on])]
+  })
   const untestedRows = untested.map(({ title, source, scenarios, 'not-tested': why = '' }) => {
     return [title, source, scenarios.length > 0 ? `${code(scenarios)}: ${why}` : why]
   })
@@ -134,6 +140,14 @@ Each requirement has a *negative control*: a sabotage that must make one of its 
 | Requirement | Limit | Source | Scenarios | Controls |
 |---|---|---|---|---|
 ${table(testedRows)}
+
+## Watched
+
+People run these drills on real clusters, and [\`watch\`](../docs/watch.md) measures them.
+
+| Requirement | Limit | Source | Proof | Cluster |
+|---|---|---|---|---|
+${table(watchedRows)}
 
 ## Not tested
 

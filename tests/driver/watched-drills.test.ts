@@ -1,0 +1,92 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { KINDS } from '../../harness/cli/kinds.ts'
+import { buildAudit } from '../../harness/evidence/audit.ts'
+import { readPolicy } from '../../harness/evidence/policy.ts'
+import { verifyRun } from '../../harness/evidence/verify.ts'
+import { loadProject } from '../../harness/project/project.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { WatchPlan } from '../../harness/watch/record/plan.ts'
+import { CHECKOUT } from '../support/checkout.ts'
+import { readKeptRun } from '../support/kept-run.ts'
+import { startedAt, writeRun } from '../support/write-run.ts'
+
+/** The rows of RB 8.1 and 8.2 in the example project's audit report. */
+
+const home = mkdtempSync(join(tmpdir(), 'watched-drills-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+const policy = await readPolicy(loadProject(CHECKOUT), KINDS)
+
+/** A real watch whose leader stops after 2.5 s. Each secret is read again 16 s after its write. */
+const kept = readKeptRun<WatchPlan>('watch-failover')
+
+/** The same requests, as if a restore had lost the two writes before the outage. */
+const RESTORED = kept.history.map((each) =>
+  each.lane === 'read' && each.call > 17_500
+    ? { ...each, status: 404, value: null, version: undefined }
+    : each,
+)
+
+/** Returns the record of `watch CLUSTER --expect restore`, with the example project's limits. */
+function watch(cluster: string, day: string, history: RunRecord['history'] = RESTORED) {
+  const { objectives, setup } =
+    policy.proofs.find((each) => each.name === 'watch:restore' && each.cluster === cluster) ??
+    expect.unreachable()
+  const watched = { ...kept.plan.watch, cluster, expects: 'restore' } as const
+  const plan = { ...kept.plan, name: `watch-${cluster}`, objectives, setup, watch: watched }
+  return startedAt(`2026-${day}T09:00Z`, { ...kept, plan, history })
+}
+
+/** Returns the row whose title begins with `start`, as `status: sentences`. All runs count as signed. */
+async function findRow(start: string, records: readonly RunRecord[]): Promise<string> {
+  const runs = []
+  for (const record of records) {
+    runs.push({ ...(await verifyRun(writeRun(home, [record]), KINDS)), isSigned: true })
+  }
+  const { rows } = buildAudit(runs, policy, { since: '2026-07-01', until: '2026-09-30' })
+  const row = rows.find(({ title }) => title.startsWith(start)) ?? expect.unreachable()
+  return `${row.status}: ${row.sentences.join(' ')}`
+}
+
+const MONDAYS = ['07-06', '08-03', '09-07']
+
+test.for<[string, string, readonly string[], RegExp]>([
+  ['staging is restored in each month', 'staging', MONDAYS, /^met/],
+  ['August is left out', 'staging', ['07-06', '09-07'], /^overdue.*Aug/],
+  ['another cluster is restored', 'production', MONDAYS, /^not measured/],
+])('the monthly drill of RB 8.1, when %s', async ([, cluster, days, row]) => {
+  const records = days.map((day) => watch(cluster, day))
+  expect(await findRow('Each month', records)).toMatch(row)
+})
+
+const failover = watch('production', '08-15')
+const staging = watch('staging', '08-15')
+
+test.for<[string, RunRecord, RegExp]>([
+  ['production is restored', failover, /^met/],
+  ['only staging is restored', staging, /^not measured/],
+  [
+    'only the leader has changed',
+    watch('production', '08-15', kept.history),
+    /^not measured.*no write was lost/,
+  ],
+  [
+    'the watch had the general RTO',
+    { ...failover, plan: { ...failover.plan, objectives: staging.plan.objectives } },
+    /^system changed.*was 30 min and is now 25 min/,
+  ],
+  [
+    'the watch ended during the outage',
+    watch(
+      'production',
+      '08-15',
+      RESTORED.filter(({ call }) => call < 4000),
+    ),
+    /^not measured.*until its end/,
+  ],
+])('the quarterly drill of RB 8.2, when %s', async ([, record, row]) => {
+  expect(await findRow('Each quarter', [record])).toMatch(row)
+})
