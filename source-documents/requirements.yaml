@@ -293,12 +293,12 @@
 
 - title: Each port of each node accepts only TLS 1.3, except the cluster port
   source: HLD, in transit
-  scenarios: [certificate:renewed]
+  scenarios: [listeners]
   controls: [weak-listeners]
 
 - title: A listener can ask clients for a certificate
   source: HLD, in transit
-  scenarios: [certificate:renewed]
+  scenarios: [listeners]
   controls: [weak-listeners]
 
 - title: A full disk loses no data

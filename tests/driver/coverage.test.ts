@@ -51,6 +51,7 @@ test('a limit is called a regression guard exactly where the project calls it so
 const BEYOND_THE_DOCUMENTS = [
   'applications:after-restore',
   'audit-blocked',
+  'certificate:renewed',
   'damaged-backup',
   'data-file-locked',
   'documents',

@@ -376,8 +376,8 @@ runs:
   - name: weak-listeners
     edits:
       - [harness/cluster/vault/config.ts, '"tls13"', '"tls12"']
-      - [scenarios/certificate.scenario.ts, client_cert = true, client_cert = false]
-    command: run certificate:renewed --product vault
+      - [source-documents/listeners.scenario.ts, client_cert = true, client_cert = false]
+    command: run listeners --product vault
     result: failed
     fails-with:
       - { check: tls-versions }
