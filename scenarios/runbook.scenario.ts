@@ -76,7 +76,7 @@ export default {
   ),
   'monthly-drill': scenario('The monthly drill destroys the staging cluster and restores it', {
     suites,
-    // The procedure itself destroys the cluster, and compares the time with 30 min.
+    // The procedure itself destroys the cluster, so there is no fault from which an RTO could run.
     objectives: [rpo()],
     deadlineMs: minutes(10),
     requires: ['oneNodeOrMore'],
