@@ -66,7 +66,14 @@ async function restoreOldBackup(
 
 /** Checks that the output of after-restore names each change, and nothing that did not change. */
 async function checkNamedChanges(drill: Drill, kinds: readonly Change[]): Promise<void> {
-  const printed = await run(drill, 'cat ../after-restore/{revocations,changes,differences}')
+  if (drill.findProcedure('after-restore').isFreeForm) {
+    return drill.note('not checked: whether your after-restore names each change')
+  }
+  // Only a procedure that compares Vault with a database writes `differences`.
+  const printed = await run(
+    drill,
+    'cd ../after-restore; cat revocations changes; [ ! -e differences ] || cat differences',
+  )
   const [unnamed, invented]: [string[], string[]] = [[], []]
   for (const { what, named } of kinds) {
     if (named === undefined) continue

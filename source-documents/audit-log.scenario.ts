@@ -2,7 +2,8 @@ import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } 
 import { listNodeDisks } from '../harness/cluster/disks.ts'
 import { fingerprintSecrets } from '../harness/drill/stored-secrets.ts'
 import { COLLECT_LOGS, shipAuditLogs } from '../scenarios/support/audit-logs.ts'
-import { find, run, tenantAccess } from '../scenarios/support/changes-after-backup.ts'
+import { find, run } from '../scenarios/support/changes-after-backup.ts'
+import { tenantAccess } from './tenants.ts'
 
 export default scenario(
   'The leader crashes while the log host is down, and no audit entry is lost',

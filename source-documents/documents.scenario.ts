@@ -17,6 +17,7 @@ import {
 } from 'vault-drill'
 import { readAlerts } from '../harness/cluster/user-alerts.ts'
 import { run } from '../scenarios/support/changes-after-backup.ts'
+import { withTenants } from './tenants.ts'
 
 const suites = ['weekly'] as const
 /** The procedures name them. */
@@ -47,7 +48,7 @@ async function useApplication(drill: Drill): Promise<void> {
     run(
       drill,
       `export VAULT_ADDR PYTHONPATH=~/runbook REQUESTS_CA_BUNDLE=$VAULT_CACERT
-      key=$(path_of a); ${commands}`,
+      ${withTenants(`key=$(path_of a); ${commands}`)}`,
     )
   const lastGotBy = async (application: string) =>
     (await type(`tail -n 2 ${application} | cut -d ' ' -f 3-`)).split('\n')

@@ -278,7 +278,7 @@
 
 - title: A tenant can read only its own secrets
   source: HLD, access control
-  scenarios: [old-backup:nodes-lost, audit-log]
+  scenarios: [old-backup:tenants, audit-log]
   controls: [open-policy-and-raw-audit-log]
 
 - title: Each write is in the audit logs, and they are sent to another host

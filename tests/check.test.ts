@@ -24,7 +24,7 @@ test.concurrent('shellcheck', async () => {
 function findShellScripts(): readonly string[] {
   const patterns = [
     '*',
-    '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,scripts,tests}/**',
+    '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,scripts,source-documents,tests}/**',
   ]
   return globSync(patterns, { cwd: CHECKOUT, withFileTypes: true })
     .filter((entry) => entry.isFile())

@@ -50,18 +50,6 @@ application() {
 }
 
 put_secret() { call secret/data/$1 -d '{ "data": { "api_key": "'$2'" } }'; }
-id_of() { echo 00000000-0000-0000-0000-00000000000$1; }
-path_of() { echo tenants/$(id_of $1)/services/payments/api-key; }
-# Creates a tenant's secret, and its rows in the application's database.
-add_tenant() {
-  [ -z "$db" ] || sql "INSERT INTO tenants VALUES ('$(id_of $1)');
-    INSERT INTO tenant_credentials (tenant_id, service, credential_type, vault_path)
-    VALUES ('$(id_of $1)', 'payments', 'write', 'secret/data/$(path_of $1)')"
-  put_secret $(path_of $1) $1
-}
-# Tenant $1 reads the key of tenant $2.
-reads() { status $(cat tenant.$1) secret/data/$(path_of $2); }
-
 # --- the changes that take several commands ---
 
 # $1: the TTL of the leases, in seconds.
@@ -95,24 +83,6 @@ check_applications() {
     wrong $(wc -l <<< "$seconds") were refused, for up to $(head -n 1 <<< "$seconds") s, until they logged in
 }
 
-set_up_tenant_access() {
-  for name in e f; do
-    add_tenant $name
-    app_role tenant-$name token_policies=tenant-access
-    mount=$(call sys/auth | jq -r '."approle/".accessor')
-    entity=$(call identity/entity -d '{ "metadata": { "tenant_id": "'$(id_of $name)'" } }' | jq -r .data.id)
-    write identity/entity-alias name=tenant-$name canonical_id=$entity mount_accessor=$mount
-    new_secret_id tenant-$name > id.$name
-    token_of tenant-$name id.$name > tenant.$name
-  done
-  while sleep 0.5; do reads e f; reads f e; done > foreign 2> /dev/null &
-}
-
-check_tenant_access() {
-  [ "$(grep -E '200|403' foreign | sort -u)" = 403 ] || wrong a tenant could read the key of another one
-  [ "$(reads e e) $(reads f f) $(reads e f)" = '200 200 403' ] || wrong a tenant cannot read its own key
-}
-
 set_up_secret_ids() {
   app_role job token_ttl=1h
   for name in a b; do new_secret_id job > secret-id.$name; done
@@ -129,11 +99,6 @@ set_up_pki() {
 issue_and_revoke() {
   for name in a b; do write pki/issue/app common_name=app > new.$name; done
   write pki/revoke serial_number=$(jq -r .data.serial_number new.$it)
-}
-
-delete_tenant() {
-  call secret/metadata/$(path_of $it) -X DELETE
-  sql "DELETE FROM tenants WHERE id = '$(id_of $it)'"
 }
 
 check_cached_version() {

@@ -81,16 +81,6 @@ export const applications: Change = {
   advice: 'redeploy them, or wait for half of the TTL of their tokens',
 }
 
-/** Two tenants with a templated policy. Each keeps trying to read the key of the other. */
-export const tenantAccess: Change = {
-  what: 'access of tenants',
-  planted: 'nothing',
-  setUp: 'set_up_tenant_access',
-  check: 'check_tenant_access',
-  advice: 'keep clients out, and correct the policy tenant-access',
-  survives: true,
-}
-
 export const revokedToken: Change = {
   what: 'token',
   planted: 'revoked',
@@ -157,23 +147,6 @@ export const CHANGES: readonly Change[] = [
     named: 'echo sys/policies/acl/team-$it',
   },
   {
-    what: 'old tenant',
-    planted: 'deleted',
-    setUp: 'add_tenant a; add_tenant b',
-    change: 'delete_tenant',
-    check: `[ $(status $VAULT_TOKEN secret/data/$(path_of $it)) = 404 ] || wrong its key is back`,
-    advice: 'run after-restore, and delete its key',
-    named: 'echo secret without a row: $(path_of $it)',
-  },
-  {
-    what: 'new tenant',
-    planted: 'added',
-    change: 'add_tenant c',
-    check: 'call secret/data/$(path_of c) || wrong its key is missing',
-    advice: 'run after-restore, and ask it for its key',
-    named: 'echo row without a secret: $(path_of c)',
-  },
-  {
     what: 'secret that applications have in a cache',
     planted: 'written again',
     setUp: 'put_secret cached 1',
@@ -192,5 +165,4 @@ export const CHANGES: readonly Change[] = [
     advice: 'it is lost; next time make a backup after each rotation',
     named: 'echo transit/keys/$it/rotate',
   },
-  tenantAccess,
 ]

@@ -60,6 +60,7 @@ const BEYOND_THE_DOCUMENTS = [
   'load-slo:limits',
   'monitoring:quiet',
   'node-id-changed',
+  'old-backup:nodes-lost',
   'out-of-memory',
   'seal',
   'second-init',

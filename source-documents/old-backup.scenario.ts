@@ -1,0 +1,16 @@
+/** HLD, access control, and the table of its application that lists the keys of each tenant. */
+
+import { hostDestroyed, seconds } from 'vault-drill'
+import { restored } from '../scenarios/old-backup.scenario.ts'
+import { databaseLogins } from '../scenarios/support/changes-after-backup.ts'
+import { newTenant, oldTenant, tenantAccess } from './tenants.ts'
+
+export default {
+  tenants: restored(
+    'Tenants come and go after a backup, and stay isolated after its restore',
+    'restore-cluster',
+    hostDestroyed('all'),
+    [databaseLogins, oldTenant, newTenant, tenantAccess],
+    { suites: ['weekly'], takesMs: seconds(210) },
+  ),
+}
