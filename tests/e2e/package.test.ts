@@ -73,3 +73,8 @@ test('an ordinary user runs a load test with k6', async () => {
     }),
   )
 })
+
+test('the installed command plans the night of the example project, as our workflow does', async () => {
+  const plan = await shell('vault-drill run --suite nightly --dry-run', CHECKOUT)
+  expect(plan).toContain('load-slo:sustained')
+})
