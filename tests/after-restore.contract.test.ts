@@ -66,6 +66,12 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     (await write('auth/token/create', body, api)).auth
   const onHost = async (script: string) =>
     (await vault.cluster.operator()).script(script, WAIT.withinMs)
+  /** Runs a script on the operator's host, with the root token. */
+  const runAsRoot = async (script: string) =>
+    (await vault.cluster.operator()).exec(
+      ['bash', '-c', `. ~/.bashrc; . ~/runbook/start.sh; ${script}`],
+      { ...WAIT, env: { VAULT_TOKEN: vault.env.VAULT_TOKEN } },
+    )
   const readWork = (file: string) => onHost(`cat ~/runbook/work/after-restore/${file}`)
 
   /** Returns when the collector has each entry up to now. */
@@ -157,6 +163,8 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
         await write(`${mount}/revoke`, { serial_number })
       }
       await write('sys/policies/acl/login/data/x', { policy: '# nothing' })
+      await write('sys/leases/revoke-prefix/pki/issue/web')
+      await root.call('DELETE', 'secret/data/first')
       await writeNames()
       // This entry is larger than a message of the collector.
       const keys = Array.from({ length: 2000 }, (_, i) => [`${i}${'{'.repeat(600)}`, 1])
@@ -198,6 +206,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
           }),
         ]),
         entry(revocation, { time: '2999-01-01T00:00:00Z' }),
+        entry({ path: 'a' }, { time: '0001-01-01T00:00:00+05:00' }),
         ...[1, null, '2026-13-45T00:00:00Z', '$(touch ran)'].map((time) =>
           entry(revocation, { time }),
         ),
@@ -225,10 +234,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
       await sendHostileRequests()
       await forgeEntries()
       await waitForLogs('last')
-      const restore = '. ~/runbook/start.sh; vault operator raft snapshot restore $copies/*.snap'
-      const env = { VAULT_TOKEN: vault.env.VAULT_TOKEN }
-      const host = await vault.cluster.operator()
-      const restored = await host.exec(['bash', '-c', `. ~/.bashrc; ${restore}`], { ...WAIT, env })
+      const restored = await runAsRoot('vault operator raft snapshot restore $copies/*.snap')
       expect(restored.exitCode, restored.output).toBe(0)
       const lookUp = () => as(tokens.self).call('GET', 'auth/token/lookup-self')
       await until('a revoked token is valid again', lookUp, WAIT)
@@ -286,12 +292,21 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
         'a mount that the policy lacks',
         /^update other-pki\/revoke .*cannot list other-pki\/certs/m,
       ],
+      ['a revocation of leases', /^update sys\/leases\/revoke-prefix\/pki\/issue\/web /m],
+      ['a deleted secret', /^delete secret\/data\/first /m],
       ['a date in the future', /^update auth\/apps\/\S+ \(2999.*in the future/m],
       ['a path with a line break', /^update x%0Atouch%20~\/ran%20%23%20\/data\/ /m],
       ['a line that is no entry', /forged.log:\d+ is not a complete audit entry/],
       ['an entry that the collector has cut', /\d\.log:\d+ is not a complete audit entry/],
     ])('leaves to a person: %s', async (_, line) => {
       expect(await readWork('changes')).toMatch(line)
+    })
+
+    test('prints the period that each log covers', async () => {
+      const list = `list-changes "$(check choose-backup)" ${LOGS}/*`
+      const { output } = await runAsRoot(`cd /tmp; ${list}`)
+      expect(output).toMatch(/\d\.log: entries from 2.* UTC; the longest gap is from 2/)
+      expect(output).toMatch(/revoked objects that do not exist: [1-9]/)
     })
 
     test('names each secret that was written', async () => {
