@@ -18,7 +18,7 @@ const PROJECTS = [
   {
     name: 'unit',
     include: ['{harness,tests}/**/*.test.ts'],
-    exclude: ['**/*.contract.test.ts', 'tests/check.test.ts', 'tests/e2e/**'],
+    exclude: ['**/*.contract.test.ts', 'tests/{check,load}.test.ts', 'tests/e2e/**'],
     ...WITHOUT_CLUSTERS,
     // Files share their workers, so the libraries are loaded once.
     isolate: false,
@@ -26,6 +26,8 @@ const PROJECTS = [
   },
   // These mostly wait for servers. `vault-drill run` also runs two clusters on two cores.
   { name: 'e2e', include: ['tests/e2e/*.test.ts'], ...WITH_CLUSTERS, maxWorkers: 2 },
+  // A load test needs the host to itself, as in `vault-drill run`.
+  { name: 'load', include: ['tests/load.test.ts'], ...WITH_CLUSTERS },
   {
     name: 'contract',
     include: ['{harness,tests}/**/*.contract.test.ts'],

@@ -62,18 +62,6 @@ test('an ordinary user runs a drill, whose report opens in a browser and can be 
   })
 })
 
-test('an ordinary user runs a load test with k6', async () => {
-  // Another cluster runs beside this one, so the limit says nothing about speed.
-  await user.shell('vault-drill run load-slo:small --limit p99=5s')
-  const { verdict } = await readLatest()
-  expect(verdict.objectives).toContainEqual(
-    expect.objectContaining({
-      result: 'met',
-      measured: expect.stringMatching(/ in \d{4} requests/),
-    }),
-  )
-})
-
 test('the installed command plans the night of the example project, as our workflow does', async () => {
   const plan = await shell('vault-drill run --suite nightly --dry-run', CHECKOUT)
   expect(plan).toContain('load-slo:sustained')

@@ -13,7 +13,7 @@ export type Item = {
 }
 
 /** The projects that run on every commit. */
-const DEFAULT_PROJECTS = ['check', 'unit', 'e2e']
+const DEFAULT_PROJECTS = ['check', 'unit', 'e2e', 'load']
 
 export type Selection = {
   /** Each is the name of a project, the name of an item, or else a part of such a name. */
