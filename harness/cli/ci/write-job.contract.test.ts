@@ -25,13 +25,21 @@ export default scenario('', {
   objectives: [noLostWrites()],
 })`
 
-/** Writes a job into a new repository, whose project is in `dr/`. No cluster meets its failover. */
+/** Fails a check. A missed time would be inconclusive on a busy host. */
+const RED = `import { noLostWrites, scenario } from 'vault-drill'
+export default scenario('', {
+  body: async (drill) => void (await drill.check('the number of nodes', 9, async () => 3)),
+  objectives: [noLostWrites()],
+})`
+
+/** Writes a job into a new repository, whose project is in `dr/`. */
 async function writeJob(system: CiSystem, scenarios: readonly string[], shards = 1) {
   const user = await createOrdinaryUser(
     `git init -q; mkdir dr; mv *.tgz dr; cd dr
     echo ${shellQuote(LEAK)} > leak.scenario.ts
-    sed 's/failover: 30s/failover: 300ms/' "$CHECKOUT/fixtures/user-machine/vault-drill.yaml" > vault-drill.yaml
-    printf '%s\\n' 'scenarios: [leak.scenario.ts]' 'suites: { nightly: [${scenarios}] }' >> vault-drill.yaml
+    echo ${shellQuote(RED)} > red.scenario.ts
+    cp "$CHECKOUT/fixtures/user-machine/vault-drill.yaml" .
+    printf '%s\\n' 'scenarios: [leak.scenario.ts, red.scenario.ts]' 'suites: { nightly: [${scenarios}] }' >> vault-drill.yaml
     vault-drill init --ci ${system} --shards ${shards}
     cd ../..; ssh-keygen -q -t ed25519 -N '' -f key; echo "ci@example.com $(cat key.pub)" > signers`,
   )
@@ -62,25 +70,25 @@ test('actionlint accepts the jobs for GitHub, and our own workflows', async () =
   const actionlint = shellQuote(await ensureHostProgram('actionlint'))
   await shell(`${actionlint} "$CHECKOUT"/.github/workflows/*`, tmpdir())
   for (const shards of [1, 2]) {
-    using user = await writeJob('github', ['standby-loss', 'leader-crash'], shards)
+    using user = await writeJob('github', ['standby-loss', 'red'], shards)
     await shell(`${actionlint} ${CI_FILES.github}`, user.project)
   }
 })
 
 test('the job for GitHub signs a red night, and then stores no night with a secret', async () => {
-  using user = await writeJob('github', ['leader-crash'])
+  using user = await writeJob('github', ['red'])
   const secrets = { 'secrets.DRILL_SIGNING_KEY': user.key }
   const red = await runGitHubJob(user, 'drill', secrets)
   expect(red.commands['Run the drills']).toMatchObject({ status: 1 })
   expect(listStored(red)).toEqual(['reports/latest/', 'reports/2*/run.json', IMAGES])
-  expect(red.summary).toContain('leader-crash')
+  expect(red.summary).toContain('the number of nodes')
   // An artifact has neither hidden files nor empty folders.
   await user.shell(
     "cp -rL reports/latest/ artifact; find artifact '(' -name '.*' -o -type d -empty ')' -delete",
   )
   expect(await user.verify('artifact')).toContain('What the run shows: Failed')
 
-  await user.shell("sed -i 's/leader-crash/leak/' dr/vault-drill.yaml")
+  await user.shell("sed -i 's/nightly: .red/nightly: [leak/' dr/vault-drill.yaml")
   const cached = red.values.get('steps.export.outputs.key') as string
   const context = { ...secrets, 'steps.cached.outputs.cache-matched-key': cached }
   const leaking = await runGitHubJob(user, 'drill', context)
@@ -109,7 +117,7 @@ test('the job for GitHub uploads a shard, unless it has a secret', async () => {
 })
 
 test('with shards, the job for GitLab signs a red night, and stays red', async () => {
-  using user = await writeJob('gitlab', ['standby-loss', 'leader-crash'], 2)
+  using user = await writeJob('gitlab', ['standby-loss', 'red'], 2)
   const { variables, before_script: before } = user.file['.vault-drill']
   const { script, after_script: after } = user.file['vault-drill']
   for (const index of ['1', '2']) {
