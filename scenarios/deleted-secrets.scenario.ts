@@ -5,7 +5,7 @@ const data = { api_key: 'drill-key', secret: 'drill-secret' }
 
 export default {
   'soft-delete': scenario('A secret is soft-deleted, and undeleted', {
-    suites: ['nightly'],
+    suites: ['weekly'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'undelete-secret': { path: SECRET } },
     requires: ['oneNodeOrMore'],

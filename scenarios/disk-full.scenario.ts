@@ -18,7 +18,7 @@ export default {
   }),
   // sys/health keeps returning 200, so the load balancer sends clients to a leader that refuses them.
   audit: scenario('The audit disk of the leader is full, and there is no second audit device', {
-    suites: ['nightly'],
+    suites: ['weekly'],
     cluster: { auditMiB: 64 },
     fault: auditDiskFull('leader'),
     lastsMs: seconds(10),
@@ -27,7 +27,7 @@ export default {
   'second-audit': scenario(
     'The audit disk of the leader is full, and a second audit device takes the entries',
     {
-      suites: ['nightly'],
+      suites: ['weekly'],
       cluster: { auditMiB: 64, secondAudit: true },
       fault: auditDiskFull('leader'),
       lastsMs: seconds(10),

@@ -25,7 +25,7 @@ export default {
 
   // A new leader calls the KMS before it serves. A KMS that hangs would add about 10 s.
   failover: scenario('Failover during a KMS outage: the leader is killed', {
-    suites: ['nightly'],
+    suites: ['weekly'],
     cluster,
     fault: [awsUnreachable('all'), kill('leader')],
     lastsMs: seconds(30),

@@ -12,6 +12,7 @@ import {
   packetLoss,
   partition,
   rto,
+  type Scenario,
   type ScenarioObjective,
   scenario,
   seconds,
@@ -19,12 +20,15 @@ import {
 
 const lasting = (title: string, fault: Fault, ...objectives: readonly ScenarioObjective[]) =>
   scenario(title, {
-    suites: ['nightly'],
+    suites: ['weekly'],
     fault,
     lastsMs: seconds(15),
     holdMs: seconds(5), // connections that a partition has damaged can break later
     objectives: [...objectives, noLostWrites()],
   })
+
+/** A night has one partition and one slow network. The other scenarios mostly test Raft itself. */
+const nightly = (each: Scenario): Scenario => ({ ...each, suites: ['nightly'] })
 
 export default {
   'leader-isolated': lasting(
@@ -37,10 +41,12 @@ export default {
     isolated('standby'),
     noOutage(),
   ),
-  'leader-without-peers': lasting(
-    'Partition that risks a split brain: clients reach the leader, its peers do not',
-    partition('leader'),
-    failover(),
+  'leader-without-peers': nightly(
+    lasting(
+      'Partition that risks a split brain: clients reach the leader, its peers do not',
+      partition('leader'),
+      failover(),
+    ),
   ),
   'leader-without-clients': lasting(
     'Network partition: its peers reach the leader, clients do not',
@@ -57,10 +63,12 @@ export default {
     oneWay('leader'),
     rto(),
   ),
-  'latency-100ms': lasting(
-    'The latency between the nodes rises by 100 ms',
-    latencyAdded('all', { ms: 100 }),
-    noOutage(),
+  'latency-100ms': nightly(
+    lasting(
+      'The latency between the nodes rises by 100 ms',
+      latencyAdded('all', { ms: 100 }),
+      noOutage(),
+    ),
   ),
   'packet-loss': lasting('The leader loses 30 % of its packets', packetLoss('leader', 30)),
   'bandwidth-limit': lasting(

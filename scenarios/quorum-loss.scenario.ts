@@ -58,7 +58,7 @@ const machinesReturn = scenario(
 
 export default {
   'disks-kept': scenario('Quorum loss: all servers are killed, and keep their disks', {
-    suites: ['nightly'],
+    suites: ['weekly'],
     fault: kill('all'),
     repair: runbook('start-nodes'),
     objectives: [rto(), noLostWrites()],

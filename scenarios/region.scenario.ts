@@ -41,7 +41,7 @@ export default {
 
   failback: scenario('Region failover and failback', {
     ...common,
-    suites: ['nightly'],
+    suites: ['weekly'],
     procedures: { ...common.procedures, 'region-failback': {} },
     async body(drill) {
       const first = drill.cluster

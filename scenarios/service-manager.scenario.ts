@@ -14,7 +14,7 @@ import {
 export default {
   restart: scenario('The leader crashes, and its service manager restarts it without a procedure', {
     keywords: ['systemd', 'restart policy'],
-    suites: ['nightly'],
+    suites: ['weekly'],
     objectives: [failover(), noLostWrites()],
     requires: ['autoRestart'],
     async body(drill) {

@@ -4,7 +4,7 @@ const objectives = [failover(), noLostWrites()]
 
 export default {
   api: scenario('The leader steps down through the API, as before maintenance', {
-    suites: ['nightly'],
+    suites: ['weekly'],
     fault: stepDown(),
     objectives,
   }),
