@@ -64,6 +64,11 @@ testDecision(whyUseless, [
     'a snapshot whose KMS key is Disabled',
   ],
   [
+    'its key is pending deletion',
+    [{}, { readKeyState: async () => 'PendingDeletion' }],
+    'a snapshot whose KMS key is PendingDeletion',
+  ],
+  [
     'its keys are not in KMS',
     [{ seal: { ...seal, type: 'transit' } }, { seal: 'transit', readKeyState: notAsked }],
     undefined,
