@@ -16,8 +16,8 @@ process.env.NODE_COMPILE_CACHE ??= `${STATE}/compile-cache`
 module.enableCompileCache()
 
 // Only garbage collection frees stream buffers. If V8's young generation may grow, collections
-// become rare, and the buffers take 100 MB more.
-setFlagsFromString('--semi-space-growth-factor=1')
+// become rare, and the buffers take 100 MB more. A drill needs the CPU time more than the memory.
+if (process.argv[2] !== 'run') setFlagsFromString('--semi-space-growth-factor=1')
 
 if (process.env.NODE_USE_ENV_PROXY) {
   // Requests go to local containers, which a corporate proxy cannot reach.

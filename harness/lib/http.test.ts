@@ -1,9 +1,12 @@
 import { once } from 'node:events'
 import http, { createServer } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import type { TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { createAuthority, issueCertificate } from './certificates.ts'
 import { fetchOutside, HttpClient } from './http.ts'
 
 test.for([
@@ -33,6 +36,25 @@ test.for([
     expect(await ask('GET')).toEqual(['GET', connection, ''])
   },
 )
+
+test('each new client makes a full handshake, and trusts only its own CA', async () => {
+  const [own, other] = await Promise.all([createAuthority(), createAuthority()])
+  const { cert, key } = await issueCertificate(own, { names: ['vault'], ips: [] })
+  const server = createTlsServer({ cert, key: key.reveal() }, ({ socket }, response) => {
+    response.end((socket as TLSSocket).isSessionReused() ? 'resumed' : 'full')
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  const connect = (ca: string) =>
+    new HttpClient({ host: '127.0.0.1', port, ca, servername: 'vault' }, { keepAlive: false })
+  const ask = async (client: HttpClient) =>
+    String((await client.send({ method: 'GET', path: '/', withinMs: 5000 })).body)
+  const first = connect(own.ca)
+  expect([await ask(first), await ask(first)]).toEqual(['full', 'resumed'])
+  expect(await ask(connect(own.ca))).toBe('full')
+  await expect(ask(connect(other.ca))).rejects.toThrow(/certificate/)
+})
 
 test('fetchOutside uses the proxy, and other requests meanwhile do not', async () => {
   const proxy = createServer((_, response) => response.end('from the proxy'))

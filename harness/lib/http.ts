@@ -1,12 +1,12 @@
-import http, {
-  Agent as HttpAgent,
-  request as httpRequest,
-  type IncomingHttpHeaders,
-} from 'node:http'
+import type { Agent as HttpAgent, IncomingHttpHeaders } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import type { Duplex, Readable, Writable } from 'node:stream'
+import { createSecureContext, type SecureContext } from 'node:tls'
 import { callbackify } from 'node:util'
 import { TimedOut } from './until.ts'
+
+// An `import` would also load the module's WebSocket client, which takes 50 ms in each process.
+const http = process.getBuiltinModule('node:http')
 
 /** The address and TLS settings of a server. If `ca` is unset, requests use plain HTTP. */
 export type Endpoint = {
@@ -70,17 +70,17 @@ export class HttpClient {
     { keepAlive = true, lookup }: { keepAlive?: boolean; lookup?: Lookup | undefined } = {},
   ) {
     this.endpoint = endpoint
-    const { ca, servername = '', client, proxy } = endpoint
+    const { ca, servername = '', proxy } = endpoint
     const options = {
       keepAlive,
       maxSockets: 64,
       scheduling: 'lifo',
       ...(proxy && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }),
     } as const
-    this.#agent =
-      ca === undefined
-        ? new HttpAgent(options)
-        : new HttpsAgent({ ...options, ...client, ca, servername, rejectUnauthorized: true })
+    const secureContext = ca === undefined ? undefined : provideSecureContext(endpoint)
+    this.#agent = secureContext
+      ? new HttpsAgent({ ...options, secureContext, servername, rejectUnauthorized: true })
+      : new http.Agent(options)
     if (lookup) this.#connectBy(lookup)
   }
 
@@ -111,7 +111,7 @@ export class HttpClient {
         reject(signal?.aborted ? signal.reason : new RequestFailed(host, cause, isSent))
         request.destroy()
       }
-      const request = (ca === undefined ? httpRequest : httpsRequest)(
+      const request = (ca === undefined ? http.request : httpsRequest)(
         {
           host,
           port,
@@ -163,6 +163,24 @@ export class HttpClient {
   close(): void {
     this.#agent.destroy()
   }
+}
+
+/** The TLS key exchanges in a sandbox, in OpenSSL's notation. */
+export const CLASSIC_CURVES = 'X25519:P-256:P-384'
+
+const secureContexts = new Map<string, SecureContext>()
+
+/**
+ * Returns the TLS context for these certificates. Node would parse them again for each connection,
+ * which takes longer than a request. A context holds no TLS sessions; each agent has its own.
+ */
+function provideSecureContext({ ca, client, isUntrusted }: Endpoint): SecureContext {
+  // By default, each connection creates a post-quantum key, which triples its CPU time.
+  const options = { ca, ...client, ...(!isUntrusted && { ecdhCurve: CLASSIC_CURVES }) }
+  const key = JSON.stringify(options)
+  const context = secureContexts.get(key) ?? createSecureContext(options)
+  secureContexts.set(key, context)
+  return context
 }
 
 /** Like `fetch`, for plain HTTP in a sandbox. It uses no proxy, even under NODE_USE_ENV_PROXY. */

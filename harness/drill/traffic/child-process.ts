@@ -18,7 +18,8 @@ type Child = {
 export function startProcess(module: string): Child {
   const child = fork(locateModule(module), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
-    execArgv: [],
+    // At a hundred requests a second, V8's top compiler costs a fifth more CPU time than it saves.
+    execArgv: ['--no-turbofan'],
     // Detached, so that Ctrl-C reaches only the harness, which decides when to stop the child.
     detached: true,
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

@@ -279,6 +279,9 @@ const OPERATIONS_PER_REGISTER = 200
 
 type Register = { readonly key: string; operations: number; version: number }
 
+// In an outage, most requests fail, and nobody reads the full stacks of their errors.
+Error.stackTraceLimit = 1
+
 process.once('message', (setup: ClientsSetup) => {
   const clients = new AllClients(setup)
   clients.start()
