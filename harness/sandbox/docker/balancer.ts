@@ -1,3 +1,4 @@
+import { CLASSIC_CURVES } from '../../lib/http.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
 import { getLinkIp } from './layout.ts'
 
@@ -15,9 +16,9 @@ kill -USR2 1`
 
 /**
  * Builds an HAProxy configuration that passes TCP through to the leader. HAProxy removes a killed
- * leader within 700 ms, before an election can end, and adds the new one within 100 ms. Shorter
- * health checks removed healthy leaders on a busy host. Retries are off, so one client request is
- * one request at a node.
+ * leader within 700 ms, before an election can end, and adds the new one within 200 ms. Shorter
+ * health checks removed healthy leaders on a busy host, and each check is a TLS handshake. Retries
+ * are off, so one client request is one request at a node.
  * The state file keeps the servers' health across a reload. Without it, HAProxy routes to any node
  * until the first health check, and some requests fail.
  */
@@ -35,6 +36,7 @@ export function buildBalancerConfig(
     log stdout format raw local0 notice
     maxconn 4000
     nbthread 1
+    ssl-default-server-curves ${CLASSIC_CURVES}
     stats socket ipv4@127.0.0.1:${BALANCER_STATS_PORT} level admin
     server-state-file ${BALANCER_STATES}
 
@@ -47,7 +49,7 @@ defaults
     timeout check 900ms
     timeout client 1m
     timeout server 1m
-    default-server check inter 500ms fastinter 200ms downinter 100ms fall 2 rise 1 on-marked-down shutdown-sessions${toNodes}
+    default-server check inter 500ms fastinter 200ms downinter 200ms fall 2 rise 1 on-marked-down shutdown-sessions${toNodes}
 
 frontend vault
     bind ${ip}:${publicPort}${terminatesTls(names) ? ` ssl crt ${BALANCER_CERTIFICATE}` : ''}
