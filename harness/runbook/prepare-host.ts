@@ -27,6 +27,7 @@ export const describeSite = ({ names, data, target: { operator } }: Cluster) => 
 /**
  * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
  * Manager. It also writes the project's secrets. It needs a healthy cluster.
+ * @returns the files that the operator's host needs
  */
 export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: UserRunbook) {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
@@ -47,11 +48,11 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
   await until('the backup job has a role', () => createBackupRole(cluster), wait)
   const { backupFolder = LOCAL_BACKUPS } = cluster.names
   await shell.script(`mkdir -p ${LOCAL_BACKUPS} ${shellQuote(backupFolder)}`, 60_000)
-  await shell.put([
+  return [
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
     { path: `${HOME}/.bashrc`, content: `PATH=${PATH}\n` }, // for interactive shells
-  ])
+  ]
 }
 
 /**

@@ -30,6 +30,8 @@ type Setting = {
   readonly seal?: Seal | undefined
   readonly product?: Product
   readonly stubs?: Stubs
+  /** The files that the operator's host has already. */
+  readonly present?: readonly File[]
   readonly findLeader?: () => Promise<string>
   /** Provisions an empty host for each lost one, and returns whether any was lost. */
   readonly replaceLostHosts?: () => Promise<boolean>
@@ -49,9 +51,9 @@ done`
 
 /** Returns a host whose shells are in containers. Nodes can be reached only through `stubs`. */
 export function createContainerHost(open: () => Promise<Shell>, setting: Setting): ProcedureHost {
-  const { names, stubs } = setting
+  const { names, stubs, present = [] } = setting
   // A file is copied again only if its source differs, so that the edits of earlier steps remain.
-  const copied = new Map<string, File>()
+  const copied = new Map(present.map((file) => [file.path, file]))
   return {
     ...setting,
     beginProcedure: async ({ isFreeForm }) =>
@@ -59,7 +61,7 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
     async openTerminal({ node, folders, user }) {
       const login = node === '' ? loginAsRoot(await open()) : await stubs?.logIn(node, user)
       if (login === undefined) throw new HostUnreachable(`there is no node ${node} here`)
-      const home = `${await login.shell.bootId()} ${login.enter.at(-1)}`
+      const home = node === '' ? '' : `${await login.shell.bootId()} ${login.enter.at(-1)}`
       const files = readRunbookFiles(folders.root)
       await login.put(
         files.filter((file) => !isDeepStrictEqual(file, copied.get(home + file.path))),

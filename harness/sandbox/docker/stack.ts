@@ -21,7 +21,6 @@ import {
   describeKmsPlugin,
   listAuditFiles,
 } from '../../cluster/vault/config.ts'
-import { products } from '../../cluster/vault/products.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import { type Endpoint, fetchDirect } from '../../lib/http.ts'
@@ -60,8 +59,6 @@ export type DockerClusterData = StackData & {
   readonly authority: Authority
 }
 
-/** The folder with the Vault CLI on the operator's host. */
-const CLI = '/opt/cli'
 /** User name and password of the PostgreSQL administrator. */
 export const DATABASE_ADMIN = ['dba', 'drill'] as const
 
@@ -75,7 +72,6 @@ const SERVERS = new Map<string, Service>()
 export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   readonly region: Region
   readonly nodes: readonly string[]
-  readonly #cliPath = `${CLI}/${products[this.product].program}`
   /**
    * The image ID of the version that `install` put on each node. The value becomes `undefined` when
    * the host is replaced, because a new host has the original version.
@@ -148,18 +144,21 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   }
 
   async #startTools(netns: string): Promise<Container> {
-    const name = `${this.#resolveHost(netns)}-tools`
+    const host = this.#resolveHost(netns)
+    const name = `${host}-tools`
     const container = this.container(name)
     const state = await container.state()
     if (state?.running) return container
     if (state !== undefined) await container.remove()
-    const disks = this.#listDisks(this.#resolveHost(netns))
+    const disks = this.#listDisks(host)
     const spec =
       Object.keys(disks).length > 0
-        ? this.buildOperatorSpec({ ...(await this.#provideSharedVolumes()), ...disks }, netns)
+        ? this.#buildShellSpec({ ...(await this.#provideSharedVolumes()), ...disks }, netns)
         : { image: this.data.images.toolbox, network: { of: this.netns(netns).name } }
     await this.create(name, {
       ...spec,
+      // A node gets its files at the first login, which most scenarios never need.
+      files: host === getHostRegion(host).balancer ? [this.#role.file] : [],
       capabilities: ['NET_ADMIN', 'NET_RAW'],
       cpuShares: 256, // it must not take CPU time from the servers
     }).catch(ignore(409)) // created concurrently
@@ -177,7 +176,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   /** Returns a node's tools container, with the Vault CLI installed. */
   async provideNodeShell(node: string): Promise<Container> {
     const shell = await this.rootShell(node)
-    if (!(await shell.has(this.#cliPath))) await this.#link(shell)
+    if (!(await shell.has(this.#role.file.path))) await this.#installCli(shell)
     return shell
   }
 
@@ -190,8 +189,8 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     if ((await container.state())?.running) return container
     await container.remove()
     const volumes = { ...(await this.#provideSharedVolumes()), ...this.#listDisks(node) }
-    await this.create(`${node}-inside`, this.buildOperatorSpec(volumes, node))
-    await this.#link(container)
+    await this.create(`${node}-inside`, this.#buildShellSpec(volumes, node))
+    await this.#installCli(container)
     await container.start()
     return container
   }
@@ -232,6 +231,11 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   /** Replaces a node with a new server that has empty disks. */
   async provideNode(node: string): Promise<void> {
     await this.destroyNode(node)
+    await this.createNode(node)
+  }
+
+  /** Starts the server of a node that has no server and no disks. */
+  async createNode(node: string): Promise<void> {
     const { options } = this.data
     const syntheticBytes = options.synthetic ? estimateNodeDiskBytes(options.synthetic) : 0
     const sizes: Record<string, number | undefined> = {
@@ -263,11 +267,12 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   async install(host: string, version: string): Promise<void> {
     const { product } = this.data
     const images = await resolveImages(await connectEngine(), [product], { version })
-    const container = host === 'operator' ? await this.operator() : this.server(host)
-    const id = await this.#link(container, images[product])
-    if (host === 'operator') return
+    const server = images[product]
+    if (host === 'operator') return this.#installCli(await this.operator(), [], server)
+    const { id, path } = await provideProgram(this.docker, this.data.run, server, this.server(host))
+    await this.server(host).link(this.data.images.server.entrypoint[0] ?? '', path)
     this.#installed.set(host, id)
-    await this.#link(await this.rootShell(host), images[product])
+    await this.#installCli(await this.rootShell(host), [], server)
   }
 
   override get wasChanged(): boolean {
@@ -286,13 +291,19 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     return (await Promise.all(same)).every(Boolean)
   }
 
-  /** Links the binary of a server image into a container. Returns the image's ID. */
-  async #link(container: Container, server = this.data.images.server): Promise<string> {
-    const { run, images } = this.data
-    const { id, path } = await provideProgram(this.docker, run, server, container)
-    const [serverPath = ''] = images.server.entrypoint
-    await container.link(container instanceof Service ? serverPath : this.#cliPath, path)
-    return id
+  /** Gives a shell the CLI of a server image, the instance role and `files`, in one upload. */
+  async #installCli(
+    shell: Container,
+    files: readonly File[] = [],
+    server = this.data.images.server,
+  ): Promise<void> {
+    const { path } = await provideProgram(this.docker, this.data.run, server, shell)
+    const commands = ['vault', 'bao'].map((name) => ({
+      path: `${REAL_PROGRAMS}/${name}`,
+      content: `#!/bin/sh\nexec ${path} "$@"\n`,
+      mode: 0o755,
+    }))
+    await shell.put([...commands, ...files, this.#role.file])
   }
 
   /**
@@ -411,17 +422,19 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     const container = this.container('operator')
     if ((await container.state())?.running) return container
     await container.remove()
-    await this.create('operator', this.buildOperatorSpec(await this.#provideSharedVolumes()))
-    await this.#link(container)
+    await this.create('operator', this.#buildShellSpec(await this.#provideSharedVolumes()))
+    const { version, transit, authority, options } = this.data
     // Snapshots are test-restored on this host, so it needs the KMS plugin too.
-    const plugin = await loadKmsPlugin(this.product, this.data.version)
-    if (plugin !== undefined) await container.put([plugin])
+    const plugin = await loadKmsPlugin(this.product, version)
+    await this.#installCli(container, [
+      ...(plugin === undefined ? [] : [plugin]),
+      ...listTransitFiles(transit),
+      ...(this.#hasCaFile ? [{ path: this.paths.ca, content: authority.ca }] : []),
+    ])
     await container.start()
-    // A procedure must never reach the real AWS, or anything else outside the stack.
-    const tools = await this.rootShell('operator')
-    await tools.script('ip route del default || true')
-    const { bandwidth } = this.data.options
-    if (bandwidth !== undefined) await limitBandwidth(tools, bandwidth)
+    if (options.bandwidth !== undefined) {
+      await limitBandwidth(await this.rootShell('operator'), options.bandwidth)
+    }
     return container
   }
 
@@ -433,8 +446,8 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
    * Builds the container spec for the operator's host, or for another host's tools.
    * @param netns the host whose network namespace the container joins
    */
-  buildOperatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): StackSpec {
-    const { images, authority, options, transit } = this.data
+  #buildShellSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): StackSpec {
+    const { images, options } = this.data
     return {
       image: images.operator,
       network: { of: this.netns(netns).name },
@@ -451,19 +464,6 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
         }),
       },
       volumes,
-      files: [
-        this.#role.file,
-        ...(netns === 'operator' ? listTransitFiles(transit) : []),
-        // A node already has the CA file on one of its volumes.
-        ...(netns === 'operator' && this.#hasCaFile
-          ? [{ path: this.paths.ca, content: authority.ca }]
-          : []),
-        ...['vault', 'bao'].map((name) => ({
-          path: `${REAL_PROGRAMS}/${name}`,
-          content: `#!/bin/sh\nexec ${this.#cliPath} "$@"\n`,
-          mode: 0o755,
-        })),
-      ],
     }
   }
 

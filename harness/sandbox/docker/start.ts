@@ -127,11 +127,11 @@ async function formCluster(
 ): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
   const [first = '', ...joiners] = cluster.nodes
   const others = startOthers().then(() =>
-    Promise.all([...joiners.map((node) => cluster.provideNode(node)), startBalancer(cluster)]),
+    Promise.all([...joiners.map((node) => cluster.createNode(node)), startBalancer(cluster)]),
   )
   // Avoids an unhandled rejection, which would hide an error of the first node.
   others.catch(() => {})
-  await cluster.provideNode(first)
+  await cluster.createNode(first)
   const initialized = await initializeLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
   const prepared = prepareVault(root, cluster.data, cluster.auditFiles, signal)
@@ -228,6 +228,9 @@ export async function startAws(
   return { awsUrl, sealKeyId }
 }
 
+/** Removes the default route, and then runs its arguments. */
+const CONFINE = `while ip route | grep -q ^default; do ip route del default; done; exec "$0" "$@"`
+
 const buildNetnsSpec = (
   engine: Engine,
   { run, images }: SandboxOptions,
@@ -236,8 +239,13 @@ const buildNetnsSpec = (
   name: `drill-${run}-${name}-netns`,
   image: images.toxiproxy,
   command: ['-host', '0.0.0.0'],
-  // GOMAXPROCS=1, because idle Go threads spin and take CPU time from the servers.
-  env: { LOG_LEVEL: 'warn', GOMAXPROCS: '1' },
+  // Idle Go threads spin, and with its small heap Toxiproxy would collect garbage all the time.
+  env: { LOG_LEVEL: 'warn', GOMAXPROCS: '1', GOGC: '400' },
+  // A procedure must never reach the real AWS, or anything else outside the stack.
+  ...(name === 'operator' && {
+    entrypoint: ['sh', '-ec', CONFINE, ...images.toxiproxy.entrypoint],
+    capabilities: ['NET_ADMIN'],
+  }),
   hostname: name,
   labels: buildRunLabels(run),
   network: { name: `drill-${run}`, ip },

@@ -259,6 +259,7 @@ export class Container {
 
   /** @param root a folder that exists, and contains all these paths */
   async put(files: readonly File[], folders: readonly Folder[] = [], root = '/'): Promise<void> {
+    if (files.length + folders.length === 0) return
     const pack = tar.pack()
     const nameEntry = (path: string) => relative(root, resolve('/', path))
     for (const { path, mode = 0o755, owner = 0 } of folders) {
@@ -462,10 +463,21 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
         }),
   })
   const container = new Container(docker, spec.name)
-  for (const { root, files, folders } of splitByVolume(spec)) {
-    await container.put(files, folders, root)
-  }
+  // Docker before 24 starts a process for each upload, which costs as much as a container's start.
+  const uploads = splitByVolume((await isPodman(docker)) ? spec : { ...spec, volumes: {} })
+  for (const { root, files, folders } of uploads) await container.put(files, folders, root)
   return container
+}
+
+const podmanByClient = new WeakMap<Dockerode, boolean>()
+
+/** Whether the engine behind Docker's API is Podman. */
+export async function isPodman(docker: Dockerode): Promise<boolean> {
+  const found =
+    podmanByClient.get(docker) ??
+    /Podman/.test((await docker.version()).Components?.[0]?.Name ?? '')
+  podmanByClient.set(docker, found)
+  return found
 }
 
 /**

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import Dockerode from 'dockerode'
 import { formatMs, minutes } from '../../lib/time.ts'
+import { isPodman } from './containers.ts'
 import { rememberRequests } from './external-changes.ts'
 import { inspectOwnContainer } from './own-container.ts'
 
@@ -66,7 +67,7 @@ export async function connectEngine(): Promise<Engine> {
       `Docker did not respond within ${RESPONSE_WITHIN_MS / 1000} s: restart it`,
     )
   }
-  const [{ Version, ApiVersion, Arch, Components }, info] = response
+  const [{ Version, ApiVersion, Arch }, info] = response
   if (Number(ApiVersion.split('.')[1]) < OLDEST_API) {
     throw new EngineMissing(`Docker ${Version} is too old: install version 20.10 or newer`)
   }
@@ -83,7 +84,7 @@ export async function connectEngine(): Promise<Engine> {
     isLocal:
       (!isRootless && isOnThisHost(info)) || (await inspectOwnContainer(docker)) !== undefined,
     isRootless,
-    title: `${/Podman/.test(Components?.[0]?.Name ?? '') ? 'Podman' : 'Docker'} ${Version}`,
+    title: `${(await isPodman(docker)) ? 'Podman' : 'Docker'} ${Version}`,
     os: info.OperatingSystem,
     arch: Arch === 'amd64' ? 'x64' : Arch,
     cores: info.NCPU,

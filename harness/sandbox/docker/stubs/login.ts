@@ -71,8 +71,8 @@ async function prepareOnce(context: LoginContext, shell: Shell, host: string, sc
   const { cluster, install, state } = context
   const prepare = async () => {
     await install(shell, host)
-    await shell.put([buildEnvironmentFile(cluster.names, cluster.allNodes.includes(host))])
-    await shell.script(script, 60_000)
+    const environment = formatEnvironment(cluster.names, cluster.allNodes.includes(host))
+    await shell.script(`printf %s ${shellQuote(environment)} > /etc/environment\n${script}`, 60_000)
   }
   const key = await shell.bootId()
   const known = state(preparations)
@@ -100,17 +100,14 @@ function loginAs(login: string, { user }: SiteNames, container: Container): Logi
   return { shell: container, enter: [SESSION, 'enter', login], put }
 }
 
-function buildEnvironmentFile(site: SiteNames, isNode: boolean): File {
+function formatEnvironment(site: SiteNames, isNode: boolean): string {
   const { environment, paths, tls } = site
   const nodeVariables = environment ?? {
     VAULT_ADDR: formatNodeAddress('127.0.0.1', site),
     ...(tls && { VAULT_CACERT: paths.ca }),
   }
   const variables = Object.entries({ PATH, ...(isNode && nodeVariables) })
-  return {
-    path: '/etc/environment',
-    content: variables.map(([name, value]) => `${name}="${value}"\n`).join(''),
-  }
+  return variables.map(([name, value]) => `${name}="${value}"\n`).join('')
 }
 
 /** Builds a script that adds a login user as in cloud images, and the packages' service user. */
