@@ -1,6 +1,6 @@
 """Reads facts from the nodes, their hosts and AWS, for `check`. Nothing here changes them."""
 # A procedure runs dozens of checks, so the slow modules are imported only where they are needed.
-import base64, json, os, re, socket, subprocess, sys, time, urllib.parse
+import base64, functools, json, os, re, socket, subprocess, sys, time, urllib.parse
 from pathlib import Path
 
 SERVING = ('leader', 'standby')
@@ -125,13 +125,20 @@ def peer_url(node):
     return f'{setting("scheme")}://{peer_host(node)}:{setting("port")}'
 
 
+@functools.cache
+def load_trust(ca_file):
+    import ssl
+    trust = ssl.create_default_context(cafile=ca_file or None)
+    trust.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Accept the certificates that the Vault CLI accepts.
+    return trust
+
+
 def request(server, path, token='', body=None, seconds=3):
     """Returns the HTTP status and the body. Without a response, a state replaces the status."""
     import http.client, ssl
     address = urllib.parse.urlsplit(url(server))
     if address.scheme == 'https':
-        trust = ssl.create_default_context(cafile=setting('transit_ca' if server == 'transit' else 'VAULT_CACERT') or None)
-        trust.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Accept the certificates that the Vault CLI accepts.
+        trust = load_trust(setting('transit_ca' if server == 'transit' else 'VAULT_CACERT'))
         connection = http.client.HTTPSConnection(address.netloc, timeout=seconds, context=trust)
     else:
         connection = http.client.HTTPConnection(address.netloc, timeout=seconds)
