@@ -19,6 +19,8 @@ import type { ProcedureRun } from './checks/postconditions/condition.ts'
 const CHOICE = 'the choice among several backups'
 /** With more data, a history would take minutes and gigabytes. */
 const MAX_BYTES = 100e6
+/** One second, and a margin for the clock of another host. */
+const NEXT_SECOND_MS = 1100
 /** A job may keep local copies anywhere on the operator's host, except in the system's folders. */
 const ANYWHERE = ['/', '-regex', String.raw`/\(dev\|proc\|sys\|usr\)`, '-prune', '-o']
 
@@ -58,7 +60,7 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
       events.add({ type: 'note', text: `a backup is backdated by ${formatMs(ageMs)}` })
       if (await backdateFiles(run, since, { copiesMs, everyMs })) isDated = true
       // Names and modification times have a resolution of one second.
-      await pause(seconds(1), run.signal)
+      await pause(NEXT_SECOND_MS - (cluster.now() % seconds(1)), run.signal)
       since = cluster.now()
       const next = generations[i + 1]
       await takeAfter(ageMs - (next?.ageMs ?? 0), next ? takeOlder : takeNewest)

@@ -50,11 +50,7 @@ export async function startLoad(
 ): Promise<Load> {
   const load = cluster.load
   const { k6 } = await resolveImages(await connectEngine(), ['k6'], { offline: true })
-  for (let tenant = 0; tenant < TENANTS; tenant++) {
-    const path = `secret/data/tenants/load-${tenant}/credentials`
-    const data = { api_key: 'key', secret: `load-${tenant}` }
-    await cluster.vault('balancer').call('POST', path, { body: { data }, signal })
-  }
+  await seedTenants(cluster, signal)
   const { doublings = 0 } = plan
   // Schedule a constant load for the longest possible time. It is stopped once enough is measured.
   const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + computeMaxLoadMs(plan.lengthMs)
@@ -130,6 +126,19 @@ export async function startLoad(
       await generator.discard()
     },
   }
+}
+
+/** Writes the secrets that the load reads. Raft commits concurrent writes together. */
+async function seedTenants(cluster: Cluster, signal: AbortSignal): Promise<void> {
+  const tenants = Array(TENANTS).keys() // shared by all writers
+  const write = async () => {
+    for (const tenant of tenants) {
+      const path = `secret/data/tenants/load-${tenant}/credentials`
+      const data = { api_key: 'key', secret: `load-${tenant}` }
+      await cluster.vault('balancer').call('POST', path, { body: { data }, signal })
+    }
+  }
+  await Promise.all(Array.from({ length: 8 }, write))
 }
 
 /** The same instant on the clock of the run and on the wall clock, which k6 uses; in ms. */
