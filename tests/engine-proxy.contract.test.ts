@@ -1,7 +1,11 @@
 /** What a user runs first, on an engine that answers late or not at all. */
 
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
+import { DRILL } from '../harness/drill/kind.ts'
+import { ofType } from '../harness/verdict/judge/timeline.ts'
+import { readEventFile } from '../harness/verdict/record/read-record.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { useEngineProxy } from './support/engine-proxy.ts'
 import { WITH_PRIVATE_IMPORTS } from './support/package.ts'
@@ -23,9 +27,14 @@ test('doctor finds nothing wrong', async () => {
   expect(withheld.ports).toBeGreaterThan(0)
 })
 
-test('the smoke suite passes', async () => {
+test('the smoke suite passes, and the cluster of its load test starts early', async () => {
   const withheld = await useEngineProxy()
-  await inNewFolder((out) => drill(`run --out ${out}`))
+  const events = await inNewFolder(async (out) => {
+    await drill(`run --out ${out}`)
+    return readEventFile(join(out, 'latest/load-slo-small'), DRILL)
+  })
+  const [cluster] = ofType(events, 'cluster')
+  expect(cluster?.at).toBeLessThan(cluster?.bootMs ?? 0)
   expect(withheld.ports).toBeGreaterThan(0)
   expect(withheld.exitCodes).toBeGreaterThan(0)
 })

@@ -130,6 +130,9 @@ export class Clusters {
   /** The scenarios that each cluster has served, in their order. */
   readonly #usedBy = new Map<Cluster, readonly string[]>()
   readonly #starts: Promise<unknown>[] = []
+  readonly #removals: Promise<void>[] = []
+  /** The clusters that were started before their scenario asked for them. */
+  readonly #early = new Map<ClusterPlan, Promise<Taken>>()
 
   /** How many scenarios have yet to ask for a cluster of each key. */
   readonly #wanted = new Map<string, number>()
@@ -160,15 +163,41 @@ export class Clusters {
     this.#wanted.set(key, (this.#wanted.get(key) ?? 0) + by)
   }
 
+  /**
+   * Starts the cluster of the next scenario while others still run, unless that scenario can expect
+   * a used cluster. Idempotent. {@link take} returns the cluster, or throws its error.
+   * @param ending the cluster that will be returned next
+   */
+  startEarly(plan: ClusterPlan, ending: Cluster): void {
+    const used = [...this.#free.map(({ cluster }) => cluster), ending]
+    const mayReuse = used.some(
+      (each) => each.isReusable && this.#started.get(each)?.key === buildPoolKey(plan),
+    )
+    if (this.#early.has(plan) || (mayReuse && !measuresFailover(plan))) return
+    // Reinstalling a used cluster is faster than a start. Much data would take both cores.
+    if (isReplaceable(ending) || plan.cluster.synthetic) return
+    this.#early.set(plan, this.#begin(plan))
+  }
+
+  /** Returns a cluster for a scenario: a used one if that is allowed, and otherwise a new one. */
   async take(plan: ClusterPlan): Promise<Taken> {
     const key = buildPoolKey(plan)
     this.#count(key, -1)
     const index = this.#free.findIndex((free) => free.key === key)
     const [known] = index < 0 ? [] : this.#free.splice(index, 1)
-    if (known !== undefined && !measuresFailover(plan)) {
+    const early = this.#early.get(plan)
+    this.#early.delete(plan)
+    if (early === undefined && known !== undefined && !measuresFailover(plan)) {
       return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
     }
-    const start = this.#start(plan, this.#starts.length + 1, known?.cluster)
+    if (early !== undefined && known !== undefined) this.#discard(known.cluster)
+    // A scenario that runs alone must not share the host with a removal.
+    if (early === undefined || plan.load !== undefined) await Promise.all(this.#removals)
+    return early ?? this.#begin(plan, known?.cluster)
+  }
+
+  #begin(plan: ClusterPlan, retired?: Cluster): Promise<Taken> {
+    const start = this.#start(plan, this.#starts.length + 1, retired)
     this.#starts.push(start.catch(() => {}))
     return start
   }
@@ -212,7 +241,7 @@ export class Clusters {
     // Check again that the cluster is needed, because demand may have changed during the reset.
     if (isTidy && this.#isFit(key, from)) this.#free.push({ key, cluster })
     else if (isNeeded && isReplaceable(cluster)) this.#spoiled.push(cluster)
-    else await this.#remove(cluster.data.run)
+    else this.#discard(cluster)
   }
 
   #isFit(key: string, from: number): boolean {
@@ -229,6 +258,11 @@ export class Clusters {
     this.#names.delete(cluster.data.run)
   }
 
+  /** Removes a cluster while the next scenario begins. */
+  #discard({ data }: Cluster): void {
+    this.#removals.push(this.#remove(data.run))
+  }
+
   async #remove(run: string): Promise<void> {
     await removeRun(this.#engine.docker, run)
     this.#names.delete(run)
@@ -236,7 +270,7 @@ export class Clusters {
 
   /** Removes all clusters, including those in use. */
   async close(): Promise<void> {
-    await Promise.all(this.#starts)
+    await Promise.all([...this.#starts, ...this.#removals])
     await Promise.all([...this.#names].map((run) => this.#remove(run)))
   }
 }
@@ -268,12 +302,15 @@ type Taken = { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' |
 export const buildPoolKey = ({ product, version, upgradeTo, cluster, load }: ClusterPlan): string =>
   JSON.stringify([product, version, upgradeTo, cluster, load])
 
+/** Returns how many clusters fit into the available memory. Each needs 0.75 GiB. */
+export const countClustersInMemory = (engine: Engine): number =>
+  Math.floor(getAvailableMemory(engine) / (0.75 * 2 ** 30))
+
 /**
- * Returns how many scenarios can run in parallel. Each needs one core and 0.75 GiB. With three
- * scenarios on two cores, many verdicts were inconclusive.
+ * Returns how many scenarios can run in parallel. Each needs one core. With three scenarios on two
+ * cores, many verdicts were inconclusive.
  */
 export const chooseParallelism = (engine: Engine, target = TARGETS[0]): number => {
-  const cores = Math.min(availableParallelism(), engine.cores)
-  const fits = Math.min(cores, Math.floor(getAvailableMemory(engine) / (0.75 * 2 ** 30)))
+  const fits = Math.min(availableParallelism(), engine.cores, countClustersInMemory(engine))
   return Math.max(1, Math.min(12, Math.floor(fits / target.cores)))
 }

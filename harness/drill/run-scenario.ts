@@ -31,10 +31,10 @@ import {
 import type { Scenario } from './scenario.ts'
 import { getFailoverLimitMs, getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
-import { HostSampler, type SampledHost } from './traffic/host-sampler.ts'
+import type { HostRecording, HostSampler } from './traffic/host-sampler.ts'
 import { startLoad } from './traffic/load.ts'
 import { chooseVia } from './traffic/read-back.decide.ts'
-import { Reader } from './traffic/read-back.ts'
+import { readBack } from './traffic/read-back.ts'
 import { type Clients, startClients } from './traffic/start-clients.ts'
 import { watchUnresponsive } from './unresponsive.ts'
 
@@ -46,8 +46,8 @@ export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
   readonly started: Promise<
     { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
   >
-  /** The host of the cluster's containers. If unset, no host is sampled. */
-  readonly host?: SampledHost
+  /** Samples the host of the cluster's containers. If unset, the record has no samples. */
+  readonly sampler?: HostSampler
   /** In an attended run, asks who has done a manual step. The deadline is then 2 h later. */
   readonly askWho?: ProcedureOptions['askWho']
 }
@@ -59,11 +59,10 @@ type DrillState = DrillSetup & {
   earlierLogs: Readonly<Record<string, string>>
   endInterferenceWatch: () => void
   endHangWatch: () => Promise<void>
-  sampler: HostSampler | undefined
+  host: HostRecording | undefined
   clients: Clients
   applications: Applications | undefined
   drill: Drill
-  reader: Reader
   /** Aborts at the deadline, when the clients' process dies, or when the run is stopped. */
   stops: AbortSignal
   isSteady?: true
@@ -86,10 +85,9 @@ const SAMPLE_HOST: Task<DrillState> = {
   title: 'sample the host',
   blame: 'host',
   async setup(run) {
-    run.sampler = run.host && new HostSampler(run.host, run.cluster.data.run)
-    await run.sampler?.start(run.folder, run.events)
+    run.host = await run.sampler?.record(run.cluster.data.run, run.folder, run.events)
   },
-  teardown: ({ sampler }) => sampler?.stop().catch(() => {}), // it is removed with the cluster
+  teardown: ({ host }) => host?.stop(),
 }
 
 const START_CLIENTS: Task<DrillState> = {
@@ -133,13 +131,6 @@ const CREATE_DRILL: Task<DrillState> = {
   teardown: ({ drill }) => drill?.close(),
 }
 
-const START_READER: Task<DrillState> = {
-  title: 'load the read-back process while no time is measured',
-  blame: 'host',
-  setup: (run) => Object.assign(run, { reader: new Reader() }),
-  teardown: ({ reader }) => reader?.close(),
-}
-
 const WATCH_HANGS: Task<DrillState> = {
   title: 'save a goroutine dump of each server that hangs',
   blame: 'host',
@@ -161,7 +152,6 @@ const START: TaskList<DrillState> = [
   START_CLIENTS,
   CREATE_APPLICATIONS,
   CREATE_DRILL,
-  START_READER,
 ]
 
 /** Once the clients run, no error may keep a drill from healing its faults and reading back. */
@@ -212,7 +202,7 @@ const VERIFY = continueOnError([
     setup: ({ drill, signal, isServed = false }) =>
       drill.checks.sideEffects?.conclude(signal, isServed),
   },
-  { ends: [START_READER, WATCH_HANGS, SAMPLE_HOST] },
+  { ends: [WATCH_HANGS, SAMPLE_HOST] },
   {
     title: 'collect the logs',
     phase: 'collect',
@@ -326,7 +316,7 @@ async function waitUntilMeasurable({ plan, scenario, cluster, clients, stops }: 
 async function breakAndRepair(run: DrillRun): Promise<void> {
   const { plan, folder, cluster, drill, stops, events } = run
   const { body, before, fault, lastsMs, aloneMs, repair } = run.scenario
-  const options = { folder, clock: events.clock, host: run.sampler?.samples ?? [], signal: stops }
+  const options = { folder, clock: events.clock, host: run.host?.samples ?? [], signal: stops }
   const load = plan.load && (await startLoad(cluster, plan.load, options))
   try {
     await before?.(drill)
@@ -408,14 +398,11 @@ async function readAllBack(run: DrillRun): Promise<void> {
 }
 
 /** Reads every secret of the clients back, in a separate process. */
-async function readSecretsBack(
-  { plan, folder, events, reader, signal }: DrillRun,
-  cluster: Cluster,
-) {
+async function readSecretsBack({ plan, folder, events, signal }: DrillRun, cluster: Cluster) {
   const via = await chooseVia(plan, () => cluster.healths())
   const access = { token: cluster.data.clientsToken, path: CLIENT_PATH }
   const endpoint = cluster.endpoint(via)
-  await reader.readBack({ folder, origin: events.clock.origin, via, endpoint, ...access, signal })
+  await readBack({ folder, origin: events.clock.origin, via, endpoint, ...access, signal })
 }
 
 /**

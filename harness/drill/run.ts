@@ -13,11 +13,13 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
-import { buildPoolKey, Clusters, type RunImages } from './clusters.ts'
+import { buildPoolKey, Clusters, countClustersInMemory, type RunImages } from './clusters.ts'
 import type { Plan } from './record/plan.ts'
 import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
 import type { Scenario } from './scenario.ts'
+import { getFailoverLimitMs } from './timeouts.ts'
+import { HostSampler } from './traffic/host-sampler.ts'
 
 /** A plan, with the code and the secret values that a plan cannot hold. */
 export type Job = {
@@ -63,31 +65,40 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   const open = jobs.filter(({ plan }) => folder.getState(plan) === 'open')
   const clusters = options.clusters ?? new Clusters(engine, images, signal)
   clusters.expect(open.map(({ plan }) => plan))
-  const runEach = async (queue: Iterable<Job>) => {
-    for (const job of queue) {
-      if (signal.aborted) return
-      await runJob(job, clusters, options)
+  const sampler = new HostSampler(engine.docker, images.toolbox)
+  const loads = open.filter(({ plan }) => plan.load !== undefined)
+  /** @param onWait called with the cluster of a scenario that has measured its recovery */
+  const runEach = async (queue: Job[], onWait = (_: Cluster) => {}) => {
+    for (let job = queue.shift(); job && !signal.aborted; job = queue.shift()) {
+      await runJob(job, { ...options, clusters, sampler }, onWait)
     }
   }
-  const runTogether = async (some: readonly Job[], parallel: number) => {
-    const queue = orderJobs(some, parallel).values() // shared by all workers
-    await Promise.all(Array.from({ length: parallel }, () => runEach(queue)))
+  /** @param following the job that runs after these */
+  const runTogether = async (some: readonly Job[], parallel: number, following?: Job) => {
+    const queue = [...orderJobs(some, parallel)] // shared by all workers
+    // A serial run is meant to be quiet, so it starts no cluster during a scenario.
+    const mayStartEarly = parallel > 1 && countClustersInMemory(engine) > parallel
+    const startNext = (ending: Cluster) => {
+      const next = queue[0] ?? following
+      if (next && mayStartEarly) clusters.startEarly(next.plan, ending)
+    }
+    await Promise.all(Array.from({ length: parallel }, () => runEach(queue, startNext)))
   }
   const { small = [], large = [] } = Object.groupBy(
     open.filter(({ plan }) => plan.load === undefined),
     ({ plan }) => (plan.cluster.synthetic ? 'large' : 'small'),
   )
   try {
-    await runTogether(small, options.parallel)
+    await runTogether(small, options.parallel, large.length > 0 ? undefined : loads[0])
     await runTogether(large, limitParallelismByData(large, options))
-    await runEach(open.filter(({ plan }) => plan.load !== undefined))
+    await runEach(loads)
     if (!options.onlyOnce) {
       const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
       clusters.expect(again.map(({ plan }) => plan))
-      await runEach(orderJobs(again, 1))
+      await runEach([...orderJobs(again, 1)])
     }
   } finally {
-    if (options.clusters === undefined) await clusters.close()
+    await Promise.all([sampler.close(), options.clusters === undefined && clusters.close()])
   }
   return folder.close(await findSecrets(folder.path, clusters.secrets))
 }
@@ -127,24 +138,33 @@ export const describeRunHost = ({
   engine: title,
 })
 
-/** Returns whether the scenario passed. */
+/** Runs one attempt of a scenario, and returns its cluster to the pool. */
 async function runJob(
   job: Job,
-  clusters: Clusters,
-  { engine, images, folder, keep, signal, askWho, onEvent, onVerdict }: RunOptions,
+  options: RunOptions & { readonly clusters: Clusters; readonly sampler: HostSampler },
+  onWait: (cluster: Cluster) => void,
 ): Promise<void> {
+  const { engine, folder, clusters, sampler, keep, signal, askWho, onEvent, onVerdict } = options
   const { plan } = job
+  let timer: NodeJS.Timeout | undefined
+  const beginWait = (): void => void run.started.then(({ cluster }) => onWait(cluster))
   const run = {
     ...job,
     folder: folder.begin(plan, describeRunHost(engine)),
     started: clusters.take(plan),
-    host: { docker: engine.docker, toolbox: images.toolbox },
+    sampler,
     signal,
     askWho,
-    onEvent: (event: Event) => onEvent?.(job, event),
+    onEvent(event: Event) {
+      onEvent?.(job, event)
+      if (event.type === 'phase' && event.name === 'heal') beginWait()
+      else if (event.type === 'witnessed' && !measuresRepair(plan)) {
+        timer ??= setTimeout(beginWait, getFailoverLimitMs(plan))
+      }
+    },
   }
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
-  const verdict = await runScenario(run)
+  const verdict = await runScenario(run).finally(() => clearTimeout(timer))
   folder.end(plan, verdict)
   onVerdict?.(job, verdict, signal.aborted || folder.getState(plan) === 'done')
   const isPassed = verdict.result === 'passed'
@@ -153,3 +173,7 @@ async function runJob(
   if (!isPassed && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
   else await clusters.giveBack(cluster, verdict)
 }
+
+/** Whether a scenario times a recovery that takes longer than a failover. */
+const measuresRepair = ({ objectives }: Plan): boolean =>
+  objectives.some((each) => each.kind === 'recovery' && !each.isFailover)

@@ -1,6 +1,6 @@
-import { closeSync, openSync, writeSync } from 'node:fs'
+import { closeSync, createReadStream, openSync, writeSync } from 'node:fs'
 
-// This file does not import the record schemas: the client process starts faster without zod.
+// This file does not import the record schemas: the clients' processes start faster without zod.
 
 /**
  * Appends to a `.jsonl` file. A line is handed to the operating system before `append` returns,
@@ -21,5 +21,18 @@ export class JsonLines<Line extends object> {
   close(): void {
     if (this.#isOpen) closeSync(this.#file)
     this.#isOpen = false
+  }
+}
+
+/**
+ * Reads what a {@link JsonLines} of this run has written, without validating it. An incomplete last
+ * line is skipped: its process died while it wrote.
+ */
+export async function* parseJsonLines<Line>(path: string): AsyncGenerator<Line> {
+  let rest = ''
+  for await (const chunk of createReadStream(path, 'utf8')) {
+    const lines = `${rest}${chunk}`.split('\n')
+    rest = lines.pop() ?? ''
+    for (const line of lines) yield JSON.parse(line)
   }
 }

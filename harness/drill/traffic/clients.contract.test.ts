@@ -17,7 +17,7 @@ import { type RunRecord, readRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { DRILL } from '../kind.ts'
 import { USUAL_CLIENTS } from '../record/plan.ts'
-import { Reader } from './read-back.ts'
+import { readBack } from './read-back.ts'
 import { startClients } from './start-clients.ts'
 
 /** One real server without a cluster. It is restarted while clients use it. */
@@ -66,7 +66,7 @@ beforeAll(async () => {
   clients.burst(false)
   await clients.waitUntilServed(from, 1000, 30_000)
   await clients.stop()
-  await new Reader().readBack({
+  await readBack({
     folder,
     origin: clock.origin,
     path: 'secret/data/',

@@ -1,16 +1,15 @@
+import { randomUUID } from 'node:crypto'
+import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { JsonLines } from '../../lib/json-lines.ts'
 import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
-import { Container, createContainer } from '../../sandbox/engine/containers.ts'
-import { buildRunLabels, RUN, STARTED } from '../../sandbox/engine/sweep.ts'
+import { type Container, createContainer } from '../../sandbox/engine/containers.ts'
+import { buildRunLabels, RUN, removeRun, STARTED } from '../../sandbox/engine/sweep.ts'
 import type { ImageRef } from '../../sandbox/images/images.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { HostSample } from '../../verdict/record/record.ts'
-
-/** The engine on which a cluster runs, and the image for the sampler. */
-export type SampledHost = { readonly docker: Dockerode; readonly toolbox: ImageRef }
 
 /** One line of `sample-host.py`. CPU times are summed over all cores. */
 export type SamplerLine = {
@@ -29,96 +28,127 @@ export type SamplerLine = {
 
 const NOBODY = 65534
 
+/** The samples of one scenario. `stop` resolves when its `host.jsonl` is complete. */
+export type HostRecording = {
+  readonly samples: readonly HostSample[]
+  readonly stop: () => Promise<void>
+}
+
+/** `offsetMs` converts the sampler's clock to `performance.now()`. */
+type Readings = { reading: [line: SamplerLine, offsetMs: number]; failure: [error: unknown] }
+
 /**
- * Records the load of the container host in `host.jsonl`. The sampler runs in a container, because
- * with Docker Desktop that host is a VM. If the sampler fails, this is recorded, and the judges
- * attribute nothing to host noise.
+ * Samples the load of the container host for all scenarios of a run. The sampler runs in a
+ * container, because with Docker Desktop that host is a VM. If the sampler fails, each scenario
+ * records that, and the judges attribute nothing to host noise.
  */
 export class HostSampler {
-  /** All samples so far. */
-  readonly samples: HostSample[] = []
-  readonly #host: SampledHost
-  readonly #run: string
-  readonly #container: Container
-  /** Whether each key of `usedMs` belongs to this cluster. */
-  readonly #isInCluster = new Map<string, boolean>()
-  #isStopping = false
-  #sampling: Promise<unknown> | undefined
+  readonly #docker: Dockerode
+  readonly #run = `sampler-${randomUUID()}`
+  readonly #readings = new EventEmitter<Readings>().setMaxListeners(0)
+  readonly #started: Promise<Container>
+  /** Why there are no further readings. */
+  #failure: unknown
+  #hasReading = false
 
-  /** @param run the ID in the labels of the cluster's containers */
-  constructor(host: SampledHost, run: string) {
-    this.#host = host
-    this.#run = run
-    this.#container = new Container(host.docker, `drill-${run}-sampler`)
+  /** Starts the container, without waiting for it. */
+  constructor(docker: Dockerode, toolbox: ImageRef) {
+    this.#docker = docker
+    this.#started = this.#start(toolbox)
+    this.#follow().catch((error) => {
+      this.#failure = error
+      this.#readings.emit('failure', error)
+    })
   }
 
-  /** Starts the sampler, and waits for its first sample. A failure is recorded, not thrown. */
-  async start(folder: string, events: EventLog): Promise<void> {
-    const giveUp = (error: unknown) => events.notChecked("the host's load", getErrorMessage(error))
-    try {
-      const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
-      await createContainer(this.#host.docker, {
-        name: this.#container.name,
-        image: this.#host.toolbox,
-        entrypoint: ['python3', '-c', script, String(process.pid), STARTED ?? ''],
-        labels: buildRunLabels(this.#run),
-        network: { name: 'none' },
-        user: NOBODY,
-        dropsPrivileges: true,
-        seesHostProcesses: true,
-      })
-      await this.#container.start()
-      this.#sampling = this.#record(folder, events).catch(giveUp)
-      const hasSample = async () => {
-        if (this.samples.length === 0) throw new NotYet('no sample has arrived')
-      }
-      await until('the sampler reports', hasSample, { withinMs: 30_000 })
-    } catch (error) {
-      giveUp(error)
-    }
-  }
-
-  /** Removes the container, and resolves when the file is complete. */
-  async stop(): Promise<void> {
-    this.#isStopping = true
-    // If the removal fails, the clean-up of the cluster tries again.
-    await this.#container.remove().then(
-      () => this.#sampling,
-      () => {},
-    )
-  }
-
-  async #record(folder: string, { clock }: EventLog): Promise<void> {
+  /**
+   * Writes the samples from now on to `host.jsonl` in a scenario's folder. A failure is recorded, not
+   * thrown.
+   * @param cluster the ID in the labels of the cluster's containers
+   */
+  async record(cluster: string, folder: string, events: EventLog): Promise<HostRecording> {
+    const samples: HostSample[] = []
     const file = new JsonLines<HostSample>(join(folder, 'host.jsonl'))
-    let offsetMs = Number.POSITIVE_INFINITY
-    try {
-      for await (const line of this.#container.followLog()) {
-        if (this.#isStopping) break
-        const reading: SamplerLine = JSON.parse(line)
-        // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
-        offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)
-        const owners = await this.#findClusterOwners(Object.keys(reading.usedMs))
-        const sample = toSample(reading, reading.at + offsetMs, owners)
-        this.samples.push(sample)
+    const findOwn = createOwnerFilter(this.#docker, cluster)
+    let written = Promise.resolve()
+    const detach = () => {
+      this.#readings.off('reading', add).off('failure', giveUp)
+    }
+    const giveUp = (error: unknown) => {
+      detach()
+      events.notChecked("the host's load", getErrorMessage(error))
+    }
+    const add = (line: SamplerLine, offsetMs: number) => {
+      const at = line.at + offsetMs + events.clock.now() - performance.now()
+      const write = async () => {
+        const sample = toSample(line, at, await findOwn(Object.keys(line.usedMs)))
+        samples.push(sample)
         file.append(sample)
       }
-      if (!this.#isStopping) throw new Error('the sampler has exited')
-    } finally {
-      file.close()
+      written = written.then(write).catch(giveUp)
     }
+    this.#readings.on('reading', add).on('failure', giveUp)
+    const hasReported = () => {
+      if (!this.#hasReading && !this.#failure) throw new NotYet('no sample has arrived')
+    }
+    if (this.#failure) giveUp(this.#failure)
+    else await until('the sampler reports', hasReported, { withinMs: 30_000 }).catch(giveUp)
+    const stop = async () => {
+      detach()
+      await written.finally(() => file.close())
+    }
+    return { samples, stop }
   }
 
-  async #findClusterOwners(owners: readonly string[]): Promise<readonly string[]> {
-    const unknown = owners.filter((owner) => !this.#isInCluster.has(owner))
+  /** Removes the container. A failure is printed, not thrown. */
+  async close(): Promise<void> {
+    await this.#started.catch(() => {}) // the records say why
+    await removeRun(this.#docker, this.#run)
+  }
+
+  async #start(toolbox: ImageRef): Promise<Container> {
+    const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
+    const container = await createContainer(this.#docker, {
+      name: `drill-${this.#run}`,
+      image: toolbox,
+      entrypoint: ['python3', '-c', script, String(process.pid), STARTED ?? ''],
+      labels: buildRunLabels(this.#run),
+      network: { name: 'none' },
+      user: NOBODY,
+      dropsPrivileges: true,
+      seesHostProcesses: true,
+    })
+    await container.start()
+    return container
+  }
+
+  async #follow(): Promise<never> {
+    let offsetMs = Number.POSITIVE_INFINITY
+    for await (const text of (await this.#started).followLog()) {
+      const line: SamplerLine = JSON.parse(text)
+      // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
+      offsetMs = Math.min(offsetMs + 1, performance.now() - line.at)
+      this.#hasReading = true
+      this.#readings.emit('reading', line, offsetMs)
+    }
+    throw new Error('the sampler has exited')
+  }
+}
+
+/** Returns a function that selects the keys of `usedMs` that belong to a cluster. */
+function createOwnerFilter(docker: Dockerode, cluster: string) {
+  const isInCluster = new Map<string, boolean>()
+  return async (owners: readonly string[]): Promise<readonly string[]> => {
+    const unknown = owners.filter((owner) => !isInCluster.has(owner))
     if (unknown.length > 0) {
-      const filters = { label: [`${RUN}=${this.#run}`] }
-      const containers = await this.#host.docker.listContainers({ all: true, filters })
+      const filters = { label: [`${RUN}=${cluster}`] }
+      const containers = await docker.listContainers({ all: true, filters })
       for (const owner of unknown) {
         const isOurs = containers.some(({ Id }) => owner.includes(Id))
-        this.#isInCluster.set(owner, isOurs)
+        isInCluster.set(owner, isOurs)
       }
     }
-    return owners.filter((owner) => this.#isInCluster.get(owner))
+    return owners.filter((owner) => isInCluster.get(owner))
   }
 }
 

@@ -2,9 +2,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { exitWhenIdle } from '../../lib/exit.ts'
 import { type Endpoint, HttpClient } from '../../lib/http.ts'
+import { parseJsonLines } from '../../lib/json-lines.ts'
 import { Clock } from '../../lib/time.ts'
-import { readLines } from '../../verdict/record/files.ts'
-import { Operation } from '../../verdict/record/record.ts'
 import type { ClientsSetup } from './clients.ts'
 import { listWritten } from './read-back.decide.ts'
 import { isServed, Recorder } from './recorder.ts'
@@ -22,7 +21,7 @@ const TIMEOUT_MS = 2000
 const GIVE_UP_AFTER_MS = 15_000
 
 async function readAll({ folder, origin, via, endpoint, token, path }: ReadBackSetup) {
-  const { keys, lastId } = await listWritten(readLines(join(folder, 'history.jsonl'), Operation))
+  const { keys, lastId } = await listWritten(parseJsonLines(join(folder, 'history.jsonl')))
   const clock = new Clock(origin)
   const recorder = new Recorder(folder, clock, { path, token: () => token }, lastId)
   let servedAt = clock.now()
