@@ -35,7 +35,7 @@ const PROJECTS = [
     // Some of them count the engine's containers, or take all cores.
     maxWorkers: 1,
   },
-  { name: 'cases', include: ['tests/driver/*.cases.ts'], ...WITH_CLUSTERS },
+  { name: 'cases', include: ['tests/driver/*.cases.ts'], ...WITH_CLUSTERS, maxConcurrency: 2 },
 ]
 
 // A test that fails now and then is a finding: no test is retried.

@@ -33,6 +33,7 @@ const stated = written
 const scenarioCase: Case = {
   about: 'Each scenario passes with the built-in runbook.',
   files: 'checkout',
+  batch: true,
   runs: [...ALL_SCENARIOS.keys()]
     .filter((name) => !stated.includes(name))
     .map((name) => ({ name, command: commandFor(name), result: 'passed' })),

@@ -25,6 +25,7 @@ const Run = z
     title: z.string().optional(),
     edits: z.array(z.tuple([z.string(), z.string(), z.string()])).default([]),
     command: z.string(),
+    alone: z.boolean().default(false),
     result: z.keyof(z.object(EXIT_CODES)),
     prints: z.array(z.union([Text.transform((text) => [text]), z.array(Text)])).default([]),
     'fails-with': z.array(Failure).default([]),
@@ -33,14 +34,24 @@ const Run = z
     error: 'A run that does not pass must state its reason in "prints" or "fails-with"',
   })
 
+const fitsBatch = (run: z.infer<typeof Run>): boolean =>
+  splitCommand(run).names.length > 0 &&
+  run.result === 'passed' &&
+  run.edits.length + run.prints.length === 0
+
 /** tests/cases/README.md describes the format. */
-const Case = z.strictObject({
-  about: z.string(),
-  files: z.enum(['folder', 'checkout']).default('folder'),
-  needs: z.string().optional(),
-  setup: z.string().optional(),
-  runs: z.array(Run).min(1),
-})
+const Case = z
+  .strictObject({
+    about: z.string(),
+    files: z.enum(['folder', 'checkout']).default('folder'),
+    needs: z.string().optional(),
+    setup: z.string().optional(),
+    batch: z.boolean().default(false),
+    runs: z.array(Run).min(1),
+  })
+  .refine(({ batch, runs }) => !batch || runs.every(fitsBatch), {
+    error: 'Each run of a batch must name its scenarios and pass, without "edits" or "prints"',
+  })
 export type Case = z.input<typeof Case>
 
 /** One command of a case. `id` ends with the run's name or number: `damage/2`. */
@@ -61,9 +72,14 @@ export const readCases = (): readonly CaseRun[] =>
     .sort()
     .flatMap((file) => runsOf(dirname(file), parse(readFileSync(join(CASES, file), 'utf8'))))
 
+/** Splits `run NAME... OPTIONS`. Any other command has neither names nor options. */
+export function splitCommand({ command }: { readonly command: string }) {
+  const [, names = '', options = ''] = /^run\b((?: \w\S*)*)(.*)/.exec(command) ?? []
+  return { names: names.split(' ').slice(1), options: options.trim() }
+}
+
 /** The first scenario that the command runs, if it is a `run` command. */
-export const scenarioOf = ({ command }: CaseRun): string | undefined =>
-  /^run (\w\S*)/.exec(command)?.[1]
+export const scenarioOf = (run: CaseRun): string | undefined => splitCommand(run).names[0]
 
 /** Whether a run needs Docker. The other runs are quick, and are end-to-end tests. */
 export const needsContainers = ({ command, setup, files }: CaseRun): boolean =>

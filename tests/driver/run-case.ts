@@ -1,14 +1,23 @@
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
-import { expect } from 'vitest'
+import { assert, expect } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { STATE } from '../../harness/lib/state-folder.ts'
 import { readRun } from '../../harness/report/read-run.ts'
+import { chooseExitCode, readRunFile } from '../../harness/verdict/record/run-file.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { WITH_PRIVATE_IMPORTS } from '../support/package.ts'
-import { type Ended, runShell, shell } from '../support/run-shell.ts'
-import { CASES, type CaseRun, EXIT_CODES, type Failure } from './cases.ts'
+import { runShell, type ShellOptions, shell } from '../support/run-shell.ts'
+import { CASES, type CaseRun, EXIT_CODES, type Failure, splitCommand } from './cases.ts'
 
 /** The example project and the test project. Both name applications in `scenarios`. */
 const PROJECT_PARTS = ['vault-drill.yaml', 'source-documents', 'tests/scenarios', 'scenarios']
@@ -21,19 +30,53 @@ const SOURCE_PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose']
  * @throws unless the command has the expected result, for the expected reasons
  */
 export async function runCase(run: CaseRun): Promise<void> {
-  const copy = copyFiles(run)
-  for (const [file, text] of applyEdits(run)) writeFileSync(join(copy, file), text)
-  if (run.setup) await shell(run.setup, copy)
-  const { status, printed } = await startCommand(run, copy)
-
-  const context = `${run.title ?? run.about}\n${copy}: vault-drill ${run.command}\n${printed}`
+  const { status, printed, report, context } = await runCommand(run)
   const output = printed.replaceAll(/\s+/g, ' ')
   const missing = run.prints.filter((choices) => !choices.some((text) => output.includes(text)))
   expect({ status, missing }, context).toEqual({ status: EXIT_CODES[run.result], missing: [] })
   if (run['fails-with'].length === 0) return
-  const { scenarios } = await readRun(join(copy, 'reports/latest'), KINDS)
+  const { scenarios } = await readRun(report, KINDS)
   const failures = scenarios.flatMap(({ verdict }) => failuresOf(verdict))
   expect(failures, context).toEqual(expect.arrayContaining(run['fails-with']))
+}
+
+/** Only a command that hangs reaches this limit. The longest batch takes more than an hour. */
+export const BATCH_LIMIT_MINUTES = 180
+
+/**
+ * Runs the scenarios of several runs with one command, in the copy of the first run.
+ * @param runs runs of a batch, which all have the same options
+ * @throws if the command is refused or interrupted
+ */
+export async function runBatch(runs: readonly CaseRun[]) {
+  const [first] = runs
+  assert(first, 'a batch needs a run')
+  const names = new Set(runs.flatMap((run) => splitCommand(run).names))
+  const command = ['run', ...names, splitCommand(first).options].join(' ')
+  const ended = await runCommand({ ...first, command }, { limitMinutes: BATCH_LIMIT_MINUTES })
+  const entries = existsSync(ended.report) ? readRunFile(ended.report).scenarios : []
+  // An exit code that the scenarios do not explain fails every run of the batch.
+  expect(ended.status, ended.context).toBe(chooseExitCode(entries, names.size))
+  return { entries, context: ended.context }
+}
+
+/** @throws unless the scenarios of this run would have ended their own command with 0 */
+export function checkInBatch(run: CaseRun, batch: Awaited<ReturnType<typeof runBatch>>): void {
+  const { names } = splitCommand(run)
+  const own = batch.entries.filter(({ name }) => names.includes(name))
+  expect(chooseExitCode(own, names.length), batch.context).toBe(EXIT_CODES.passed)
+}
+
+/** The command runs in a shell, because some commands take keys from file descriptors. */
+async function runCommand(run: CaseRun, options: ShellOptions = {}) {
+  const copy = copyFiles(run)
+  for (const [file, text] of applyEdits(run)) writeFileSync(join(copy, file), text)
+  if (run.setup) await shell(run.setup, copy)
+  const ended = await (editsSource(run)
+    ? runShell(`exec node harness/cli.ts ${run.command}`, copy, options)
+    : runShell(`exec vault-drill ${run.command}`, copy, { ...options, env: WITH_PRIVATE_IMPORTS }))
+  const context = `${run.title ?? run.about}\n${copy}: vault-drill ${run.command}\n${ended.printed}`
+  return { ...ended, report: join(copy, 'reports/latest'), context }
 }
 
 const sourceOf = ({ files, folder }: CaseRun): string =>
@@ -76,13 +119,6 @@ export function applyEdits(run: CaseRun): ReadonlyMap<string, string> {
     texts.set(file, parts.join(to))
   }
   return texts
-}
-
-/** The command runs in a shell, because some commands take keys from file descriptors. */
-function startCommand(run: CaseRun, copy: string): Promise<Ended> {
-  return editsSource(run)
-    ? runShell(`exec node harness/cli.ts ${run.command}`, copy)
-    : runShell(`exec vault-drill ${run.command}`, copy, { env: WITH_PRIVATE_IMPORTS })
 }
 
 const failuresOf = ({ objectives, timeline }: Verdict): readonly Failure[] => [

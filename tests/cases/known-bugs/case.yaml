@@ -66,4 +66,5 @@ runs:
     fails-with: [{ check: step-down-time }]
   - name: keeps-lead
     command: run known-bug:keeps-lead --project tests/scenarios --product vault --vault-version 2.0.1
+    alone: true
     result: passed

@@ -1,21 +1,22 @@
 about: >-
   Each procedure passes with each seal and on each platform where its commands differ. The case
   "scenarios" has systemd with AWS KMS. sites.test.ts checks that no version is left out.
+batch: true
 runs:
   - name: shamir-repairs
     command: >-
       run standby-loss incident:data-owner data-file-locked node-id-changed out-of-memory second-init
-      --project "$CHECKOUT/fixtures/projects/key-shares" --parallel 1
+      --project "$CHECKOUT/fixtures/projects/key-shares"
     result: passed
   - name: shamir-nodes
     command: >-
       run runbook:rolling-restart node-replacement:standby quorum-loss:disks-lost
-      runbook:rotate-recovery-keys --project "$CHECKOUT/fixtures/projects/key-shares" --parallel 1
+      runbook:rotate-recovery-keys --project "$CHECKOUT/fixtures/projects/key-shares"
     result: passed
   - name: shamir-restores
     command: >-
       run deleted-secrets:tenant runbook:restore-in-place full-restore runbook:monthly-drill
-      --project "$CHECKOUT/fixtures/projects/key-shares" --parallel 1
+      --project "$CHECKOUT/fixtures/projects/key-shares"
     result: passed
   - name: shamir-recovery-mode
     command: run incident:damaged-lease --project "$CHECKOUT/fixtures/projects/key-shares"

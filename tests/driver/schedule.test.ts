@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest'
+import { ALL_SCENARIOS } from './all-cases.ts'
+import { type Case, runsOf } from './cases.ts'
+import { schedule } from './schedule.ts'
+
+type Run = Case['runs'][number]
+
+const passes = (command: string): Run => ({ command, result: 'passed' })
+const failsWith = (failure: NonNullable<Run['fails-with']>[number]): Run => ({
+  command: 'run full-restore',
+  result: 'failed',
+  'fails-with': [failure],
+})
+
+test.for<[string, 'alone' | 'paired', Run]>([
+  ['one scenario in Docker', 'paired', passes('run leader-crash --on docker')],
+  ['a scenario of its own', 'paired', passes('run own.scenario.ts')],
+  ['another command', 'paired', passes('snapshot test backup.snap')],
+  ['a missed check', 'paired', failsWith({ check: 'side-effects' })],
+  ['lost data', 'paired', failsWith({ objective: 'rpo', reason: 'old-loss' })],
+  ['a missed time', 'alone', failsWith({ objective: 'rto', reason: 'slow-recovery' })],
+  ['two scenarios', 'alone', passes('run leader-crash standby-loss')],
+  ['Kubernetes', 'alone', passes('run leader-crash --on kubernetes')],
+  ['a load test', 'alone', passes('run load-slo:small')],
+  ['much data', 'alone', passes('run large:restore')],
+  ['"alone: true"', 'alone', { ...passes('run leader-crash'), alone: true }],
+])('a run with %s is %s', ([, place, run]) => {
+  const runs = runsOf('a', { about: '', runs: [run] })
+  expect(schedule(runs, ALL_SCENARIOS)[place]).toEqual(runs)
+})
+
+test('a batch has the runs of one case that have the same options', () => {
+  const commands = ['run a --product vault', 'run b --product openbao', 'run c d --product vault']
+  const runs = ['one', 'two'].flatMap((folder) =>
+    runsOf(folder, { about: '', batch: true, runs: commands.map(passes) }),
+  )
+  const { batches } = schedule(runs, ALL_SCENARIOS)
+  expect(batches.map((batch) => batch.map(({ id }) => id).join())).toEqual([
+    'one/1,one/3',
+    'one/2',
+    'two/1,two/3',
+    'two/2',
+  ])
+})
+
+test.for<[string, Partial<Run>]>([
+  ['an edit', { edits: [['a', 'b', 'c']] }],
+  ['an expected text', { prints: ['a'] }],
+  ['a failure', failsWith({ check: 'a' })],
+  ['no scenario', { command: 'run --suite smoke' }],
+])('a batch refuses a run with %s', ([, change]) => {
+  const runs = [{ ...passes('run a'), ...change }]
+  expect(() => runsOf('a', { about: '', batch: true, runs })).toThrow('Each run of a batch')
+})

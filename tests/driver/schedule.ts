@@ -1,0 +1,37 @@
+/** Decides which runs share a command, and which may share the host. */
+
+import type { Scenario } from '../../harness/drill/scenario.ts'
+import type { Reason } from '../../harness/verdict/record/verdict.ts'
+import { type CaseRun, splitCommand } from './cases.ts'
+
+/** A busy host cannot cause these misses, so it never makes them inconclusive. */
+const UNTIMED: readonly Reason[] = ['lost-write', 'old-loss', 'empty-vault']
+
+/**
+ * Sorts runs by how they use the host.
+ * @param scenarios all scenarios that the commands can name
+ * @returns `batches`: each is one command, which schedules its scenarios itself. `alone`: one at a
+ *   time. `paired`: two at a time, as in `vault-drill run` on two cores.
+ */
+export function schedule(runs: readonly CaseRun[], scenarios: ReadonlyMap<string, Scenario>) {
+  const place = (run: CaseRun) =>
+    run.batch ? 'batched' : needsWholeHost(run, scenarios) ? 'alone' : 'paired'
+  const { batched = [], alone = [], paired = [] } = Object.groupBy(runs, place)
+  const batches = Map.groupBy(batched, (run) => `${run.folder} ${splitCommand(run).options}`)
+  return { batches: [...batches.values()], alone, paired }
+}
+
+/** Whether a run uses both cores, or expects a missed time, which a second cluster could explain. */
+function needsWholeHost(run: CaseRun, scenarios: ReadonlyMap<string, Scenario>): boolean {
+  const { names, options } = splitCommand(run)
+  const isHeavy = names.some((name) => {
+    const { load, cluster } = scenarios.get(name) ?? {}
+    return load !== undefined || cluster?.synthetic !== undefined
+  })
+  const missesTime = run['fails-with'].some(
+    (failure) => 'reason' in failure && !UNTIMED.includes(failure.reason),
+  )
+  return (
+    run.alone || names.length > 1 || options.includes('--on kubernetes') || isHeavy || missesTime
+  )
+}
