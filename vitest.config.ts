@@ -12,6 +12,27 @@ const WITH_CLUSTERS = {
   hookTimeout: 1_800_000,
 }
 
+/** These contract tests need the host to themselves. */
+const EXCLUSIVE = [
+  // They assert a time, or take all cores.
+  'harness/backup/isolation/bubblewrap',
+  'harness/backup/large-snapshot',
+  'harness/cli/watch',
+  'harness/drill/noise',
+  'harness/drill/traffic/clients',
+  'harness/watch/memory',
+  'tests/{compose,engine-proxy,red-night,tutorials}',
+  // They count the engine's containers, or remove its images.
+  'harness/cli/snapshot-test',
+  'harness/sandbox/engine/sweep',
+  'harness/sandbox/images/*',
+  'tests/package',
+  // They start Kubernetes.
+  'harness/drill/faults',
+  'harness/sandbox/kubernetes/**/*',
+  'tests/scheduled',
+].map((name) => `${name}.contract.test.ts`)
+
 /** The projects run in this order. CONTRIBUTING.md describes them. */
 const PROJECTS = [
   { name: 'check', include: ['tests/check.test.ts'], ...WITHOUT_CLUSTERS, maxConcurrency: 2 },
@@ -28,12 +49,13 @@ const PROJECTS = [
   { name: 'e2e', include: ['tests/e2e/*.test.ts'], ...WITH_CLUSTERS, maxWorkers: 2 },
   // A load test needs the host to itself, as in `vault-drill run`.
   { name: 'load', include: ['tests/load.test.ts'], ...WITH_CLUSTERS },
+  { name: 'exclusive', include: EXCLUSIVE, ...WITH_CLUSTERS, maxWorkers: 1 },
   {
     name: 'contract',
     include: ['{harness,tests}/**/*.contract.test.ts'],
+    exclude: EXCLUSIVE,
     ...WITH_CLUSTERS,
-    // Some of them count the engine's containers, or take all cores.
-    maxWorkers: 1,
+    maxWorkers: 2,
   },
   { name: 'cases', include: ['tests/driver/*.cases.ts'], ...WITH_CLUSTERS, maxConcurrency: 2 },
 ]

@@ -3,7 +3,7 @@ import { needsContainers } from '../driver/cases.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 
 const HELP = `
-The projects check, unit, e2e and load run on every commit. --all adds contract and cases.
+The projects check, unit, e2e and load run on every commit. --all adds exclusive, contract and cases.
 The exit code is 1 if a test failed, and 2 if a test has not run on this commit.
 
 Examples:
