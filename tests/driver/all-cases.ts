@@ -42,10 +42,34 @@ const scenarioCase: Case = {
 /** In its most typical scenarios, `writes-fail` must stop, or meets a cluster that accepts writes. */
 const NEEDED_IN: Readonly<Record<string, string>> = { 'writes-fail': 'leader-hangs:disk' }
 
+/** These procedures need no idle run: a written run already misses their first postcondition. */
+export const MISSED_IN: Readonly<Record<string, string>> = {
+  backup: 'not-stored/nothing-stored',
+  'generate-root-token': 'controls/no-root-token',
+  'monthly-drill': 'idle/monthly-drill',
+  'out-of-memory': 'restart-only/same-limit',
+  'repair-logins': 'controls/pinned-mount-left-alone',
+  'restore-in-place': 'public-restore/only-inspected',
+  'rolling-restart': 'controls/old-leader-not-restarted',
+  'rotate-barrier-key': 'controls/barrier-key-kept',
+  'rotate-kms-key': 'idle/rotate-kms-key',
+  'rotate-recovery-keys': 'idle/rotate-recovery-keys',
+  'standby-behind': 'controls/standby-left-behind',
+  'start-nodes': 'try-restart/stays-down',
+  'undelete-secret': 'controls/secret-stays-deleted',
+  'unseal-nodes': 'public-unseal/same-share',
+  'verify-backup': 'idle/verify-backup',
+}
+
+/** Without these procedures, requests time out. A second cluster could explain that. */
+const HANGING = ['audit-blocked', 'writes-fail']
+
+const idle = listProcedureNames().filter((name) => !(name in MISSED_IN))
+
 const idleCase: Case = {
   about: 'A procedure that does nothing misses its postcondition.',
   files: 'checkout',
-  runs: listProcedureNames().map((name) => {
+  runs: idle.map((name) => {
     const scenario = NEEDED_IN[name] ?? findScenariosRunning(name, ALL_SCENARIOS)[0]
     if (scenario === undefined) throw new Error(`no scenario runs the procedure ${name}`)
     const path = join(RUNBOOK, namePage(name))
@@ -54,6 +78,7 @@ const idleCase: Case = {
       name,
       edits: [[relative(CHECKOUT, path), text, makeIdle(text)]],
       command: commandFor(scenario),
+      alone: HANGING.includes(name),
       result: 'failed',
       prints: [`the procedure ${name} did not do its job`],
     }

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { collectProcedures } from '../../harness/drill/plan/procedures.ts'
 import { parseTableRows } from '../../harness/lib/markdown-table.ts'
 import { CHECKOUT } from '../support/checkout.ts'
-import { ALL_CASES, ALL_SCENARIOS } from './all-cases.ts'
+import { ALL_CASES, ALL_SCENARIOS, MISSED_IN } from './all-cases.ts'
 import { needsContainers, scenarioOf } from './cases.ts'
 import { applyEdits } from './run-case.ts'
 
@@ -21,6 +22,12 @@ test('the cases run each scenario, and name no unknown one', () => {
     .flatMap((run) => scenarioOf(run) ?? [])
     .filter((name) => !name.includes('.scenario.ts'))
   expect(new Set(named)).toEqual(new Set(ALL_SCENARIOS.keys()))
+})
+
+test.for(Object.entries(MISSED_IN))('the procedure %s fails in %s', ([procedure, id]) => {
+  const run = ALL_CASES.find((each) => each.id === id && each.result === 'failed')
+  const scenario = ALL_SCENARIOS.get((run && scenarioOf(run)) ?? '')
+  expect(scenario && collectProcedures(scenario)).toHaveProperty(procedure)
 })
 
 test('the case known-bugs checks each row of docs/bugs.md', () => {
