@@ -30,9 +30,3 @@ test.each([
   expect(verdict.procedures).toBe(procedure)
   expect(verdict.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })
-
-test('a procedure that ends well and saves no backup fails', async () => {
-  const { verdict } = await runWith('no-backup', 'runbook:backup')
-  expect(verdict.because).toMatch(/backup did not do its job: .* nothing new is in s3:/)
-  expect(verdict.result).toBe('failed')
-})

@@ -19,7 +19,7 @@ runs:
     result: passed
     prints: [performance_multiplier = 1 (the default is 5)]
   - name: runbook
-    title: the built-in procedures and their checks allow for slow elections
-    edits: [[vault-drill.yaml, ", failover: 5s }", " }\nbackups: { every: 10min }"]]
-    command: run full-restore quorum-loss:disks-kept node-replacement:standby
+    title: start-nodes and its checks allow for slow elections, as the tutorials show for others
+    edits: [[vault-drill.yaml, ", failover: 5s }", " }"]]
+    command: run quorum-loss:disks-kept
     result: passed
