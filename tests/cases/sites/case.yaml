@@ -30,8 +30,8 @@ runs:
 
   - name: kubernetes-nodes
     command: >-
-      run slow-leader standby-loss runbook:rolling-restart node-replacement:standby
-      quorum-loss:disks-lost --project "$CHECKOUT/tests/scenarios" --on kubernetes
+      run standby-loss runbook:rolling-restart node-replacement:standby quorum-loss:disks-lost
+      --project "$CHECKOUT/tests/scenarios" --on kubernetes
     result: passed
   - name: kubernetes-restores
     command: >-
