@@ -8,7 +8,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { assert, expect } from 'vitest'
+import { expect } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { STATE } from '../../harness/lib/state-folder.ts'
 import { readRun } from '../../harness/report/read-run.ts'
@@ -18,9 +18,16 @@ import { CHECKOUT } from '../support/checkout.ts'
 import { WITH_PRIVATE_IMPORTS } from '../support/package.ts'
 import { runShell, type ShellOptions, shell } from '../support/run-shell.ts'
 import { CASES, type CaseRun, EXIT_CODES, type Failure, splitCommand } from './cases.ts'
+import { joinBatch } from './schedule.ts'
 
-/** The example project and the test project. Both name applications in `scenarios`. */
-const PROJECT_PARTS = ['vault-drill.yaml', 'source-documents', 'tests/scenarios', 'scenarios']
+/** The example project and the test project, with the applications and alerts that they read. */
+const PROJECT_PARTS = [
+  'vault-drill.yaml',
+  'source-documents',
+  'tests/scenarios',
+  'scenarios',
+  'runbook/alerts.yml',
+]
 /** What a copy needs to run as a checkout. */
 const SOURCE_PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose']
 
@@ -44,19 +51,16 @@ export async function runCase(run: CaseRun): Promise<void> {
 export const BATCH_LIMIT_MINUTES = 180
 
 /**
- * Runs the scenarios of several runs with one command, in the copy of the first run.
- * @param runs runs of a batch, which all have the same options
+ * Runs the scenarios of a batch with one command.
  * @throws if the command is refused or interrupted
  */
-export async function runBatch(runs: readonly CaseRun[]) {
-  const [first] = runs
-  assert(first, 'a batch needs a run')
-  const names = new Set(runs.flatMap((run) => splitCommand(run).names))
-  const command = ['run', ...names, splitCommand(first).options].join(' ')
-  const ended = await runCommand({ ...first, command }, { limitMinutes: BATCH_LIMIT_MINUTES })
+export async function runBatch(batch: readonly CaseRun[]) {
+  const joined = joinBatch(batch)
+  const ended = await runCommand(joined, { limitMinutes: BATCH_LIMIT_MINUTES })
+  const asked = splitCommand(joined).names.length
   const entries = existsSync(ended.report) ? readRunFile(ended.report).scenarios : []
   // An exit code that the scenarios do not explain fails every run of the batch.
-  expect(ended.status, ended.context).toBe(chooseExitCode(entries, names.size))
+  expect(ended.status, ended.context).toBe(chooseExitCode(entries, asked))
   return { entries, context: ended.context }
 }
 

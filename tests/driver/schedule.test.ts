@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ALL_SCENARIOS } from './all-cases.ts'
 import { type Case, runsOf } from './cases.ts'
-import { schedule } from './schedule.ts'
+import { joinBatch, schedule } from './schedule.ts'
 
 type Run = Case['runs'][number]
 
@@ -35,11 +35,11 @@ test('a batch has the runs of one case that have the same options', () => {
     runsOf(folder, { about: '', batch: true, runs: commands.map(passes) }),
   )
   const { batches } = schedule(runs, ALL_SCENARIOS)
-  expect(batches.map((batch) => batch.map(({ id }) => id).join())).toEqual([
-    'one/1,one/3',
-    'one/2',
-    'two/1,two/3',
-    'two/2',
+  expect(batches.map(joinBatch).map(({ id, command }) => `${id}: ${command}`)).toEqual([
+    'one/1: run a c d --product vault',
+    'one/2: run b --product openbao',
+    'two/1: run a c d --product vault',
+    'two/2: run b --product openbao',
   ])
 })
 

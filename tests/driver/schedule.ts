@@ -21,6 +21,14 @@ export function schedule(runs: readonly CaseRun[], scenarios: ReadonlyMap<string
   return { batches: [...batches.values()], alone, paired }
 }
 
+/** Returns the first run of a batch, with a command that names the scenarios of all its runs. */
+export function joinBatch(batch: readonly CaseRun[]): CaseRun {
+  const [first] = batch
+  if (first === undefined) throw new RangeError('a batch needs a run')
+  const names = new Set(batch.flatMap((run) => splitCommand(run).names))
+  return { ...first, command: ['run', ...names, splitCommand(first).options].join(' ') }
+}
+
 /** Whether a run uses both cores, or expects a missed time, which a second cluster could explain. */
 function needsWholeHost(run: CaseRun, scenarios: ReadonlyMap<string, Scenario>): boolean {
   const { names, options } = splitCommand(run)

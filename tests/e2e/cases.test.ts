@@ -1,9 +1,17 @@
 import { expect, test } from 'vitest'
+import { ALL_CASES, ALL_SCENARIOS } from '../driver/all-cases.ts'
 import { type Case, type CaseRun, needsContainers, readCases, runsOf } from '../driver/cases.ts'
 import { runCase } from '../driver/run-case.ts'
+import { joinBatch, schedule } from '../driver/schedule.ts'
 
 for (const run of readCases().filter((each) => !needsContainers(each))) {
   test(run.id, () => runCase(run))
+}
+
+// One scenario that is refused would fail its whole batch, hours into `--all`.
+for (const { id, command, ...run } of schedule(ALL_CASES, ALL_SCENARIOS).batches.map(joinBatch)) {
+  test(`the batch of ${id} has a plan`, () =>
+    runCase({ ...run, id: `${id}-plan`, command: `${command} --dry-run` }))
 }
 
 test.for<[string, Partial<Case['runs'][number]>, string]>([
