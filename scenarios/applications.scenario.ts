@@ -10,7 +10,7 @@ import {
   scenario,
   seconds,
 } from 'vault-drill'
-import { shipAuditLogs } from './support/audit-logs.ts'
+import { AUDIT_TOOLS, shipAuditLogs } from './support/audit-logs.ts'
 
 /** Returns the absolute path of a file of the example clients. */
 export const example = (path: string): string => join(import.meta.dirname, 'applications', path)
@@ -36,6 +36,7 @@ const WITH_AFTER_RESTORE = {
   suites: ['weekly'],
   deadlineMs: minutes(12), // the drill waits for a broken application at three manual steps
   requires: ['logins'], // the nodes forward their audit logs
+  cluster: { tools: AUDIT_TOOLS },
   procedures: { backup: {}, 'restore-cluster': {}, 'after-restore': {} },
   async before(drill) {
     await shipAuditLogs(drill)

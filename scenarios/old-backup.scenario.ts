@@ -10,7 +10,7 @@ import {
   seconds,
 } from 'vault-drill'
 import { FIRST_REGION, nameRegion } from '../harness/cluster/regions.ts'
-import { shipAuditLogs } from './support/audit-logs.ts'
+import { AUDIT_TOOLS, shipAuditLogs } from './support/audit-logs.ts'
 import { CHANGES, type Change, find, LEASE_MS, run } from './support/changes-after-backup.ts'
 
 /** Changes things after the backup, restores it, and fixes what the restore has reverted. */
@@ -106,7 +106,6 @@ export const restored = (
   scenario(title, {
     requires: [...(fault.kind.needs ?? []), 'oneNodeOrMore'],
     destroysHosts: fault.kind.name === 'host-destroyed',
-    cluster: { database: true },
     procedures: {
       ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },
       ...(procedure === 'region-failover' && { 'region-failback': {} }),
@@ -115,6 +114,7 @@ export const restored = (
     deadlineMs: minutes(9),
     body: (drill) => restoreOldBackup(drill, procedure, fault, kinds),
     ...rest,
+    cluster: { database: true, tools: AUDIT_TOOLS, ...rest.cluster },
   })
 
 export default {

@@ -1,7 +1,7 @@
 import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
 import { listNodeDisks } from '../harness/cluster/disks.ts'
 import { fingerprintSecrets } from '../harness/drill/stored-secrets.ts'
-import { COLLECT_LOGS, shipAuditLogs } from '../scenarios/support/audit-logs.ts'
+import { AUDIT_TOOLS, COLLECT_LOGS, shipAuditLogs } from '../scenarios/support/audit-logs.ts'
 import { find, run } from '../scenarios/support/changes-after-backup.ts'
 import { tenantAccess } from './tenants.ts'
 
@@ -11,6 +11,7 @@ export default scenario(
     suites: ['weekly'],
     takesMs: seconds(90),
     requires: ['logins'],
+    cluster: { tools: AUDIT_TOOLS },
     procedures: { backup: {}, 'start-nodes': {} },
     objectives: [failover(), noLostWrites()],
     async body(drill) {

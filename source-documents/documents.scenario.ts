@@ -130,7 +130,10 @@ export default {
     requires: ['logins'],
     source: 'HLD, Vault client configuration; testing strategy; caching strategy',
     suites,
-    cluster,
+    cluster: {
+      ...cluster,
+      tools: ['python3-cachetools', 'python3-hvac', 'python3-redis', 'redis-server'],
+    },
     objectives: [],
     procedures: { 'start-nodes': {} },
     deadlineMs: minutes(9),

@@ -10,7 +10,7 @@ import { type Sandbox, startCluster } from '../harness/index.ts'
 import { Secret } from '../harness/lib/secret.ts'
 import { minutes } from '../harness/lib/time.ts'
 import { until } from '../harness/lib/until.ts'
-import { shipAuditLogs } from '../scenarios/support/audit-logs.ts'
+import { AUDIT_TOOLS, shipAuditLogs } from '../scenarios/support/audit-logs.ts'
 
 const LOGS = '/var/vault/audit'
 const KEYS = '/etc/rsyslog.d/vault-audit'
@@ -87,7 +87,8 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
   beforeAll(async () => {
     const project = mkdtempSync(join(tmpdir(), 'after-restore-'))
     const settings = { server: { nodes: 1 }, objectives: { rto: '1h', rpo: '1h' } }
-    writeFileSync(join(project, 'vault-drill.yaml'), stringify(settings))
+    const runbook = { tools: AUDIT_TOOLS }
+    writeFileSync(join(project, 'vault-drill.yaml'), stringify({ ...settings, runbook }))
     vault = await startCluster({ product, project })
     root = vault.cluster.vault('vault-1')
     await vault.exec('true') // copies the runbook to the operator's host

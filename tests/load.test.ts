@@ -2,6 +2,8 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { KINDS } from '../harness/cli/kinds.ts'
 import { readRun } from '../harness/report/read-run.ts'
+import { connectEngine } from '../harness/sandbox/engine/engine.ts'
+import { findLocalImage } from '../harness/sandbox/images/images.ts'
 import { createOrdinaryUser } from './support/ordinary-user.ts'
 
 test('an ordinary user runs a load test with k6 from the package', async () => {
@@ -16,4 +18,6 @@ test('an ordinary user runs a load test with k6 from the package', async () => {
   expect(scenarios[0]?.verdict.objectives).toContainEqual(
     expect.objectContaining({ result: 'met', measured }),
   )
+  const k6 = await findLocalImage(await connectEngine(), 'k6')
+  expect(scenarios[0]?.verdict.k6Version).toBe(k6?.version ?? 'no image')
 })

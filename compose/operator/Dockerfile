@@ -1,16 +1,19 @@
-# The programs that procedures call, and that an operator finds on a node.
+# The programs that procedures call, and that an operator finds on a node. A scenario that needs
+# more lists it in cluster.tools.
 ARG BASE=base
 FROM ${BASE}
+COPY fast_start.py /usr/lib/python3/dist-packages/
 # cron wants a program that systemd has. The small package has it too.
-# redis-server and the packages for Python are for scenarios that run a client application.
+# One compileall is faster than a py3compile for each package.
+# Stubs take the place of aws and curl in /usr/bin, and call them in /opt/drill/real.
 RUN echo 'path-exclude=/usr/lib/python3/dist-packages/awscli/examples/*' > /etc/dpkg/dpkg.cfg.d/awscli \
- && apt-get update && apt-get install -y --no-install-recommends \
+ && ln -s /usr/bin/true /usr/local/bin/py3compile \
+ && apt-get update && apt-get install -y --no-install-recommends -o DPkg::Path="$PATH" \
     awscli bind9-dnsutils cron curl gpg gpg-agent iputils-ping jq less netcat-openbsd \
-    openssh-client openssh-sftp-server rsync sudo \
-    python3-cachetools python3-hvac python3-loguru python3-pytest python3-redis redis-server \
-    rsyslog-relp systemd-standalone-sysusers unzip \
- && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-# Stubs take the place of these programs in /usr/bin, and call them here.
-RUN mkdir -p /opt/drill/real && cd /usr/bin && cp aws curl /opt/drill/real/
+    openssh-client openssh-sftp-server rsync sudo systemd-standalone-sysusers unzip \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /usr/local/bin/py3compile \
+ && python3 -m compileall -q -j 0 /usr/lib/python3/dist-packages \
+ && python3 -m fast_start && sed -i '1a import fast_start' /usr/bin/aws \
+ && mkdir -p /opt/drill/real && cp /usr/bin/aws /usr/bin/curl /opt/drill/real/
 ENV PATH=/opt/drill/real:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ENTRYPOINT ["/usr/bin/sleep", "infinity"]

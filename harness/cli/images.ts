@@ -42,7 +42,8 @@ async function list({ names }: { names?: true }): Promise<void> {
   for (const [name, release] of [...imageNames.map((name) => [name] as const), ...previous]) {
     const image = await findLocalImage(engine, name, release)
     const where = image?.reference ?? 'missing; it is pulled or built when a run needs it'
-    print(`${name.padEnd(11)} ${resolveRelease(name, release).padEnd(8)} ${where}`)
+    const version = image?.version ?? resolveRelease(name, release)
+    print(`${name.padEnd(11)} ${version.padEnd(8)} ${where}`)
   }
 }
 

@@ -62,7 +62,7 @@ export async function prepareRun(
   if (attended) checkTerminal()
   const asked = await chooseScenarios(system, names, options)
   const engine = await openEngine()
-  // Compiling k6 takes longest, so it begins together with the first images.
+  // k6 is built together with the first images, so that no scenario has to wait for it.
   const early = asked.chosen.values().some(({ load }) => load) ? (['k6'] as const) : []
   const [servers] = await allOrNone(signal, [
     (stop) => chooseServers(engine, system, { ...options, signal: stop }),

@@ -2,7 +2,7 @@ import type { File } from '../lib/files.ts'
 import type { Endpoint } from '../lib/http.ts'
 import type { Shell } from './shell.ts'
 
-/** The image that has the CLI of the server, with `sh`, curl, jq, Python and hvac. */
+/** The image that has the CLI of the server, with `sh`, curl, jq, Python and the cluster's `tools`. */
 export const SERVER_IMAGE = 'vault'
 
 /** Containers that share a network namespace. They can reach only the load balancer. */

@@ -32,9 +32,13 @@ import type { Plan } from './record/plan.ts'
 /** The images that every cluster needs besides the server image. */
 export const STACK_IMAGES = ['localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const
 
-/** `servers` has one image for each product and release, in the order of the plans. */
 export type RunImages = Readonly<Record<(typeof STACK_IMAGES)[number], Image>> &
-  Readonly<Partial<Record<ImageName, Image>>> & { readonly servers: readonly Image[] }
+  Readonly<Partial<Record<ImageName, Image>>> & {
+    /** One image for each product and release, in the order of the plans. */
+    readonly servers: readonly Image[]
+    /** The operator's image for each list of `tools`, by the joined list. */
+    readonly operators: Readonly<Record<string, Image>>
+  }
 
 /** Gets all images that these clusters need. */
 export async function resolveClusterImages(
@@ -67,15 +71,24 @@ export async function resolveClusterImages(
     (signal) => resolveImages<ImageName>(engine, wanted, { ...options, signal }),
     ...getServers,
   ])
-  const operator = await addTools(engine, images.operator, clusters[0]?.tools, options.signal)
-  return { ...images, operator, servers }
+  const operators: Record<string, Image> = {}
+  for (const { tools = [] } of clusters) {
+    operators[tools.join()] ??= await addTools(engine, images.operator, tools, options.signal)
+  }
+  return { ...images, servers, operators }
 }
 
-/** Returns the images for a cluster that runs this release. */
-export function pickImages({ product, version }: Release, all: RunImages) {
+/** Returns the images for a cluster that runs this release, and has these tools. */
+export function pickImages(
+  { product, version, cluster }: Release & Partial<Pick<Plan, 'cluster'>>,
+  all: RunImages,
+) {
   const server = all.servers.find((image) => image.name === product && image.version === version)
   if (server === undefined) throw new Error(`there is no image of ${product} ${version}`)
-  return { ...all, server }
+  const tools = cluster?.tools?.join()
+  const operator = tools ? all.operators[tools] : all.operator
+  if (operator === undefined) throw new Error(`there is no image with ${tools}`)
+  return { ...all, server, operator }
 }
 
 /**

@@ -316,7 +316,7 @@ async function waitUntilMeasurable({ plan, scenario, cluster, clients, stops }: 
 async function breakAndRepair(run: DrillRun): Promise<void> {
   const { plan, folder, cluster, drill, stops, events } = run
   const { body, before, fault, lastsMs, aloneMs, repair } = run.scenario
-  const options = { folder, clock: events.clock, host: run.host?.samples ?? [], signal: stops }
+  const options = { folder, events, host: run.host?.samples ?? [], signal: stops }
   const load = plan.load && (await startLoad(cluster, plan.load, options))
   try {
     await before?.(drill)

@@ -38,7 +38,7 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
 
 /** Lists the objectives, conditions and caveats of a verdict. */
 export function listVerdictSections(verdict: Verdict): readonly Section[] {
-  const { objectives, data, clusterUsedBy, procedures, caveats } = verdict
+  const { objectives, data, k6Version, clusterUsedBy, procedures, caveats } = verdict
   const isBrokenOff = verdict.result === 'failed' && verdict.cause?.hasEndedRun
   const { consequences = [], enforced = [] } = Object.groupBy(
     objectives.filter(({ isInformational }) => !isInformational),
@@ -52,6 +52,7 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
   })
   const conditions = [
     data && `Data: ${data.text}`,
+    k6Version && `Load generator: k6 ${k6Version}`,
     clusterUsedBy && `The cluster had served these scenarios before: ${clusterUsedBy.join(', ')}`,
     procedures !== undefined && `Procedures: ${procedures || 'none'}`,
   ]

@@ -1,5 +1,8 @@
 import type { Drill } from 'vault-drill'
 
+/** The Debian packages that {@link shipAuditLogs} needs in `cluster.tools`. */
+export const AUDIT_TOOLS = ['rsyslog-relp']
+
 /** The command that starts the audit log collector. */
 export const COLLECT_LOGS = 'rsyslogd -f ~/runbook/audit-collector.conf'
 

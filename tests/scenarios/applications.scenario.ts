@@ -4,6 +4,7 @@ import { example, FULL_RESTORE, inCompose, setup } from '../../scenarios/applica
 export default {
   resilient: scenario('Example clients recover from a restore by themselves', {
     ...FULL_RESTORE,
+    cluster: { tools: ['python3-hvac'] },
     applications: [
       inCompose('hvac'),
       {

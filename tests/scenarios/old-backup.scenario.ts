@@ -21,6 +21,6 @@ export default {
     'region-failover',
     regionLost(),
     [databaseLogins, revokedToken],
-    { cluster: { database: true, secondRegion: true }, deadlineMs: minutes(15) },
+    { cluster: { secondRegion: true }, deadlineMs: minutes(15) },
   ),
 }

@@ -41,6 +41,7 @@ export function judgeDrill(record: DrillRecord): Verdict {
 function assessDrill(facts: Facts): Assessment {
   const { plan, events, timeline, writes, staleReads } = facts
   const usedBy = ofType(events, 'cluster')[0]?.usedBy
+  const [k6] = ofType(events, 'k6')
   const objectives = [
     ...[...plan.objectives, ...listImplicitObjectives(facts)].flatMap((objective) =>
       objective.kind === 'application'
@@ -66,6 +67,7 @@ function assessDrill(facts: Facts): Assessment {
     details: {
       seed: plan.seed,
       ...(usedBy && { clusterUsedBy: usedBy }),
+      ...(k6 && { k6Version: k6.version }),
       ...(plan.runbook && { procedures: describeProcedures(timeline) }),
     },
   }

@@ -74,7 +74,7 @@ export async function prepareSandbox(options: StartOptions, tell: (line: string)
   const [release] = (await chooseServers(engine, system, wanted)) as [Release]
   const images = await resolveClusterImages(engine, [{ ...release, cluster }], wanted)
   for (const line of describeReplacements(planReplacements(cluster, release, system))) tell(line)
-  const parts = { ...release, images: pickImages(release, images) }
+  const parts = { ...release, images: pickImages({ ...release, cluster }, images) }
   return { engine, signal, cluster, parts, runbook: system.runbook }
 }
 

@@ -212,8 +212,10 @@ export function planCluster(name: string, scenario: Scenario, system: System): C
   // Only the library, which names no scenario, may override the project's seal.
   const seal = name ? (base.seal ?? wanted.seal) : (wanted.seal ?? base.seal)
   const nodes = wanted.nodes ?? (wanted.secondRegion ? 3 : base.nodes)
+  const tools = [...new Set([...(base.tools ?? []), ...(wanted.tools ?? [])])]
   return {
     ...rest,
+    ...(tools.length > 0 && { tools }),
     ...(scenario.load && system.target.adaptToLoad?.(rest)),
     // Defaults are omitted, because only scenarios with equal options share a cluster.
     ...(nodes !== 3 && { nodes }),

@@ -5,11 +5,12 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { type Clock, minutes } from '../../lib/time.ts'
+import { minutes } from '../../lib/time.ts'
 import { NotYet, pause, until } from '../../lib/until.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
 import { saveLog } from '../../verdict/record/allow-list.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { HostSample, LoadDropped, LoadSample } from '../../verdict/record/record.ts'
 import { computeMaxLoadMs, isLongEnough, WARM_UP_MS } from '../judge/set-aside.ts'
 import type { LoadPlan } from '../record/plan.ts'
@@ -17,6 +18,17 @@ import type { LoadPlan } from '../record/plan.ts'
 const SCRIPT = join(import.meta.dirname, '../../../load/kv.ts')
 const SAMPLES = '/load/samples.csv'
 const TENANTS = 100
+/** `kv.ts` logs this with its first request. */
+const BEGINS = 'the load begins'
+
+/**
+ * Logs the version of k6, which is `$0`, and starts it. A summary would keep every sample in
+ * memory. k6 1.2 and k6 2 refuse each other's option to disable it.
+ */
+const LAUNCH = `"$0" version
+if "$0" run --help | grep -q -e --no-summary; then export K6_NO_SUMMARY=true
+else export K6_SUMMARY_MODE=disabled; fi
+exec "$0" "$@"`
 
 type Load = {
   /**
@@ -27,13 +39,13 @@ type Load = {
   readonly measure: (ms: number, from?: number) => Promise<void>
   /** Resolves when k6 has measured for as long as its plan says. */
   readonly finish: () => Promise<void>
-  /** Ends k6 if it still runs, and writes `load.jsonl.gz`. */
+  /** Ends k6 if it still runs, records its version, and writes `load.jsonl.gz`. */
   readonly stop: () => Promise<void>
 }
 
 type LoadOptions = {
   readonly folder: string
-  readonly clock: Clock
+  readonly events: EventLog
   /** The samples of the host. The list grows during the run. */
   readonly host: readonly HostSample[]
   readonly signal: AbortSignal
@@ -46,8 +58,9 @@ type LoadOptions = {
 export async function startLoad(
   cluster: Cluster,
   plan: LoadPlan,
-  { folder, clock, host, signal }: LoadOptions,
+  { folder, events, host, signal }: LoadOptions,
 ): Promise<Load> {
+  const { clock } = events
   const load = cluster.load
   const { k6 } = await resolveImages(await connectEngine(), ['k6'], { offline: true })
   await seedTenants(cluster, signal)
@@ -56,11 +69,10 @@ export async function startLoad(
   const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + computeMaxLoadMs(plan.lengthMs)
   const { url, ip, ca } = load.balancer
   const generator = await load.create({
-    image: k6,
+    image: { ...k6, entrypoint: ['sh', '-ec', LAUNCH, ...k6.entrypoint] },
     command: [
       'run',
       '--quiet',
-      '--summary-mode=disabled',
       '--no-thresholds',
       '--out',
       `csv=fileName=${SAMPLES},timeFormat=unix_milli,saveInterval=200ms`,
@@ -96,7 +108,7 @@ export async function startLoad(
   const waits = AbortSignal.any([signal, stopped.signal])
   const ended = Promise.race([untilEnded(), pause((1 + doublings) * lengthMs + 60_000, waits)])
   const findStart = async () => {
-    if (!(await generator.logs()).includes('the load begins')) throw new NotYet('k6 is starting')
+    if (!(await generator.logs()).includes(BEGINS)) throw new NotYet('k6 is starting')
     return clock.now()
   }
   const sending = until('k6 sends requests', findStart, { withinMs: 60_000, signal: waits })
@@ -116,13 +128,17 @@ export async function startLoad(
       stopped.abort()
       await generator.stop(30)
       const over = bothClocks()
-      saveLog(folder, 'k6', await generator.logs())
-      const samples = await generator.openFile(SAMPLES)
-      await pipeline(
-        Readable.from(convert(samples, begun, over)),
-        createGzip(),
-        createWriteStream(join(folder, 'load.jsonl.gz')),
-      )
+      const log = await generator.logs()
+      saveLog(folder, 'k6', log)
+      // Without this condition, the missing samples would hide why k6 has not started.
+      if (log.includes(BEGINS)) {
+        events.add({ type: 'k6', version: readVersion(log) })
+        await pipeline(
+          Readable.from(convert(await generator.openFile(SAMPLES), begun, over)),
+          createGzip(),
+          createWriteStream(join(folder, 'load.jsonl.gz')),
+        )
+      }
       await generator.discard()
     },
   }
@@ -139,6 +155,16 @@ async function seedTenants(cluster: Cluster, signal: AbortSignal): Promise<void>
     }
   }
   await Promise.all(Array.from({ length: 8 }, write))
+}
+
+/**
+ * Returns the version in the output of `k6 version`, such as `1.2.3`.
+ * @throws {Error} if the log has none
+ */
+export function readVersion(log: string): string {
+  const [, version] = /^k6 v(\d\S*)/m.exec(log) ?? []
+  if (version === undefined) throw new Error(`k6 did not print its version: ${log.slice(0, 200)}`)
+  return version
 }
 
 /** The same instant on the clock of the run and on the wall clock, which k6 uses; in ms. */

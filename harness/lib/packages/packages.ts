@@ -6,7 +6,15 @@ import { say } from '../say.ts'
 import { hours, minutes } from '../time.ts'
 import { getErrorMessage } from '../until.ts'
 import { lockBuild } from './build-lock.ts'
-import { composeFolder, getPinned, type ImageName, resolveImageVersion } from './recipe.ts'
+import { applyCondaMirror, downloadProgram } from './conda.ts'
+import {
+  composeFolder,
+  findCondaPin,
+  getPinned,
+  type ImageName,
+  resolveImageVersion,
+  toCondaPlatform,
+} from './recipe.ts'
 
 type Build = {
   readonly name: ImageName
@@ -69,7 +77,11 @@ export const collect: Readonly<Partial<Record<ImageName, (build: Build) => Promi
       coredns: getPinned('COREDNS_VERSION'),
     }),
   awskms: (build) => compileGo(build, 'openbao-plugin-kms-aws', '.'),
-  k6: (build) => compileGo(build, 'usr/bin/k6', 'go.k6.io/k6/v2'),
+  k6(build) {
+    const pin = findCondaPin('k6', `k6-${build.version}`, build.arch)
+    if (pin === undefined) return compileGo(build, 'usr/bin/k6', 'go.k6.io/k6/v2')
+    return addProgram(build, 'usr/bin/k6', (path) => downloadProgram(pin, 'k6', path, build.signal))
+  },
   toxiproxy(build) {
     const flags = `-X ${toxiproxyModule}.Version=${resolveImageVersion('toxiproxy')}`
     return compileGo(build, 'toxiproxy', `${toxiproxyModule}/cmd/server`, flags)
@@ -99,11 +111,16 @@ async function buildDebianSystem(build: Build): Promise<void> {
   ]
   // In a private mount namespace, mmdebstrap's /dev and /proc mounts disappear even if it is killed.
   // Otherwise the clean-up could delete files of the host.
+  const isolated = ['--mount', '--propagation', 'private']
+  // dpkg syncs its database even with unsafe I/O, and would wait for the writes of other builds.
+  const inMemory = ['sh', '-c', 'mount -t tmpfs tmpfs "$TMPDIR" && exec "$@"', 'sh']
+  const temporary = join(scratch, 'system')
+  await mkdir(temporary)
   const isRoot = process.getuid?.() === 0
   await runProgram(
     isRoot ? 'unshare' : 'mmdebstrap',
-    isRoot ? ['--mount', '--propagation', 'private', 'mmdebstrap', ...args] : args,
-    { env: { TMPDIR: scratch }, withinMs: minutes(15), signal },
+    isRoot ? [...isolated, ...inMemory, 'mmdebstrap', ...args] : args,
+    { env: { TMPDIR: temporary }, withinMs: minutes(15), signal },
   )
 }
 
@@ -172,24 +189,14 @@ async function writeCondaList(
   build: Build,
   versions: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const platform = build.arch === 'arm64' ? 'linux-aarch64' : 'linux-64'
-  const known = (await readFile(join(build.context, 'conda.txt'), 'utf8')).split('\n')
+  const platform = toCondaPlatform(build.arch)
   let list = ''
   for (const [name, version] of Object.entries(versions)) {
-    const line = known.find((each) => each.includes(`/${platform}/${name}-${version}-`))
+    const line = findCondaPin(build.name, `${name}-${version}`, build.arch)
     list += `${line ?? (await findPackage(build, platform, name, version))}\n`
   }
   await writeFile(join(build.context, 'packages'), await applyCondaMirror(list))
 }
-
-/** Rewrites the conda-forge URLs in a text to use the mirror of the host's micromamba. */
-export async function applyCondaMirror(text: string): Promise<string> {
-  const config = await query('micromamba', ['config', 'list', 'channel_alias']).catch(() => '')
-  const [, mirror = CONDA] = /channel_alias: (\S+?)\/?$/m.exec(config) ?? []
-  return text.replaceAll(CONDA, mirror)
-}
-
-const CONDA = 'https://conda.anaconda.org'
 
 /** Asks conda-forge for the address of a package and its SHA-256. */
 async function findPackage(

@@ -6,10 +6,12 @@ import {
   buildImageTag,
   composeFolder,
   findBaseImage,
+  getPinned,
   type ImageName,
   imageNames,
   isCurrentTag,
   resolveImageVersion,
+  resolvePackagedVersion,
 } from './recipe.ts'
 
 describe('every image', () => {
@@ -36,6 +38,14 @@ describe('the pinned version is also in', () => {
     const lock = readFileSync(join(composeFolder, name, file), 'utf8')
     expect(lock).toContain(`${before}${resolveImageVersion(name)}`)
   })
+})
+
+test.for([
+  ['k6', 'x64', getPinned('K6_PACKAGED')],
+  ['k6', 'arm64', resolveImageVersion('k6')], // no package is pinned, so it is compiled
+  ['toxiproxy', 'x64', resolveImageVersion('toxiproxy')],
+] as const)('without a registry, %s on %s has the version %s', ([name, arch, version]) => {
+  expect(resolvePackagedVersion(name, resolveImageVersion(name), arch)).toBe(version)
 })
 
 describe('the public image is pulled from', () => {

@@ -42,6 +42,30 @@ export function resolveImageVersion(name: ImageName, wanted = 'current'): string
   return wanted === 'previous' ? getPinned(`${name.toUpperCase()}_PREVIOUS`) : wanted
 }
 
+/**
+ * Returns the version that an image has if it is assembled from packages. It differs from the
+ * wanted one only for k6, where an older release of conda-forge saves minutes of compiling.
+ * @param arch the container engine's architecture, in the notation of `process.arch`
+ */
+export function resolvePackagedVersion(name: ImageName, version: string, arch: string): string {
+  if (name !== 'k6') return version
+  const packaged = getPinned('K6_PACKAGED')
+  return findCondaPin(name, `k6-${packaged}`, arch) === undefined ? version : packaged
+}
+
+/**
+ * Returns the line of an image's `conda.txt` with the URL and the SHA-256 of a package.
+ * @param release the package's name and version: `vault-2.0.1`
+ */
+export const findCondaPin = (name: ImageName, release: string, arch: string): string | undefined =>
+  readFileSync(join(composeFolder, name, 'conda.txt'), 'utf8')
+    .split('\n')
+    .find((line) => line.includes(`/${toCondaPlatform(arch)}/${release}-`))
+
+/** Returns conda's name for Linux on an architecture of `process.arch`. */
+export const toCondaPlatform = (arch: string): string =>
+  arch === 'arm64' ? 'linux-aarch64' : 'linux-64'
+
 /** Returns the base image, if the image's Dockerfile names one with `ARG BASE=NAME`. */
 export const findBaseImage = (name: ImageName): ImageName | undefined => {
   const recipe = readFileSync(join(composeFolder, name, 'Dockerfile'), 'utf8')

@@ -60,8 +60,7 @@ export async function assemble(
   const folder = join(BUILDS, tag.replace(/\W/g, '-'))
   try {
     if (await docker.getImage(tag).inspect().catch(ignore(404))) return tag
-    const usual = name === 'k6' ? 5 : 2
-    const from = source?.reference ?? `packages; this takes about ${usual} min`
+    const from = source?.reference ?? 'packages; this can take some minutes'
     say(`${name}: assembling ${version} from ${from}`)
     const startMs = performance.now()
     // A killed build leaves its files, and maybe a compiler that still writes to them.
@@ -147,9 +146,8 @@ export async function addTools<Image extends { readonly reference: string; reado
       await build(docker, context, { name: 'operator', tag, base: image.reference, signal })
     } catch (cause) {
       signal.throwIfAborted()
-      throw new WrongInput(`runbook.tools cannot be installed: ${getErrorMessage(cause)}`, {
-        cause,
-      })
+      const what = `the packages of runbook.tools and the scenario (${list})`
+      throw new WrongInput(`${what} cannot be installed: ${getErrorMessage(cause)}`, { cause })
     } finally {
       await rm(context, { recursive: true, force: true })
     }

@@ -9,6 +9,7 @@ import {
   imageNames,
   isCurrentTag,
   resolveImageVersion,
+  resolvePackagedVersion,
 } from '../../lib/packages/recipe.ts'
 import { say } from '../../lib/say.ts'
 import { getErrorMessage } from '../../lib/until.ts'
@@ -106,7 +107,7 @@ async function resolveImage(
   const reference = chosen?.reference ?? getPublicReference(name, version)
   const tried: string[] = []
   let missing = name
-  const sources: [string, () => Promise<string>][] = []
+  const sources: [what: string, version: string, get: () => Promise<string>][] = []
   const getBase = (base: ImageName, stop: AbortSignal) =>
     resolveImage(engine, base, { offline, signal: stop, version: undefined })
   const assembly = { name, version, signal, getBase, tag: buildImageTag(name, version) }
@@ -117,13 +118,17 @@ async function resolveImage(
     const tag = chosen && (await tagCopy(engine, name, chosen))
     return assemble(engine, { ...assembly, source, tag: tag ?? assembly.tag })
   }
-  if (reference !== undefined) sources.push([`pull ${reference}`, () => getForeign(reference)])
-  if (chosen === undefined) {
-    sources.push([`assemble ${name} from packages`, () => assemble(engine, assembly)])
+  if (reference !== undefined) {
+    sources.push([`pull ${reference}`, version, () => getForeign(reference)])
   }
-  for (const [source, get] of sources) {
+  if (chosen === undefined) {
+    const packaged = resolvePackagedVersion(name, version, engine.arch)
+    const fromPackages = { ...assembly, version: packaged, tag: buildImageTag(name, packaged) }
+    sources.push([`assemble ${name} from packages`, packaged, () => assemble(engine, fromPackages)])
+  }
+  for (const [source, release, get] of sources) {
     try {
-      const image = await inspect(engine, name, await get(), version)
+      const image = await inspect(engine, name, await get(), release)
       if (image !== undefined) return image
       tried.push(`${source}: succeeded, but Docker does not list the image`)
     } catch (error) {
@@ -165,7 +170,9 @@ export async function findLocalImage(
     const image = reference && (await inspect(engine, name, reference, version))
     if (image) return image
   }
-  return undefined
+  const packaged = resolvePackagedVersion(name, version, engine.arch)
+  if (chosen !== undefined || packaged === version) return undefined
+  return inspect(engine, name, buildImageTag(name, packaged), packaged)
 }
 
 /** Lists the local images that runs can use, in any release. An offline host needs the same. */

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SHAPES } from '../../../tests/support/public-shapes.ts'
 import { runShell, shell } from '../../../tests/support/run-shell.ts'
 import { buildTestImage } from '../../../tests/support/test-images.ts'
-import { resolveImageVersion } from '../../lib/packages/recipe.ts'
+import { buildImageTag, resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { connectEngine } from '../engine/engine.ts'
-import { SOURCE_LABEL } from './assemble.ts'
-import { resolveImages } from './images.ts'
+import { assemble, SOURCE_LABEL } from './assemble.ts'
+import { type ImageName, resolveImages } from './images.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'public-'))
 const DRILL = 'node "$CHECKOUT/harness/cli.ts"'
@@ -19,15 +19,26 @@ beforeAll(async () => {
   const own = await resolveImages(await connectEngine(), names)
   for (const name of names) {
     if (!own[name].reference.startsWith('vault-drill/')) continue // it is the public one
-    writeFileSync(
-      join(folder, 'Dockerfile'),
-      `FROM ${own[name].reference} AS own\n${SHAPES[name]}\n`,
-    )
+    const isPinned = own[name].version === resolveImageVersion(name)
+    const source = isPinned ? own[name].reference : await compilePinned(name)
+    writeFileSync(join(folder, 'Dockerfile'), `FROM ${source} AS own\n${SHAPES[name]}\n`)
     const tag = await buildTestImage(`as-public-${name}:${resolveImageVersion(name)}`, folder)
     overrides += `DRILL_IMAGE_${name.toUpperCase()}=${tag} `
   }
 })
 afterAll(() => rmSync(folder, { recursive: true }))
+
+/** Builds the release of the public image, under a tag that no run prefers to the packaged one. */
+async function compilePinned(name: ImageName): Promise<string> {
+  const engine = await connectEngine()
+  return assemble(engine, {
+    name,
+    version: resolveImageVersion(name),
+    tag: buildImageTag(name).replace('/', '/compiled-'),
+    signal: new AbortController().signal,
+    getBase: async (base) => (await resolveImages(engine, [base]))[base],
+  })
+}
 
 /** OpenBao 2.7 has no AWS KMS seal of its own. */
 const PLUGIN = `plugin_directory = "/openbao/plugins"
@@ -48,7 +59,7 @@ test.for([
   },
 )
 
-test('a load runs with the program of the k6 image, which is there before the first cluster', async () => {
+test('a load runs with the pinned release of k6, which is there before the first cluster', async () => {
   const { docker } = await connectEngine()
   const filters = { label: [SOURCE_LABEL], reference: ['vault-drill/k6'] }
   for (const { RepoTags } of await docker.listImages({ filters })) {
@@ -62,6 +73,7 @@ test('a load runs with the program of the k6 image, which is there before the fi
     folder,
   )
   expect(printed).toMatch(/k6: assembled in.*PASSED balancer-lost.*PASSED load-slo:small/s)
+  expect(printed).toContain(`Load generator: k6 ${resolveImageVersion('k6')}\n`)
 })
 
 test('the images for an offline host include the sources of the programs', async () => {

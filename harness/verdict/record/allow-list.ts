@@ -119,6 +119,7 @@ const EVENTS: EventRules<CommonEvent> = {
   clock: names('utc'),
   cluster: names('nodes', 'leader', 'usedBy', 'chart'),
   server: names('node', 'version', 'image'),
+  k6: names('version'),
   restart: names('node'),
   'service-manager': names('node', 'decision'),
   fault: names('kind', 'nodes'),

@@ -263,7 +263,7 @@ export const ClusterOptions = z.strictObject({
   synthetic: Amounts.optional(),
   /** The bandwidth of the operator's host, which transfers backups, in bits per second. */
   bandwidth: z.int().positive().optional(),
-  /** Debian packages that are added to the hosts on which procedures run. */
+  /** Debian packages for the hosts on which procedures run. A scenario's add to `runbook.tools`. */
   tools: Texts.optional(),
   /** `performance_multiplier` of Raft. A scenario's value overrides `server.raft`. */
   raftMultiplier: z.number().optional(),

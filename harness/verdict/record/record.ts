@@ -190,6 +190,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
   }),
   /** The version that a node's server reports, and the ID of its image. */
   event('server', { node: z.string(), version: z.string(), image: z.string().optional() }),
+  /** The version that the load generator reports. */
+  event('k6', { version: z.string() }),
   /** The scenario restarted a node outside of a procedure. The node served again at `to`. */
   event('restart', { node: z.string(), ...Span.shape }),
   /** A server has exited, and its service manager has scheduled a restart, or refuses further starts. */

@@ -302,6 +302,8 @@ export const Verdict = StoredVerdict.extend({
   source: z.string().optional(),
   /** The procedures that ran, if the project has a runbook: `RECOVERY.md; backup (built-in)`. */
   procedures: z.string().optional(),
+  /** The version of k6, if it ran. */
+  k6Version: z.string().optional(),
   /** The sentence for the headline: why the run did not pass, or its main results. */
   because: z.string(),
   /** What explains `because`. Unset if the run passed. */

@@ -1,6 +1,6 @@
 services:
   service:
-    image: vault # this image has Python and hvac too
+    image: vault # it has Python, and hvac if runbook.tools lists python3-hvac
     command: python3 service.py
     working_dir: /app
     volumes: [".:/app"]

@@ -19,3 +19,17 @@ test.each([
   expect(cluster.kubernetes?.values.includes('sys/health')).toBe(isChanged)
   expect(cluster.caveats?.join().includes('readiness probe')).toBe(isChanged)
 })
+
+test.each([
+  [[], undefined, undefined],
+  [['restic'], undefined, ['restic']],
+  [
+    ['restic', 'zstd'],
+    ['zstd', 'redis-server'],
+    ['restic', 'zstd', 'redis-server'],
+  ],
+])("the project's tools %j and the scenario's %j give %j", (ofProject, tools, expected) => {
+  const project = { ...DEFAULT_PROJECT, runbook: { ...DEFAULT_PROJECT.runbook, tools: ofProject } }
+  const scenario = { ...leaderCrash, cluster: { ...(tools && { tools }) } }
+  expect(planCluster('a', scenario, resolveSystem(project)).tools).toEqual(expected)
+})
