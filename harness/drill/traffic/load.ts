@@ -20,6 +20,8 @@ const SAMPLES = '/load/samples.csv'
 const TENANTS = 100
 /** `kv.ts` logs this with its first request. */
 const BEGINS = 'the load begins'
+/** The output of `k6 version`. */
+const VERSION = /^k6 v(\d\S*).*/m
 
 /**
  * Logs the version of k6, which is `$0`, and starts it. A summary would keep every sample in
@@ -101,7 +103,8 @@ export async function startLoad(
   const untilEnded = async () => {
     const status = await generator.wait()
     if (status !== 0 && !signal.aborted) {
-      throw new Error(`k6 exited with ${status}: ${(await generator.logs(5)).trim()}`)
+      const last = (await generator.logs(5)).replace(VERSION, '').trim()
+      throw new Error(`k6 exited with ${status}: ${last}`)
     }
   }
   const stopped = new AbortController()
@@ -162,7 +165,7 @@ async function seedTenants(cluster: Cluster, signal: AbortSignal): Promise<void>
  * @throws {Error} if the log has none
  */
 export function readVersion(log: string): string {
-  const [, version] = /^k6 v(\d\S*)/m.exec(log) ?? []
+  const [, version] = VERSION.exec(log) ?? []
   if (version === undefined) throw new Error(`k6 did not print its version: ${log.slice(0, 200)}`)
   return version
 }
