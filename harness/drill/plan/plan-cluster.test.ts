@@ -1,15 +1,18 @@
 import { expect, test } from 'vitest'
-import leaderCrash from '../../../scenarios/leader-crash.scenario.ts'
-import loadSlo from '../../../scenarios/load-slo.scenario.ts'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
+import type { Scenario } from '../scenario.ts'
+import { readCatalogue } from './catalogue.ts'
 import { planCluster } from './resolve-plan.ts'
 import { resolveSystem } from './system.ts'
 
+const { scenarios } = await readCatalogue([])
+const leaderCrash = scenarios.get('leader-crash') as Scenario
+const smallLoad = scenarios.get('load-slo:small') as Scenario
 const ownValues = 'tests/cases/stale-leader/values.yaml'
 
 test.each([
-  ['a load test with the built-in values', loadSlo.small, undefined, true],
-  ["a load test with the user's values", loadSlo.small, ownValues, false],
+  ['a load test with the built-in values', smallLoad, undefined, true],
+  ["a load test with the user's values", smallLoad, ownValues, false],
   ['a failover with the built-in values', leaderCrash, undefined, false],
 ])('an HTTP probe and its caveat are only for load tests: %s', (_, scenario, values, isChanged) => {
   const { targets } = DEFAULT_PROJECT
