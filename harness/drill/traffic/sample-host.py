@@ -68,10 +68,19 @@ def find_owner(pid, processes):
 
 
 def sum_by_owner(before, after):
+    def has_survived(pid):
+        return pid in before and pid in after and before[pid].start == after[pid].start
+
+    # A parent inherits all ticks of a child that has exited, including those that were counted.
+    counted = collections.Counter()
+    for pid, process in before.items():
+        while pid in before and not has_survived(pid):
+            pid = before[pid].parent
+        counted[pid] += process.ticks
     used = collections.Counter()
     for pid, process in after.items():
-        is_known = pid in before and before[pid].start == process.start
-        if ticks := process.ticks - (before[pid].ticks if is_known else 0):
+        ticks = process.ticks - (counted[pid] if has_survived(pid) else 0)
+        if ticks > 0:
             used[find_owner(pid, after)] += TICK_MS * ticks
     return used
 
@@ -126,4 +135,5 @@ def main():
         counters, processes = new_counters, new_processes
 
 
-main()
+if __name__ == "__main__":
+    main()
