@@ -9,6 +9,7 @@ import { DRILL } from './drill/kind.ts'
 import type { Sandbox } from './drill/library/sandbox.ts'
 import { type StartOptions, startCluster } from './drill/library/start.ts'
 import { locateModule } from './lib/module-path.ts'
+import { prefer } from './lib/prefer.ts'
 import { say } from './lib/say.ts'
 import { minutes } from './lib/time.ts'
 import { readRun } from './report/read-run.ts'
@@ -25,7 +26,7 @@ type Fixtures = {
   /**
    * Runs a scenario on a cluster of its own, as `vault-drill run` does.
    * @param args the name or file of the scenario, and further options of that command
-   * @throws {ScenarioNotPassed} unless the result is PASSED
+   * @throws {ScenarioNotPassed} unless the result is PASSED, FLAKY or NOISY
    */
   runScenario: (...args: readonly string[]) => Promise<ScenarioResult>
 }
@@ -63,8 +64,8 @@ export const test = base.extend<Fixtures>({
     await use(async (...args) => {
       const run = startRun([...buildRunArguments(drillOptions), ...args])
       runs.push(run)
-      const { exitCode, ...result } = await run.ended
-      await annotate(`${result.verdict.result.toUpperCase()}: ${result.report}`)
+      const { exitCode, word, ...result } = await run.ended
+      await annotate(`${word}: ${result.report}`)
       if (exitCode !== 0 || result.verdict.result !== 'passed') throw new ScenarioNotPassed(result)
       return result
     })
@@ -115,10 +116,12 @@ function startRun(args: readonly string[]) {
     if (json === '') throw new Error(`vault-drill has ended with ${exitCode}:\n${printed.trim()}`)
     const { folder, report } = JSON.parse(json) as { folder: string; report: string }
     // A name such as `region` stands for several scenarios.
-    const verdicts = (await readRun(folder, [DRILL])).scenarios.map(({ verdict }) => verdict)
-    const verdict = verdicts.find(({ result }) => result !== 'passed') ?? verdicts[0]
-    if (verdict === undefined) throw new Error(`no scenario has a result: ${report}`)
-    return { verdict, report, exitCode: exitCode as number }
+    const { scenarios } = await readRun(folder, [DRILL])
+    const notPlain = prefer(scenarios, ({ entry }) => entry.result !== 'passed')
+    const [worst] = prefer(notPlain, ({ verdict }) => verdict.result !== 'passed')
+    if (worst === undefined) throw new Error(`no scenario has a result: ${report}`)
+    const word = worst.entry.result.toUpperCase()
+    return { verdict: worst.verdict, word, report, exitCode: exitCode as number }
   })
   /** On SIGTERM, the command heals its faults and removes its cluster. */
   const stop = async () => {

@@ -1,6 +1,6 @@
 /**
  * Plants one cause after a green run. The first screen and the end of the log must name it. No
- * planted failure is a narrow miss of a time limit, which a busy host would make inconclusive.
+ * planted failure is a narrow miss of a time limit, which a disturbed host would make inconclusive.
  */
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'

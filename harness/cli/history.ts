@@ -38,13 +38,19 @@ function history(scenario: string | undefined, { from }: { readonly from: string
 
 const MARKS = {
   passed: chalk.green('✓'),
+  flaky: chalk.yellow('~'),
+  noisy: chalk.yellow('≈'),
   failed: chalk.red('✗'),
   inconclusive: chalk.yellow('?'),
   error: chalk.magenta('!'),
 }
 
 function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): string {
-  const passed = results.filter(({ result }) => result === 'passed').length
+  const countOf = (wanted: string) => results.filter(({ result }) => result === wanted).length
+  const counts = [
+    `${countOf('passed')}/${results.length} passed`,
+    ...['flaky', 'noisy'].filter(countOf).map((result) => `${countOf(result)} ${result}`),
+  ]
   const [fastest, median, slowest] = [recoveriesMs[0], getMedian(recoveriesMs), recoveriesMs.at(-1)]
   const times =
     fastest === undefined || median === undefined || slowest === undefined
@@ -53,7 +59,7 @@ function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): st
   const setting = results[0]?.setting === undefined ? '' : chalk.dim(`  ${results[0].setting}`)
   const marks = results.slice(-COMPARED).map(({ result }) => MARKS[result])
   const name = `${chalk.cyan(scenario.padEnd(26))} ${product.padEnd(8)}`
-  return `${name} ${`${passed}/${results.length} passed`.padEnd(16)} ${times.padEnd(28)} ${marks.join('')}${setting}`
+  return `${name} ${counts.join(', ').padEnd(16)} ${times.padEnd(28)} ${marks.join('')}${setting}`
 }
 
 const BAR = 40
@@ -69,19 +75,23 @@ function describeDistribution({ results, recoveriesMs }: Trend): readonly string
       return `${label}  ${chalk.cyan('█'.repeat(Math.ceil((count / most) * BAR)))} ${count || ''}`
     }),
     '',
-    ...results.slice(-NEWEST).map(({ run, version, result, recoveryMs }) => {
+    ...results.slice(-NEWEST).map(({ run, version, result, recoveryMs, because }) => {
       const time = recoveryMs === undefined ? '' : formatMs(recoveryMs)
-      return `${MARKS[result]} ${result.padEnd(13)} ${time.padEnd(12)} ${version.padEnd(9)} ${run}`
+      return `${MARKS[result]} ${result.padEnd(13)} ${time.padEnd(12)} ${version.padEnd(9)} ${run}${because ? `  ${because}` : ''}`
     }),
   ]
 }
 
-function listTrendWarnings({ scenario, product, slower, changes }: Trend): readonly string[] {
+function listTrendWarnings(trend: Trend): readonly string[] {
+  const { scenario, product, results, slower, changes, oftenFlaky } = trend
+  const qualified = results.slice(-COMPARED).findLast(({ because }) => because)
   const name = chalk.yellow(`${scenario} on ${product}`)
   return [
     slower &&
       `${name} got slower: ${formatMs(slower.newestMs)}; the median of the ${slower.compared} runs before is ${formatMs(slower.usualMs)}.`,
     changes &&
-      `${name} is flaky: its last ${COMPARED} runs changed ${changes} times between passed and not passed.`,
+      `${name} is unstable: its last ${COMPARED} runs changed ${changes} times between passed and not passed.`,
+    oftenFlaky && `${name} was ${oftenFlaky}.`,
+    qualified && `${name} was ${qualified.result} in ${qualified.run}. ${qualified.because}`,
   ].filter((line) => typeof line === 'string')
 }

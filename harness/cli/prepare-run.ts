@@ -72,7 +72,8 @@ export async function prepareRun(
     listEngineFeatures(asked.scenarios.get(name) as Scenario, system.target),
   )
   const lacks = await findMissingFeatures(engine, needed, { ...options, signal })
-  const selection = skipUnavailable(system, asked, { servers, lacks })
+  const host = describeRunHost(engine)
+  const selection = skipUnavailable(system, asked, { servers, lacks, cores: host.cores })
   const chosen = keepRunnable(engine, system, selection)
   const leftOut = [...selection.chosen.keys()].filter((name) => !chosen.has(name))
   await system.target.checkOnline?.(system.files, servers)
@@ -80,7 +81,7 @@ export async function prepareRun(
     ...buildRunHeader(system, selection, servers, options),
     ...(shard[1] > 1 && { shard: { index: shard[0], count: shard[1] } }),
     ...(leftOut.length > 0 && { leftOut }),
-    host: describeRunHost(engine),
+    host,
   }
   const plans = planRepeats(chosen, system, servers, { ...options, seed: header.seed })
   const images = await getImages(engine, plans, { ...options, version: system.version, signal })

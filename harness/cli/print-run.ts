@@ -6,7 +6,7 @@ import { toMoment } from '../report/moments.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
 import type { Event } from '../verdict/record/record.ts'
-import type { Verdict } from '../verdict/record/verdict.ts'
+import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
 import { print } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { StatusLine } from './status-line.ts'
@@ -45,14 +45,18 @@ export class RunScreen {
     return before === status
   }
 
-  verdict = (job: Job, verdict: Verdict, isFinal: boolean): void => {
+  verdict = (job: Job, verdict: Verdict, isFinal: boolean, first?: StoredVerdict): void => {
     this.#status.finish(job, isFinal ? verdict.result : undefined)
-    const again = 'Next: This host was busy, so the scenario runs again alone.'
+    if (!isFinal) {
+      const title = `${chalk.yellow.bold('AGAIN')} ${chalk.bold(job.plan.name)}`
+      const next = 'The host was busy, so the scenario runs again, alone and on a new cluster.'
+      this.above(() => print(title, `  ${verdict.because}`, `  ${next}`))
+      return
+    }
     // The totals explain each failure. After an only scenario, they follow at once.
-    const details = this.#isAlone ? [] : listFailureSections(verdict)
-    const failure = isFinal ? details : [{ paragraphs: [again] }]
+    const failure = this.#isAlone ? [] : listFailureSections(verdict)
     // Print only the common sections. The drill-specific ones repeat events already printed.
-    this.above(() => print(...describeVerdict(job.plan.name, verdict, { failure })))
+    this.above(() => print(...describeVerdict(job.plan.name, verdict, { failure, first })))
   }
 
   /** Runs `write`, which prints whole lines above the status line. */

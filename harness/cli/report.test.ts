@@ -142,7 +142,7 @@ test('metrics go into a pipe, and the pipe stays one', () => {
 test.each([
   ['passed', 0, ['leader-crash-2']],
   ['failed', 1, ['leader-crash-2', 'made-recovery-too-slow']],
-  ['is inconclusive', 2, ['vault-leader-crash-overloaded']],
+  ['is inconclusive', 2, ['made-fault-not-witnessed']],
 ])('report ends with the exit code of a run that %s', async (_, exitCode, kept) => {
   const run = writeRun(newFolder(), kept.map(readKeptRun))
   expect((await drill('report', run)).status).toBe(exitCode)

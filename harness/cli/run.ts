@@ -6,6 +6,7 @@ import { type PreparedRun, runAll } from '../drill/run.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
+import { describePass } from '../report/passes.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { getTarget } from '../sandbox/targets.ts'
@@ -72,7 +73,8 @@ async function runInSandbox(
   const run = await readRun(path, KINDS)
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeReport(run)
-  const hasTotals = exitCode !== 0 || asked.length > 1 || run.file.notApplicable !== undefined
+  const isPlain = exitCode === 0 && scenarios.every(({ result }) => result === 'passed')
+  const hasTotals = !isPlain || asked.length > 1 || run.file.notApplicable !== undefined
   print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
@@ -80,9 +82,11 @@ async function runInSandbox(
     print(`to continue: vault-drill run --resume ${path}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
-  const results = run.scenarios.map(({ entry, verdict }) => {
-    const { because, product, objectives, caveats } = verdict
-    return { ...entry, because, product, objectives, caveats }
+  const results = run.scenarios.map(({ entry, verdict, first }) => {
+    const { product, objectives, caveats } = verdict
+    const because = describePass(verdict, first) ?? verdict.because
+    const firstAttempt = first && { because: first.because, objectives: first.objectives }
+    return { ...entry, because, product, objectives, caveats, firstAttempt }
   })
   return { ...run.file, scenarios: results, folder: path, report }
 }

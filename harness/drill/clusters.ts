@@ -193,14 +193,14 @@ export class Clusters {
   }
 
   /** Returns a cluster for a scenario: a used one if that is allowed, and otherwise a new one. */
-  async take(plan: ClusterPlan): Promise<Taken> {
+  async take(plan: ClusterPlan, { mustBeNew = false } = {}): Promise<Taken> {
     const key = buildPoolKey(plan)
     this.#count(key, -1)
     const index = this.#free.findIndex((free) => free.key === key)
     const [known] = index < 0 ? [] : this.#free.splice(index, 1)
     const early = this.#early.get(plan)
     this.#early.delete(plan)
-    if (early === undefined && known !== undefined && !measuresFailover(plan)) {
+    if (early === undefined && known !== undefined && !mustBeNew && !measuresFailover(plan)) {
       return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
     }
     if (early !== undefined && known !== undefined) this.#discard(known.cluster)
@@ -246,7 +246,7 @@ export class Clusters {
     this.#usedBy.set(cluster, [...(this.#usedBy.get(cluster) ?? []), verdict.name])
     const restart = this.#restart
     const { key = '', from = 0 } = this.#started.get(cluster) ?? {}
-    const isUsable = isLeftIntact(verdict) || (restart && !verdict.reasons.some(isAboutData))
+    const isUsable = verdict.result === 'passed' || (restart && !verdict.reasons.some(isAboutData))
     const isTidy =
       isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset({ restart }))
     const waiting = [...this.#wanted.values()].reduce((sum, count) => sum + count, 0)
@@ -287,13 +287,6 @@ export class Clusters {
     await Promise.all([...this.#names].map((run) => this.#remove(run)))
   }
 }
-
-/**
- * Whether a scenario finished its repairs and found no damage. This includes results that are
- * inconclusive only because the host was busy: starting a new cluster would add to that load.
- */
-export const isLeftIntact = ({ result, runAgainAlone }: Verdict): boolean =>
-  result === 'passed' || (result === 'inconclusive' && runAgainAlone)
 
 /**
  * Whether a scenario measures a failover, and so needs a new cluster. A server keeps up to three

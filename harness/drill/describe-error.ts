@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { maskSecrets } from '../lib/secret.ts'
-import { getErrorMessage, isBug, TimedOut } from '../lib/until.ts'
+import { getErrorMessage, isBug, TimedOut, WaitTimeoutError } from '../lib/until.ts'
 import { StepFailed } from '../runbook/operator.ts'
 import { quoteSource } from '../runbook/run-block.ts'
 import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
@@ -40,6 +40,7 @@ export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
     blame: isHarness ? 'harness' : blame,
     kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
     message: `${place === undefined ? '' : `${place}: `}${message}`,
+    ...(error instanceof WaitTimeoutError && { waitedMs: error.waitedMs }),
     ...source,
   }
 }

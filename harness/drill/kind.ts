@@ -91,7 +91,7 @@ function listDrillArguments(
 ): readonly string[] {
   const changes = plan.changes.flatMap((change) => /^(\S+) (.*)$/s.exec(change)?.slice(1) ?? change)
   // A failure may depend on earlier scenarios. With --parallel 1, they share a cluster again.
-  const usedBy = entry.result === 'passed' ? [] : (verdict.clusterUsedBy ?? [])
+  const usedBy = verdict.result === 'passed' ? [] : (verdict.clusterUsedBy ?? [])
   const earlier = new Set(usedBy.filter((name) => name !== entry.name))
   const scenarios = [...earlier, entry.name].map((name) =>
     plan.run?.userScenarios.includes(name) ? nameUserScenario(name, inputs) : name,

@@ -6,7 +6,7 @@ import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { BegunPlan } from '../verdict/record/plan.ts'
 import { type RecordKind, readPlan } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
-import { readRunFile } from '../verdict/record/run-file.ts'
+import { isPass, readRunFile } from '../verdict/record/run-file.ts'
 import { describeSubject } from '../verdict/record/run-header.ts'
 
 /** How many of the newest runs are searched. */
@@ -23,7 +23,7 @@ export function compareWithLastPass(folder: string, kind: RecordKind): EventBody
   for (const run of listOtherRuns(own).slice(0, SEARCHED)) {
     try {
       const before = readRunFile(run)
-        .scenarios.filter(({ name, result }) => name === plan.name && result === 'passed')
+        .scenarios.filter(({ name, result }) => name === plan.name && isPass(result))
         .map((entry) => read(join(run, entry.folder)))
         .find((each) => identifySubject(each) === identifySubject(plan))
       if (before === undefined) continue

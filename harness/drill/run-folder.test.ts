@@ -68,7 +68,7 @@ describe('a run that is resumed', () => {
       'leader-crash-again',
     ],
     [
-      'runs alone what a busy host has made inconclusive',
+      'runs alone what has missed a time on a busy host',
       (run) => attempt(run, readKeptRun('vault-leader-crash-overloaded')),
       'again-alone',
       'leader-crash-again',

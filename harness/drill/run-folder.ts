@@ -13,6 +13,7 @@ import {
   type Attempt,
   buildRunFile,
   buildRunId,
+  findFirstAttempt,
   findGaps,
   getScenarioState,
   groupByScenario,
@@ -24,7 +25,7 @@ import {
 } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { isSigned } from '../verdict/record/signature.ts'
-import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
+import { type StoredVerdict, toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 import type { Plan } from './record/plan.ts'
 
 /**
@@ -119,6 +120,12 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
 
   /** Returns whether a scenario is open, done, or due for a retry. */
   getState = (plan: AnyPlan): ScenarioState => getScenarioState(this.#getAttempts(plan))
+
+  /** Returns the verdict of a scenario's first attempt, if its newest attempt is the second. */
+  findFirstVerdict(plan: AnyPlan): StoredVerdict | undefined {
+    const earlier = this.#getAttempts(plan).slice(0, -1)
+    return findFirstAttempt(earlier.flatMap(({ outcome }) => outcome ?? []))
+  }
 
   /** Creates the folder for a scenario's next attempt, writes the plan to it, and returns its path. */
   begin(plan: AnyPlan, host: RunHeader['host']): string {

@@ -12,7 +12,7 @@ import type { Event } from '../verdict/record/record.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
-import type { Verdict } from '../verdict/record/verdict.ts'
+import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
 import { buildPoolKey, Clusters, countClustersInMemory, type RunImages } from './clusters.ts'
 import type { Plan } from './record/plan.ts'
 import type { RunFolder } from './run-folder.ts'
@@ -45,20 +45,20 @@ type RunOptions = PreparedRun & {
   readonly clusters?: Clusters | undefined
   /** Called with the cluster of each scenario that did not pass. Returns true to keep the cluster. */
   readonly keep?: ((cluster: Cluster) => boolean) | undefined
-  /** Runs each scenario once, even when the host was too busy for a clear result. */
+  /** Runs each scenario once, even after a miss on a busy host. */
   readonly onlyOnce?: true
   /** Asks who has done a manual step. */
   readonly askWho?: ProcedureOptions['askWho']
   /** Stops the run; its reason says why. */
   readonly signal: AbortSignal
   readonly onEvent?: (job: Job, event: Event) => void
-  /** `isFinal` is false if the scenario will be retried. */
-  readonly onVerdict?: (job: Job, verdict: Verdict, isFinal: boolean) => void
+  /** `isFinal` is false if the scenario will run again. `first` is set after a second attempt. */
+  readonly onVerdict?: (job: Job, verdict: Verdict, isFinal: boolean, first?: StoredVerdict) => void
 }
 
 /**
  * Runs scenarios in parallel, each on its own cluster, and writes their records to the folder. If a
- * busy host makes a scenario inconclusive, it is retried once, alone. Both results are kept.
+ * busy host may be why one did not pass, it runs again, alone and on a new cluster. Both are kept.
  */
 export async function runAll(options: RunOptions): Promise<RunFile> {
   const { engine, images, folder, jobs, signal } = options
@@ -146,12 +146,13 @@ async function runJob(
 ): Promise<void> {
   const { engine, folder, clusters, sampler, keep, signal, askWho, onEvent, onVerdict } = options
   const { plan } = job
+  const mustBeNew = folder.getState(plan) === 'again-alone'
   let timer: NodeJS.Timeout | undefined
   const beginWait = (): void => void run.started.then(({ cluster }) => onWait(cluster))
   const run = {
     ...job,
     folder: folder.begin(plan, describeRunHost(engine)),
-    started: clusters.take(plan),
+    started: clusters.take(plan, { mustBeNew }),
     sampler,
     signal,
     askWho,
@@ -166,11 +167,12 @@ async function runJob(
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
   const verdict = await runScenario(run).finally(() => clearTimeout(timer))
   folder.end(plan, verdict)
-  onVerdict?.(job, verdict, signal.aborted || folder.getState(plan) === 'done')
+  const isFinal = signal.aborted || folder.getState(plan) === 'done'
+  onVerdict?.(job, verdict, isFinal, folder.findFirstVerdict(plan))
   const isPassed = verdict.result === 'passed'
   const { cluster } = await run.started.catch(() => ({ cluster: undefined })) // the record says why
   if (cluster === undefined) return
-  if (!isPassed && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
+  if (!isPassed && isFinal && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
   else await clusters.giveBack(cluster, verdict)
 }
 

@@ -52,7 +52,10 @@ export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Opti
     return html`<a href="${encodeLink(locate(drill.run))}/report.html">${day}</a>`
   }
   const signed = runs.filter(countsAsEvidence)
-  const listed = runs.filter((each) => each.isSigned || buildOverview(each.run).result !== 'passed')
+  const listed = runs.filter(({ isSigned, run }) => {
+    const { result, qualified } = buildOverview(run)
+    return isSigned || result !== 'passed' || qualified.length > 0
+  })
   const systems = [...new Set(signed.flatMap(({ review }) => review.system || []))]
   const cited = [...new Set(rows.flatMap((row) => row.evidence))]
   const clauses = listClauses(policy.standards, rows)
@@ -134,9 +137,10 @@ function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
 
 function tabulateRun(drill: VerifiedRun, link: Link, hasSigners: boolean) {
   const { run, review, notCompared } = drill
-  const { result, title } = buildOverview(run)
+  const { result, title, qualified } = buildOverview(run)
   const counts = countsAsEvidence(drill)
   const notes = [
+    ...qualified.map(({ name, because }) => `${name}: ${because}`),
     counts && `SHA-256 ${hashChecksumFile(run.folder).slice(0, 10)}…`,
     run.file.code.isChanged && 'A modified vault-drill made this run.',
     notCompared.length > 0 &&

@@ -158,7 +158,7 @@ test('each objective has its own result when an application never recovers', asy
       const checks = healthChecks.map((each) =>
         each.to < fault || !each.isHealthy ? each : { ...each, isHealthy, servedAt: each.from },
       )
-      return { ...record, healthChecks: checks }
+      return { ...record, host: [], healthChecks: checks }
     })
   expect(await audit([await recover(false)], team)).toMatchObject({
     RTO: expect.stringMatching(MET),

@@ -4,6 +4,7 @@ import { count } from '../lib/count.ts'
 import { prefer } from '../lib/prefer.ts'
 import { toSentence } from '../lib/sentence.ts'
 import { formatDate, formatMs, hours } from '../lib/time.ts'
+import { describePass } from '../report/passes.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
@@ -159,6 +160,8 @@ function judgeSample(
     prefer(judged, (each) => each.result !== 'met'),
     (each) => each.result === 'missed',
   )
+  const pass = describePass(sample.scenario.verdict, sample.scenario.first)
+  const qualification = pass ? [`The run was ${sample.scenario.entry.result}. ${pass}`] : []
   const sentences = [
     ...worst.map((each) => each.because ?? `${each.label}: ${describeMeasurement(each)}`),
     ...listHeadlinePhrases(caveats).map((phrase) => `Caveat: ${phrase}`),
@@ -167,7 +170,7 @@ function judgeSample(
   const statuses = { met: 'met', missed: 'not met', inconclusive: 'not measured' } as const
   return {
     status: statuses[worst[0]?.result ?? (isRequirement ? 'met' : 'inconclusive')],
-    sentences: own.length > 0 ? sentences.map(toSentence) : [because],
+    sentences: [...(own.length > 0 ? sentences.map(toSentence) : [because]), ...qualification],
     evidence: gaps && own.some((each) => !objectives.includes(each)) ? [sample, gaps] : [sample],
   }
 }

@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { compareVersions } from '../cluster/vault/products.ts'
+import { buildTrends, type PastResult, toPastResult } from '../report/history.ts'
 import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatObjectiveName } from '../verdict/judge/describe-objective.ts'
+import { isPass } from '../verdict/record/run-file.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -42,8 +44,7 @@ export function draftActions(run: Run): readonly CorrectiveAction[] {
   })
 }
 
-const listNotPassed = ({ scenarios }: Run) =>
-  scenarios.filter(({ entry }) => entry.result !== 'passed')
+const listNotPassed = ({ scenarios }: Run) => scenarios.filter(({ entry }) => !isPass(entry.result))
 
 const listMissedObjectives = ({ verdict }: ScenarioRun) =>
   verdict.objectives.filter(
@@ -149,9 +150,11 @@ export function listFindings<Drill extends SignedReview>(
 ): readonly Finding<Drill>[] {
   const findings: Finding<Drill>[] = []
   const signed = new Set<ScenarioRun>()
+  const past: PastResult[] = []
   for (const drill of drills) {
     const { run, review } = drill
     const counts = drill.isSigned && run.problems.length === 0
+    // A flaky or noisy pass does not show that a failure is gone.
     const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
     const isCorrected = (old: ScenarioRun) =>
       (counts || !signed.has(old)) &&
@@ -163,6 +166,8 @@ export function listFindings<Drill extends SignedReview>(
       if (finding.failed.length === 0)
         Object.assign(finding, { closedBy: drill, wasRepeated: true })
     }
+    past.push(...listResults(run))
+    followFlakiness(findings, past, drill)
     const drafts = draftActions(run)
     for (const action of drill.isSigned ? review.actions : drafts) {
       const key = action.id || action.failure
@@ -182,4 +187,28 @@ export function listFindings<Drill extends SignedReview>(
     }
   }
   return findings
+}
+
+const listResults = ({ file, scenarios }: Run): readonly PastResult[] =>
+  scenarios.map((each) => toPastResult(file.id, each.entry.name, each, each.plan.run?.settings))
+
+/**
+ * Opens a finding when a run makes a scenario often flaky, and closes it when that has ended.
+ * @param past all results up to and including those of `drill`
+ */
+function followFlakiness<Drill extends SignedReview>(
+  findings: Finding<Drill>[],
+  past: readonly PastResult[],
+  drill: Drill,
+): void {
+  for (const { scenario, product, results, oftenFlaky } of buildTrends(past)) {
+    const { run, setting, isUnexplained, because } = results.at(-1) as PastResult
+    if (run !== drill.run.file.id) continue
+    const id = shortHash(['flaky', scenario, product, setting])
+    const open = findings.find((each) => each.id === id && !each.closedBy)
+    if (open && !oftenFlaky) Object.assign(open, { closedBy: drill, wasRepeated: true })
+    if (open || !oftenFlaky || !isUnexplained) continue
+    const failure = `${scenario} was ${oftenFlaky}. ${because}`
+    findings.push({ id, failure, action: '', owner: '', due: '', drill, failed: [] })
+  }
 }

@@ -218,9 +218,16 @@ function listStableFacts(verdict: StoredVerdict): ReadonlySet<string> {
   const { result, product, version, images, started, ended, numbers, objectives } = verdict
   const facts = [
     [result, product, version, images, started, ended],
-    [verdict.wasInterrupted, verdict.runAgainAlone],
+    [verdict.wasInterrupted, verdict.runAgainAlone, verdict.wasDisturbed],
     ...Object.entries(numbers),
-    ...objectives.map(({ id, result, value, low, limit }) => [id, result, value, low, limit]),
+    ...objectives.map(({ id, result, value, low, limit, undisturbed }) => [
+      id,
+      result,
+      value,
+      low,
+      limit,
+      undisturbed,
+    ]),
   ]
   return new Set(facts.map((fact) => JSON.stringify(fact)))
 }

@@ -63,9 +63,11 @@ export class TimedOut extends Error {
 
 export class WaitTimeoutError extends TimedOut {
   override readonly name = 'WaitTimeoutError'
+  readonly waitedMs: number
   constructor(what: string, waitedMs: number, cause: unknown) {
     const seen = getErrorMessage(cause)
     super(`waited ${formatMs(waitedMs)} for "${what}"; last seen: ${seen}`, { cause })
+    this.waitedMs = Math.round(waitedMs)
   }
 }
 

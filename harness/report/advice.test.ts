@@ -11,7 +11,7 @@ test('docs/inconclusive.md has the table of advice; vitest --update writes it', 
 
 The run does not show whether the cluster met its objectives. That is no success, and no failure of the cluster. The first lines of the report say why, and what to do.
 
-Noise on the host widens the interval of a measurement, and matters only if that interval then contains the limit: see [noise.md](noise.md).
+If the host was busy, the scenario has already run twice: see [noise.md](noise.md).
 
 | Cause | Action | First of \`reasons\` in \`verdict.json\` |
 |---|---|---|

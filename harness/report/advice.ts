@@ -9,8 +9,8 @@ type Advice = {
 /** What to do about an inconclusive run. `docs/inconclusive.md` is generated from this table. */
 export const ADVICE: readonly Advice[] = [
   {
-    reasons: ['busy-host'],
-    cause: 'The host was busy: the target is met in the best case and missed in the worst.',
+    reasons: ['disturbed'],
+    cause: 'A time was missed while the hypervisor or other programs took the CPUs.',
     action: 'Run it again when the host is quieter. If it happens every night, see docs/noise.md.',
   },
   {

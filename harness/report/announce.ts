@@ -24,7 +24,7 @@ export function readNotifyAddress(): string {
  * problem and for each reason why scenarios did not pass.
  */
 export async function announce(run: Run, address: string | undefined): Promise<void> {
-  const { title, sentence, counts, about, failures } = buildOverview(
+  const { title, sentence, counts, about, failures, qualified } = buildOverview(
     address ? addEarlierResults(run) : run,
   )
   const { env } = process
@@ -52,7 +52,12 @@ export async function announce(run: Run, address: string | undefined): Promise<v
     .map(
       ({ failure }) => `${FENCE}\n${renderPlainText(failure).replaceAll(FENCE, "'''")}\n${FENCE}`,
     )
-  const text = [`${title}: ${about}`, `${sentence} ${counts}`, ...details, job].join('\n').trim()
+  const passes = qualified
+    .filter(({ because }) => because !== sentence)
+    .map(({ name, result, because }) => `${name} is ${result}. ${because}`)
+  const text = [`${title}: ${about}`, `${sentence} ${counts}`, ...passes, ...details, job]
+    .join('\n')
+    .trim()
   // Slack would interpret `<!channel>` and `<address|text>`.
   await send(address, escapeControls(text).replaceAll('<', '&lt;')).catch((error) => {
     say(`the message was not sent: ${getErrorMessage(error.cause ?? error)}`)

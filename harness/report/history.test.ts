@@ -33,8 +33,8 @@ describe('a recovery', () => {
 
 describe('a scenario', () => {
   test.each([
-    ['is flaky when it fails now and then', '..x...x..', 4],
-    ['is not flaky when it broke and was fixed', '...xxx...', undefined],
+    ['is unstable when it fails now and then', '..x...x..', 4],
+    ['is not unstable when it broke and was fixed', '...xxx...', undefined],
   ])('%s', (_, results, changes) => {
     expect(buildTrends(past(Array(results.length).fill(2000), results))).toMatchObject([
       { changes },

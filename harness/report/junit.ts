@@ -1,6 +1,6 @@
 import { escapeMarkup } from '../lib/escape.ts'
 import { listRunSections, readSections } from './content.ts'
-import { buildOverview } from './overview.ts'
+import { buildOverview, type Result } from './overview.ts'
 import { listMissingScenarios, type Run } from './read-run.ts'
 import { renderPlainText } from './section.ts'
 
@@ -9,11 +9,21 @@ type TestCase = {
   readonly classname?: string
   /** In seconds. */
   readonly time?: number
-  /** Unset if the scenario passed. */
-  readonly element?: 'failure' | 'error' | 'skipped' | undefined
+  /** Unset for a plain pass. CI counts a `flakyFailure`, which is from Maven Surefire, as a pass. */
+  readonly element?: 'failure' | 'error' | 'skipped' | 'flakyFailure' | undefined
   readonly message: string
   readonly type?: string
   readonly output?: string
+}
+
+const ELEMENTS: Readonly<Record<Result, TestCase['element']>> = {
+  passed: undefined,
+  flaky: 'flakyFailure',
+  noisy: 'flakyFailure',
+  failed: 'failure',
+  inconclusive: 'error',
+  error: 'error',
+  unfinished: 'error',
 }
 
 /** Renders a test case for each scenario. An inconclusive one is an `error`, so CI is not green. */
@@ -26,6 +36,7 @@ export async function renderJunitReport(run: Run): Promise<string> {
     failures: count('failure'),
     errors: count('error'),
     skipped: count('skipped'),
+    ...(count('flakyFailure') > 0 && { flakes: count('flakyFailure') }),
     time: cases.reduce((total, { time = 0 }) => total + time, 0),
   })
   return `<?xml version="1.0" encoding="UTF-8"?>
@@ -48,7 +59,7 @@ async function readTestCases(run: Run): Promise<readonly TestCase[]> {
       name,
       classname: `${product} ${version}`,
       time: tookMs / 1000,
-      element: result === 'passed' ? undefined : result === 'failed' ? 'failure' : 'error',
+      element: ELEMENTS[result],
       message: because,
       type: result,
       output: renderPlainText([...failure, ...(await readSections(scenario))]),

@@ -1,4 +1,5 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
+import { isPass } from '../verdict/record/run-file.ts'
 import { listCaveatSections, listRunSections, readSections } from './content.ts'
 import { findTimeOrigin, formatOffset, listMoments } from './moments.ts'
 import { drawSparkline } from './news.ts'
@@ -37,19 +38,32 @@ export async function renderMarkdownReport(run: Run): Promise<string> {
 
 async function readDetails({ scenario, result }: OverviewRow): Promise<readonly Section[]> {
   const { timeline } = scenario.verdict
-  const moments =
-    result === 'passed' ? [] : listMoments(timeline, await readEvents(scenario), scenario.kind)
+  const moments = isPass(result)
+    ? []
+    : listMoments(timeline, await readEvents(scenario), scenario.kind)
   const rows = moments.map(({ at, text }) => [formatOffset(at - findTimeOrigin(timeline)), text])
   const events = { title: 'Events', isFolded: true, columns: ['Time', 'Event'], rows }
   return [...(await readSections(scenario)), events]
 }
 
 /** Markdown has no colours, so these marks show the result. */
-const MARKS = { passed: '✅', failed: '❌', error: '❌', inconclusive: '⚠️', unfinished: '⚠️' }
+const MARKS = {
+  passed: '✅',
+  flaky: '🔁',
+  noisy: '〰️',
+  failed: '❌',
+  error: '❌',
+  inconclusive: '⚠️',
+  unfinished: '⚠️',
+}
 
 function formatOverviewRow({ result, name, because, news, ...row }: OverviewRow): string[] {
   const { recovery, lostWrites, command, server = '' } = row
-  const what = news.text === undefined ? '' : `**${escaped(news.text)}:** `
+  const labels = [
+    ...(isPass(result) && result !== 'passed' ? [result] : []),
+    news.text ?? [],
+  ].flat()
+  const what = labels.length === 0 ? '' : `**${escaped(labels.join(', '))}:** `
   const title = `${MARKS[result]} **${escaped(name)}** ${escaped(server)}<br>${what}${escaped(because)}`
   const recoveries = `${formatFigure(recovery)} ${drawSparkline(news.recoveriesMs)}`
   return [title, recoveries, formatFigure(lostWrites), formatCode(command)]

@@ -3,6 +3,8 @@ import { fetchOutside } from '../lib/http.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { maskCredentials } from '../lib/secret.ts'
 import { getErrorMessage } from '../lib/until.ts'
+import { isPass } from '../verdict/record/run-file.ts'
+import { listBothNumbers } from './passes.ts'
 import { groupByKind, listMissingScenarios, type Run } from './read-run.ts'
 import type { Metric, ScenarioRun } from './run-kind.ts'
 
@@ -60,7 +62,7 @@ export function renderMetrics(run: Run): string {
   const missing = new Set([...listMissingScenarios(run), ...(file.leftOut ?? [])])
   const results = [
     ...worst.flatMap((each) => {
-      const isUnverified = each.entry.result === 'passed' && problems.length > 0
+      const isUnverified = isPass(each.entry.result) && problems.length > 0
       return listResultSamples(getLabels(each), isUnverified ? 'unverified' : each.entry.result)
     }),
     ...[...missing].flatMap((scenario) => listResultSamples({ scenario, product: '' }, 'missing')),
@@ -74,6 +76,7 @@ export function renderMetrics(run: Run): string {
       const samples = worst.map((each): Sample => [getLabels(each), read(each)])
       return toGauge(name, help, samples)
     }),
+    ...toGauge('qualified_pass_value', QUALIFIED_HELP, worst.flatMap(listQualifiedSamples)),
     ...toGauge('run_problems', 'Reasons why the run does not count, such as a missing shard.', [
       [ofRun, problems.length],
     ]),
@@ -83,6 +86,19 @@ export function renderMetrics(run: Run): string {
   ]
   return `${lines.join('\n')}\n`
 }
+
+const QUALIFIED_HELP =
+  'Both numbers of a flaky or noisy pass: the one that missed the limit, and the one that met it. In seconds, or a share.'
+
+const listQualifiedSamples = (scenario: ScenarioRun): readonly Sample[] =>
+  listBothNumbers(scenario.verdict, scenario.first).flatMap(({ objective, ...numbers }) =>
+    Object.entries(numbers).map(
+      ([limit, value]): Sample => [
+        { ...getLabels(scenario), objective: objective.id, limit },
+        objective.unit === 'ms' ? toSeconds(value) : value,
+      ],
+    ),
+  )
 
 const RESULT_HELP = 'How the scenario ended: 1 for its result, 0 for the others.'
 
@@ -102,7 +118,16 @@ export async function publishMetrics(place: string, body: string): Promise<void>
 }
 
 /** Sorted from best to worst. */
-const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
+const RESULTS = [
+  'passed',
+  'noisy',
+  'flaky',
+  'unverified',
+  'missing',
+  'inconclusive',
+  'error',
+  'failed',
+] as const
 
 /** Returns a scenario's labels. The version is left out, so that series survive an upgrade. */
 const getLabels = ({ entry, kind, plan, verdict }: ScenarioRun) => ({

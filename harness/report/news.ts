@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path'
 import { formatDate, formatMs, hours } from '../lib/time.ts'
+import { isPass } from '../verdict/record/run-file.ts'
 import { buildTrends, COMPARED, type PastResult, readHistory, toPastResult } from './history.ts'
 import type { Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
@@ -29,24 +30,25 @@ export type News = {
 
 export function compareWithEarlier(latest: ScenarioRun, all: readonly PastResult[]): News {
   const { name, attempts = [] } = latest.entry
-  const now = toPastResult('', name, latest.verdict, latest.plan.run?.settings)
+  const now = toPastResult('', name, latest, latest.plan.run?.settings)
   const { scenario, product, setting, started, result } = now
   const before = all.filter(
     (past) => past.scenario === scenario && past.product === product && past.setting === setting,
   )
-  const [{ slower, changes } = {}] = buildTrends([...before, now])
+  const [{ slower, changes, oftenFlaky } = {}] = buildTrends([...before, now])
   const last = before.at(-1)
-  const isPassed = result === 'passed'
+  const isPassed = isPass(result)
   const week = before.filter((past) => ageMs(past.started, started) < hours(7 * 24))
-  const bad = week.filter((past) => past.result !== 'passed').length
-  const isNew = !isPassed && last?.result === 'passed' && bad === 0
+  const bad = week.filter((past) => !isPass(past.result)).length
+  const isNew = !isPassed && last !== undefined && isPass(last.result) && bad === 0
   const newSince = isNew ? formatRelativeDay(last.started, started) : undefined
   const texts = [
     newSince && `new since ${newSince}`,
     !isPassed && bad > 0 && `${formatOrdinal(bad + 1)} time in 7 days`,
-    attempts.length > 1 && 'ran again',
-    isPassed && last !== undefined && last.result !== 'passed' && 'passes again',
-    changes !== undefined && 'flaky',
+    attempts.length > 1 && result !== 'flaky' && 'ran again',
+    isPassed && last !== undefined && !isPass(last.result) && 'passes again',
+    changes !== undefined && 'unstable',
+    oftenFlaky !== undefined && 'often flaky',
     isPassed && slower && `slower than usual, which is ${formatMs(slower.usualMs)}`,
   ].filter((text) => typeof text === 'string')
   return {

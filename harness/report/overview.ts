@@ -8,11 +8,12 @@ import {
   isRoutine,
   listHeadlinePhrases,
 } from '../verdict/caveats.ts'
-import type { RunFile } from '../verdict/record/run-file.ts'
+import { isPass, type RunFile, type ScenarioResult } from '../verdict/record/run-file.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { listFurtherCaveats } from './content.ts'
 import { listFailureSections } from './failure.ts'
 import { compareWithEarlier, type News } from './news.ts'
+import { describePass } from './passes.ts'
 import { collectCaveats, type Run } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import type { Section } from './section.ts'
@@ -36,7 +37,7 @@ export type OverviewRow = {
   readonly name: string
   /** The release, such as `vault 2.0.1`. Unset if no server was started. */
   readonly server: string | undefined
-  /** The reason for the result, or the title of a scenario that passed. */
+  /** The reason for the result, or the title of a scenario with a plain pass. */
   readonly because: string
   readonly news: News
   readonly recovery: Figure | undefined
@@ -59,17 +60,22 @@ export type Figure = {
 }
 
 /** A run is `unfinished` if it is in progress, was killed, or has a problem. */
-export type Result = 'failed' | 'error' | 'inconclusive' | 'unfinished' | 'passed'
+export type Result = ScenarioResult | 'unfinished'
 
 export const resultNames: Readonly<Record<Result, string>> = {
   failed: 'Failed',
   error: 'Error',
   inconclusive: 'Inconclusive',
   unfinished: 'Not finished',
+  flaky: 'Flaky',
+  noisy: 'Noisy',
   passed: 'Passed',
 }
 
-/** Returns the headline, a line `about` the run, its `rows` from worst to best, and its `failures`. */
+/**
+ * Returns the headline, a line `about` the run, its `rows` from worst to best, its `failures`, and
+ * the `qualified` passes, which are flaky or noisy.
+ */
 export function buildOverview(run: Run) {
   const order = Object.keys(resultNames)
   const rows = run.scenarios
@@ -83,6 +89,19 @@ export function buildOverview(run: Run) {
     about: describeRunContext(run),
     rows,
     failures: groupFailures(rows),
+    qualified: rows.flatMap(
+      ({
+        name,
+        scenario: {
+          entry: { result },
+          verdict,
+          first,
+        },
+      }) => {
+        const because = describePass(verdict, first)
+        return because === undefined ? [] : { result, name, because }
+      },
+    ),
   }
 }
 
@@ -92,7 +111,7 @@ export type Failure = OverviewRow & { readonly names: string }
 /** Groups the rows by their reason, because one broken procedure can fail half of a night. */
 function groupFailures(rows: readonly OverviewRow[]): readonly Failure[] {
   const groups = Map.groupBy(
-    rows.filter(({ result }) => result !== 'passed'),
+    rows.filter(({ result }) => !isPass(result)),
     ({ result, scenario }) => `${result} ${scenario.verdict.because}`,
   )
   return [...groups.values()].map((same) => {
@@ -105,28 +124,30 @@ function groupFailures(rows: readonly OverviewRow[]): readonly Failure[] {
 function buildHeadline({ file, problems, scenarios }: Run, rows: readonly OverviewRow[]): Headline {
   const all = file.asked.length
   const missing = all - rows.length
-  const [worst] = rows
+  const [worst] = rows.map(({ result }) => (isPass(result) ? 'passed' : result))
+  const results = Map.groupBy(rows, (row) => row.result)
   const steps = collectManualSteps(scenarios)
   const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [], notApplicable = [] } = file
   const others = notApplicable.flatMap(({ scenarios }) => scenarios).length
   const caveats = collectCaveats(scenarios)
   const omissions = [
+    ...(['flaky', 'noisy'] as const).flatMap((name) =>
+      results.has(name) ? `${results.get(name)?.length} ${name}` : [],
+    ),
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
     ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
     ...listHeadlinePhrases(caveats),
   ].join(', ')
-  const again = rows.filter(({ scenario }) => scenario.entry.attempts !== undefined).length
-  const result =
-    worst === undefined || (worst.result === 'passed' && missing > 0) ? 'unfinished' : worst.result
-  const results = Map.groupBy(rows, (row) => row.result)
+  const again = rows.filter((row) => row.result !== 'flaky' && row.scenario.earlier[0]).length
+  const result = worst === undefined || (worst === 'passed' && missing > 0) ? 'unfinished' : worst
   const each = [...results].map(
     ([name, { length }]) => `${length} ${resultNames[name].toLowerCase()}`,
   )
   const substitutions = findCaveats(caveats, 'substitution')
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
-    missing > 0 && worst?.result !== 'passed' && `There is no result for ${missing}.`,
+    missing > 0 && worst !== 'passed' && `There is no result for ${missing}.`,
     again > 0 && `${again} ran again, because the first attempt was stopped or the host was busy.`,
     leftOut.length > 0 && `The host could not run ${leftOut.join(', ')}.`,
     others > 0 && `Not applicable, and so not tested: ${count(others, 'scenario')}.`,
@@ -151,14 +172,14 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
 
 function summarizeRows(rows: readonly OverviewRow[], all: number): string {
   const [worst] = rows
-  if (worst === undefined || (worst.result === 'passed' && rows.length < all)) {
+  if (worst === undefined || (isPass(worst.result) && rows.length < all)) {
     return `There is no result for ${all - rows.length} of ${all} scenarios.`
   }
   const { name, scenario, result } = worst
-  if (result === 'passed' && all > 1)
+  if (isPass(result) && all > 1)
     return `${all === 2 ? 'Both' : `All ${all}`} scenarios met their objectives.`
   const fresh = rows.filter((row) => row.news.newSince !== undefined).map((row) => row.name)
-  const { because } = scenario.verdict
+  const because = describePass(scenario.verdict, scenario.first) ?? scenario.verdict.because
   const since = rows.find((row) => row.name === fresh[0])?.news.newSince
   const why = all === 1 || fresh.join() === name ? because : `${name}: ${because}`
   if (fresh.length === 0) return why
@@ -198,7 +219,8 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
   const outage = recovery ?? noOutage
   const loss = lostWrites ?? verdict.objectives.find(isBackupGap)
   // A passed row shows the scenario's title, because its summary would repeat the row's figures.
-  const because = result === 'passed' && (outage || lostWrites) ? verdict.title : verdict.because
+  const summary = result === 'passed' && (outage || lostWrites) ? verdict.title : verdict.because
+  const because = describePass(verdict, scenario.first) ?? summary
   const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
   const more = [
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { formatMs } from '../lib/time.ts'
-import { STALL_MS } from '../verdict/judge/cause.ts'
 import { formatFaultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
@@ -67,6 +66,9 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
 </figure>
 <p class="hint"><span>Drag to zoom. Click a step for its commands, or a moment for its logs.</span> <button hidden>Reset zoom</button></p>`
 }
+
+/** The sampler ends a sample at a stall of this length, so that the time of the stall is known. */
+const STALL_MS = 250
 
 type Sample = Omit<LoadSample, 'operation'>
 

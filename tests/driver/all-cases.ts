@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join, relative } from 'node:path'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
 import { findFirstTarget, findRequiredProduct } from '../../harness/drill/plan/needs.ts'
 import { judgesApplications } from '../../harness/drill/plan/plan-applications.ts'
 import { findScenariosRunning } from '../../harness/drill/plan/procedures.ts'
+import { countRequiredCores } from '../../harness/drill/plan/skip-reasons.ts'
 import type { Scenario } from '../../harness/drill/scenario.ts'
 import { loadProject } from '../../harness/project/project.ts'
 import { listProcedureNames, namePage, RUNBOOK } from '../../harness/runbook/built-in.ts'
@@ -87,10 +89,17 @@ const idleCase: Case = {
 
 /** The written cases, and two that are derived, so that no scenario or procedure is forgotten. */
 export const ALL_CASES: readonly CaseRun[] = [
-  ...runsOf('scenarios', scenarioCase),
+  ...runsOf('scenarios', scenarioCase).map(requireCores),
   ...written,
   ...runsOf('idle-procedures', idleCase),
 ]
+
+/** A load test that is too large for this host is listed as not run. */
+function requireCores(run: CaseRun): CaseRun {
+  const scenario = ALL_SCENARIOS.get(scenarioOf(run) ?? '') as Scenario
+  const cores = countRequiredCores(scenario, findFirstTarget(scenario))
+  return cores > availableParallelism() ? { ...run, needs: `${cores} cores` } : run
+}
 
 function commandFor(name: string): string {
   const scenario = ALL_SCENARIOS.get(name) as Scenario

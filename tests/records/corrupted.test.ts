@@ -20,6 +20,7 @@ import {
   clients,
   crash,
   disksLost,
+  disturbed,
   event,
   fault,
   faultOf,
@@ -282,14 +283,6 @@ const stepsThatFailed: Spoil = (run) => ({
 const stall =
   (after: number, delayMs: number): Spoil =>
   (run) => ({ ...run, host: [{ at: faultOf(run) + after, delayMs, idle: 0.4, diskMs: 1 }] })
-/** No node leads for 2 s after a stall of 1 s. */
-const election =
-  (at: number): Spoil =>
-  (run) =>
-    operations(({ value }, after) =>
-      value === 'leader' && after > at && after < at + 2000 ? { value: 'standby' } : undefined,
-    )(stall(at, 1000)(run))
-const electionAfterStall = [recovery(60_000), election(8000), bad(8000, 10_000)]
 
 type Defect = readonly [Reason | 'nothing', string, ...Spoil[]]
 /** Short defects are tried at 20 moments, because clients ask only now and then. */
@@ -571,7 +564,8 @@ const DEFECTS: readonly Defect[] = [
   ['slow-recovery', 'clients are served again after the limit', recovery(1000)],
   ['slow-recovery', 'there is a relapse after the limit', bad(6000, 6500)],
   ['slow-recovery', 'there is a relapse during the repair', inUsualCrash, bad(5500, 6000)],
-  ['busy-host', 'the limit is missed on a busy host', recovery(1000), busy],
+  ['slow-recovery', 'the limit is missed on a busy host', recovery(1000), busy],
+  ['disturbed', 'the limit is missed on a disturbed host', recovery(1000), disturbed],
   ['limit-inside', 'no request was sent when the limit was reached', recovery(2500)],
   [
     'no-duration',
@@ -635,10 +629,6 @@ const DEFECTS: readonly Defect[] = [
   ['limit-inside', 'no client made a new connection for 3 s', silent(6000, 9000, 'fresh')],
   ['nothing', 'the RTO is met even with such a relapse', recovery(60_000), silent(6000, 9000)],
   ['outage', 'clients get errors after a short stall', inCalm, stall(3000, 300), bad(3000, 5500)],
-  ['busy-host', 'a long stall causes an election', inCalm, election(3000), bad(3000, 5500)],
-  ['outage', 'a leader survives a stall, and fails', inCalm, stall(3000, 1000), bad(4500, 6000)],
-  ['outage', 'the outage outlasts any election', inCalm, election(1000), bad(1000, 10_000)],
-  ['outage', 'the outage began before the stall', inCalm, election(6000), bad(1000, 7000)],
   ['lost-write', 'a write is lost after a stall', stall(500, 1000), readBack({ value: null })],
   ['few-samples', 'k6 sent half of its requests', latency, loadPlan, load({ perSecond: 100 })],
   ['too-few-requests', 'clients ask too seldom for the objective', inCalm, noOutageOf(50)],
@@ -659,12 +649,11 @@ const DEFECTS: readonly Defect[] = [
     load({ after: 60 }),
     writes,
   ],
-  ['busy-host', 'one of 50 is slow on a busy host', latency, load({ slowest: 60, idle: 0.1 })],
+  ['slow-requests', 'one of 50 is slow on a busy host', latency, load({ slowest: 60, idle: 0.1 })],
   ['slow-requests', 'all are slow on a busy host', latency, load({ after: 60, idle: 0.1 })],
   ['few-samples', 'there are too few to see one failure of 1,000', errors, load({ perSecond: 40 })],
   ['slow-requests', 'one of 50 requests takes 60 ms', latency, load({ slowest: 60 })],
   ['slow-requests', 'they took 60 ms only before the fault', latency, load({ before: 60 })],
-  ['slow-requests', 'a busy host cannot explain 2 s', latency, load({ slowest: 2000, idle: 0.1 })],
   ['limit-inside', 'k6 could not send many requests', latency, load({ dropped: 50 })],
   ['nothing', 'k6 could not send too few to matter', latency, load({ dropped: 5 })],
   ['limit-inside', 'those that k6 could not send may have failed', errors, load({ dropped: 50 })],
@@ -786,8 +775,7 @@ const DEFECTS: readonly Defect[] = [
   ['doubt', 'the scenario says that it shows nothing', doubt('doubt')],
   ['early-outage', 'clients had bad responses before the fault', bad(-1900, -1500)],
   ['early-outage', 'clients had bad responses just before the fault', bad(-500, 0)],
-  ['nothing', 'a busy host delayed some responses before the fault', busy, bad(-600, -200)],
-  ['busy-host', 'a busy host delayed all responses before the fault', busy, bad(-1900, 0)],
+  ['early-outage', 'it was so on a busy host', busy, bad(-600, -200)],
   ['early-outage', 'it was so before a standby was killed', inCalm, bad(-1900, -1500)],
   [
     'nothing',
@@ -848,7 +836,7 @@ const DEFECTS: readonly Defect[] = [
     }),
   ],
   [
-    'busy-host',
+    'unexplained-outage',
     'there is one on a busy host, so no interference is suspected',
     busy,
     holding(2000),
@@ -935,17 +923,8 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
     [withObjectives(objectives.consistency({ source }))],
   ],
   ['failed', 'a step fails on a busy host', [busy, failure('step-failed')]],
-  [
-    'inconclusive',
-    'a step fails in an election that a stall caused',
-    [...electionAfterStall, failure('step-failed', 9000)],
-  ],
-  ['failed', 'a postcondition fails then', [...electionAfterStall, failure('postcondition', 9000)]],
-  [
-    'failed',
-    'a step fails after a stall without an election',
-    [stall(8000, 1000), failure('step-failed', 9000)],
-  ],
+  ['failed', 'a step fails on a disturbed host', [disturbed, failure('step-failed')]],
+  ['failed', 'a postcondition fails on a disturbed host', [disturbed, failure('postcondition')]],
   ['failed', 'a wait times out on a busy host', [busy, failure('timeout')]],
   [
     'failed',
@@ -959,7 +938,8 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
     [busy, bad(-1900, 0), failure('step-failed')],
   ],
   ['failed', 'clients get errors for 2 s on a busy host', [inCalm, busy, bad(3000, 5000)]],
-  ['inconclusive', 'requests time out for 2 s on a busy host', [inCalm, busy, timeOut(3000, 4000)]],
+  ['failed', 'requests time out for 2 s on a busy host', [inCalm, busy, timeOut(3000, 4000)]],
+  ['inconclusive', 'they time out on a disturbed host', [inCalm, disturbed, timeOut(3000, 4000)]],
   ['failed', 'requests time out for 9 s on a busy host', [inCalm, busy, timeOut(3000, 11_000)]],
   [
     'failed',
@@ -1061,8 +1041,6 @@ test('steal time sets no failed request aside', () => {
     'ms' in each && each.at > from && each.at < from + 1000 ? { ...each, ok: false } : each,
   )
   for (const objective of [latency, errors]) {
-    expect(judgeRun(objective({ ...run, host, load: failing })).reasons).toEqual([
-      'failed-requests',
-    ])
+    expect(judgeRun(objective({ ...run, host, load: failing })).reasons).toEqual(['disturbed'])
   }
 })

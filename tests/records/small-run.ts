@@ -141,6 +141,9 @@ export const second = (at: number, rest?: Partial<HostSample>): HostSample => ({
 /** A host that has no idle CPU during the whole run. */
 export const BUSY = Array.from({ length: 60 }, (_, i) => second(1000 * (i + 1), { idle: 0 }))
 
+/** A host whose CPUs other programs take during the whole run. */
+export const DISTURBED = BUSY.map((each) => ({ ...each, foreign: 0.5 }))
+
 /** The check of a repair. @param left what remains of the fault, if it was not repaired */
 export function repairCheck(fault: number, left?: string) {
   const outcome = left === undefined ? 'met' : 'missed'

@@ -216,6 +216,10 @@ export const busy: Spoil = (run) => ({
   ...run,
   host: Array.from({ length: 100 }, (_, i) => ({ at: 1000 * i, delayMs: 20, idle: 0, diskMs: 1 })),
 })
+export const disturbed: Spoil = (run) => ({
+  ...run,
+  host: busy(run).host.map((each) => ({ ...each, foreign: 0.5 })),
+})
 export const notReadBack = (...keys: readonly string[]) =>
   operations(({ lane, key }) =>
     lane === 'read-back' && keys.some((each) => key.startsWith(each)) ? 'drop' : undefined,

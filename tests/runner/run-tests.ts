@@ -15,8 +15,9 @@ import { type Item, type Selection, select } from './selection.ts'
 
 /**
  * Runs tests of the Vitest configuration in the working directory, and prints the summary.
- * @param cases the tests in the project `cases`. One that `needs` an unset environment variable is
- *   listed as not run. It counts for the exit code only if a filter has selected it.
+ * @param cases the tests in the project `cases`. One that `needs` something is listed as not run,
+ *   unless that is an environment variable which is set. It counts for the exit code only if a
+ *   filter has selected it.
  * @returns the exit code: see `exitCodeOf`
  * @throws {WrongInput} for an invalid selection
  */

@@ -23,27 +23,34 @@ export const HEADER = {
   host: HOST,
 }
 
-/** Writes a run with these records, as `vault-drill run` does, and returns its folder. */
+/**
+ * Writes a run with these records, as `vault-drill run` does, and returns its folder.
+ * @param records one for each scenario, or a list with one for each of its attempts
+ */
 export function writeRun(
   out: string,
-  records: readonly RunRecord[],
+  records: readonly (RunRecord | readonly RunRecord[])[],
   header: Partial<RunHeader> = {},
 ): string {
+  const attempts = records.map((each) => [each].flat())
+  const plans = attempts.map(([first]) => (first as RunRecord).plan)
   const run = RunFolder.create(
-    findKind((records[0] as RunRecord).plan),
+    findKind(plans[0] as RunRecord['plan']),
     out,
     header.suite ?? 'run',
     {
       ...HEADER,
-      selection: { scenarios: records.map(({ plan }) => plan.name), servers: [] },
+      selection: { scenarios: plans.map(({ name }) => name), servers: [] },
       ...header,
     },
-    records.map(({ plan }) => plan),
+    plans,
   )
   run.plans.forEach((plan, i) => {
-    const record = { ...(records[i] as RunRecord), plan }
-    writeRecord(run.begin(plan, HOST), record)
-    run.end(plan, judgeRecord(findKind(plan), record))
+    for (const attempt of attempts[i] ?? []) {
+      const record = { ...attempt, plan }
+      writeRecord(run.begin(plan, HOST), record)
+      run.end(plan, judgeRecord(findKind(plan), record))
+    }
   })
   run.close([])
   return run.path

@@ -25,7 +25,7 @@ export default scenario('', {
   objectives: [noLostWrites()],
 })`
 
-/** Fails a check. A missed time would be inconclusive on a busy host. */
+/** Fails a check. A missed time would be inconclusive on a disturbed host. */
 const RED = `import { noLostWrites, scenario } from 'vault-drill'
 export default scenario('', {
   body: async (drill) => void (await drill.check('the number of nodes', 9, async () => 3)),

@@ -1,5 +1,6 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { describeLastSeen, isBug } from '../../lib/until.ts'
+import { RequestFailed } from '../../lib/http.ts'
+import { describeLastSeen, isBug, WaitTimeoutError } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { CheckResult } from '../../verdict/record/record.ts'
 
@@ -32,6 +33,7 @@ export async function runCheck(
   { cluster, events, signal }: CheckScope,
 ): Promise<CheckResult> {
   signal.throwIfAborted()
+  const startMs = performance.now()
   let result: CheckResult
   try {
     result = { ...about, outcome: 'met', saw: await observe(signal) }
@@ -40,6 +42,11 @@ export async function runCheck(
     if (isBug(error) || cluster.isPlatformError(error)) throw error
     const outcome = error instanceof Unchecked ? 'not-checked' : 'missed'
     result = { ...about, outcome, saw: describeLastSeen(error) }
+    // Without a response, the check has seen no wrong state, and only its time has run out.
+    const last = error instanceof WaitTimeoutError ? error.cause : error
+    if (last instanceof RequestFailed && last.isTimeout) {
+      result.waitedMs = Math.ceil(performance.now() - startMs)
+    }
   }
   events.add({ type: 'check', ...result })
   return result

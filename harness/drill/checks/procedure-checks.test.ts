@@ -1,7 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { rejected, testDecision } from '../../../tests/support/test-decision.ts'
-import { NotYet, WaitTimeoutError } from '../../lib/until.ts'
+import { RequestFailed } from '../../lib/http.ts'
+import { NotYet, TimedOut, WaitTimeoutError } from '../../lib/until.ts'
 import { type Check, Unchecked } from './check.ts'
 import {
   type Condition,
@@ -138,3 +139,15 @@ test.each([
     expect(isRead).toBe(wanted)
   },
 )
+
+test.each([
+  ['no response', new RequestFailed('vault-1', new TimedOut('timeout'), true), true],
+  ['a refused connection', new RequestFailed('vault-1', new Error('ECONNREFUSED'), false), false],
+  ['a wrong state', new NotYet('2 voters'), false],
+])('whether a postcondition that last saw %s is only a missed time', async (_, last, isTime) => {
+  const { events, run } = start()
+  await expect(run([throws(new WaitTimeoutError('it', 1, last))])).rejects.toThrow(
+    PostconditionMissed,
+  )
+  expect(events.map((each) => 'waitedMs' in each)).toEqual([isTime])
+})

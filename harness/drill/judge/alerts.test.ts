@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { BUSY, fault, type Parts, smallFacts } from '../../../tests/records/small-run.ts'
+import { BUSY, DISTURBED, fault, type Parts, smallFacts } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { readUserConfig } from '../../project/user-config.ts'
 import type { Event, EventOf } from '../../verdict/record/record.ts'
@@ -17,7 +17,8 @@ test.each<[string, Parts, Outcome, number?]>([
   ['is delivered with the fault', { events: [FAULT, alert(1000)] }, 'met'],
   ['is delivered at the limit', { events: [FAULT, alert(6000)] }, 'met'],
   ['is delivered after the limit', { events: [FAULT, alert(6001)] }, 'late-alert'],
-  ['is late on a busy host', { events: [FAULT, alert(7000)], host: BUSY }, 'busy-host'],
+  ['is late on a busy host', { events: [FAULT, alert(7000)], host: BUSY }, 'late-alert'],
+  ['is late on a disturbed host', { events: [FAULT, alert(7000)], host: DISTURBED }, 'disturbed'],
   ['stays silent on a busy host', { events: [FAULT], host: BUSY }, 'late-alert', 58_000],
   [
     'stays silent while others fire',

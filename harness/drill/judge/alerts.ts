@@ -2,8 +2,8 @@ import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, NO_FAULT, unended } from '../../verdict/judge/judgement.ts'
+import { weighMiss } from '../../verdict/judge/noise.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 
 /** Judges whether the named alert fired within the limit after the first fault, and not before it. */
@@ -27,10 +27,8 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
     return { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }
   const missed: Judgement = { result: 'missed', reason: 'late-alert', ...about, because }
-  // A busy host can delay an alert, but cannot suppress it.
-  const delayMs =
-    first === undefined ? 0 : estimateHostDelay(facts, { from: fault.issued, to: first.at })
-  return applyBestCase(missed, afterMs - withinMs, delayMs)
+  const time = { from: fault.issued, to: fault.issued + afterMs }
+  return weighMiss(missed, facts.host, time, afterMs - withinMs)
 }
 
 /** Explains the most common false alert. It was seen on Vault 2.0.1. */

@@ -8,6 +8,7 @@ import {
 import { judgeSpoiled } from '../../../tests/records/judge-spoiled.ts'
 import {
   BUSY,
+  DISTURBED,
   fault,
   type Parts,
   smallFacts,
@@ -282,7 +283,8 @@ test('Vault is not blamed for a manual step that only an instance has needed', (
 test.each<[string, Case, Outcome]>([
   ['recovers at the limit', {}, 'met'],
   ['recovers after the limit', LATE, 'slow-recovery'],
-  ['is late on a busy host', { ...LATE, host: BUSY }, 'busy-host'],
+  ['is late on a busy host', { ...LATE, host: BUSY }, 'slow-recovery'],
+  ['is late on a disturbed host', { ...LATE, host: DISTURBED }, 'disturbed'],
   ['recovers soon after a step', { ...LATE, events: [step(10_000, 13_010)] }, 'met'],
   [
     'recovers soon after a failed step',

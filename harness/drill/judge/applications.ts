@@ -2,6 +2,7 @@ import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
+import { weighMiss } from '../../verdict/judge/noise.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import {
   InstanceName,
@@ -13,7 +14,6 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Downtime, InstanceOnTimeline, ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
-import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
 
@@ -203,11 +203,23 @@ function judgeDowntime(
     rto !== undefined && total > rto.withinMs && to - since <= delayMs
       ? `the RTO is ${formatMs(rto.withinMs)}`
       : `the limit is ${formatMs(delayMs)}`
+  const weigh = (missed: Judgement): Judgement => {
+    const rtoMs = rto?.withinMs ?? Infinity
+    if (added.assumedMs >= rtoMs) return missed
+    const limits = [
+      { time: { from: since, to }, excessMs: to - since - delayMs },
+      { time: { from, to }, excessMs: total - rtoMs },
+    ].filter(({ excessMs }) => excessMs > 0)
+    const weighed = limits.map(({ time, excessMs }) =>
+      weighMiss(missed, facts.host, time, excessMs),
+    )
+    return pickWorst(weighed) ?? missed
+  }
   if (isOpen) {
     const about = { ...unended(total), detail: `still down ${lag}; ${limit}` }
     const because = `was still down ${lag}; ${limit}; ${explain(instance, facts)}`
     return overMs > 0
-      ? { result: 'missed', reason: 'no-recovery', ...about, because }
+      ? weigh({ result: 'missed', reason: 'no-recovery', ...about, because })
       : { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }
   const detail = added.assumedMs > 0 ? `${lag}; ${describeSum(measuredMs, added)}` : lag
@@ -221,8 +233,7 @@ function judgeDowntime(
   const isVaultLate = to - since <= delayMs && vaultMs > (rto?.withinMs ?? Infinity)
   const why = isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)
   const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${why}`
-  const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-  return applyBestCase(missed, overMs, estimateHostDelay(facts, { from: since, to }))
+  return weigh({ result: 'missed', reason: 'slow-recovery', ...about, because })
 }
 
 const REDEPLOY = 'redeploy it with a new secret ID (see after-restore)'

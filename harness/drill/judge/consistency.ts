@@ -4,7 +4,6 @@ import { findChecks } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
-import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { describeStaleReads, type MayLag } from './standby-reads.ts'
 import { splitAtLosses } from './timeline.ts'
@@ -331,8 +330,7 @@ function checkResponseCount(facts: Facts): Objection | undefined {
     const { length } = responses.filter(({ call }) => call >= from && call <= until)
     if (length > 0 && length >= (plan.clients.register * (to - from)) / 2000) return undefined
     const because = `only ${length} responses for shared secrets ${when}`
-    const reason = wasBusy(facts, { from, to }) ? 'busy-host' : 'few-responses'
-    return { reason, because } as const
+    return { reason: 'few-responses', because } as const
   }
   const [first] = faults
   const issued = first?.issued ?? watched.to

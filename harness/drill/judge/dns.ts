@@ -1,11 +1,13 @@
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, pickWorst } from '../../verdict/judge/judgement.ts'
+import { weighMiss } from '../../verdict/judge/noise.ts'
 import { isService, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 
 /** Judges how long clients kept using the old region after each DNS change. */
-export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, { events, history }: Facts): Judgement {
+export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, facts: Facts): Judgement {
+  const { events, history, host } = facts
   const changes = ofType(events, 'dns')
   const judged = changes.map(({ at, region }, i): Judgement => {
     const until = changes[i + 1]?.at ?? Number.POSITIVE_INFINITY
@@ -16,9 +18,10 @@ export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, { events, history }: 
     const isOver = asked.length > 0 && asked.at(-1) !== old
     if (isOver && took <= withinMs) return { result: 'met', ...about }
     const because = `clients still went to ${old?.region ?? 'nowhere'} ${formatMs(took)} after DNS had named ${region}`
-    return took > withinMs
-      ? { result: 'missed', reason: 'slow-dns', because, ...about }
-      : { result: 'inconclusive', reason: 'short-watch', because, ...about }
+    if (took <= withinMs)
+      return { result: 'inconclusive', reason: 'short-watch', because, ...about }
+    const missed: Judgement = { result: 'missed', reason: 'slow-dns', because, ...about }
+    return weighMiss(missed, host, { from: at, to: at + took }, took - withinMs)
   })
   const because = 'the DNS record was not changed'
   return pickWorst(judged) ?? { result: 'inconclusive', reason: 'no-fault', measured: '–', because }

@@ -107,7 +107,21 @@ test.each<[string, Parts, string]>([
     late(hang(20_000, 30_000), hang(31_010, 40_000)),
     'unexplained-outage all',
   ],
-  ['a stall explains a late outage', { ...late(), host: [second(30_000, { delayMs: 1000 })] }, ''],
+  [
+    'the host is busy in a late outage',
+    { ...late(), host: [second(31_000, { idle: 0 })] },
+    'unexplained-outage met',
+  ],
+  [
+    'the host is busy before a late outage',
+    { ...late(), host: [second(30_000, { idle: 0 })] },
+    'unexplained-outage all',
+  ],
+  [
+    'the host is busy in an early outage',
+    { ...traffic([5000, 7000]), host: [second(6000, { idle: 0 })] },
+    'early-outage met',
+  ],
   ['a single late request fails', traffic([30_000, 30_100]), ''],
 ])('the doubts when %s', (_, { events = [], history = [], ...parts }, expected) => {
   const all = { events: [...FAULT, ...events], history: [...history, request('read-back', 60_000)] }

@@ -2,11 +2,11 @@ import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import { type Doubt, findClockJump, listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
+import { wasBusy } from '../../verdict/judge/noise.ts'
 import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
 import { getEndTime } from '../../verdict/judge/writes.ts'
-import type { Operation } from '../../verdict/record/record.ts'
+import type { Operation, Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
-import { estimateOutageDelay, wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { isInForce } from './recoveries.ts'
 import { findFirstAction, findFirstChange } from './timeline.ts'
@@ -85,11 +85,11 @@ function isIdentifiedByData(restoredAt: number, { events, writes }: Facts): bool
 /** Interference casts doubt on all results, including missed objectives. */
 const doubtAll = (reason: Reason, because: string): Doubt => ({ reason, because, about: 'all' })
 
-/** Unlike interference, a busy host casts doubt only on a pass, and never hides a failure. */
-const blameBusyHost = (because: string): Doubt => ({
-  reason: 'busy-host',
-  because: `${because}, on a busy host`,
-  about: 'met',
+/** An outage on a busy host is no sign of interference, so it never hides a failure. */
+const doubtOutage = (reason: Reason, because: string, { host }: Facts, outage: Span): Doubt => ({
+  reason,
+  because,
+  about: wasBusy(host, outage) ? 'met' : 'all',
 })
 
 /** Finds failed requests and elections before the first fault. */
@@ -97,14 +97,12 @@ function findEarlyFailures(facts: Facts): readonly Doubt[] {
   const { plan, timeline } = facts
   const begun = findFirstChange(timeline)
   const steady = { from: begun - plan.steadyMs, to: begun }
-  const early = timeline.outages
+  const because = 'client requests failed before the first fault'
+  const doubts = timeline.outages
     .filter(({ noticed, to, isHole }) => !isHole && noticed < begun && to > steady.from)
-    .map((outage) => ({ ...outage, to: Math.min(outage.to, begun) }))
-    .filter((span) => estimateOutageDelay(facts, span) < span.to - span.from)
-  const doubts = early.map((span) => {
-    const because = 'client requests failed before the first fault'
-    return wasBusy(facts, span) ? blameBusyHost(because) : doubtAll('early-outage', because)
-  })
+    .map(({ from, to }) =>
+      doubtOutage('early-outage', because, facts, { from, to: Math.min(to, begun) }),
+    )
   // Require a different node: after a timed-out health check, the same leader is listed again.
   const leader = timeline.leaders.find(
     ({ node, from }, i, all) => from >= steady.from && from < begun && node !== all[i - 1]?.node,
@@ -133,11 +131,8 @@ function findUnexplainedOutages(facts: Facts): readonly Doubt[] {
       const acts = [...steps, ...restarts, ...(hasLeaderEnded(from, to) ? [] : returns)]
       const isPlanned = acts.some((act) => act.from <= to && act.to >= from)
       const isOfFault = cause !== undefined || faults.some((fault) => isInForce(fault, from))
-      const isOfHost = outages.every(
-        (each) => estimateOutageDelay(facts, each) >= each.to - each.from,
-      )
       const isRepeated = outages.some(({ lastBad = from }) => lastBad > from)
-      return !isOfFault && !isPlanned && !isOfHost && isRepeated
+      return !isOfFault && !isPlanned && isRepeated
     })
     .map(({ from, to }): Doubt => {
       const because = `clients were not served for ${formatMs(to - from)}, and no fault or repair step explains it`
@@ -148,9 +143,7 @@ function findUnexplainedOutages(facts: Facts): readonly Doubt[] {
         ? `${because}; ${hung.node} did not respond`
         : ended && describeUntargetedExit(ended)
       if (own !== undefined) return { reason: 'unexplained-outage', because: own, about: 'met' }
-      return wasBusy(facts, { from, to })
-        ? blameBusyHost(because)
-        : doubtAll('unexplained-outage', because)
+      return doubtOutage('unexplained-outage', because, facts, { from, to })
     })
 }
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import {
+  DISTURBED,
   error,
   fault,
   type Parts,
   probe,
   request,
-  second,
   smallFacts,
   smallRun,
   step,
@@ -13,7 +13,7 @@ import {
   transfer,
 } from '../../../tests/records/small-run.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
-import type { Event, Operation } from '../../verdict/record/record.ts'
+import type { Operation } from '../../verdict/record/record.ts'
 import { findDrillEnding } from './ending.ts'
 
 const refusals = (length: number) => [
@@ -22,11 +22,6 @@ const refusals = (length: number) => [
   probe('a', 99),
 ]
 const lastWriteAt = (call: number) => ({ plan: traffic().plan, history: [request('write', call)] })
-const stalled = (outage: readonly [number, number], ...events: readonly Event[]): Parts => ({
-  ...traffic(outage),
-  host: [second(10_000, { delayMs: 1000 })],
-  events,
-})
 const STEP_FAILS = error(12_000, 'cluster', 'step-failed')
 
 test.each<[string, Parts, string]>([
@@ -75,30 +70,14 @@ test.each<[string, Parts, string]>([
     'error harness-error',
   ],
   [
-    'a step fails in the outage of a stall',
-    stalled([10_000, 13_000], STEP_FAILS),
-    'inconclusive busy-host',
-  ],
-  [
-    'a step fails before that outage',
-    stalled([12_000, 13_000], STEP_FAILS),
-    'failed cluster-error',
-  ],
-  ['a step fails in an older outage', stalled([5000, 13_000], STEP_FAILS), 'failed cluster-error'],
-  [
-    'a step fails long after a stall',
-    stalled([10_000, 13_000], { ...STEP_FAILS, at: 16_000 }),
+    'a step fails on a disturbed host',
+    { host: DISTURBED, events: [STEP_FAILS] },
     'failed cluster-error',
   ],
   [
-    'a fault coincides with a stall',
-    stalled([10_000, 13_000], fault(1), fault(10_000), STEP_FAILS),
-    'failed cluster-error',
-  ],
-  [
-    'a wait times out during a stall',
-    stalled([10_000, 13_000], fault(1), error(12_000, 'cluster', 'timeout')),
-    'failed cluster-error',
+    'a wait runs out on a disturbed host',
+    { host: DISTURBED, events: [fault(1), error(12_000, 'cluster', 'timeout')] },
+    'inconclusive disturbed',
   ],
 ])('how a run ends when %s', (_, parts, expected) => {
   const ending = findDrillEnding(smallFacts(parts))

@@ -5,8 +5,8 @@ import {
   findFirstError,
   findInterruption,
 } from '../../verdict/judge/ending.ts'
-import { findPhaseStart } from '../../verdict/judge/timeline.ts'
-import { findStalls, isDuring } from './busy-host.ts'
+import { weighTimeout } from '../../verdict/judge/noise.ts'
+import { findChecks, findPhaseStart } from '../../verdict/judge/timeline.ts'
 import type { Facts } from './facts.ts'
 
 /** The clients finish their requests before they end, which takes at most 5 s. */
@@ -14,10 +14,7 @@ const SILENCE_MS = 10_000
 
 /** Finds why a scenario ended early, and who is to blame. Returns `undefined` if it completed. */
 export const findDrillEnding = (facts: Facts): Ending | undefined =>
-  findInterruption(facts) ??
-  findClientFailure(facts) ??
-  findStallFailure(facts) ??
-  findFailure(facts, facts.timeline)
+  findInterruption(facts) ?? findClientFailure(facts) ?? findClusterFailure(facts)
 
 function findClientFailure(facts: Facts): Ending | undefined {
   const { plan, history, timeline, dataLosses } = facts
@@ -40,18 +37,15 @@ function findClientFailure(facts: Facts): Ending | undefined {
   return undefined
 }
 
-function findStallFailure(facts: Facts): Ending | undefined {
+/** A wait that ran out is a missed time. A wrong state or a failed command never depends on noise. */
+function findClusterFailure(facts: Facts): Ending | undefined {
+  const { events, host, timeline } = facts
+  const ending = findFailure(facts, timeline)
   const error = findFirstError(facts)
-  const isCommandError = error?.kind === 'step-failed' || error?.kind === 'other'
-  if (!isCommandError || !hasStallCostLeader(facts, error.at)) return undefined
-  const because = `the host stalled, the cluster lost its leader, and then: ${error.message}`
-  return { result: 'inconclusive', reason: 'busy-host', kind: error.kind, because }
-}
-
-/** Whether a host stall caused an election, during which even a correct command fails. */
-function hasStallCostLeader(facts: Facts, at: number): boolean {
-  const { outages, faults } = facts.timeline
-  const stalls = findStalls(facts).filter((stall) => isDuring([stall], at))
-  if (faults.some(({ issued }) => isDuring(stalls, issued))) return false
-  return outages.some(({ from, hasErrors }) => hasErrors && from < at && isDuring(stalls, from))
+  if (ending === undefined || error === undefined) return ending
+  const [check] = findChecks(events, 'postcondition', 'missed')
+  const { at: to, waitedMs } = (error.kind === 'postcondition' && check) || error
+  if (waitedMs !== undefined) return weighTimeout(ending, host, { from: to - waitedMs, to })
+  const { from = 0 } = timeline.phases.findLast((phase) => phase.from < to) ?? {}
+  return error.kind === 'timeout' ? weighTimeout(ending, host, { from, to }) : ending
 }

@@ -151,7 +151,7 @@ test('a check that expects "yes" says only what it found', () => {
 test.each<[string, Parts, boolean]>([
   ['a drill on a busy host', {}, true],
   ['a drill on an idle host', { host: [] }, false],
-  ['a load', { plan: { load: { perSecond: 1, lengthMs: 1, writes: 0 } } }, false],
+  ['a load', { plan: { load: { perSecond: 1, lengthMs: 1, writes: 0 } } }, true],
 ])('whether %s runs again after a timeout of the harness', (_, parts, isAgain) => {
   const events = [error(1, 'harness', 'timeout')]
   expect(judge({ host: BUSY, events, ...parts }).runAgainAlone).toBe(isAgain)

@@ -1,6 +1,5 @@
 import type { Caveat } from '../../verdict/caveats.ts'
 import { judgeChecks } from '../../verdict/judge/checks.ts'
-import type { Ending } from '../../verdict/judge/ending.ts'
 import {
   type Assessment,
   buildVerdict,
@@ -11,11 +10,10 @@ import {
 } from '../../verdict/judge/judge.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
-import type { ObjectiveResult, Reason, Timeline, Verdict } from '../../verdict/record/verdict.ts'
+import type { ObjectiveResult, Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
 import { judgeApplications, listApplicationCaveats } from './applications.ts'
-import { wasOftenBusy } from './busy-host.ts'
 import { judgeConsistency, judgeReplicas } from './consistency.ts'
 import { judgeDns } from './dns.ts'
 import { findDoubts } from './doubts.ts'
@@ -27,6 +25,7 @@ import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
+import { decideSecondAttempt } from './second-attempt.ts'
 import { describeData, listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
@@ -34,8 +33,8 @@ export function judgeDrill(record: DrillRecord): Verdict {
   const facts = deriveFacts(record)
   const assessment = assessDrill(facts)
   const verdict = buildVerdict(record, assessment)
-  const runAgainAlone = mayPassAlone(verdict, assessment.ending, facts)
-  return { ...verdict, data: describeData(record), runAgainAlone }
+  const again = decideSecondAttempt(verdict, assessment.ending, facts)
+  return { ...verdict, data: describeData(record), ...again }
 }
 
 function assessDrill(facts: Facts): Assessment {
@@ -49,7 +48,7 @@ function assessDrill(facts: Facts): Assessment {
         : judgeObjective(objective, JUDGES, facts),
     ),
     ...judgeRepairs(facts),
-    ...judgeChecks(events, (check) => needsNoProcedure(check, facts)),
+    ...judgeChecks(events, facts.host, (check) => needsNoProcedure(check, facts)),
   ]
   return {
     timeline,
@@ -119,23 +118,6 @@ function summarizeDrill(objectives: readonly ObjectiveResult[]): readonly string
     .slice(0, 1)
     .map(({ measured }) => `slowest application: ${measured}`)
   return [summarizeResults(objectives.filter(({ kind }) => kind !== 'application')), ...slowest]
-}
-
-/** The reasons for an inconclusive result that a busy host can explain. */
-const SPEED_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
-
-/** Whether a busy host is the only reason why a run has no clear result. A failure is final. */
-function mayPassAlone({ result, reasons }: Verdict, ending: Ending | undefined, facts: Facts) {
-  const { plan, host } = facts
-  // No retry for load tests, which already ran alone, or for runs that involve a person.
-  if (plan.load !== undefined || plan.attended) return false
-  if (result === 'error') return ending?.kind === 'timeout' && wasOftenBusy(host)
-  if (ending !== undefined) return false
-  return (
-    result === 'inconclusive' &&
-    (reasons.includes('busy-host') || wasOftenBusy(host)) &&
-    reasons.every((reason) => SPEED_REASONS.includes(reason))
-  )
 }
 
 /** Lists what a drill installed and assumed. */

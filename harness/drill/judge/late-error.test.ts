@@ -1,12 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import {
-  busy,
-  crash,
-  event,
-  faultOf,
-  operations,
-  withObjectives,
-} from '../../../tests/records/spoil.ts'
+import { crash, event, faultOf, operations, withObjectives } from '../../../tests/records/spoil.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { failover } from '../../project/objective-factories.ts'
 import { findPhaseStart } from '../../verdict/judge/timeline.ts'
@@ -18,8 +11,8 @@ const harnessError = (after: number, kind: 'timeout' | 'other') =>
 const tooSlow = withObjectives(failover(500, { source: 'test' }))(crash)
 
 describe('an error of the harness after data was read back', () => {
-  test('hides no missed objective, and gives it no second attempt on a busy host', () => {
-    const verdict = judgeRun(harnessError(collecting, 'timeout')(busy(tooSlow)))
+  test('hides no missed objective, and gives it no second attempt', () => {
+    const verdict = judgeRun(harnessError(collecting, 'timeout')(tooSlow))
     expect(verdict).toMatchObject({ result: 'failed', runAgainAlone: false })
     expect(verdict.reasons[0]).toBe('slow-recovery')
   })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import {
   BUSY,
+  DISTURBED,
   fault,
   type Parts,
   second,
@@ -13,8 +14,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, LoadSample } from '../../verdict/record/record.ts'
 import type { LoadPlan } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
-import { judgeLoad } from './latency.ts'
-import { isLongEnough } from './set-aside.ts'
+import { isLongEnough, judgeLoad } from './latency.ts'
 
 const objective: ObjectiveOf<'latency'> = {
   id: 'p99',
@@ -99,24 +99,25 @@ describe('on a shared host', () => {
 
   test.each<[string, Partial<HostSample>, string]>([
     ['steal time', { steal: 0.04 }, 'met'],
-    ['little steal time', { steal: 0.03 }, 'inconclusive'],
-    ['hardly any steal time', { steal: 0.01 }, 'missed'],
+    ['little steal time', { steal: 0.03 }, 'missed'],
     ['other programs', { foreign: 0.3 }, 'met'],
-    ['other programs on spare cores', { foreign: 0.3, pressure: 0.01 }, 'missed'],
-    ['pressure from our own containers', { pressure: 0.9 }, 'missed'],
-    ['no idle time because of our own containers', { pressure: 1, idle: 0 }, 'inconclusive'],
-    ['little idle time because of our own containers', { idle: 0.32 }, 'inconclusive'],
-    ['a third of the CPUs idle', { idle: 0.33 }, 'missed'],
-    ['a slow disk', { diskMs: 80 }, 'inconclusive'],
+    ['no idle time because of our own containers', { pressure: 1, idle: 0 }, 'missed'],
   ])('slow seconds with %s', (_, noise, result) => {
     expect(judgeOn(sometimes, sometimes, noise).result).toBe(result)
   })
 
-  test('the verdict has both numbers and the share', () => {
+  test('the value is that of all requests, and the other percentile stands beside it', () => {
     expect(judgeOn(sometimes, sometimes, { steal: 0.1 })).toMatchObject({
-      value: 4,
-      detail: expect.stringMatching(/^13 % of the time was set aside .* 90 ms in 11400 requests$/),
+      value: 90,
+      undisturbed: 4,
+      detail: expect.stringMatching(
+        /^4 ms in \d+ requests without the disturbed 12 % of the time$/,
+      ),
     })
+  })
+
+  test('a limit that all requests meet sets nothing aside', () => {
+    expect(judgeOn(() => false, sometimes, { steal: 0.1 })).not.toHaveProperty('undisturbed')
   })
 
   test('a slow second without an outside cause counts', () => {
@@ -124,14 +125,10 @@ describe('on a shared host', () => {
     expect(judgeOn(isSlow, sometimes, { steal: 0.1 }).result).toBe('missed')
   })
 
-  test('a little steal time does not hide a pause of 300 ms', () => {
-    const host = sampleHost(sometimes, { steal: 0.04 })
-    const judged = judge(60, (second) => (sometimes(second) ? 300 : 4), [], undefined, host)
-    expect(judged.result).toBe('inconclusive')
-  })
-
   test('at most half of the time is set aside', () => {
     expect(judgeOn(mostly, mostly, { steal: 0.1 }).result).toBe('inconclusive')
+    const often: When = (second) => second % 10 > 5
+    expect(judgeOn(often, often, { steal: 0.1 }).result).toBe('met')
     expect(judgeOn(() => false, mostly, { steal: 0.1 }).result).toBe('met')
   })
 
@@ -159,7 +156,11 @@ const send = (count: number, change: Partial<LoadSample> = {}): readonly LoadLin
 const ERRORS = { id: 'errors', kind: 'errors', atMost: 0.01 } as const
 const P90 = { ...objective, percentile: 90 }
 const SLOW = send(11, { ms: 100 })
-const FAILING = send(11, { ok: false })
+const FAILING = send(15, { ok: false })
+const LATER = send(0)
+  .slice(0, 200)
+  .map((line) => ({ ...line, at: line.at + 13_000 }))
+const STOLEN = second(9000, { steal: 0.1 })
 const planned = (lengthMs: number, doublings?: number) => ({
   load: { perSecond: 100, lengthMs, writes: 0, doublings },
 })
@@ -178,18 +179,26 @@ test.each<[string, ObjectiveOf<'latency' | 'errors'>, Parts, Outcome]>([
     'limit-inside',
   ],
   ['may have no error, and has none', { ...ERRORS, atMost: 0 }, { load: send(0) }, 'met'],
+  ['fails on a busy host', ERRORS, { load: FAILING, host: BUSY }, 'failed-requests'],
   [
-    'fails during a stall',
+    'fails in a disturbed second',
     ERRORS,
-    { load: FAILING, host: [second(9000, { delayMs: 500 })] },
-    'busy-host',
+    { load: [...FAILING, ...LATER], host: [STOLEN] },
+    'disturbed',
   ],
   [
-    'fails with constant steal time',
+    'fails in a disturbed second, for its p99',
     objective,
-    { load: FAILING, host: BUSY.map(({ at }) => second(at, { steal: 0.1 })) },
+    { load: [...send(20, { ok: false }), ...LATER], host: [STOLEN] },
+    'disturbed',
+  ],
+  [
+    'fails beside a disturbed second',
+    ERRORS,
+    { load: [...FAILING, ...LATER], host: [{ ...STOLEN, at: 7000 }] },
     'failed-requests',
   ],
+  ['is starved all the time', objective, { load: FAILING, host: DISTURBED }, 'disturbed'],
   [
     'drops requests during steal time',
     ERRORS,
@@ -203,33 +212,15 @@ test.each<[string, ObjectiveOf<'latency' | 'errors'>, Parts, Outcome]>([
     'met',
   ],
   [
-    'is slow in the backlog of a delay',
-    objective,
-    { load: SLOW, host: [second(7801, { delayMs: 100 })] },
-    'busy-host',
+    'is slow in the backlog of a disturbance',
+    P90,
+    { load: send(150, { ms: 100 }), host: [second(8000, { steal: 0.8 })] },
+    'met',
   ],
   [
     'is slow after that backlog',
-    objective,
-    { load: SLOW, host: [second(7800, { delayMs: 100 })] },
-    'slow-requests',
-  ],
-  [
-    'is slow into a delay',
-    objective,
-    { load: SLOW, host: [second(9199, { delayMs: 100 })] },
-    'busy-host',
-  ],
-  [
-    'is slow before a delay',
-    objective,
-    { load: SLOW, host: [second(9200, { delayMs: 100 })] },
-    'slow-requests',
-  ],
-  [
-    'is slow on a host that is tight at other times',
-    objective,
-    { load: SLOW, host: [2999, 61_001].map((at) => second(at, { idle: 0.2 })) },
+    P90,
+    { load: send(150, { ms: 100 }), host: [second(8000, { steal: 0.2 })] },
     'slow-requests',
   ],
   ['is 99 % of the planned one', objective, { load: send(0), plan: planned(13_130) }, 'met'],

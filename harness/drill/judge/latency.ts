@@ -1,23 +1,42 @@
 import { findMax } from '../../lib/extremes.ts'
+import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
-import { describeMeasurement, type Judgement, pickWorst } from '../../verdict/judge/judgement.ts'
+import {
+  describeMeasurement,
+  formatShare,
+  type Judgement,
+  pickWorst,
+} from '../../verdict/judge/judgement.ts'
+import {
+  blameDisturbance,
+  findDisturbances,
+  isMostlyDisturbed,
+  MAX_DISTURBED,
+  measureDisturbed,
+  wasBusy,
+} from '../../verdict/judge/noise.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, Span } from '../../verdict/record/record.ts'
 import type { SloPhase } from '../../verdict/record/verdict.ts'
 import type { LoadPlan } from '../record/plan.ts'
-import {
-  estimateSampleDelay,
-  findStalls,
-  getSampledSpan,
-  isDuring,
-  SATURATED_MS,
-  sum,
-} from './busy-host.ts'
 import type { Facts } from './facts.ts'
-import { findDisturbances, MAX_SET_ASIDE, measureSetAside, WARM_UP_MS } from './set-aside.ts'
 import { findFirstChange } from './timeline.ts'
 
 type LoadObjective = ObjectiveOf<'latency' | 'errors'>
+
+/** k6's users connect all at once, which alone makes responses late on a small host. */
+export const WARM_UP_MS = 3000
+
+/** Returns the maximum length of a measurement that needs `wantedMs` of undisturbed time. */
+export const computeMaxLoadMs = (wantedMs: number): number => wantedMs / (1 - MAX_DISTURBED)
+
+/** Whether a measurement can stop: it has `wantedMs` of undisturbed time, or its maximum length. */
+export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: number): boolean {
+  const lengthMs = span.to - span.from
+  return (
+    lengthMs - measureDisturbed(host, span) >= wantedMs || lengthMs >= computeMaxLoadMs(wantedMs)
+  )
+}
 
 /** The share of `countNeeded` that each phase requires. Some phases last only a few seconds. */
 const SHARES = { whole: 1, before: 0.1, outage: 0, procedure: 0.5, after: 1 }
@@ -136,10 +155,12 @@ function judgeGrowth(
   const measured = `${first.measured} at ${perSecond} requests a second`
   if (first.result !== 'met') return { ...first, measured }
   for (let doubled = 1; doubled <= doublings; doubled++) {
-    const { result, measured: more, because } = judgeAt(doubled)
+    const { result, measured: more, because, wasHostBusy } = judgeAt(doubled)
     const rate = perSecond * 2 ** doubled
-    if (result === 'missed')
-      return { ...first, measured: `${measured}; breaks at ${rate}: ${more}` }
+    if (result === 'missed') {
+      const where = wasHostBusy ? ' on a busy host' : ''
+      return { ...first, measured: `${measured}; breaks at ${rate}${where}: ${more}` }
+    }
     if (result === 'inconclusive') {
       const why = `at ${rate} requests a second, ${because}`
       return { ...first, measured: `${measured}; not clear at ${rate}`, because: why }
@@ -168,105 +189,49 @@ type Sample = {
 }
 
 /**
- * Judges all requests of a phase. If they miss the objective, judges only the seconds without host
- * noise. Failed requests always count.
+ * Judges all requests of a phase. If they do not meet the limit, the undisturbed seconds decide. The
+ * value is always that of all requests.
  */
-function judgePart(objective: LoadObjective, facts: Facts, part: LoadPhase): Judgement {
-  const all = judgeRequests(objective, facts, part)
+function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPhase): Judgement {
+  const all = judgeRequests(objective, part)
   const sent = { from: part.lines[0]?.at ?? 0, to: part.lines.at(-1)?.at ?? 0 }
-  const asideMs = measureSetAside(facts.host, sent)
-  if (asideMs === 0) return all
-  const disturbances = findDisturbances(facts.host)
-  const alwaysCounts = (line: LoadLine) => 'ok' in line && (!line.ok || objective.kind === 'errors')
-  const lines = part.lines.filter((line) => alwaysCounts(line) || !isDuring(disturbances, line.at))
-  if (lines.length === part.lines.length) return all
-  const quiet = judgeRequests(objective, facts, { ...part, lines })
-  const share = asideMs / (sent.to - sent.from)
-  const disturbed = `${formatShare(share)} of the time`
-  if (all.result !== 'met' && share <= MAX_SET_ASIDE) {
-    const detail = `${disturbed} was set aside for steal time or other programs; with it: ${all.measured}`
-    const doubt = quiet.result === 'met' && findUnexplained(objective, facts, part, lines)
-    return { ...quiet, detail, ...doubt }
+  if (all.result === 'met' || !wasBusy(host, sent)) return all
+  const onBusyHost = all.result === 'missed' ? { ...all, wasHostBusy: true as const } : all
+  const disturbedMs = measureDisturbed(host, sent)
+  if (disturbedMs === 0) return onBusyHost
+  const share = `${formatShare(disturbedMs / (sent.to - sent.from))} of the time`
+  if (isMostlyDisturbed(host, sent)) return blameDisturbance(all, share)
+  const disturbances = findDisturbances(host)
+  const judgeWithout = (maySetAside: (line: LoadLine) => boolean) => {
+    const isDisturbed = ({ at }: LoadLine) =>
+      disturbances.some(({ from, to }) => from <= at && at < to)
+    const lines = part.lines.filter((line) => !(maySetAside(line) && isDisturbed(line)))
+    return judgeRequests(objective, { ...part, lines })
   }
-  const cause = `steal time or other programs disturbed ${disturbed}`
-  const detail = `${cause}; without it: ${quiet.measured}`
-  if (all.result === 'met' || all.reason === 'failed-requests') return { ...all, detail }
-  const because = `${all.because}; ${cause}, and at most half may be set aside`
-  return { ...all, detail, result: 'inconclusive', reason: 'busy-host', because }
-}
-
-/** Finds requests in the excluded seconds that were slower than the host noise can explain. */
-function findUnexplained(
-  objective: LoadObjective,
-  facts: Facts,
-  part: LoadPhase,
-  kept: LoadPhase['lines'],
-) {
-  if (objective.kind === 'errors') return undefined
-  const unexplained = findDisturbances(facts.host).flatMap(({ delayMs, ...span }) =>
-    sliceLoad(part.name, part.lines, span).lines.filter(
-      (line) => 'ms' in line && line.ok && line.ms > objective.withinMs + delayMs,
-    ),
+  // A disturbance may explain a failed request, but no pass may rest on leaving one out.
+  const kept = judgeWithout(
+    (line) => 'dropped' in line || (line.ok && objective.kind === 'latency'),
   )
-  const sample = buildLoadSample(objective, { ...part, lines: [...kept, ...unexplained] })
-  if (judgeLatency(objective, sample).result === 'met') return undefined
-  const because = `${unexplained.length} requests in the disturbed seconds were slower than the disturbance explains`
-  return { result: 'inconclusive', reason: 'busy-host', because } as const
+  const quiet = kept.result === 'met' ? kept : judgeWithout(() => true)
+  const detail = `${quiet.measured} without the disturbed ${share}`
+  if (kept.result === 'met') {
+    const { reason: _, because: __, ...measurement } = all
+    return { ...measurement, result: 'met', undisturbed: kept.value, detail }
+  }
+  return { ...(quiet.result === 'missed' ? onBusyHost : blameDisturbance(all, share)), detail }
 }
 
-function judgeRequests(objective: LoadObjective, facts: Facts, part: LoadPhase): Judgement {
+function judgeRequests(objective: LoadObjective, part: LoadPhase): Judgement {
   const sample = buildLoadSample(objective, part)
   const { length } = sample.times
   if (hasTooFewRequests(objective, part)) {
     const because = `k6 completed only ${length} requests, and ${countNeededInPhase(objective, part)} are needed`
     return { ...FEW_SAMPLES, measured: `${length} requests`, because }
   }
-  const judge = (requests: Sample) =>
-    objective.kind === 'errors'
-      ? judgeErrors(objective, requests)
-      : judgeLatency(objective, requests)
-  const judged = judge(sample)
-  if (judged.result !== 'missed') return judged
-  const isMostlySlow = objective.kind === 'latency' && median(sample.times) > objective.withinMs
-  const best = judge(buildLoadSample(objective, toBestCase(part, facts, isMostlySlow)))
-  if (best.result === 'missed') return judged
-  const because = `${judged.because}, and the host was so busy that it may be the cause`
-  return { ...judged, result: 'inconclusive', reason: 'busy-host', low: best.value, because }
+  return objective.kind === 'errors'
+    ? judgeErrors(objective, sample)
+    : judgeLatency(objective, sample)
 }
-
-/** With less idle CPU time, p99 of a healthy cluster was 50 to 114 ms on two cores. */
-const IDLE_NEEDED = 0.33
-
-/**
- * Subtracts the delay that the host may have added to each request. This only decides between
- * missed and inconclusive. A host with some idle time explains a slow tail, but not a slow median.
- */
-function toBestCase(part: LoadPhase, facts: Facts, isMostlySlow: boolean): LoadPhase {
-  const stalls = findStalls(facts)
-  // Each second is judged alone, because a few tight seconds decide a high percentile.
-  const estimateDelay = (second: HostSample) => {
-    const isTight = !isMostlySlow && second.idle < IDLE_NEEDED
-    return Math.max(estimateSampleDelay(second), isTight ? SATURATED_MS : 0)
-  }
-  const delays = facts.host
-    .filter(({ at }) => at >= part.from && at <= part.to + 1000)
-    .map((second) => ({ ...getSampledSpan(second), ms: estimateDelay(second) }))
-    .filter(({ ms }) => ms > 0)
-  const lines = part.lines.map((line) => {
-    if (!('ms' in line)) return line
-    if (isDuring(stalls, line.at)) return { ...line, ms: 0, ok: true }
-    // Extend each delay by twice its length, the time needed to work off the backlog.
-    const met = delays.filter(
-      ({ from, to, ms }) => from < line.at + line.ms && line.at < to + 2 * ms,
-    )
-    const delayMs = findMax([0, ...met.map(({ ms }) => ms)])
-    return { ...line, ms: Math.max(0, line.ms - delayMs) }
-  })
-  return { ...part, lines }
-}
-
-const median = (numbers: readonly number[]): number =>
-  numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? Number.NaN
 
 const hasTooFewRequests = (objective: LoadObjective, part: LoadPhase): boolean =>
   buildLoadSample(objective, part).times.length < countNeededInPhase(objective, part)
@@ -334,5 +299,3 @@ function judgeLatency(
   const because = `the p${percentile} ${operation ? `${operation} ` : ''}latency was ${formatMs(value)}; the target is ${formatMs(withinMs)}`
   return { result: 'missed', reason: 'slow-requests', ...about, because }
 }
-
-const formatShare = (share: number): string => `${Number((100 * share).toPrecision(2))} %`

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { NO_CLIENTS } from '../../../tests/records/no-clients.ts'
 import {
-  BUSY,
   fault,
   type Parts,
   request,
@@ -128,7 +127,6 @@ const burst = (perSecond: number) => ({ clients: { ...NO_CLIENTS, burst: perSeco
 test.each<[string, Parts, Outcome]>([
   ['two were planned', { plan: burst(2) }, 'met'],
   ['three were planned', { plan: burst(3) }, 'few-writes'],
-  ['the host was busy', { plan: burst(3), host: BUSY }, 'busy-host'],
   ['the fault is part of a sequence', { plan: { ...burst(3), isSequence: true } }, 'met'],
 ])('one write in the second before a fault, when %s', (_, parts, outcome) => {
   const facts = smallFacts({ ...parts, events: [fault(5010)], history: journal('..........') })

@@ -13,7 +13,6 @@ import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'
-import { wasBusy } from './busy-host.ts'
 import { findUnverifiedData } from './doubts.ts'
 import type { Facts } from './facts.ts'
 import type { DataLoss } from './timeline.ts'
@@ -208,7 +207,7 @@ function checkWriteCount(facts: Facts): Objection | undefined {
     const servedMs = issued - Math.min(issued, Math.max(from, outage?.to ?? from))
     if (near.length >= ((perSecond / 2) * servedMs) / 1000) continue
     const because = `only ${formatItemCount(near, 'write')} had been acknowledged in the last second before "${formatFaultName(fault)}"`
-    return { reason: wasBusy(facts, { from, to: issued }) ? 'busy-host' : 'few-writes', because }
+    return { reason: 'few-writes', because }
   }
   return undefined
 }

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { judgeSpoiled } from '../../../tests/records/judge-spoiled.ts'
 import {
   BUSY,
+  DISTURBED,
   fault,
   type Parts,
   smallFacts,
@@ -71,10 +72,9 @@ const unsent = (from: number, to: number, { plan, history } = traffic()) => ({
 test.each<[string, Parts, number, Outcome]>([
   ['is certainly shorter than the limit', ONCE, 611, 'met'],
   ['may be as long as the limit', ONCE, 610, 'limit-inside'],
-  ['may be as long because of the host', { ...ONCE, host: BUSY }, 600, 'busy-host'],
   ['is certainly as long as the limit', ONCE, 500, 'outage'],
-  ['is too long because of the host', { ...ONCE, host: BUSY }, 110, 'busy-host'],
-  ['is too long despite the host', { ...ONCE, host: BUSY }, 109, 'outage'],
+  ['is too long on a disturbed host', { ...ONCE, host: DISTURBED }, 0, 'disturbed'],
+  ['is too long on a busy host', { ...ONCE, host: BUSY }, 500, 'outage'],
   ['has reached the limit at the end', traffic([59_500, 70_000]), 500, 'outage'],
   ['ends with the first step', { ...ONCE, events: [step(10_610, 11_000)] }, 100, 'met'],
   ['returns with errors', TWICE, 1000, 'outage'],
@@ -84,14 +84,14 @@ test.each<[string, Parts, number, Outcome]>([
     'follows a hole on a busy host',
     { ...unsent(9500, 10_000, ONCE), host: BUSY },
     1000,
-    'busy-host',
+    'limit-inside',
   ],
   ['may hide in a blind spot of the limit', unsent(1000, 1500), 500, 'met'],
   [
     'may hide in a longer one on a busy host',
     { ...unsent(1000, 1500), host: BUSY },
     499,
-    'busy-host',
+    'limit-inside',
   ],
   [
     'may hide in a tenth of the time',
@@ -103,7 +103,7 @@ test.each<[string, Parts, number, Outcome]>([
     'may hide in more of the time',
     { ...unsent(56_000, 56_700), events: [fault(55_000)], host: BUSY },
     0,
-    'busy-host',
+    'limit-inside',
   ],
   [
     'may hide in more of the time, below the limit',

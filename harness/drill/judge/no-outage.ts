@@ -1,10 +1,11 @@
+import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, unended } from '../../verdict/judge/judgement.ts'
+import { weighMiss } from '../../verdict/judge/noise.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
-import { applyBestCase, estimateBestCaseDelay, estimateHostDelay, sum } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { TOGETHER_MS } from './recoveries.ts'
 import { pickWorstOutage } from './recovery.ts'
@@ -34,15 +35,10 @@ export function judgeNoOutage(
     }
     if (high < ignoreBelowMs) return { result: 'met', ...about }
     const because = `clients were not served for ${formatMs(high)}, ${describeStart(outage)} (${outage.lane})`
+    if (low < ignoreBelowMs)
+      return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }
-    if (low >= ignoreBelowMs) {
-      const overMs = outage.to - outage.from - ignoreBelowMs
-      return applyBestCase(missed, overMs, estimateBestCaseDelay(facts, timeline, outage))
-    }
-    const open: Judgement = { ...missed, result: 'inconclusive', reason: 'limit-inside' }
-    const delayMs =
-      estimateBestCaseDelay(facts, timeline, outage) + (hole ? estimateHostDelay(facts, hole) : 0)
-    return applyBestCase(open, high - ignoreBelowMs, delayMs)
+    return weighMiss(missed, facts.host, outage, low - ignoreBelowMs)
   })
   const spots = blindSpots.filter(({ to }) => to > from)
   // Without a limit, a request may take as long as the clients wait for it.
@@ -81,7 +77,7 @@ function judgeCoverage(spots: readonly BlindSpot[], span: Span, facts: Facts): J
     if (blindMs <= MAX_BLIND_SHARE * (span.to - span.from)) return []
     return {
       result: 'inconclusive',
-      reason: estimateHostDelay(facts, span) > 0 ? 'busy-host' : 'limit-inside',
+      reason: 'limit-inside',
       measured: `not observed for ${formatMs(blindMs)}`,
       because: `no client sent a ${lane} request for ${formatMs(blindMs)} of ${formatMs(span.to - span.from)}`,
     }

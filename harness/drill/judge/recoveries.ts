@@ -3,7 +3,6 @@ import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { RELAPSE_MS } from '../../verdict/judge/timeline.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { estimateBestCaseDelay } from './busy-host.ts'
 import { findFirstAction } from './timeline.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
@@ -13,7 +12,7 @@ export type Recovery = {
   /** When the fault was issued, or when the first bad request was sent, if that was earlier. */
   readonly from: number
   readonly to: number
-  /** The end of the last outage that a busy host does not explain. */
+  /** The end of the last outage that clients saw. Later gaps in their requests may hide another. */
   readonly certainTo: number
   /** Whether the recovery is complete: clients were served for `holdMs` after the last outage. */
   readonly isOver: boolean
@@ -94,19 +93,14 @@ function measure(incident: Incident, record: DrillRecord, timeline: Timeline): R
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
   const from = findMin([issued, ...counted.map((outage) => outage.from)])
   const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
-  // For the lower bound, ignore later outages that a busy host fully explains.
-  const certain = outages.filter((outage) => {
-    const isLater = outage.from > (outages[0]?.to ?? 0)
-    return !isLater || estimateBestCaseDelay(record, timeline, outage) < outage.to - outage.from
-  })
-  const lastBad = findMax([0, ...certain.map((outage) => outage.lastBad ?? 0)])
+  const lastBad = findMax([0, ...outages.map((outage) => outage.lastBad ?? 0)])
   // The hold phase counts from the last failed request, because the first success may be slow.
   const calm = findMax(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
   return {
     cause: cause?.what,
     from,
     to,
-    certainTo: findMax(certain.map((outage) => outage.to)),
+    certainTo: findMax(outages.flatMap((each, i) => (each.isHole && i > 0 ? [] : each.to))),
     isOver: timeline.watched.to - calm > HELD * record.plan.holdMs,
     low: Math.max(0, lastBad - isSureFrom),
     high: to - from,

@@ -288,23 +288,13 @@ describe('a limit of 5 s is', () => {
     ['met after 4 s', { bad: [[10, 14]] }, 'met'],
     ['met after 4 s on a busy host', { bad: [[10, 14]], host: busy }, 'met'],
     ['missed after 7 s', { bad: [[10, 17]] }, 'slow-recovery'],
-    ['doubtful after 7 s on a busy host', { bad: [[10, 17]], host: busy }, 'busy-host'],
+    ['missed after 7 s on a busy host', { bad: [[10, 17]], host: busy }, 'slow-recovery'],
     [
-      'doubtful after 7 s with a slow disk',
-      { bad: [[10, 17]], host: host({ diskMs: 80 }) },
-      'busy-host',
-    ],
-    [
-      'missed after 14 s with a disk that is a little slow',
-      { bad: [[10, 24]], host: host({ diskMs: 51 }) },
-      'slow-recovery',
+      'doubtful after 7 s with steal time',
+      { bad: [[10, 17]], host: host({ steal: 0.1 }) },
+      'disturbed',
     ],
     ['missed after 7 s with a good disk', { bad: [[10, 17]], host: host({}) }, 'slow-recovery'],
-    [
-      'missed after 20 s on a busy host, which cannot explain so much',
-      { bad: [[10, 30]], host: busy },
-      'slow-recovery',
-    ],
     [
       'undecided when it lies inside the interval',
       { bad: [[10, 12]], silent: [[14, 16]] },
@@ -315,16 +305,6 @@ describe('a limit of 5 s is', () => {
       'missed when clients were not served for the last 7 s on a busy host',
       { bad: [[10, 17]], until: 17, host: busy },
       'no-recovery',
-    ],
-    [
-      'missed after 7 s on a busy host when the scenario waited for 6 s of them',
-      { bad: [[10, 17]], wait: [10.5, 16.5], host: busy },
-      'slow-recovery',
-    ],
-    [
-      'doubtful after 7 s on a busy host when the recovery did not wait for the scenario',
-      { bad: [[10, 17]], wait: [10.5, 30], host: busy },
-      'busy-host',
     ],
     [
       'missed after 7 s when the host was busy only before and after',
@@ -376,8 +356,8 @@ describe('a limit of 5 s is', () => {
     ['undecided when nothing was broken', { faults: [] }, 'no-fault'],
     ['missed with 10 min of manual steps', { bad: [[10, 12]], manualMinutes: 10 }, 'slow-recovery'],
     [
-      'undecided when manual steps count only because of an outage that a busy host explains',
-      { bad: [[10, 12]], silent: [[20, 22]], manualMinutes: 10, manualAt: 15, host: busy },
+      'undecided when manual steps count only because of a gap in the requests',
+      { bad: [[10, 12]], silent: [[20, 22]], manualMinutes: 10, manualAt: 15 },
       'limit-inside',
       60_000,
     ],
@@ -498,7 +478,7 @@ const ELECTED = [probe('a', 9990, 'leader'), probe('b', 12_000, 'leader')]
 test.each<[string, number, Parts, Outcome]>([
   ['a limit at its upper end', 2010, {}, 'met'],
   ['a limit at its lower end', 1900, {}, 'limit-inside'],
-  ['a limit inside it, on a busy host', 1900, { host: BUSY }, 'busy-host'],
+  ['a limit inside it, on a busy host', 1900, { host: BUSY }, 'limit-inside'],
   [
     'a limit at its lower end, and too short a watch',
     1900,

@@ -8,11 +8,11 @@ import {
   pickWorst,
   unended,
 } from '../../verdict/judge/judgement.ts'
+import { weighMiss } from '../../verdict/judge/noise.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { type AddedTime, describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
-import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
 import { findFirstChange } from './timeline.ts'
@@ -32,8 +32,13 @@ export function judgeRecovery(
     const added = { certain: addUntil(recovery.certainTo), all: addUntil(recovery.to) }
     const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
     const limitAt = counted.from + withinMs - added.all.assumedMs
+    const compared = judgeOne(withinMs, counted, added)
+    // Only the first outage counts here: noise can cause a later one, which adds further steps.
+    const isAssumed = addUntil(recovery.outages[0]?.to ?? recovery.to).assumedMs >= withinMs
+    const time = { from: counted.from, to: added.certain.end }
+    const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
     const judgement = {
-      ...judgeOne(withinMs, counted, added, estimateHostDelay(facts, counted)),
+      ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
       ...(limitAt !== recovery.from + withinMs && { limitAt }),
     }
     if (judgement.result === 'met') return requireStepDurations(judgement, added.all)
@@ -124,7 +129,7 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
   }
   return {
     result: 'inconclusive',
-    reason: estimateHostDelay(facts, longest) > 0 ? 'busy-host' : 'limit-inside',
+    reason: 'limit-inside',
     ...duration(blindMs, 0),
     measured: `not observed for ${length}`,
     because: `no client sent a ${longest.lane} request for ${length}, ${formatMs(longest.from)} after the start of the run`,
@@ -135,7 +140,6 @@ function judgeOne(
   withinMs: number,
   { cause, isOver, ...recovery }: Recovery,
   { certain, all }: { readonly certain: AddedTime; readonly all: AddedTime },
-  delayMs: number,
 ): Judgement {
   const measuredMs = recovery.high + (all.end - recovery.to)
   const low = recovery.low + (certain.end - recovery.certainTo) + certain.assumedMs
@@ -153,7 +157,5 @@ function judgeOne(
   const because = `the service was back only ${formatMs(high)} ${after}; ${limit}`
   const unclear = `clients were served again between ${formatMs(low)} and ${formatMs(high)} ${after}; ${limit}`
   const miss = { reason: 'slow-recovery', because } as const
-  const judged = { ...about, ...compareWithLimit([low, high], withinMs, miss, unclear) }
-  if (judged.result === 'met') return judged
-  return applyBestCase(judged, (judged.result === 'missed' ? low : high) - withinMs, delayMs)
+  return { ...about, ...compareWithLimit([low, high], withinMs, miss, unclear) }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import {
-  BUSY,
+  DISTURBED,
   error,
   fault,
   healed,
@@ -143,9 +143,9 @@ test.each<[string, Parts, Outcome]>([
   ],
   ['ends after the limit', { events: [FAULT, step(10_000, 12_001), REPAIRED] }, 'slow-recovery'],
   [
-    'is late on a busy host',
-    { events: [FAULT, step(10_000, 13_000), REPAIRED], host: BUSY },
-    'busy-host',
+    'is late on a disturbed host',
+    { events: [FAULT, step(10_000, 13_000), REPAIRED], host: DISTURBED },
+    'disturbed',
   ],
   ['has no step after the fault', { events: [step(1, 2), FAULT] }, 'no-fault'],
   ['has no fault', { events: [STEP] }, 'no-fault'],

@@ -6,12 +6,12 @@ import {
   type Judgement,
   NO_FAULT,
 } from '../../verdict/judge/judgement.ts'
+import { weighMiss } from '../../verdict/judge/noise.ts'
 import { findChecks, findPhaseStart, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { EventOf, Operation } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
-import { applyBestCase, estimateHostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 
 /** Healing may break a request that was sent up to this long before it. */
@@ -91,7 +91,10 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
     if (isGone && (endsByItself || awaitedElection(facts, healed, outage.to))) return []
     const detail = `${what}, by ${step.procedure}`
     const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
-    return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
+    const about = { ...REPAIR, detail, measured, because }
+    const missed: ObjectiveResult = { ...about, result: 'missed', reason: 'not-repaired' }
+    // Only the length of the outage speaks against the procedure, and that is a time.
+    return [weighMiss(missed, facts.host, outage, healed - outage.from)]
   })
 }
 
@@ -135,7 +138,8 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   if (value <= withinMs) return requireStepDurations({ result: 'met', ...about }, added)
   const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-  return applyBestCase(missed, value - withinMs, estimateHostDelay(facts, { from, to: last.to }))
+  if (added.assumedMs >= withinMs) return missed
+  return weighMiss(missed, facts.host, { from, to: last.to }, value - withinMs)
 }
 
 /**

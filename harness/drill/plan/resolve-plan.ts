@@ -13,7 +13,7 @@ import { FORMAT, validate } from '../../verdict/record/files.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { checkSelector } from '../faults/fault.ts'
-import { computeMaxLoadMs } from '../judge/set-aside.ts'
+import { computeMaxLoadMs } from '../judge/latency.ts'
 import {
   CLIENTS_UNDER_LOAD,
   FEW_CLIENTS,

@@ -1,7 +1,10 @@
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { DEFAULT_PROJECT } from '../../project/project.ts'
+import { CHECKOUT } from '../../../tests/support/checkout.ts'
+import { DEFAULT_PROJECT, loadProject } from '../../project/project.ts'
 import { ProjectFile } from '../../project/schema.ts'
 import { type Scenario, scenario } from '../scenario.ts'
+import { readCatalogue } from './catalogue.ts'
 import { checkScenario } from './check-scenario.ts'
 import { findSkipReason } from './skip-reasons.ts'
 import { resolveSystem } from './system.ts'
@@ -41,4 +44,32 @@ test('a scenario is not applicable only if the engine lacks a feature that it us
     'needs a container engine that can freeze a container',
   )
   expect(findSkipReason('', requiring('hangingWrites'), system, { lacks })).toBeUndefined()
+})
+
+const loading = (perSecond: number, rest?: Partial<Scenario>) =>
+  scenario('', { objectives: [], load: { perSecond, lengthMs: 1000, writes: 0 }, ...rest })
+
+test.each<[string, Scenario, number, string?]>([
+  ['a load of 250 requests a second', loading(250), 2],
+  ['a load of 251', loading(251), 3],
+  ['a load with a procedure', loading(90, { procedures: { backup: {} } }), 3],
+  ['a load in Kubernetes', loading(90), 3, 'kubernetes'],
+])('%s needs its cores', (_, tested, cores, on = 'docker') => {
+  const system = resolveSystem(DEFAULT_PROJECT, { on })
+  expect(findSkipReason('', tested, system, { cores })).toBeUndefined()
+  expect(findSkipReason('', tested, system, { cores: cores - 1 })?.why).toBe(
+    `needs ${cores} cores to measure latency, and this host has ${cores - 1}`,
+  )
+})
+
+test('two cores suffice for the suites smoke and nightly in Docker', async () => {
+  const project = loadProject(join(CHECKOUT, 'vault-drill.yaml'))
+  const { scenarios } = await readCatalogue([], project)
+  const tooLarge = [...scenarios].filter(([name, each]) =>
+    findSkipReason(name, each, resolveSystem(project), { cores: 2 })?.why.includes('cores'),
+  )
+  expect(tooLarge.map(([name, { suites }]) => `${name}: ${suites}`)).toEqual([
+    'load-slo:node-replaced: weekly',
+    'load-slo:backup: weekly',
+  ])
 })

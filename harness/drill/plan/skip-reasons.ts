@@ -1,6 +1,8 @@
 /** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
 
+import type { Target } from '../../cluster/target.ts'
 import { whyNoTls } from '../../project/network.ts'
+import { findRate } from '../../project/objectives.ts'
 import {
   disablesStandbyReads,
   findAutoUnseal,
@@ -29,6 +31,7 @@ import { SEAL_TITLES, type SkipReason, type System } from './system.ts'
 export type Available = {
   readonly servers?: readonly { readonly product: Product }[]
   readonly lacks?: MissingFeatures
+  readonly cores?: number
 }
 
 /**
@@ -38,7 +41,7 @@ export function findSkipReason(
   name: string,
   scenario: Scenario,
   system: System,
-  { servers, lacks = {} }: Available = {},
+  { servers, lacks = {}, cores }: Available = {},
 ): SkipReason | undefined {
   const reason =
     checkTarget(scenario, system) ??
@@ -47,6 +50,7 @@ export function findSkipReason(
       servers?.map(({ product }) => product),
     ) ??
     checkEngine(scenario, system, lacks) ??
+    checkCores(name, scenario, system, cores) ??
     checkSize(scenario, system) ??
     checkSite(scenario, system) ??
     checkHasApplication(name, scenario, system) ??
@@ -75,6 +79,30 @@ function checkEngine(scenario: Scenario, { target }: System, lacks: MissingFeatu
   )
   const hint = '"vault-drill doctor" shows the error of this engine'
   return missing && { why: `needs a container engine that can ${FEATURES[missing].title}`, hint }
+}
+
+/** 90 requests a second took a third of a core, for k6, the load balancer and the servers together. */
+const REQUESTS_PER_CORE = 250
+
+/**
+ * Returns the cores that a load test needs: for the idle cluster, the requests and its procedures.
+ * Any other scenario needs none, because it tolerates a slow host.
+ * @param rate the project's requests per second, if it sets them
+ */
+export function countRequiredCores(scenario: Scenario, target: Target, rate?: number): number {
+  const { load } = scenario
+  if (load === undefined) return 0
+  // A doubling load keeps its own rates, and only the first is judged.
+  const perSecond = (load.doublings ? undefined : rate) ?? load.perSecond
+  const ofProcedures = Object.keys(collectProcedures(scenario)).length > 0 ? 1 : 0
+  return target.cores + Math.ceil(perSecond / REQUESTS_PER_CORE) + ofProcedures
+}
+
+function checkCores(name: string, scenario: Scenario, system: System, cores = Infinity) {
+  const needed = countRequiredCores(scenario, system.target, findRate(name, system.project))
+  if (cores >= needed) return undefined
+  const why = `needs ${needed} cores to measure latency, and this host has ${cores}`
+  return { why, hint: 'Run it on a larger host: see docs/load.md' }
 }
 
 function checkProduct(scenario: Scenario, products?: readonly Product[]) {

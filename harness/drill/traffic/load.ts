@@ -12,7 +12,7 @@ import { resolveImages } from '../../sandbox/images/images.ts'
 import { saveLog } from '../../verdict/record/allow-list.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { HostSample, LoadDropped, LoadSample } from '../../verdict/record/record.ts'
-import { computeMaxLoadMs, isLongEnough, WARM_UP_MS } from '../judge/set-aside.ts'
+import { computeMaxLoadMs, isLongEnough, WARM_UP_MS } from '../judge/latency.ts'
 import type { LoadPlan } from '../record/plan.ts'
 
 const SCRIPT = join(import.meta.dirname, '../../../load/kv.ts')

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import type { HostSample } from '../record/record.ts'
-import { describeBusyHost, findCause } from './cause.ts'
+import { findCause } from './cause.ts'
+import { describeBusyHost } from './noise.ts'
 
 const threeSeconds = (sample: Partial<HostSample>): HostSample[] =>
   [1000, 2000, 3000].map((at) => ({ at, delayMs: 2, idle: 0.5, diskMs: 1, ...sample }))
@@ -9,7 +10,7 @@ const threeSeconds = (sample: Partial<HostSample>): HostSample[] =>
 test.each([
   [{}, undefined],
   [{ delayMs: 900 }, 'it stalled for up to 900 ms'],
-  [{ idle: 0.05 }, 'its CPUs were saturated for 3 s'],
+  [{ idle: 0.05 }, 'under 33 % of its CPUs were idle for 3 s'],
   [{ foreign: 0.3 }, 'other programs took over 10 % of the CPUs for 3 s'],
   [{ steal: 0.2 }, 'the hypervisor took over 3 % of the CPUs for 3 s'],
   [{ diskMs: 400 }, 'a disk write took up to 400 ms'],
@@ -18,7 +19,7 @@ test.each([
 })
 
 test.each([
-  ['inconclusive', 'busy-host', true],
+  ['inconclusive', 'disturbed', true],
   ['inconclusive', 'no-duration', false],
   ['inconclusive', 'stopped', false],
   ['error', 'wrong-input', false],

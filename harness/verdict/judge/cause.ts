@@ -1,10 +1,8 @@
-import { findMax } from '../../lib/extremes.ts'
 import { toSentence } from '../../lib/sentence.ts'
-import { formatMs } from '../../lib/time.ts'
 import type { RunRecord } from '../record/read-record.ts'
-import type { HostSample } from '../record/record.ts'
 import type { Cause, Reason, Verdict } from '../record/verdict.ts'
 import type { Ending } from './ending.ts'
+import { describeBusyHost } from './noise.ts'
 import { ofType } from './timeline.ts'
 
 /** Collects what a record has about the first reason why a run did not pass. */
@@ -29,8 +27,8 @@ export function findCause(
 
 /** Reasons that a busy host can cause. For any other, its load would be a false lead. */
 const HOST_REASONS: readonly (Reason | undefined)[] = [
-  'busy-host',
   'clients-silent',
+  'disturbed',
   'early-election',
   'early-outage',
   'few-responses',
@@ -67,25 +65,3 @@ const LINE_CHARS = 300
 const quoteLines = (lines: readonly string[]): string | undefined =>
   lines.map((line) => (line[LINE_CHARS] ? `${line.slice(0, LINE_CHARS)}…` : line)).join('\n') ||
   undefined
-
-/** A timer that is this late shows that the host stood still. */
-export const STALL_MS = 250
-
-/** Names each sign of a busy host. Returns `undefined` if the samples show none. */
-export function describeBusyHost(samples: readonly HostSample[]): string | undefined {
-  const countSeconds = (isBusy: (sample: HostSample) => boolean, what: string) => {
-    const busy = samples.filter(isBusy)
-    const ms = busy.reduce((sum, { at, from = at - 1000 }) => sum + at - from, 0)
-    return ms >= 1000 && `${what} for ${formatMs(Math.round(ms / 1000) * 1000)}`
-  }
-  const stallMs = findMax(samples.map(({ delayMs }) => delayMs))
-  const diskMs = findMax(samples.map((sample) => sample.diskMs))
-  const signs = [
-    stallMs >= STALL_MS && `it stalled for up to ${formatMs(stallMs)}`,
-    countSeconds(({ idle }) => idle < 0.1, 'its CPUs were saturated'),
-    countSeconds(({ foreign = 0 }) => foreign > 0.1, 'other programs took over 10 % of the CPUs'),
-    countSeconds(({ steal = 0 }) => steal > 0.03, 'the hypervisor took over 3 % of the CPUs'),
-    diskMs > 50 && `a disk write took up to ${formatMs(diskMs)}`,
-  ].filter((sign) => sign !== false)
-  return signs.length > 0 ? `The host was busy: ${signs.join('; ')}.` : undefined
-}

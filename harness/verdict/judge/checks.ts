@@ -1,6 +1,7 @@
 import { type Caveat, describeCaveat } from '../caveats.ts'
-import type { CheckResult, Event, EventOf } from '../record/record.ts'
+import type { CheckResult, Event, EventOf, HostSample } from '../record/record.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
+import { weighTimeout } from './noise.ts'
 import { findChecks, ofType } from './timeline.ts'
 
 /**
@@ -10,16 +11,18 @@ import { findChecks, ofType } from './timeline.ts'
  */
 export function judgeChecks(
   events: readonly Event[],
+  host: readonly HostSample[] = [],
   isByPlatform: (check: EventOf<'check'>) => boolean = () => false,
 ): readonly ObjectiveResult[] {
   const postconditions = findChecks(events, 'postcondition').map((check) => {
-    const { id, procedure, title, outcome, saw, at } = check
+    const { id, procedure, title, outcome, saw, at, waitedMs } = check
     const label = `after ${procedure}, ${title}`
     const result = { ...judgeCheck(check), id: `postcondition:${id}`, label }
     if (outcome === 'met' && isByPlatform(check)) {
       const measured = `${saw}; the platform may have done that by itself`
       return { ...result, measured, isInformational: true }
     }
+    if (waitedMs !== undefined) return weighTimeout(result, host, { from: at - waitedMs, to: at })
     // An unchecked postcondition is tolerated if more steps follow: a restore tests its backup.
     const isPreparation = ofType(events, 'step').some(({ from }) => from > at)
     return { ...result, isInformational: outcome === 'not-checked' && isPreparation }

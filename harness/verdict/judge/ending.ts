@@ -11,6 +11,8 @@ export type Ending = Objection & {
   readonly kind?: EventOf<'error'>['kind']
   /** The error came after the data was read back, so it cannot have affected the measurements. */
   readonly isLate?: boolean
+  /** A wait ran out on a busy host. */
+  readonly wasHostBusy?: true
 }
 
 /** Finds an ending that is not the cluster's fault: wrong input, a stop, or a harness error. */

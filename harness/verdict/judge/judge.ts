@@ -131,11 +131,14 @@ export function summarizeResults(objectives: readonly ObjectiveResult[], atMost 
   const checks = objectives.filter(({ kind }) => kind === 'check').length
   const phrases = objectives
     .filter(({ kind, isInformational }) => !isInformational && kind !== 'check')
-    .map(
-      (each) =>
-        `${each.label}: ${each.target ? `${each.measured}, target ${each.target}` : describeMeasurement(each)}`,
-    )
+    .map(describeResult)
   return phrases.slice(0, atMost).join('; ') || `all ${checks} checks passed`
+}
+
+function describeResult(objective: ObjectiveResult): string {
+  const { label, measured, target, undisturbed } = objective
+  const isComplete = target && undisturbed === undefined
+  return `${label}: ${isComplete ? measured : describeMeasurement(objective)}${target ? `, target ${target}` : ''}`
 }
 
 /**
@@ -155,8 +158,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   const causes = missed.filter(
     ({ reason }) => reason === 'late-alert' && ending?.kind === 'timeout',
   )
-  // If a host stall broke a command, the repair is incomplete and proves nothing.
-  const isDisturbed = disturbances.length > 0 || ending?.reason === 'busy-host'
+  const isDisturbed = disturbances.length > 0
   const isStopped = ending?.reason === 'stopped'
   const hasHarnessFailed = ending?.result === 'error' && !ending.isLate
   const unclear = [...disturbances, ...endings('inconclusive'), ...doubts, ...open]

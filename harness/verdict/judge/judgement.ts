@@ -70,14 +70,16 @@ export const notTested = (because: string, measured = 'unknown'): Judgement => (
   because,
 })
 
-const RANKS = { missed: 2, inconclusive: 1, met: 0 } as const
+/** A larger value must hide neither a final miss nor a limit that was met only without noise. */
+const rank = ({ result, wasHostBusy, undisturbed }: Judgement): number =>
+  ({ missed: wasHostBusy ? 3 : 4, inconclusive: 2, met: undisturbed === undefined ? 0 : 1 })[result]
 
 /** Returns the worst judgement. Among equal results, the highest value wins. */
-export function pickWorst(judgements: readonly Judgement[]): Judgement | undefined {
-  return [...judgements].sort((a, b) => {
-    return RANKS[b.result] - RANKS[a.result] || (b.value ?? 0) - (a.value ?? 0)
-  })[0]
-}
+export const pickWorst = (judgements: readonly Judgement[]): Judgement | undefined =>
+  judgements.toSorted((a, b) => rank(b) - rank(a) || (b.value ?? 0) - (a.value ?? 0))[0]
+
+/** Formats a share between 0 and 1: `0.15 %`. */
+export const formatShare = (share: number): string => `${Number((100 * share).toPrecision(2))} %`
 
 /** The `data` of a verdict about a cluster or a snapshot whose size was not measured. */
 export const UNKNOWN_DATA = { text: 'an unknown amount' }

@@ -8,6 +8,8 @@ import type { Blame, EventBody, EventOf } from '../record/record.ts'
 import { Verdict } from '../record/verdict.ts'
 import { ofType } from './timeline.ts'
 
+const RUNS_AGAIN = 'the attempt has missed a time on a busy host, so a second attempt decides'
+
 /**
  * Runs of real clusters, and made ones with a defect (`made-`). Each has the verdict that it once
  * got; those of the first version were converted. These are judged differently now, on purpose.
@@ -17,11 +19,16 @@ const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: strin
   'backup-job-broken-off': ['error', 'what the harness broke is no verdict on the cluster'],
   'bring-up': ['inconclusive', 'no data was read back'],
   'busy-leader-crash': ['passed', 'the limit is met with all unsent requests counted as failed'],
+  'busy-late-timeouts': ['failed', RUNS_AGAIN],
+  'busy-leader-loses-lease': ['failed', RUNS_AGAIN],
+  'busy-load-slo': ['failed', RUNS_AGAIN],
   'busy-standby-loss': ['passed', 'the verdict names its blind spot of 206 ms'],
   'made-probe-paused': ['passed', 'an outage during the pause would have met the limit too'],
   'made-flapping': ['passed', 'clients were served for 1.9 s at the end, which is nearly the 2 s'],
   'made-harness-died': ['error', 'what the harness broke is no verdict on the cluster'],
   'made-load-slow-before': ['failed', 'the host was idle, and the SLO is enforced before a fault'],
+  'vault-leader-crash-overloaded': ['failed', RUNS_AGAIN],
+  'vault-standby-loss-overloaded': ['failed', RUNS_AGAIN],
 }
 
 test.each(keptRuns())(
@@ -29,8 +36,9 @@ test.each(keptRuns())(
   async (name) => {
     const run = readKeptRun(name)
     const verdict = Verdict.parse(JSON.parse(JSON.stringify(judgeRun(run))))
-    const [expected = run.verdict.result] = DIFFERENT[name] ?? []
+    const [expected = run.verdict.result, why] = DIFFERENT[name] ?? []
     expect(verdict.result, `${verdict.because}\nIt was: ${run.verdict.because}`).toBe(expected)
+    if (why === RUNS_AGAIN) expect(verdict.runAgainAlone).toBe(true)
     await expect(`${formatVerdict(verdict)}\n`).toMatchFileSnapshot(
       `../../../fixtures/runs/${name}.verdict.txt`,
     )
@@ -77,14 +85,14 @@ test('every reason is still needed', () => {
   expect(needless).toEqual([])
 })
 
-/** Without an idle CPU, clients were served again after 5.24 s; the limit is 5 s. */
+/** Without an idle CPU, clients were served again after 5.24 s, and timed out later. The limit is 5 s. */
 const overloaded = readKeptRun('vault-leader-crash-overloaded')
 
 describe('a run on a busy host', () => {
   const error = (blame: Blame, kind: EventOf<'error'>['kind']) =>
     ({ type: 'error', blame, kind, message: '' }) as const
   test.each<[string, EventBody | undefined, Verdict['result'], boolean]>([
-    ['is run again alone', undefined, 'inconclusive', true],
+    ['is run again alone', undefined, 'failed', true],
     [
       'is not after outside interference',
       { type: 'doubt', kind: 'interference', text: '' },
@@ -93,7 +101,7 @@ describe('a run on a busy host', () => {
     ],
     ['is when a command of the harness timed out', error('harness', 'timeout'), 'error', true],
     ['is not when the harness failed otherwise', error('harness', 'other'), 'error', false],
-    ['is not when the cluster made no progress', error('cluster', 'timeout'), 'failed', false],
+    ['is when a wait ran out', error('cluster', 'timeout'), 'failed', true],
     ['is not when a step failed', error('cluster', 'step-failed'), 'failed', false],
   ])('%s', (_, body, result, isAgain) => {
     const events = body === undefined ? [] : [{ at: 150_000, ...body }]

@@ -143,6 +143,8 @@ const CheckResult = z.strictObject({
   hint: z.string().optional(),
   procedure: z.string().optional(),
   fault: z.number().optional(),
+  /** Set if the check was missed because no response came: how long it waited. */
+  waitedMs: Ms.optional(),
   /** The number of storage entries compared, and how many differ on the worst replica. */
   entries: z.number().optional(),
   different: z.number().optional(),
@@ -217,7 +219,7 @@ export const CommonEvent = z.discriminatedUnion('type', [
     executed: z.string().optional(),
     substitutions: list(Substitution).optional(),
   }),
-  /** A fixed sleep in a scenario or procedure. Its length is never blamed on a busy host. */
+  /** A fixed sleep in a scenario or procedure. */
   event('wait', Span.shape),
   /** A step of a fault sequence was not possible in the cluster's state. */
   event('skipped', { step: z.string(), why: z.string() }),
@@ -269,6 +271,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
     blame: Blame,
     kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'other']),
     message: z.string(),
+    /** The length of the wait that ran out, if it is known. */
+    waitedMs: Ms.optional(),
     /** The numbered lines around the statement of a scenario file that has thrown. */
     excerpt: z.string().optional(),
   }),

@@ -31,6 +31,11 @@ const AttemptEntry = z.strictObject({
 const ScenarioEntry = z.strictObject({
   name: z.string(),
   ...AttemptEntry.shape,
+  /**
+   * Two kinds of pass are counted apart: `flaky` needed a second attempt, and `noisy` met a limit only
+   * without the disturbed seconds of its load.
+   */
+  result: z.enum([...StoredVerdict.shape.result.options, 'flaky', 'noisy']),
   /** All attempts in order, if there were several. The other fields describe the last attempt. */
   attempts: list(AttemptEntry).optional(),
 })
@@ -68,13 +73,32 @@ export const RunFile = z.strictObject({
   asked: Names,
   /** Files in which a secret of a cluster was found. Such a run cannot be signed. */
   leaks: Names.optional(),
-  /** The scenarios that have a result, in the planned order. */
+  /** The scenarios that have a result, in the planned order. A pass may be `flaky` or `noisy`. */
   scenarios: list(ScenarioEntry),
 })
 
 export type RunFile = z.infer<typeof RunFile>
 export type ScenarioEntry = z.infer<typeof ScenarioEntry>
+export type ScenarioResult = ScenarioEntry['result']
 type AttemptEntry = z.infer<typeof AttemptEntry>
+
+/** Whether a result is a pass of any kind. */
+export const isPass = (result: string): boolean => ['passed', 'flaky', 'noisy'].includes(result)
+
+/** Finds the attempt after which a scenario ran again. @param earlier all verdicts but the last */
+export const findFirstAttempt = <Each extends StoredVerdict>(
+  earlier: readonly Each[],
+): Each | undefined => earlier.find(({ wasInterrupted }) => !wasInterrupted)
+
+/** Derives the result of a scenario. @param first the first attempt, if `last` is the second */
+export function getScenarioResult(last: StoredVerdict, first?: StoredVerdict): ScenarioResult {
+  if (last.result !== 'passed') return last.result
+  if (first !== undefined) return 'flaky'
+  const isNoisy = last.objectives.some(
+    (each) => !each.isInformational && each.undisturbed !== undefined,
+  )
+  return isNoisy ? 'noisy' : 'passed'
+}
 
 export type Attempt<Kind = RecordKind> = {
   readonly kind: Kind
@@ -122,7 +146,7 @@ export type ScenarioState = 'open' | 'again-alone' | 'done'
 
 /**
  * Returns whether a scenario needs another attempt. A result is final, except that a scenario is
- * retried once if a busy host made it inconclusive.
+ * retried once if a busy host may be why it did not pass.
  */
 export function getScenarioState(attempts: readonly Attempt[]): ScenarioState {
   const complete = attempts.flatMap(({ outcome }) =>
@@ -188,11 +212,12 @@ function buildScenarioEntry(attempts: readonly Attempt[]): readonly ScenarioEntr
     const { result, reasons } = outcome
     return [{ folder, result, ...(reasons.includes('wrong-input') && { isInputWrong: true }) }]
   })
-  const last = ended.at(-1)
-  if (last === undefined) return []
-  return [
-    { name: attempts[0]?.plan.name ?? '', ...last, ...(ended.length > 1 && { attempts: ended }) },
-  ]
+  const verdicts = attempts.flatMap(({ outcome }) => outcome ?? [])
+  const [entry, last] = [ended.at(-1), verdicts.pop()]
+  if (entry === undefined || last === undefined) return []
+  const result = getScenarioResult(last, findFirstAttempt(verdicts))
+  const name = attempts[0]?.plan.name ?? ''
+  return [{ name, ...entry, result, ...(ended.length > 1 && { attempts: ended }) }]
 }
 
 /** Combines the headers of several merged runs. */
@@ -230,10 +255,10 @@ function listRunReleases(all: readonly Attempt[]): RunFile['products'] {
 
 /** Returns 0 (passed), 1 (failed), 2 (inconclusive), 10 (harness or host error) or 64 (bad input). */
 export function chooseExitCode(
-  results: readonly Pick<AttemptEntry, 'result' | 'isInputWrong'>[],
+  results: readonly Pick<ScenarioEntry, 'result' | 'isInputWrong'>[],
   asked: number,
 ): number {
-  const has = (wanted: AttemptEntry['result']) => results.some(({ result }) => result === wanted)
+  const has = (wanted: ScenarioResult) => results.some(({ result }) => result === wanted)
   if (has('failed')) return 1
   if (results.some(({ isInputWrong }) => isInputWrong)) return 64
   if (has('error')) return 10

@@ -57,12 +57,12 @@ export const Reason = z.enum([
   ...DOUBTS,
   ...LOCATION_REASONS,
   'bad-start',
-  'busy-host',
   'check',
   'check-proves-nothing',
   'clients-silent',
   'clock-set',
   'cluster-error',
+  'disturbed',
   'empty-vault',
   'failed-requests',
   'false-alert',
@@ -140,6 +140,8 @@ const StoredObjective = z.strictObject({
   /** The measurement. For an interval, this is the upper bound, and `low` the lower bound. */
   value: z.number().optional(),
   low: z.number().optional(),
+  /** The value in the undisturbed seconds of a load. Set only if the limit was met without the others. */
+  undisturbed: z.number().optional(),
   /** The part of `value` and `low` that was assumed. The rest was measured. */
   assumedMs: z.number().optional(),
   /** False if the measured time had not ended, so that `value` is only a lower bound. */
@@ -163,6 +165,8 @@ const ObjectiveResult = StoredObjective.extend({
   detail: z.string().optional(),
   /** When the target was used up, if assumed time or a wait for an alert has moved that instant. */
   limitAt: Ms.optional(),
+  /** The objective is a time that was missed on a busy host. */
+  wasHostBusy: z.literal(true).optional(),
   /** Why the objective is missed or inconclusive. */
   because: z.string().optional(),
 })
@@ -276,8 +280,10 @@ export const StoredVerdict = z.strictObject({
   caveats: list(z.looseObject({ code: z.string() })),
   /** The attempt was stopped or its process died, so the scenario has to run again. */
   wasInterrupted: z.boolean(),
-  /** Only a busy host made the attempt inconclusive, so the scenario runs again alone. */
+  /** A busy host may be why the attempt did not pass. After a first attempt, a second one runs alone. */
   runAgainAlone: z.boolean(),
+  /** With `runAgainAlone`: the hypervisor or other programs may be why the attempt did not pass. */
+  wasDisturbed: z.literal(true).optional(),
 })
 export type StoredVerdict = z.infer<typeof StoredVerdict>
 

@@ -1,6 +1,6 @@
 about: Negative controls. Each sabotages the checkout so that a scenario must fail. Each tested
   requirement in source-documents/requirements.yaml names one. No reason depends on a close time
-  limit, because a busy host would then make the run inconclusive.
+  limit, because a disturbed host would then make the run inconclusive.
 files: checkout
 runs:
   - name: slow-key-holders

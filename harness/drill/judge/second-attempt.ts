@@ -1,0 +1,45 @@
+import type { Ending } from '../../verdict/judge/ending.ts'
+import { measureDisturbed, wasBusy } from '../../verdict/judge/noise.ts'
+import type { Reason, Verdict } from '../../verdict/record/verdict.ts'
+import type { Facts } from './facts.ts'
+
+/** Reasons for an inconclusive result that lie in the user's files or actions, not in the host. */
+const NOT_OF_HOST: readonly Reason[] = [
+  'foreign-snapshot',
+  'input-changed',
+  'interference',
+  'no-duration',
+  'no-objective',
+  'no-schedule',
+  'stopped',
+  'too-few-requests',
+]
+
+/**
+ * Decides whether a busy host may be the only reason why an attempt did not pass. The judge does not
+ * know which attempt it has; `getScenarioState` allows no third.
+ */
+export function decideSecondAttempt(
+  verdict: Verdict,
+  ending: Ending | undefined,
+  { plan, host, timeline }: Facts,
+): Pick<Verdict, 'runAgainAlone' | 'wasDisturbed'> {
+  const { result, reasons, objectives } = verdict
+  const whole = { from: timeline.watched.from, to: timeline.phases.at(-1)?.to ?? 0 }
+  // An error of the harness aborts a repair, so then only a check can have seen a wrong state.
+  const hasFinalMiss = objectives
+    .filter(
+      ({ kind, isInformational }) => !isInformational && (result !== 'error' || kind === 'check'),
+    )
+    .some((each) => each.result === 'missed' && !each.wasHostBusy)
+  const mayBeHost = {
+    passed: false,
+    failed: ending?.result !== 'failed' || ending.wasHostBusy === true,
+    inconclusive: wasBusy(host, whole) && !reasons.some((each) => NOT_OF_HOST.includes(each)),
+    error: wasBusy(host, whole) && ending?.kind === 'timeout',
+  }[result]
+  if (!mayBeHost || hasFinalMiss || plan.attended) return { runAgainAlone: false }
+  // The judge of a failed attempt has already found that no disturbance explains it.
+  const wasDisturbed = result !== 'failed' && measureDisturbed(host, whole) > 0
+  return { runAgainAlone: true, ...(wasDisturbed && { wasDisturbed }) }
+}
