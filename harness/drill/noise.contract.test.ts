@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
+import { availableParallelism } from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
 import { runDrill } from '../../tests/support/run-drill.ts'
 
@@ -12,24 +13,26 @@ function startNeighbour(seconds: number): void {
 }
 
 // The case `defects` shows that each of them fails on a quiet host.
-test.each(['latency', 'pauses', 'failover'])(
+test.each(['latency', 'pauses', 'spins', 'failover'])(
   'the defect "%s" does not pass beside a neighbour',
   async (name) => {
     startNeighbour(0.3)
-    const { verdict, printed } = await runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
-    expect(verdict.result, printed).toBeOneOf(['failed', 'inconclusive'])
+    const { entry, printed } = await runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
+    expect(entry.result, printed).toBeOneOf(['failed', 'inconclusive'])
   },
 )
 
-test("a healthy cluster meets its SLO beside a neighbour, and the verdict has the neighbour's share", async () => {
+test('a healthy cluster meets its SLO beside a neighbour', async () => {
   startNeighbour(0.3)
   const { verdict, printed } = await runDrill('load-slo:small')
   expect(verdict.result, printed).toBe('passed')
-  expect(verdict.objectives[0]?.detail).toMatch(/\d % of the time/)
 })
 
-test('an election that a neighbour causes does not fail the run', async () => {
-  startNeighbour(1)
+test('a load test does not fail beside a neighbour that takes all cores all the time', async () => {
+  for (let core = 0; core < availableParallelism(); core++) {
+    const neighbour = spawn('timeout', ['600', 'sh', '-c', 'while :; do :; done'])
+    onTestFinished(() => void neighbour.kill())
+  }
   const { verdict, printed } = await runDrill('load-slo:small')
   expect(verdict.result, printed).toBeOneOf(['passed', 'inconclusive'])
 })

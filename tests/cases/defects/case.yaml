@@ -9,6 +9,17 @@ runs:
     command: run twins:pauses --project tests/scenarios --product vault
     result: failed
     fails-with: [{ objective: p99, reason: slow-requests }]
+  - name: spins
+    command: run twins:spins --project tests/scenarios --product vault
+    result: failed
+    prints: [AGAIN twins:spins]
+    fails-with: [{ objective: p99, reason: slow-requests }]
+  - name: hangs-once
+    title: the leader's own load makes the host busy, so the scenario runs again
+    command: run twins:hangs-once --project tests/scenarios --product vault
+    alone: true
+    result: passed
+    prints: [FLAKY twins:hangs-once, in the first attempt, 1 flaky]
   - name: failover
     command: run twins:failover --project tests/scenarios --product vault
     result: failed
