@@ -283,7 +283,9 @@ export class Clusters {
 
   /** Removes all clusters, including those in use. */
   async close(): Promise<void> {
-    await Promise.all([...this.#starts, ...this.#removals])
+    // In this order, because `take` begins a start only after the removals.
+    await Promise.all(this.#removals)
+    await Promise.all(this.#starts)
     await Promise.all([...this.#names].map((run) => this.#remove(run)))
   }
 }

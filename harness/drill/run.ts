@@ -160,7 +160,8 @@ async function runJob(
       onEvent?.(job, event)
       if (event.type === 'phase' && event.name === 'heal') beginWait()
       else if (event.type === 'witnessed' && !measuresRepair(plan)) {
-        timer ??= setTimeout(beginWait, getFailoverLimitMs(plan))
+        clearTimeout(timer)
+        timer = setTimeout(beginWait, getFailoverLimitMs(plan))
       }
     },
   }

@@ -34,29 +34,35 @@ export type HostRecording = {
   readonly stop: () => Promise<void>
 }
 
-/** `offsetMs` converts the sampler's clock to `performance.now()`. */
-type Readings = { reading: [line: SamplerLine, offsetMs: number]; failure: [error: unknown] }
+type Readings = { reading: [line: SamplerLine]; failure: [error: unknown] }
 
 /**
  * Samples the load of the container host for all scenarios of a run. The sampler runs in a
- * container, because with Docker Desktop that host is a VM. If the sampler fails, each scenario
- * records that, and the judges attribute nothing to host noise.
+ * container, because with Docker Desktop that host is a VM. If the sampler fails, the running
+ * scenarios record that, and their judges attribute nothing to host noise. The next scenario starts
+ * a new sampler.
  */
 export class HostSampler {
   readonly #docker: Dockerode
+  readonly #toolbox: ImageRef
   readonly #run = `sampler-${randomUUID()}`
   readonly #readings = new EventEmitter<Readings>().setMaxListeners(0)
-  readonly #started: Promise<Container>
-  /** Why there are no further readings. */
-  #failure: unknown
-  #hasReading = false
+  readonly #starts: Promise<Container>[] = []
+  #state: 'starting' | 'reporting' | 'failed' = 'starting'
 
   /** Starts the container, without waiting for it. */
   constructor(docker: Dockerode, toolbox: ImageRef) {
     this.#docker = docker
-    this.#started = this.#start(toolbox)
-    this.#follow().catch((error) => {
-      this.#failure = error
+    this.#toolbox = toolbox
+    this.#launch()
+  }
+
+  #launch(): void {
+    const started = this.#start(`drill-${this.#run}-${this.#starts.length + 1}`)
+    this.#starts.push(started)
+    this.#state = 'starting'
+    this.#follow(started).catch((error) => {
+      this.#state = 'failed'
       this.#readings.emit('failure', error)
     })
   }
@@ -78,8 +84,11 @@ export class HostSampler {
       detach()
       events.notChecked("the host's load", getErrorMessage(error))
     }
-    const add = (line: SamplerLine, offsetMs: number) => {
-      const at = line.at + offsetMs + events.clock.now() - performance.now()
+    let offsetMs = Number.POSITIVE_INFINITY
+    const add = (line: SamplerLine) => {
+      // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
+      offsetMs = Math.min(offsetMs + 1, events.clock.now() - line.at)
+      const at = line.at + offsetMs
       const write = async () => {
         const sample = toSample(line, at, await findOwn(Object.keys(line.usedMs)))
         samples.push(sample)
@@ -89,10 +98,10 @@ export class HostSampler {
     }
     this.#readings.on('reading', add).on('failure', giveUp)
     const hasReported = () => {
-      if (!this.#hasReading && !this.#failure) throw new NotYet('no sample has arrived')
+      if (this.#state === 'starting') throw new NotYet('no sample has arrived')
     }
-    if (this.#failure) giveUp(this.#failure)
-    else await until('the sampler reports', hasReported, { withinMs: 30_000 }).catch(giveUp)
+    if (this.#state === 'failed') this.#launch()
+    await until('the sampler reports', hasReported, { withinMs: 30_000 }).catch(giveUp)
     const stop = async () => {
       detach()
       await written.finally(() => file.close())
@@ -100,17 +109,17 @@ export class HostSampler {
     return { samples, stop }
   }
 
-  /** Removes the container. A failure is printed, not thrown. */
+  /** Removes the containers. A failure is printed, not thrown. */
   async close(): Promise<void> {
-    await this.#started.catch(() => {}) // the records say why
+    await Promise.allSettled(this.#starts) // the records say why one has failed
     await removeRun(this.#docker, this.#run)
   }
 
-  async #start(toolbox: ImageRef): Promise<Container> {
+  async #start(name: string): Promise<Container> {
     const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
     const container = await createContainer(this.#docker, {
-      name: `drill-${this.#run}`,
-      image: toolbox,
+      name,
+      image: this.#toolbox,
       entrypoint: ['python3', '-c', script, String(process.pid), STARTED ?? ''],
       labels: buildRunLabels(this.#run),
       network: { name: 'none' },
@@ -122,14 +131,10 @@ export class HostSampler {
     return container
   }
 
-  async #follow(): Promise<never> {
-    let offsetMs = Number.POSITIVE_INFINITY
-    for await (const text of (await this.#started).followLog()) {
-      const line: SamplerLine = JSON.parse(text)
-      // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
-      offsetMs = Math.min(offsetMs + 1, performance.now() - line.at)
-      this.#hasReading = true
-      this.#readings.emit('reading', line, offsetMs)
+  async #follow(started: Promise<Container>): Promise<never> {
+    for await (const text of (await started).followLog()) {
+      this.#readings.emit('reading', JSON.parse(text))
+      this.#state = 'reporting'
     }
     throw new Error('the sampler has exited')
   }
