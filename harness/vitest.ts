@@ -12,11 +12,19 @@ import { locateModule } from './lib/module-path.ts'
 import { prefer } from './lib/prefer.ts'
 import { say } from './lib/say.ts'
 import { minutes } from './lib/time.ts'
+import { describePass } from './report/passes.ts'
 import { readRun } from './report/read-run.ts'
+import { isPass, type ScenarioEntry } from './verdict/record/run-file.ts'
 import type { Verdict } from './verdict/record/verdict.ts'
 
-/** The verdict of a scenario, and the path of its `report.html`. */
-export type ScenarioResult = { readonly verdict: Verdict; readonly report: string }
+export type ScenarioResult = {
+  /** Unlike `verdict.result`, this tells `flaky` and `noisy` from `passed`. */
+  readonly result: ScenarioEntry['result']
+  /** The verdict of the last attempt. */
+  readonly verdict: Verdict
+  /** The path of `report.html`. */
+  readonly report: string
+}
 
 type Fixtures = {
   /** Options for `vault` and `runScenario`. Set them with `test.extend({ drillOptions })`. */
@@ -64,10 +72,11 @@ export const test = base.extend<Fixtures>({
     await use(async (...args) => {
       const run = startRun([...buildRunArguments(drillOptions), ...args])
       runs.push(run)
-      const { exitCode, word, ...result } = await run.ended
-      await annotate(`${word}: ${result.report}`)
-      if (exitCode !== 0 || result.verdict.result !== 'passed') throw new ScenarioNotPassed(result)
-      return result
+      const { exitCode, bothNumbers, ...ended } = await run.ended
+      await annotate(`${ended.result.toUpperCase()}: ${ended.report}`)
+      if (bothNumbers !== undefined) await annotate(bothNumbers, 'warning')
+      if (exitCode !== 0 || !isPass(ended.result)) throw new ScenarioNotPassed(ended)
+      return ended
     })
   },
 })
@@ -75,11 +84,13 @@ export const test = base.extend<Fixtures>({
 /** A scenario is FAILED or INCONCLUSIVE, or has ended with an error. */
 export class ScenarioNotPassed extends Error implements ScenarioResult {
   override readonly name = 'ScenarioNotPassed'
+  readonly result: ScenarioResult['result']
   readonly report: string
   readonly #verdict: Verdict
 
-  constructor({ verdict, report }: ScenarioResult) {
+  constructor({ result, verdict, report }: ScenarioResult) {
     super([...describeVerdict(verdict.name, verdict), `report ${report}`].join('\n'))
+    this.result = result
     this.report = report
     this.#verdict = verdict
   }
@@ -120,8 +131,9 @@ function startRun(args: readonly string[]) {
     const notPlain = prefer(scenarios, ({ entry }) => entry.result !== 'passed')
     const [worst] = prefer(notPlain, ({ verdict }) => verdict.result !== 'passed')
     if (worst === undefined) throw new Error(`no scenario has a result: ${report}`)
-    const word = worst.entry.result.toUpperCase()
-    return { verdict: worst.verdict, word, report, exitCode: exitCode as number }
+    const { entry, verdict, first } = worst
+    const bothNumbers = describePass(verdict, first)
+    return { result: entry.result, verdict, bothNumbers, report, exitCode: exitCode as number }
   })
   /** On SIGTERM, the command heals its faults and removes its cluster. */
   const stop = async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { second } from '../../tests/records/small-run.ts'
-import { bad, busy, disturbed, type Spoil } from '../../tests/records/spoil.ts'
+import { bad, busy, disturbed, inUsualCalm, type Spoil } from '../../tests/records/spoil.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
@@ -18,7 +18,8 @@ import { readPolicy } from '../evidence/policy.ts'
 import { verifyRun } from '../evidence/verify.ts'
 import { loadProject } from '../project/project.ts'
 import { readRun } from '../report/read-run.ts'
-import { mergeRuns, readRunFile } from '../verdict/record/run-file.ts'
+import type { Event } from '../verdict/record/record.ts'
+import { buildRunFile, mergeRuns, readAttempts, readRunFile } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'flaky-'))
@@ -56,9 +57,18 @@ const stopped: DrillRecord = {
   ],
 }
 
+const calm = inUsualCalm(good)
+
+/** Stops a run just before its last event. */
+function stopDuring(run: DrillRecord): DrillRecord {
+  const stop = { ...(stopped.events.at(-1) as Event), at: run.events.at(-1)?.at ?? 0 }
+  return { ...run, events: run.events.toSpliced(-1, 0, stop) }
+}
+
 test.each([
   ['a stop', [stopped, good], 'passed'],
   ['a miss and a stop', [busy(slow), stopped, good], 'flaky'],
+  ['a miss that was stopped', [stopDuring(bad(0, 2000)(calm)), calm], 'flaky'],
   ['a stop and a miss', [stopped, busy(slow), good], 'flaky'],
 ])('the result of a pass after %s', (_, attempts, result) => {
   expect(readRunFile(write(...attempts)).scenarios).toMatchObject([{ result }])
@@ -77,6 +87,15 @@ test('a run.json that calls a flaky scenario passed is invalid', async () => {
   writeFileSync(path, readFileSync(path, 'utf8').replace('"flaky"', '"passed"'))
   const { run } = await verifyRun(dirname(path), KINDS)
   expect(run.problems[0]?.text).toContain('run.json says scenarios')
+})
+
+test('a run from which the first attempt was removed is invalid', async () => {
+  const folder = write(busy(slow), good)
+  const [first, ...others] = readAttempts(folder, KINDS)
+  rmSync(join(folder, first?.folder ?? ''), { recursive: true })
+  writeFileSync(join(folder, 'run.json'), JSON.stringify(buildRunFile(others, true)))
+  const { run } = await verifyRun(folder, KINDS)
+  expect(run.problems[0]?.text).toMatch(/an attempt before \S+-again is missing/)
 })
 
 /** For one second, the hypervisor takes CPU time, and each request takes 154 ms. */

@@ -133,8 +133,9 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
     const { kind, folder: first, plan: planned } = attempts[0] as Attempt
     const isTaken = (name: string) => hasBegun(join(this.path, name))
     const folder = isTaken(first) ? findFreeName(`${first}-again`, isTaken) : first
-    const begun = this.#write(kind, folder, { ...planned, run: { ...planned.run, host } })
     const before = attempts.filter((each) => each.folder !== folder)
+    const run = { ...planned.run, host, ...(before.length > 0 && { attempt: before.length + 1 }) }
+    const begun = this.#write(kind, folder, { ...planned, run })
     this.#attempts.set(plan, [...before, begun])
     return join(this.path, folder)
   }

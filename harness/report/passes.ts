@@ -22,7 +22,7 @@ function pairAttempts(last: AnyVerdict, first: AnyVerdict | undefined): readonly
     const again = last.objectives.find((each) => each.id === id && each.unit === unit)
     const isOpen = !isInformational && result !== 'met' && unit !== 'count'
     return isOpen && missed !== undefined && again?.value !== undefined
-      ? { objective, missed, met: again.value }
+      ? { objective, missed, met: again.undisturbed ?? again.value }
       : []
   })
 }

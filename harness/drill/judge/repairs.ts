@@ -6,7 +6,7 @@ import {
   type Judgement,
   NO_FAULT,
 } from '../../verdict/judge/judgement.ts'
-import { weighMiss } from '../../verdict/judge/noise.ts'
+import { weighMiss, weighTimeout } from '../../verdict/judge/noise.ts'
 import { findChecks, findPhaseStart, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { EventOf, Operation } from '../../verdict/record/record.ts'
@@ -36,9 +36,10 @@ const REPAIR = {
 } as const
 
 /** Judges whether each fault was gone after its procedures. */
-function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResult[] {
+function judgeRepairEvents({ events, host, timeline }: Facts): readonly ObjectiveResult[] {
   const { faults, steps } = timeline
-  return findChecks(events, 'repair').map(({ at, fault, outcome, saw }): ObjectiveResult => {
+  return findChecks(events, 'repair').map((check): ObjectiveResult => {
+    const { at, fault, outcome, saw, waitedMs } = check
     const injected = faults.find((each) => each.fault === fault)
     const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
     const what = `"${formatFaultName({ kind, nodes })}"`
@@ -54,7 +55,16 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
       return { ...about, result: 'met', ...duration(at - issued), measured }
     }
     const because = `${procedures} did not repair ${what}: ${saw}`
-    return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
+    const missed: ObjectiveResult = {
+      ...about,
+      result: 'missed',
+      reason: 'not-repaired',
+      measured: 'not repaired',
+      because,
+    }
+    return waitedMs === undefined
+      ? missed
+      : weighTimeout(missed, host, { from: at - waitedMs, to: at })
   })
 }
 

@@ -156,6 +156,26 @@ test('manual steps that count only because of a later outage do not make a miss 
   expect(judge(parts, [10_000, 12_000], [14_000, 14_200])).toBe('failed, again')
 })
 
+test.each<[string, number, string]>([
+  ['met', 12_000, 'error, again'],
+  ['missed on a calm host', 17_000, 'error'],
+])('the harness times out on a busy host after a failover was %s', (_, servedAt, expected) => {
+  const parts = {
+    host: seconds(39_000, 1, OWN_LOAD),
+    events: [error(40_000, 'harness', 'timeout')],
+  }
+  expect(judge(parts, [10_000, servedAt])).toBe(expected)
+})
+
+test.each([
+  [undefined, 'failed'],
+  [5000, 'inconclusive, again, disturbed'],
+])('a fault is not repaired on a disturbed host, after a wait of %s ms', (waitedMs, expected) => {
+  const check = { at: 40_000, title: '', saw: '', outcome: 'missed', waitedMs } as const
+  const events = [{ type: 'check', kind: 'repair', ...check }] as const
+  expect(judge({ host: DISTURBED, events }, [10_000, 12_000])).toBe(expected)
+})
+
 test('a long outage on a busy host does not hide a short one on a calm host', () => {
   const parts = { host: seconds(10_000, 5, OWN_LOAD), plan: { objectives: [noOutage()] } }
   expect(judge(parts, [10_000, 14_000])).toBe('failed, again')
@@ -196,6 +216,11 @@ describe('an edited record of a real run', () => {
     [
       'with that hang under its own load',
       on(OWN_LOAD)(hang(-3800, -1500)(calm)),
+      'inconclusive, again',
+    ],
+    [
+      'with that hang, and one disturbed second elsewhere',
+      { ...hang(-3800, -1500)(calm), host: seconds(faultOf(calm) + 3000, 1, STOLEN) },
       'inconclusive, again',
     ],
     [

@@ -1,6 +1,6 @@
 import type { Ending } from '../../verdict/judge/ending.ts'
-import { measureDisturbed, wasBusy } from '../../verdict/judge/noise.ts'
-import type { Reason, Verdict } from '../../verdict/record/verdict.ts'
+import { isMostlyDisturbed, wasBusy } from '../../verdict/judge/noise.ts'
+import type { ObjectiveResult, Reason, Verdict } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
 
 /** Reasons for an inconclusive result that lie in the user's files or actions, not in the host. */
@@ -15,6 +15,10 @@ const NOT_OF_HOST: readonly Reason[] = [
   'too-few-requests',
 ]
 
+/** Whether an objective may be missed only because an error of the harness aborted the repair. */
+const isUnfinished = ({ hasEnded, reason }: ObjectiveResult): boolean =>
+  hasEnded === false || reason === 'no-recovery' || reason === 'not-repaired'
+
 /**
  * Decides whether a busy host may be the only reason why an attempt did not pass. The judge does not
  * know which attempt it has; `getScenarioState` allows no third.
@@ -26,11 +30,8 @@ export function decideSecondAttempt(
 ): Pick<Verdict, 'runAgainAlone' | 'wasDisturbed'> {
   const { result, reasons, objectives } = verdict
   const whole = { from: timeline.watched.from, to: timeline.phases.at(-1)?.to ?? 0 }
-  // An error of the harness aborts a repair, so then only a check can have seen a wrong state.
   const hasFinalMiss = objectives
-    .filter(
-      ({ kind, isInformational }) => !isInformational && (result !== 'error' || kind === 'check'),
-    )
+    .filter((each) => !each.isInformational && !(result === 'error' && isUnfinished(each)))
     .some((each) => each.result === 'missed' && !each.wasHostBusy)
   const mayBeHost = {
     passed: false,
@@ -40,6 +41,7 @@ export function decideSecondAttempt(
   }[result]
   if (!mayBeHost || hasFinalMiss || plan.attended) return { runAgainAlone: false }
   // The judge of a failed attempt has already found that no disturbance explains it.
-  const wasDisturbed = result !== 'failed' && measureDisturbed(host, whole) > 0
+  const wasDisturbed =
+    result !== 'failed' && (reasons.includes('disturbed') || isMostlyDisturbed(host, whole))
   return { runAgainAlone: true, ...(wasDisturbed && { wasDisturbed }) }
 }

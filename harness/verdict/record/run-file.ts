@@ -85,10 +85,20 @@ type AttemptEntry = z.infer<typeof AttemptEntry>
 /** Whether a result is a pass of any kind. */
 export const isPass = (result: string): boolean => ['passed', 'flaky', 'noisy'].includes(result)
 
-/** Finds the attempt after which a scenario ran again. @param earlier all verdicts but the last */
+/**
+ * Finds the attempt after which a scenario ran again. An interrupted attempt counts only if it had
+ * already missed an objective.
+ * @param earlier all verdicts but the last
+ */
 export const findFirstAttempt = <Each extends StoredVerdict>(
   earlier: readonly Each[],
-): Each | undefined => earlier.find(({ wasInterrupted }) => !wasInterrupted)
+): Each | undefined =>
+  earlier.find(({ wasInterrupted, objectives }) => {
+    return (
+      !wasInterrupted ||
+      objectives.some((each) => !each.isInformational && each.result === 'missed')
+    )
+  })
 
 /** Derives the result of a scenario. @param first the first attempt, if `last` is the second */
 export function getScenarioResult(last: StoredVerdict, first?: StoredVerdict): ScenarioResult {
@@ -269,7 +279,8 @@ export function chooseExitCode(
 export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   const getPlan = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
   // Ignore `host` when comparing headers: it may have been upgraded before the run was resumed.
-  const getHeader = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
+  const getHeader = ({ plan }: Attempt) =>
+    JSON.stringify({ ...plan.run, number: 0, host: 0, attempt: undefined })
   const gaps = groupByScenario(attempts).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
       const { folder } = each
@@ -279,6 +290,10 @@ export function findGaps(attempts: readonly Attempt[]): readonly string[] {
       return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
     }),
   )
+  for (const all of groupByScenario(attempts)) {
+    const early = all.find(({ plan }, i) => (plan.run.attempt ?? 1) > i + 1)
+    if (early !== undefined) gaps.push(`an attempt before ${early.folder} is missing`)
+  }
   const calls = [...Map.groupBy(attempts, getCallKey).values()]
   for (const same of calls) {
     const [first] = same as [Attempt, ...Attempt[]]

@@ -65,6 +65,8 @@ export const RunHeader = z.strictObject({
   /** The scenario's 1-based position in its shard, and the shard's number of scenarios. */
   number: Count,
   of: Count,
+  /** The number of the attempt, from the second on. It shows that an earlier one was removed. */
+  attempt: Count.optional(),
 })
 
 export type RunHeader = z.infer<typeof RunHeader>
