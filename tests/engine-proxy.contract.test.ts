@@ -27,16 +27,21 @@ test('doctor finds nothing wrong', async () => {
   expect(withheld.ports).toBeGreaterThan(0)
 })
 
-test('the smoke suite passes, and the cluster of its load test starts early', async () => {
+test('the smoke suite passes', async () => {
   const withheld = await useEngineProxy()
+  await inNewFolder((out) => drill(`run --out ${out}`))
+  expect(withheld.ports).toBeGreaterThan(0)
+  expect(withheld.exitCodes).toBeGreaterThan(0)
+})
+
+test('the next cluster starts while a scenario waits', async () => {
+  await useEngineProxy()
   const events = await inNewFolder(async (out) => {
-    await drill(`run --out ${out}`)
+    await drill(`run kms-outage:refused load-slo:small --parallel 2 --out ${out}`)
     return readEventFile(join(out, 'latest/load-slo-small'), DRILL)
   })
   const [cluster] = ofType(events, 'cluster')
   expect(cluster?.at).toBeLessThan(cluster?.bootMs ?? 0)
-  expect(withheld.ports).toBeGreaterThan(0)
-  expect(withheld.exitCodes).toBeGreaterThan(0)
 })
 
 test("out-of-memory passes without Docker's report", async () => {

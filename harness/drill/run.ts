@@ -67,7 +67,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   clusters.expect(open.map(({ plan }) => plan))
   const sampler = new HostSampler(engine.docker, images.toolbox)
   const loads = open.filter(({ plan }) => plan.load !== undefined)
-  /** @param onWait called with the cluster of a scenario that has measured its recovery */
+  /** @param onWait called with a scenario's cluster if a core is idle after its recovery */
   const runEach = async (queue: Job[], onWait = (_: Cluster) => {}) => {
     for (let job = queue.shift(); job && !signal.aborted; job = queue.shift()) {
       await runJob(job, { ...options, clusters, sampler }, onWait)
@@ -148,7 +148,14 @@ async function runJob(
   const { plan } = job
   const mustBeNew = folder.getState(plan) === 'again-alone'
   let timer: NodeJS.Timeout | undefined
-  const beginWait = (): void => void run.started.then(({ cluster }) => onWait(cluster))
+  const ended = new AbortController()
+  // Without a spare core, the start of a third cluster made requests of other scenarios time out.
+  const beginWait = (): void => {
+    Promise.all([run.started, sampler.waitForSpareCore(ended.signal)]).then(
+      ([{ cluster }]) => onWait(cluster),
+      () => {}, // the scenario has ended first
+    )
+  }
   const run = {
     ...job,
     folder: folder.begin(plan, describeRunHost(engine)),
@@ -166,7 +173,10 @@ async function runJob(
     },
   }
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
-  const verdict = await runScenario(run).finally(() => clearTimeout(timer))
+  const verdict = await runScenario(run).finally(() => {
+    clearTimeout(timer)
+    ended.abort()
+  })
   folder.end(plan, verdict)
   const isFinal = signal.aborted || folder.getState(plan) === 'done'
   onVerdict?.(job, verdict, isFinal, folder.findFirstVerdict(plan))
