@@ -1,9 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs'
-import { registerHooks } from 'node:module'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Target } from '../../cluster/target.ts'
-import { locateModule } from '../../lib/module-path.ts'
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -12,15 +10,9 @@ import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { readDurations } from '../durations.ts'
 import { type Scenario, suites } from '../scenario.ts'
 import { checkScenario } from './check-scenario.ts'
+import { importScenario } from './import-scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../scenarios')
-
-// A scenario in any folder can import { scenario, kill, … } from 'vault-drill'.
-const LIBRARY = pathToFileURL(locateModule('index')).href
-registerHooks({
-  resolve: (name, context, next) =>
-    name === 'vault-drill' ? { url: LIBRARY, shortCircuit: true } : next(name, context),
-})
 
 export type Catalogue = {
   readonly scenarios: ReadonlyMap<string, Scenario>
@@ -56,7 +48,7 @@ export async function readCatalogue(
     const base = getFileStem(file)
     try {
       if (!existsSync(file)) throw new Error('there is no such file')
-      const { default: value } = await import(pathToFileURL(file).href)
+      const value = await importScenario(file)
       const named: [string, unknown][] = isScenario(value)
         ? [[base, value]]
         : Object.entries(value ?? {}).map(([name, each]) => [`${base}:${name}`, each])
@@ -85,7 +77,8 @@ export async function readCatalogue(
 
 type Found = Omit<Catalogue, 'suites'>
 
-const getFileStem = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
+export const getFileStem = (file: string): string =>
+  basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
 
 /** Rejects unknown scenario names in the project file, which would otherwise be ignored. */
 function checkNames(project: Project, { scenarios, broken }: Found): void {
