@@ -17,6 +17,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['init --rto 10min --rpo 15min --backup-every 10min'],
     ['init --vault-config vault.hcl --helm-values vault-values.yaml'],
     ['init --runbook'],
+    ['init --scenario leader-crash'],
     ['init --ci github', 'run and sign a drill every night'],
   ],
   doctor: [['doctor']],

@@ -22,6 +22,7 @@ import { resolveRunbook } from '../runbook/user-runbook.ts'
 import { inferSettingsFromValues } from '../sandbox/targets.ts'
 import { printWeaknesses } from './check-system.ts'
 import { CI_FILES, type CiSystem, writeCiJob } from './ci/write-job.ts'
+import { copyScenario, planScenarioCopy } from './copy-scenario.ts'
 import { print } from './print.ts'
 import { parseCount } from './run-options.ts'
 
@@ -33,6 +34,7 @@ type Options = {
   readonly vaultConfig?: string
   readonly helmValues?: string
   readonly runbook?: true
+  readonly scenario?: string
   readonly ci?: CiSystem
   readonly shards?: number
 }
@@ -40,7 +42,7 @@ type Options = {
 const SCHEMA = join(import.meta.dirname, '../../vault-drill.schema.json')
 const COPY = 'runbook/'
 
-/** `init`: writes a project file, and on request a copy of the built-in runbook. */
+/** `init`: writes a project file, and on request a copy of the built-in runbook or of a scenario. */
 export const initCommand = (): Command =>
   new Command('init')
     .summary(`write ${PROJECT_FILE}: your Vault, your RTO and RPO`)
@@ -52,6 +54,7 @@ export const initCommand = (): Command =>
     .option('--vault-config <file>', 'take settings from your server configuration')
     .option('--helm-values <file>', 'take settings from your values of the Helm chart')
     .option('--runbook', `copy the built-in runbook to ${COPY}, also into an existing project`)
+    .option('--scenario <name>', 'copy a built-in scenario to scenarios/, to edit it')
     .addOption(
       new Option('--ci <system>', 'write a job that runs and signs the nightly suite').choices(
         Object.keys(CI_FILES),
@@ -66,22 +69,25 @@ const duration = (option: string) => (text: string) => {
   return text
 }
 
-async function init({ runbook, ci, shards, ...options }: Options): Promise<void> {
+async function init({ runbook, scenario, ci, shards, ...options }: Options): Promise<void> {
   if (shards && !ci) throw new WrongInput('--shards needs --ci')
   if (runbook && existsSync(COPY)) {
     throw new WrongInput(
       `${COPY} exists already. To use it, set runbook.folder in ${PROJECT_FILE}; for a new copy, move it away`,
     )
   }
+  const copy = scenario === undefined ? undefined : await planScenarioCopy(scenario)
   if (!existsSync(PROJECT_FILE)) await writeProject(options)
-  else if (!(runbook || ci) || Object.keys(options).length > 0)
+  else if (!(runbook || copy || ci) || Object.keys(options).length > 0)
     throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
   if (runbook) addRunbook()
   const ignored = existsSync('.gitignore') ? readText('.gitignore') : ''
   if (!/^\/?reports\b/m.test(ignored)) appendFileSync('.gitignore', `${ignored && '\n'}reports/\n`)
   const contradictions = findContradictions(loadProject(PROJECT_FILE))
   for (const each of contradictions) print(`warning: ${each}`)
-  if (ci) return print(writeCiJob(ci, loadProject(PROJECT_FILE), shards))
+  if (ci) print(writeCiJob(ci, loadProject(PROJECT_FILE), shards))
+  if (copy) copyScenario(copy)
+  if (ci || copy) return
   print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
   vault-drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO
   vault-drill report --open`)
