@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { scenarios } from './harness/vitest-plugin.ts'
 
 /** Node loads the files itself, as in a run. Only then can scenarios import 'vault-drill'. */
 const NATIVE = { experimental: { viteModuleRunner: false, nodeLoader: false } }
@@ -62,6 +63,7 @@ const PROJECTS = [
 
 // A test that fails now and then is a finding: no test is retried.
 export default defineConfig({
+  plugins: [scenarios({ include: ['{scenarios,source-documents}/*.scenario.ts'] })],
   test: {
     retry: 0,
     projects: PROJECTS.map((project, i) => ({

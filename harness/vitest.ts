@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { test as base, type TestContext } from 'vitest'
+import { NotApplicableError, type NotApplicableOutput } from './cli/not-applicable.ts'
 import { describeVerdict } from './cli/print-verdict.ts'
 import { DRILL } from './drill/kind.ts'
 import type { Sandbox } from './drill/library/sandbox.ts'
@@ -125,7 +126,9 @@ function startRun(args: readonly string[]) {
   const outputs = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
   const ended = outputs.then(async ([json, printed, [exitCode]]) => {
     if (json === '') throw new Error(`vault-drill has ended with ${exitCode}:\n${printed.trim()}`)
-    const { folder, report } = JSON.parse(json) as { folder: string; report: string }
+    const output = JSON.parse(json) as { folder: string; report: string } | NotApplicableOutput
+    if ('skipped' in output) throw new NotApplicableError(output.skipped)
+    const { folder, report } = output
     // A name such as `region` stands for several scenarios.
     const { scenarios } = await readRun(folder, [DRILL])
     const notPlain = prefer(scenarios, ({ entry }) => entry.result !== 'passed')

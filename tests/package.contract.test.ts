@@ -151,7 +151,7 @@ test('init writes a project with its schema and runbook, and run uses it', () =>
 function writeExamples(): void {
   const page = readFileSync(join(installed, 'docs/library.md'), 'utf8')
   const examples = [...page.matchAll(/```[jt]s\n(\/\/ ([\w.]+).*?)```/gs)]
-  expect(examples).toHaveLength(4)
+  expect(examples).toHaveLength(5)
   for (const [, text = '', name = ''] of examples) {
     // This host may reach no registry.
     writeFileSync(join(folder, name), text.replace(/curlimages\/curl:[\d.]+/, image))
@@ -191,7 +191,8 @@ test('the examples of the library have the right types, and pass', () => {
   writeExamples()
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
   const more = ['--target', 'esnext', '--types', 'node']
-  expect(run('tsc', ...options, ...more, 'shop.test.ts', 'drill.test.ts').stdout).toBe('')
+  const files = ['shop.test.ts', 'drill.test.ts', 'vitest.config.ts']
+  expect(run('tsc', ...options, ...more, ...files).stdout).toBe('')
   for (const { status, printed } of [
     runTests(process.execPath, '--test', 'failover.test.js'),
     vitest('shop.test.ts'),
@@ -240,5 +241,28 @@ test('doubt', { timeout: 300_000 }, async ({ runScenario }) => void (await runSc
   )
   const { status, printed } = vitest('doubt.test.ts')
   expect(printed).toMatch(/ScenarioNotPassed: INCONCLUSIVE doubt.*report \S+report\.html/s)
+  expect(status).toBe(1)
+})
+
+test('with the plugin, a built-in scenario passes, and its copy misses an impossible limit', () => {
+  writeExamples()
+  const cwd = join(folder, 'plugin')
+  mkdirSync(cwd)
+  execSync('cp ../vitest.config.ts .', { cwd })
+  execSync('../node_modules/.bin/vault-drill init --scenario leader-crash', { cwd })
+  writeFileSync(
+    join(cwd, 'vault-drill.yaml'),
+    `server: { raft: { performance-multiplier: 1, autopilot-interval: 500ms } }
+scenarios: [scenarios]
+objectives:
+  rto: 10min
+  rpo: 15min
+  failover: 30s
+  overrides: [{ scenarios: [my-leader-crash], failover: 10ms }]`,
+  )
+  const options = ['--root', cwd, '--reporter', 'verbose', '--maxWorkers', '2']
+  const { status, printed } = vitest('leader-crash', ...options)
+  expect(printed).toMatch(/✓.* > leader-crash > /)
+  expect(printed).toMatch(/ScenarioNotPassed: \w+ +my-leader-crash.*10 ms.*report \S+\.html/s)
   expect(status).toBe(1)
 })

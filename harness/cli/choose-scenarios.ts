@@ -10,6 +10,7 @@ import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
 import { checkAlertEntries } from './check-system.ts'
+import { NotApplicableError } from './not-applicable.ts'
 import type { Options } from './run-options.ts'
 
 /** The scenarios of a run. */
@@ -77,7 +78,7 @@ export function skipUnavailable(
 
 /**
  * Separates the applicable scenarios from the skipped ones, which are grouped by reason.
- * @throws {WrongInput} if the user has named a skipped scenario, or all are skipped
+ * @throws {NotApplicableError} if the user has named a skipped scenario, or all are skipped
  */
 function splitApplicable(
   system: System,
@@ -99,7 +100,7 @@ function splitApplicable(
   )
   if (refused.length > 0) {
     const lines = byReason(refused).map((each) => explainSkip(each.scenarios, each))
-    throw new WrongInput(lines.join('\n'))
+    throw new NotApplicableError(lines.join('\n'))
   }
   return { all, notApplicable: byReason(skipped).map(({ hint: _, ...group }) => group) }
 }

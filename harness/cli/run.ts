@@ -16,8 +16,9 @@ import { requireEmail } from '../verdict/record/signature.ts'
 import { askWho } from './attend.ts'
 import { printWeaknesses, readSystem } from './check-system.ts'
 import { KINDS } from './kinds.ts'
+import { NotApplicableError, type NotApplicableOutput } from './not-applicable.ts'
 import { planDry, prepareRun, reopenRun } from './prepare-run.ts'
-import { print, printResultAsJson } from './print.ts'
+import { print, printJson, printResultAsJson } from './print.ts'
 import { describePlans } from './print-plan.ts'
 import { printUserInputs, RunScreen } from './print-run.ts'
 import { describeTotals } from './print-verdict.ts'
@@ -30,8 +31,15 @@ export const runCommand = (): Command =>
   buildRunCommand().action(async (names: readonly string[], options: Options, command: Command) => {
     if (options.operator !== undefined) requireEmail(options.operator)
     const work = () => dispatch(names, options, command)
-    await (options.json ? printResultAsJson(work) : work())
+    await (options.json ? printResultAsJson(work).catch(printSkipped) : work())
   })
+
+function printSkipped(error: unknown): never {
+  if (error instanceof NotApplicableError) {
+    printJson({ skipped: error.message } satisfies NotApplicableOutput)
+  }
+  throw error
+}
 
 /** Chooses between a resumed, a dry and a new run. Returns the output of `--json`. */
 async function dispatch(names: readonly string[], options: Options, command: Command) {

@@ -5,13 +5,14 @@ import { expect, onTestFinished, test } from 'vitest'
 import { CHECKOUT } from '../support/checkout.ts'
 import { runShell, shell } from '../support/run-shell.ts'
 
-const projects = ['unit', 'cases'].map((name) => ({
+const projects = ['unit', 'cases', 'scenarios'].map((name) => ({
   test: { name, include: [`*.${name}.mjs`], globals: true },
 }))
 
 const FILES = {
   '.gitignore': '*',
   'vitest.config.mjs': `export default ${JSON.stringify({ test: { projects } })}`,
+  'never.scenarios.mjs': "throw new Error('not even --all runs this project')",
   'run.mjs': `import { runTests } from ${JSON.stringify(join(import.meta.dirname, './run-tests.ts'))}
     const CASES = [{ id: 'good/1' }, { id: 'bad/1', needs: 'INPUT' }]
     process.exit(await runTests(JSON.parse(process.argv[2]), CASES))`,

@@ -41,6 +41,7 @@ export async function runTests(
   cleanUp.defer(() => vitest.close())
   const files = await vitest.globTestSpecifications()
   const items = vitest.projects.flatMap(({ name: project }): readonly Item[] => {
+    if (project === 'scenarios') return [] // the cases run them, from the packed file
     const paths = files.filter((file) => file.project.name === project).map(nameOf)
     return (project === CASES ? caseIds : paths.sort()).map((name) => ({ project, name }))
   })
