@@ -65,13 +65,13 @@ export default {
       objectives: [rto(), rpo()],
       deadlineMs: minutes(8),
       procedures: { backup: {}, 'restore-in-place': {} },
-      async body(drill) {
+      async before(drill) {
         const vault = drill.cluster.vault('balancer')
         await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
         await drill.runProcedure('backup')
-        await drill.inject(secretsDeleted('tenants'))
-        await drill.runProcedure('restore-in-place')
       },
+      fault: secretsDeleted('secret/tenants'),
+      repair: runbook('restore-in-place'),
     },
   ),
   'monthly-drill': scenario('The monthly drill destroys the staging cluster and restores it', {

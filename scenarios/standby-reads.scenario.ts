@@ -46,14 +46,17 @@ export default {
     objectives: [rto(), rpo()],
     deadlineMs: minutes(8),
     procedures: { backup: {}, 'restore-in-place': {} },
-    async body(drill) {
+    requires: [...common.requires, 'threeNodesOrMore'],
+    async before(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
       await write(drill, 'good')
       await drill.runProcedure('backup')
       await write(drill, 'bad')
       await checkStandbys(drill, 'before the restore', 'bad')
-      await drill.inject(secretsDeleted('tenants'))
+    },
+    fault: secretsDeleted('secret/tenants'),
+    async repair(drill) {
       await drill.runProcedure('restore-in-place')
       await checkStandbys(drill, 'after the restore', 'good')
     },

@@ -196,7 +196,7 @@
 - title: A deleted secret is recovered
   source: RB 6.3
   scenarios: [deleted-secrets:soft-delete, deleted-secrets:tenant]
-  controls: [secret-stays-deleted]
+  controls: [secret-stays-deleted, slow-approval-of-secrets, secrets-from-oldest-backup]
 
 - title: The load balancer sends clients to the leader
   source: RB 2

@@ -27,8 +27,8 @@ const ANYWHERE = ['/', '-regex', String.raw`/\(dev\|proc\|sys\|usr\)`, '-prune',
 type BackupRun = ProcedureRun & {
   readonly objectives: readonly Objective[]
   readonly isFirst: boolean
-  /** The scenario acts during the newest backup, so no earlier one can stand in for it. */
-  readonly needsNewest: boolean
+  /** Writes the markers by which the secrets of one backup differ from those of the previous one. */
+  readonly mark: () => Promise<void>
   readonly signal: AbortSignal
 }
 
@@ -41,6 +41,7 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
   const { cluster, events } = run
   const { everyMs, generations } = planHistory(run.objectives, cluster.now())
   const takeAfter = async (byMs: number, take: () => Promise<void>) => {
+    await run.mark()
     const from = events.clock.now()
     await take()
     events.add({ type: 'backups-aged', from, byMs })
@@ -70,7 +71,7 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
     // A cluster that has lost its leader fails any backup.
     await cluster.waitUntilHealthy({ withinMs: 0 }).catch(() => Promise.reject(error))
     const message = `the backup failed when it ran again to give the location a history; make this step repeatable: ${error.message}`
-    if (!isDated && !run.needsNewest) return events.notChecked(CHOICE, message.replace(/\n.*/s, ''))
+    if (!isDated) return events.notChecked(CHOICE, message.replace(/\n.*/s, ''))
     events.add({ type: 'error', blame: 'input', kind: 'other', message })
     throw new WrongInput(message, { cause: error })
   }

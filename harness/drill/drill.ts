@@ -24,6 +24,7 @@ import { readInventory } from './checks/side-effects/inventory.ts'
 import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
 import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
 import * as decide from './drill.decide.ts'
+import { deriveValues } from './faults/deletion.ts'
 import {
   describeFault,
   describeIncident,
@@ -40,6 +41,7 @@ import {
 import { freeze, stepDown } from './faults/processes.ts'
 import type { Plan } from './record/plan.ts'
 import { getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
+import { DeletionClient } from './traffic/deletion-client.ts'
 import type { Clients } from './traffic/start-clients.ts'
 
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
@@ -98,6 +100,7 @@ export class Drill {
   /** @internal */
   readonly checks: ProcedureChecks
   readonly #endRestartWatch: () => void
+  readonly #deletions: DeletionClient
   #faults = 0
   #hasRunBackup = false
 
@@ -109,6 +112,7 @@ export class Drill {
     const sideEffects = new SideEffects({ ...parts, read })
     this.checks = new ProcedureChecks(parts, sideEffects)
     this.signal = AbortSignal.any([parts.signal, this.checks.failed])
+    this.#deletions = new DeletionClient(parts.cluster, parts.events, parts.plan.deletedFolders)
     this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
       parts.events.add({ type: 'service-manager', node, decision }),
     )
@@ -123,9 +127,11 @@ export class Drill {
     const { sideEffects } = this.checks
     // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
     if (this.#activeFaults.size === 0 && (await this.#operator)) await sideEffects?.sample()
+    await this.#deletions.release(faults, signal)
     const planned = await Promise.all(
       faults.map((fault) => planFault(this.cluster, fault, ++this.#faults)),
     )
+    await this.#deletions.recordVersions(planned)
     for (const fault of planned) sideEffects?.exclude(fault.kind.changes?.(this.cluster, fault))
     for (const fault of faults) {
       events.add({ type: 'note', text: `${describeFault(fault)}: ${fault.kind.description}` })
@@ -141,6 +147,7 @@ export class Drill {
     for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
     await injectFaults(this.cluster, planned, events, signal)
     applications?.afterFault()
+    await this.#deletions.watch(planned)
   }
 
   /**
@@ -164,13 +171,18 @@ export class Drill {
     })
     const checks = attempted.map(async ([fault]) => {
       const wait = { withinMs: AFTER_PROCEDURE_MS + this.cluster.electionSlackMs, signal }
-      const observe = () => waitUntilFaultGone(this.cluster, fault, wait).then(() => 'yes')
+      const observe = async () => {
+        const recovered = this.#deletions.waitForRecovery(fault, wait)
+        await (recovered ?? waitUntilFaultGone(this.cluster, fault, wait))
+        return 'yes'
+      }
       const check: Check = { kind: 'repair', title: 'the fault is gone', fault: fault.id, observe }
       await runCheck(check, { ...this.#parts, signal })
       // Later procedures are not responsible for this fault.
       if (fault.kind.heal === undefined) this.#activeFaults.delete(fault)
     })
     await Promise.all(checks)
+    await this.#deletions.settle()
     await this.checks.compareSideEffects(signal)
   }
 
@@ -285,7 +297,8 @@ export class Drill {
   async runProcedure(procedure: string, options: ProcedureOptions = {}): Promise<void> {
     const { askWho, procedures, plan, events } = this.#parts
     const runbook = this.#runbook
-    const values = { ...procedures?.[procedure], ...options.values }
+    const derived = deriveValues(procedure, [...this.#activeFaults.keys()])
+    const values = { ...derived, ...procedures?.[procedure], ...options.values }
     this.signal.throwIfAborted()
     const operator = await this.operator()
     const faults = [...this.#activeFaults.keys()]
@@ -306,10 +319,12 @@ export class Drill {
     const run = async () => {
       const onStep = this.#withTimeForApplications(options.onStep)
       const take = () => operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
+      const mark = () => this.#deletions.mark(this.signal)
+      if (isBackup && !isRepair) await mark()
       if (isBackup && !isRepair && !isPartial && this.#needsHistory()) {
         const { objectives, signal } = this
-        const order = { isFirst: !this.#hasRunBackup, needsNewest: options.onStep !== undefined }
-        await backUpWithHistory({ ...context, ...order, objectives, signal }, take)
+        const isFirst = !this.#hasRunBackup
+        await backUpWithHistory({ ...context, isFirst, objectives, mark, signal }, take)
       } else await take()
       this.#hasRunBackup ||= isBackup
       // A scenario may have healed a fault meanwhile.
@@ -566,5 +581,6 @@ export class Drill {
   async close(): Promise<void> {
     this.#endRestartWatch()
     await (await this.#operator?.catch(() => undefined))?.close()
+    await this.#deletions.close()
   }
 }

@@ -25,7 +25,8 @@ import { pickImages, resolveClusterImages } from './clusters.ts'
 import { Drill } from './drill.ts'
 import { kmsKeyPendingDeletion } from './faults/aws.ts'
 import { FAULTS } from './faults/catalogue.ts'
-import { certificateExpired, secretsDeleted } from './faults/data.ts'
+import { certificateExpired } from './faults/data.ts'
+import { secretsDeleted } from './faults/deletion.ts'
 import {
   aim,
   type FaultKind,
@@ -299,7 +300,7 @@ function testDrill(): void {
     await drill.inject(
       kmsKeyPendingDeletion(),
       certificateExpired(node),
-      secretsDeleted('tenants'),
+      secretsDeleted('secret/tenants'),
       kill(killed),
     )
     expect(await drill.heal({ only: 'kill' })).toEqual([])

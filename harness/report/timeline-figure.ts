@@ -118,9 +118,12 @@ type Bar = ReturnType<typeof bar> & { readonly step?: number }
 /** Returns the bars of the timeline, keyed by the name of their row. */
 function buildBars(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
   const { faults, steps, leaders, outages, regions, instances = [], remarks = [] } = timeline
-  /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
-  const findEnd = ({ kind, effective, healed = end }: FaultOnTimeline) =>
-    (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
+  const { deletions = [] } = timeline
+  /** A step-down ends when a node leads, and a deletion when its secrets are back. */
+  const findEnd = ({ fault, kind, effective, healed = end }: FaultOnTimeline) => {
+    if (kind === 'step-down') return leaders.find(({ from }) => from > effective)?.from ?? healed
+    return deletions.find((each) => each.fault === fault && !each.isOpen)?.to ?? healed
+  }
   const listOutages = (lane: string): readonly Bar[] =>
     joinOutages(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
       bar(from, to, formatMs(to - from), 'bad'),
@@ -144,6 +147,9 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
     'Writes fail': listOutages('write'),
     'Reads fail': listOutages('read'),
     'Connects fail': listOutages('fresh'),
+    'Secrets gone': deletions.map(({ path, from, to, isOpen }) =>
+      bar(from, to, `${path}: ${isOpen ? 'not recovered' : formatMs(to - from)}`, 'bad'),
+    ),
     ...Object.fromEntries(
       instances.map((each) => [
         `${each.application}, ${INSTANCE_NAMES[each.instance]}`,

@@ -17,8 +17,9 @@ type Role = 'backup' | 'restore' | 'restore-in-place' | 'start' | 'unseal' | 'fo
  * - `peers`: a cluster with more than one node
  * - `new-hosts`: a step or a site that provisions the hosts that were lost
  * - `backup-history`: older backups beside the newest, so that it has to choose the right one
+ * - `deleted-folder`: the variable `under`, which defaults to the folder that a fault has deleted
  */
-type Need = 'peers' | 'new-hosts' | 'backup-history'
+type Need = 'peers' | 'new-hosts' | 'backup-history' | 'deleted-folder'
 
 type Row<Condition extends string> = {
   readonly role?: Role
@@ -97,7 +98,10 @@ const TABLE = {
   'monthly-drill': { postcondition: ['all-disks-new', ...SERVES], changes: ['adds backups'] },
   'out-of-memory': { postcondition: ['nodes-started'] },
   'raise-trailing-logs': { postcondition: ['all-nodes-vote'], changes: ['changes raft-peers'] },
-  'recover-secrets': { needs: ['backup-history'], postcondition: ['secrets-recovered'] },
+  'recover-secrets': {
+    needs: ['backup-history', 'deleted-folder'],
+    postcondition: ['secrets-recovered'],
+  },
   'recovery-mode': { postcondition: SERVES },
   'region-failback': {
     postcondition: ['first-region-serves', ...SERVES, 'second-region-closed'],

@@ -116,7 +116,7 @@ export default {
     'a deployment deletes all tenants',
     { procedures: { 'restore-in-place': {} }, requires: ['oneNodeOrMore'] },
     async (drill, restore) => {
-      await drill.inject(secretsDeleted('tenants'))
+      await drill.inject(secretsDeleted('secret/tenants'))
       await restore('restore-in-place')
     },
   ),

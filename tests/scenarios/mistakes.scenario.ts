@@ -58,7 +58,7 @@ export default {
       await cluster.vault('balancer').call('POST', 'secret/data/tenants/drill/key', { body })
       await drill.runProcedure('backup')
       const badSince = new Date(cluster.now()).toISOString()
-      await drill.inject(secretsDeleted('tenants'))
+      await drill.inject(secretsDeleted('secret/tenants'))
       await pause(1000, drill.signal)
       await drill.runProcedure('backup') // the newest backup has the bad data
       await drill.checkPostconditions() // or the person's changes would count as its side effects

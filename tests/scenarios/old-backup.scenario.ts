@@ -12,7 +12,7 @@ export default {
   'in-place': restored(
     'An outdated snapshot is restored into a running cluster',
     'restore-in-place',
-    secretsDeleted('drill'),
+    secretsDeleted('secret/drill'),
     [databaseLogins, applications, revokedToken],
   ),
 

@@ -2,13 +2,13 @@ import { createS3Client } from '../../cluster/aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { getAuditDisk, getDataDisk } from '../../cluster/disks.ts'
 import { type Damage, damageObject } from '../../cluster/snapshot/damage.ts'
-import { encodePath, health, VaultApi } from '../../cluster/vault/api.ts'
+import { health, VaultApi } from '../../cluster/vault/api.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { getErrorMessage, NotYet, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SitePaths } from '../../verdict/record/plan.ts'
-import { fingerprintSecrets } from '../stored-secrets.ts'
+import { SECRETS_DELETED } from './deletion.ts'
 import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
 import { each, runAsRoot } from './processes.ts'
 
@@ -159,38 +159,6 @@ const CERTIFICATE_EXPIRED: FaultKind<'certificates'> = {
   heal: ({ can }, { on }) => each(on, can.certificates.install),
 }
 
-const SECRETS_DELETED: FaultKind = {
-  name: 'secrets-deleted',
-  description: 'deletes all secrets under a path, with their metadata and all versions',
-  selectors: ['leader'],
-  settings: { path: { default: 'tenants', description: 'path in the mount secret/' } },
-  isRepairable: true,
-  changes: (_, { found }) =>
-    Object.keys(found).map((path) => `removes secrets secret/${path}` as const),
-  async prepare(cluster, { settings: { path } }) {
-    const secrets = await fingerprintSecrets(cluster, String(path))
-    if (secrets.size === 0) throw new WrongInput(`there is no secret below secret/${path}`)
-    return Object.fromEntries(secrets)
-  },
-  async inject(cluster, { found }) {
-    for (const secret of Object.keys(found)) {
-      await cluster.vault('balancer').call('DELETE', `secret/metadata/${encodePath(secret)}`)
-    }
-  },
-  // A secret counts as restored only if it has the same value as before the fault.
-  witness: (cluster, { found, settings: { path } }) => [
-    async () => {
-      const now = await fingerprintSecrets(cluster, String(path))
-      const all = Object.keys(found)
-      const [first, ...more] = all.filter((secret) => now.get(secret) !== found[secret])
-      if (first === undefined)
-        throw new NotYet(`all secrets below secret/${path} have their values`)
-      const example = now.has(first) ? `${first}, which has another value` : first
-      return `${more.length + 1} of ${all.length} secrets below secret/${path} are gone, such as ${example}`
-    },
-  ],
-}
-
 const DAMAGES: Readonly<Record<string, Damage>> = {
   cut: (file, bytes) => file.truncate(Math.floor(bytes * 0.9)),
   async flipped(file, bytes) {
@@ -290,12 +258,6 @@ export const dataFileDamaged = <const S extends string>(selector?: Selector<S>):
  */
 export const certificateExpired = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(CERTIFICATE_EXPIRED, selector)
-
-/**
- * Deletes all secrets under `secret/PATH`, with all versions. The injection fails if there are none.
- * @example fault: secretsDeleted('tenants')
- */
-export const secretsDeleted = (path: string): Fault => aim(SECRETS_DELETED, undefined, { path })
 
 /**
  * Damages the newest backup in the bucket. The injection fails if there is none.

@@ -1,6 +1,7 @@
 import { findWrites, type WritesFound } from '../../verdict/judge/writes.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
+import { type Deletion, findDeletions } from './deletions.ts'
 import { findRecoveries, type Recovery } from './recoveries.ts'
 import { inferMayLag, type MayLag, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {
@@ -18,6 +19,7 @@ export type Facts = DrillRecord & {
   readonly blindSpots: readonly BlindSpot[]
   readonly writes: WritesFound
   readonly dataLosses: readonly DataLoss[]
+  readonly deletions: readonly Deletion[]
   readonly mayLag: MayLag
   /** Set only if standbys serve reads. */
   readonly staleReads: StaleReads | undefined
@@ -28,13 +30,18 @@ export function deriveFacts(record: DrillRecord): Facts {
   const recoveries = findRecoveries(record, timeline)
   const dataLosses = findDataLosses(record, timeline, recoveries)
   const mayLag = inferMayLag(record, timeline)
+  const deletions = findDeletions(record.events)
+  const spans = deletions.map(({ fault, path, from, to, problem }) => {
+    return { fault, path, from, to, isOpen: problem !== undefined }
+  })
   return {
     ...record,
-    timeline,
+    timeline: { ...timeline, ...(spans.length > 0 && { deletions: spans }) },
     recoveries,
     blindSpots: findBlindSpots(record, timeline),
     writes: findWrites(record),
     dataLosses,
+    deletions,
     mayLag,
     staleReads: record.plan.standbyReads && measureStaleReads(record.history, dataLosses, mayLag),
   }

@@ -121,7 +121,7 @@ function summarizeDrill(objectives: readonly ObjectiveResult[]): readonly string
 }
 
 /** Lists what a drill installed and assumed. */
-function listDrillCaveats({ plan, events }: Facts): readonly Caveat[] {
+function listDrillCaveats({ plan, events, deletions }: Facts): readonly Caveat[] {
   const caveats = listInputCaveats(plan, events)
   // The plan has only the chart's address, which may serve a newer version tomorrow.
   for (const { chart } of ofType(events, 'cluster')) {
@@ -130,11 +130,12 @@ function listDrillCaveats({ plan, events }: Facts): readonly Caveat[] {
   if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
     caveats.push({ code: 'no-provisioning-time' })
   }
-  const restores = ofType(events, 'restore')
+  const usesBackup =
+    ofType(events, 'restore').length > 0 || deletions.some((each) => each.recoveryPoint)
   const hasSchedule = plan.objectives.some(
     (each) => each.kind === 'rpo' && each.backupEveryMs !== undefined,
   )
-  if (restores.length > 0 && hasSchedule) caveats.push({ code: 'rpo-assumed' })
+  if (usesBackup && hasSchedule) caveats.push({ code: 'rpo-assumed' })
   return caveats
 }
 

@@ -5,6 +5,7 @@ import {
   duration,
   formatFaultName,
   type Judgement,
+  notTested,
   type Objection,
   pickWorst,
 } from '../../verdict/judge/judgement.ts'
@@ -13,6 +14,7 @@ import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'
+import type { Deletion } from './deletions.ts'
 import { findUnverifiedData } from './doubts.ts'
 import type { Facts } from './facts.ts'
 import type { DataLoss } from './timeline.ts'
@@ -41,13 +43,17 @@ export function judgeWrites(
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
   const kept: Judgement = { result: 'met', ...about }
-  const judged = mayLose ? judgeLosses(objective, kept, facts) : kept
+  const ofCluster = mayLose ? judgeLosses(objective, kept, facts) : kept
+  if (ofCluster.result === 'missed') return ofCluster
+  const ofFolders = objective.kind === 'rpo' ? judgeDeletions(objective, facts) : []
+  const judged = pickWorst([...ofFolders, ofCluster]) as Judgement
   if (judged.result !== 'met') return judged
   if (unread.length > 0) {
     const because = `${unread.length} of ${formatItemCount(acknowledged, 'acknowledged write')} could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', ...about, because }
   }
-  if (objective.kind === 'rpo' && !mayLose && ofType(facts.events, 'error').length > 0) {
+  const hasRestored = mayLose || ofFolders.length > 0
+  if (objective.kind === 'rpo' && !hasRestored && ofType(facts.events, 'error').length > 0) {
     const because = 'the run ended with an error before any restore'
     return { result: 'inconclusive', reason: 'not-tested', ...about, because }
   }
@@ -99,15 +105,50 @@ function judgeLosses(objective: ObjectiveOf<'rpo'>, noLoss: Judgement, facts: Fa
     // The first lost write dates even a snapshot whose file is unknown.
     const saved = ofType(events, 'snapshot').filter(({ sha256 }) => sha256 === loss.sha256)
     const savedBy = findMin([...saved.map(({ to }) => to), ...own.lost.map(getEndTime)])
-    const olderMs = ofType(events, 'backups-aged')
-      .filter(({ from }) => savedBy <= from && from < loss.from)
-      .reduce((sum, { byMs }) => sum + byMs, 0)
+    const olderMs = sumAging(facts, savedBy, loss.from)
     const everyMs = loss.needsBackup ? (objective.backupEveryMs ?? 0) : 0
     return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
   })
   const ofData = judged.find(({ reason }) => reason !== undefined && isAboutData(reason))
   return ofData ?? (pickWorst(judged) as Judgement)
 }
+
+/** Judges the writes that each deleted folder has lost. */
+function judgeDeletions(objective: ObjectiveOf<'rpo'>, facts: Facts): readonly Judgement[] {
+  // The rollback of the whole cluster is measured more precisely by the other clients.
+  const isRolledBack = ({ from, to, problem }: Deletion) =>
+    problem === undefined &&
+    facts.dataLosses.some((loss) => loss.needsBackup && from <= loss.from && loss.from <= to)
+  return facts.deletions
+    .filter((deletion) => !isRolledBack(deletion))
+    .map(({ path, from, effective, problem, recoveryPoint }): Judgement => {
+      if (problem !== undefined) {
+        return {
+          result: 'missed',
+          reason: 'not-repaired',
+          measured: 'not recovered',
+          because: problem,
+        }
+      }
+      if (recoveryPoint === undefined) {
+        return notTested(
+          `no client wrote below ${path}; declare its deletion as a fault of the scenario`,
+        )
+      }
+      const savedBy = recoveryPoint.firstLost?.at ?? from
+      const lost = duration(effective - recoveryPoint.lastKept.from, from - savedBy)
+      const measured: Judgement = { result: 'met', ...lost, detail: `below ${path}` }
+      const everyMs = objective.backupEveryMs ?? 0
+      const olderMs = sumAging(facts, savedBy, from)
+      return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
+    })
+}
+
+/** Returns how much older a backup counts than the newest one at the time of a loss. */
+const sumAging = ({ events }: Facts, savedBy: number, lostAt: number): number =>
+  ofType(events, 'backups-aged')
+    .filter(({ from }) => savedBy <= from && from < lostAt)
+    .reduce((sum, { byMs }) => sum + byMs, 0)
 
 /** `olderMs` is how much older than the newest backup the restored one is. */
 type Schedule = { everyMs: number; olderMs: number }

@@ -13,18 +13,22 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { type AddedTime, describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
+import type { Deletion } from './deletions.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
 import { findFirstChange } from './timeline.ts'
 
-/** Judges whether service returned within the limit after every outage. */
+/** Judges whether service returned within the limit after every outage and every deletion. */
 export function judgeRecovery(
-  { withinMs, includesManualSteps, from: start }: ObjectiveOf<'recovery'>,
+  { withinMs, includesManualSteps, isFailover, from: start }: ObjectiveOf<'recovery'>,
   facts: Facts,
 ): Judgement {
   const { timeline, recoveries } = facts
   if (timeline.faults.length === 0) return NO_FAULT
-  const judged = recoveries.map((recovery) => {
+  const deletions = isFailover ? [] : facts.deletions
+  const restored = deletions.filter(({ problem }) => problem === undefined).map(toRecovery)
+  const unrestored = deletions.filter(({ problem }) => problem !== undefined).map(judgeUnrestored)
+  const judged = [...recoveries, ...restored].map((recovery) => {
     const addUntil = (to: number): AddedTime =>
       includesManualSteps
         ? findAddedTime(facts, { from: recovery.from, to })
@@ -46,8 +50,28 @@ export function judgeRecovery(
     const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
     return { ...judgement, because: judgement.because + hints + nameLateSteps(recovery, added.all) }
   })
-  return pickWorstOutage(judged, withinMs, facts, findFirstChange(timeline))
+  return pickWorstOutage([...judged, ...unrestored], withinMs, facts, findFirstChange(timeline))
 }
+
+const toRecovery = ({ path, from, effective, lastBad, to }: Deletion): Recovery => ({
+  cause: `the deletion of ${path}`,
+  from,
+  to,
+  certainTo: to,
+  isOver: true,
+  low: lastBad - effective,
+  high: to - from,
+  outages: [],
+})
+
+/** Deleted secrets do not return by themselves, so they miss any limit. */
+const judgeUnrestored = ({ from, to, problem }: Deletion): Judgement => ({
+  result: 'missed',
+  reason: 'not-repaired',
+  ...unended(to - from),
+  measured: 'not recovered',
+  because: `${formatMs(to - from)} after the deletion, ${problem}`,
+})
 
 /**
  * Returns a hint if `performance_multiplier` delayed the election, with an estimate of

@@ -6,6 +6,7 @@ import type { Procedure } from '../../runbook/procedure.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import type { Seal } from '../../verdict/record/plan.ts'
+import { deriveValues } from '../faults/deletion.ts'
 import { type Scenario, suites } from '../scenario.ts'
 
 /** Returns the procedures that a scenario runs, each with the variables that the scenario sets. */
@@ -14,7 +15,11 @@ export function collectProcedures(scenario: Scenario): Readonly<Record<string, V
   const actions = [before, repair, body].flatMap((action) =>
     action?.procedure === undefined ? [] : [[action.procedure, action.values ?? {}] as const],
   )
-  return { ...Object.fromEntries(actions), ...procedures }
+  const faults = [scenario.fault ?? []].flat()
+  const all = Object.entries({ ...Object.fromEntries(actions), ...procedures })
+  return Object.fromEntries(
+    all.map(([name, values]) => [name, { ...deriveValues(name, faults), ...values }]),
+  )
 }
 
 /** Lists the procedures of a scenario that the user's runbook does not replace. */

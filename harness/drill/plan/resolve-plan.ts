@@ -12,6 +12,7 @@ import { estimateLoadMs, formatAmounts } from '../../verdict/record/amounts.ts'
 import { FORMAT, validate } from '../../verdict/record/files.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
+import { listDeletedFolders } from '../faults/deletion.ts'
 import { checkSelector } from '../faults/fault.ts'
 import { computeMaxLoadMs } from '../judge/latency.ts'
 import {
@@ -117,6 +118,7 @@ export function resolvePlan(
     ...planReplacements(cluster, variant, system),
     ...checkApplications(clients.applications),
   ]
+  const deletedFolders = [...new Set(listDeletedFolders([scenario.fault ?? []].flat()))]
   const plan: Plan = {
     format: FORMAT,
     kind: 'drill',
@@ -127,6 +129,7 @@ export function resolvePlan(
     clients: chooseClientRates(scenario),
     load,
     ...clients,
+    ...(deletedFolders.length > 0 && { deletedFolders }),
     steadyMs: seconds(2),
     holdMs: scenario.holdMs ?? seconds(3),
     deadlineMs:
@@ -147,7 +150,8 @@ export function resolvePlan(
   const valid = validate(plan, Plan, `scenario ${name}`)
   // In an attended run, the time of manual steps is measured.
   const repair = overrides.attended ? undefined : scenario.repair
-  const context = { runbook, values: repair?.values, operator: target.operator, seal: cluster.seal }
+  const values = collectProcedures(scenario)[repair?.procedure ?? '']
+  const context = { runbook, values, operator: target.operator, seal: cluster.seal }
   const procedure = repair?.procedure ? findProcedure(repair.procedure, context) : undefined
   checkObjectives(valid, scenario, procedure)
   return valid

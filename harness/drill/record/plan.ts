@@ -100,6 +100,8 @@ export const Plan = AnyPlan.extend({
    * required to restore service.
    */
   isSequence: z.literal(true).optional(),
+  /** The folders of `secret/` that the faults delete. A client writes to each until then. */
+  deletedFolders: list(z.string()).optional(),
   /** The applications that run during the scenario. */
   applications: list(Application).optional(),
   /** The project's applications that cannot run in this scenario, and why. */

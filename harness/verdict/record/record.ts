@@ -151,6 +151,18 @@ const CheckResult = z.strictObject({
 })
 export type CheckResult = z.infer<typeof CheckResult>
 
+/**
+ * A version of a secret. Its times are Unix milliseconds on the server's clock. Equal values have
+ * the same `valueId`, which is unset if the version can no longer be read.
+ */
+const SecretVersion = z.strictObject({
+  key: z.string(),
+  valueId: z.int().optional(),
+  createdMs: z.number(),
+  deletedMs: z.number().optional(),
+})
+export type SecretVersion = z.infer<typeof SecretVersion>
+
 /** Who caused an error. `input` means the user's procedure or application. */
 const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
 export type Blame = z.infer<typeof Blame>
@@ -236,6 +248,21 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('restore', { ...Span.shape, sha256: z.string() }),
   /** The backups that were saved before `from` count as `byMs` older: a drill waits for no schedule. */
   event('backups-aged', { from: Ms, byMs: Ms }),
+  /** A write to a folder that will be deleted. It has the server's time if it was acknowledged. */
+  event('marker-write', {
+    folder: z.string(),
+    from: Ms,
+    valueId: z.int(),
+    createdMs: z.number().optional(),
+  }),
+  /** A fault is about to delete this folder of `secret/`, with these versions. */
+  event('deletion', { fault: z.number(), folder: z.string(), versions: list(SecretVersion) }),
+  /** A client has read the folder that a fault deleted. `secrets` is unset if a request failed. */
+  event('folder-read', {
+    fault: z.number(),
+    from: Ms,
+    secrets: list(z.strictObject({ key: z.string(), valueId: z.int() })).optional(),
+  }),
   /** These CronJobs existed after a procedure. They may store a backup at any time. */
   event('cron-jobs', {
     jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),

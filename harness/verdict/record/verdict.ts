@@ -227,6 +227,8 @@ const Timeline = z.strictObject({
   alerts: list(DeliveredAlert.extend({ at: Ms })),
   /** The notes that people typed during a watch. */
   remarks: list(z.strictObject({ at: Ms, text: z.string() })).optional(),
+  /** The times in which a folder lacked its deleted secrets. Set only if a fault deleted some. */
+  deletions: list(Downtime.extend({ fault: z.number(), path: z.string() })).optional(),
   /** Set only if the scenario has applications. */
   instances: list(InstanceOnTimeline).optional(),
   /** The share of requests for each of two regions: `us-east-1 40 %, us-west-2 60 %`. */

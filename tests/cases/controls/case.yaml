@@ -242,6 +242,22 @@ runs:
     fails-with:
       - { check: postcondition:secret-undeleted }
 
+  - name: slow-approval-of-secrets
+    edits:
+      - [runbook/recover-secrets.md, "about 5 min", "about 45 min"]
+    command: run deleted-secrets:tenant --product vault
+    result: failed
+    fails-with:
+      - { objective: rto, reason: slow-recovery }
+
+  - name: secrets-from-oldest-backup
+    edits:
+      - [runbook/bin/checks/backups.py, "print(keys[-1])", "print(keys[0])"]
+    command: run deleted-secrets:tenant --product vault
+    result: failed
+    fails-with:
+      - { objective: rpo, reason: old-loss }
+
   - name: balancer-takes-standbys
     edits:
       - [harness/sandbox/docker/balancer.ts, expect status 200, "expect status 200,429"]

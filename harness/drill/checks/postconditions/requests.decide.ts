@@ -1,6 +1,6 @@
 import type { LoggedRequest } from '../../../cluster/aws/aws.ts'
 import { matchesPattern } from '../../../verdict/record/changes.ts'
-import { DRILL_FOLDERS } from '../../stored-secrets.ts'
+import { DRILL_FOLDERS, isMarker } from '../../stored-secrets.ts'
 
 export type RefusalRules = {
   /** The patterns of `runbook.may-be-refused`. */
@@ -58,7 +58,7 @@ function parseEntry(line: string): AuditEntry | undefined {
 /** The clients' token is unknown to an empty cluster, so their requests are recognized by path. */
 function isOfDrill(path: string): boolean {
   const [, folder = ''] = /^secret\/\w+\/((?:tenants\/)?[^/]+\/)/.exec(path) ?? []
-  return folder === 'drill/' || DRILL_FOLDERS.test(`secret/${folder}`)
+  return isMarker(path) || folder === 'drill/' || DRILL_FOLDERS.test(`secret/${folder}`)
 }
 
 /**

@@ -4,6 +4,8 @@ import { Unchecked } from '../check.ts'
 import * as decide from './secrets.decide.ts'
 
 const before = mapOf({ a: '1' })
+const MARKER = 'app/vault-drill/marker'
+const marked = mapOf({ [MARKER]: '1' })
 const lost = new Error('secret/a has lost its value')
 
 testDecision(decide.secretsRecovered, [
@@ -11,6 +13,16 @@ testDecision(decide.secretsRecovered, [
   ['none is back', ['app', before, before], new Error('no secret was recovered below secret/app')],
   ['another one has changed', ['app', before, mapOf({ a: '0', b: '2' })], lost],
   ['another one is gone', ['app', before, mapOf({ b: '2', c: '3' })], lost],
+  [
+    'a marker was rewritten',
+    ['app', marked, mapOf({ [MARKER]: '2', b: '2' })],
+    '1 below secret/app',
+  ],
+  [
+    'a marker is gone',
+    ['app', marked, mapOf({ b: '2', c: '3' })],
+    new Error(`secret/${MARKER} has lost its value`),
+  ],
 ])
 
 const values = (third: unknown, newest: unknown) => async (query: string) =>

@@ -1,6 +1,7 @@
 import { count } from '../../../lib/count.ts'
 import { NotYet } from '../../../lib/until.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
+import { isMarker } from '../../stored-secrets.ts'
 import { Unchecked } from '../check.ts'
 
 /** Where the log host keeps the audit logs of all nodes: see `runbook/audit-collector.conf`. */
@@ -10,7 +11,9 @@ type Fingerprints = ReadonlyMap<string, string>
 
 /** There must be more secrets below the path than before, and each earlier one must be unchanged. */
 export function secretsRecovered(path: string, before: Fingerprints, now: Fingerprints): string {
-  const changed = [...before.keys()].find((each) => now.get(each) !== before.get(each))
+  // The drill keeps rewriting the marker of a folder that it deletes later.
+  const isKept = (key: string) => (isMarker(key) ? now.has(key) : now.get(key) === before.get(key))
+  const changed = before.keys().find((key) => !isKept(key))
   if (changed !== undefined) throw new Error(`secret/${changed} has lost its value`)
   if (now.size === before.size) throw new Error(`no secret was recovered below secret/${path}`)
   return `${now.size - before.size} below secret/${path}`

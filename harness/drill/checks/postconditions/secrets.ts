@@ -1,14 +1,15 @@
+import { randomUUID } from 'node:crypto'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { ignoreStatus, listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
-import { DRILL_FOLDERS, fingerprintSecrets } from '../../stored-secrets.ts'
+import { DRILL_FOLDERS, fingerprintSecrets, PROBES } from '../../stored-secrets.ts'
 import { Unchecked } from '../check.ts'
 import { type Condition, prepareCondition, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
 import { eventually, observe } from './service.ts'
 
-/** The recovered values themselves are compared by the witness of the fault `secrets-deleted`. */
+/** The recovered values themselves are compared by the repair check of the fault `secrets-deleted`. */
 export const SECRETS_RECOVERED: Condition = {
   id: 'secrets-recovered',
   title: 'a lost secret is back, and the others are unchanged',
@@ -17,8 +18,23 @@ export const SECRETS_RECOVERED: Condition = {
     const path = values.under ?? ''
     const read = () => fingerprintSecrets(cluster, path, DRILL_FOLDERS)
     const sample = await takeSample(context, read)
-    return async (signal) =>
-      decide.secretsRecovered(path, await sample(), await eventually(cluster, signal, read))
+    // An RPO permits a rollback of the whole cluster, but this procedure must not make one.
+    const vault = cluster.vault('balancer')
+    const probe = `secret/data/${PROBES}/${randomUUID()}`
+    const written = await takeSample(context, () =>
+      vault.call('POST', probe, { body: { data: {} } }),
+    )
+    const readProbe = () => vault.call('GET', probe).catch(ignoreStatus(404))
+    return async (signal) => {
+      const saw = decide.secretsRecovered(
+        path,
+        await sample(),
+        await eventually(cluster, signal, read),
+      )
+      await written()
+      if (await eventually(cluster, signal, readProbe)) return saw
+      throw new Error('a secret that was written to another folder after the backup is lost')
+    }
   },
 }
 

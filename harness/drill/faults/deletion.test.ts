@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest'
+import { deriveValues, secretsDeleted } from './deletion.ts'
+import { kill } from './processes.ts'
+
+test.each([
+  ['tenants/acme', 'with the mount secret/'],
+  ['secrets/acme', 'with the mount secret/'],
+  ['secret/', 'with the mount secret/'],
+  ['secret//acme', 'with the mount secret/'],
+  ['secret/tenants/*', 'with the mount secret/'],
+  ['secret/data/tenants', 'leave out data/'],
+  ['secret/journal', 'the drill itself uses it'],
+])('the path %s is refused', (path, hint) => {
+  expect(() => secretsDeleted(path)).toThrow(hint)
+})
+
+test.each([
+  ['recover-secrets', ['secret/database'], { under: 'database/' }],
+  ['recover-secrets', ['secret/a', 'secret/b/c/'], { under: 'b/c/' }],
+  ['recover-secrets', [], {}],
+  ['restore-in-place', ['secret/a'], {}],
+])('%s after the deletion of %j gets %j', (procedure, paths, values) => {
+  expect(deriveValues(procedure, [...paths.map(secretsDeleted), kill('leader')])).toEqual(values)
+})
