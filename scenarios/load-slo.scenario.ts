@@ -1,13 +1,12 @@
 import {
   failover,
   hostDestroyed,
+  k6,
   kill,
-  minutes,
   noOutage,
   runbook,
   type Scenario,
   scenario,
-  seconds,
   slo,
 } from 'vault-drill'
 
@@ -17,21 +16,25 @@ const objectives = [slo()]
 const during = (title: string, parts: Pick<Scenario, 'objectives'> & Partial<Scenario>) =>
   scenario(title, {
     suites: ['weekly'],
-    load: { perSecond: 90, lengthMs: minutes(1), writes: 0.1 },
+    load: k6({ rate: 90, duration: '1min' }),
     ...parts,
     objectives: [...objectives, ...parts.objectives],
   })
+
+/** Defines a scenario whose objectives are the thresholds of a k6 script. */
+const scripted = (title: string, script: string) =>
+  scenario(title, { suites: ['weekly'], load: k6(script), objectives: [] })
 
 export default {
   // This load is light enough for two cores, so that the result is reproducible.
   small: scenario('Latency SLO under a short, light load', {
     suites: ['smoke', 'weekly'],
-    load: { perSecond: 90, lengthMs: seconds(15), writes: 0.1 },
+    load: k6({ rate: 90, duration: '15s' }),
     objectives,
   }),
   sustained: scenario('Latency SLO under a sustained load', {
     suites: ['nightly'],
-    load: { perSecond: 180, lengthMs: minutes(5), writes: 0.1 },
+    load: k6({ rate: 180, duration: '5min' }),
     objectives,
   }),
   // No repair runs here, as it would take CPU from the new leader. `node-replaced` measures one.
@@ -51,13 +54,17 @@ export default {
   }),
   limits: scenario('The load doubles until the SLO is missed', {
     suites: ['weekly'],
-    load: {
-      perSecond: 90,
-      lengthMs: seconds(40), // 1,000 requests of each kind
+    load: k6({
+      rate: 90,
+      duration: '40s', // 1,000 requests of each kind
       writes: 0.33,
       lists: 0.33,
       doublings: 4,
-    },
+    }),
     objectives: [slo({ informational: true })],
   }),
+  kv: scripted('A k6 script reads and writes secrets', 'kv'),
+  approle: scripted('A k6 script logs in with AppRole', 'approle'),
+  transit: scripted('A k6 script encrypts and decrypts with transit', 'transit'),
+  pki: scripted('A k6 script issues certificates', 'pki'),
 }

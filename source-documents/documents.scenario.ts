@@ -6,6 +6,7 @@ import {
   failover,
   hostDestroyed,
   jobFails,
+  k6,
   kill,
   latency,
   latencyAdded,
@@ -220,13 +221,13 @@ export default {
   'latency-targets': scenario('The load doubles until the latency limits break', {
     source: 'HLD, latency targets',
     suites: ['weekly'],
-    load: {
-      perSecond: 90,
-      lengthMs: seconds(40), // 1,000 requests of each kind
+    load: k6({
+      rate: 90,
+      duration: '40s', // 1,000 requests of each kind
       writes: 0.33,
       lists: 0.33,
       doublings: 4,
-    },
+    }),
     objectives: [
       ...targets,
       latency(99, 5, { ...accepted, operation: 'read', id: 'accepted-read' }),

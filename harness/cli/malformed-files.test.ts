@@ -114,7 +114,7 @@ test.each([
   ["procedures: ['backup']", 'procedures must be a map'],
   ["requires: ['vault', 'openbao']", 'requires must name at most one product'],
   ["suites: 'smoke'", 'suites must be a list'],
-  ['load: {}', 'load.perSecond is missing; it must be a number'],
+  ['load: {}', 'load must be a load, such as k6({ rate: 90 })'],
 ])('a scenario with %s', async (field, problem) => {
   const file = fileWith(
     'mine.scenario.ts',

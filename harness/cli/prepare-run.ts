@@ -5,9 +5,11 @@ import type { Command } from 'commander'
 import type { Release } from '../cluster/vault/products.ts'
 import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
+import { listScriptInputs } from '../drill/load/script-files.ts'
 import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
 import { listEngineFeatures } from '../drill/plan/needs.ts'
 import { getApplicationImages, listApplicationFiles } from '../drill/plan/plan-applications.ts'
+import { chooseScript } from '../drill/plan/plan-load.ts'
 import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
 import type { System } from '../drill/plan/system.ts'
@@ -39,6 +41,7 @@ import { findMissingFeatures } from '../sandbox/try-engine.ts'
 import { formatAmounts } from '../verdict/record/amounts.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
+import { checkScripts } from './check-scripts.ts'
 import { checkFiles, checkFilesOffline, checkUpgrades } from './check-system.ts'
 import {
   chooseScenarios,
@@ -83,7 +86,8 @@ export async function prepareRun(
     ...(leftOut.length > 0 && { leftOut }),
     host,
   }
-  const plans = planRepeats(chosen, system, servers, { ...options, seed: header.seed })
+  const checked = await checkScripts(system, chosen, signal)
+  const plans = planRepeats(chosen, checked, servers, { ...options, seed: header.seed })
   const images = await getImages(engine, plans, { ...options, version: system.version, signal })
   await checkFiles(engine, images, system, signal)
   await checkUpgrades(engine, images, plans, system.files.config)
@@ -103,7 +107,7 @@ function nameRunFolder(plans: readonly Plan[]): string {
 /** Builds the run header, except for the fields that depend on the host or the shard. */
 export function buildRunHeader(
   system: System,
-  { named, suite, all, notApplicable, userScenarios }: Selection,
+  { named, suite, all, notApplicable, scenarios, userScenarios }: Selection,
   servers: readonly Release[],
   options: Options,
 ) {
@@ -119,7 +123,8 @@ export function buildRunHeader(
   // The project folder is not hashed: it may hold files that change, such as this command's log.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
   const userFiles = [...Object.values(files), ...procedurePaths, ...listApplicationFiles(project)]
-  const paths = userFiles.flatMap((path) =>
+  const scripts = all.map((name) => chooseScript(scenarios.get(name)?.load, project))
+  const paths = [...userFiles, ...scripts.flatMap(listScriptInputs)].flatMap((path) =>
     path && existsSync(path) && !isProjectFolder(path) ? path : [],
   )
   const inputs = [...BUILT_IN_INPUTS, ...project.scenarios, ...pickScenarioFiles(named), ...paths]
@@ -180,7 +185,8 @@ export async function planDry(system: System, names: readonly string[], options:
   const hasMonitoring = chosen.values().some(({ cluster }) => cluster?.monitoring)
   await checkFilesOffline(system, hasMonitoring)
   printUncheckedProcedures(system, selection)
-  return buildJobs(planScenarios(chosen, system, servers, 'any'), chosen, system.runbook)
+  const checked = await checkScripts(system, chosen)
+  return buildJobs(planScenarios(chosen, checked, servers, 'any'), chosen, system.runbook)
 }
 
 /** Prints the user's procedures that a dry run does not check, because no scenario of it runs them. */
@@ -228,7 +234,9 @@ export async function reopenRun(
   if (changed !== undefined) {
     throw new WrongInput(`${changed} has changed since ${path} was started; start a new run`)
   }
-  const { scenarios } = await readCatalogue(pickScenarioFiles(Object.keys(inputs)))
+  const k6Files = folder.plans.flatMap(({ load }) => listScriptInputs(load?.script?.name))
+  const otherFiles = Object.keys(inputs).filter((name) => !k6Files.includes(name))
+  const { scenarios } = await readCatalogue(pickScenarioFiles(otherFiles))
   // A plan omits the values of substitutions and secrets, so they come from the project file.
   const file = first.runbook?.project ?? first.cluster.secrets?.project
   const runbook = resolveRunbook(file === undefined ? DEFAULT_PROJECT : loadProject(file))

@@ -64,7 +64,12 @@ function describeJob({ plan, scenario, runbook }: Job, target: Target): readonly
   ]
 }
 
-function describeLoad({ perSecond, lengthMs, writes, lists = 0, doublings }: LoadPlan): string {
+function describeLoad(load: LoadPlan): string {
+  const { script, perSecond = 0, lengthMs, writes = 0, lists = 0, doublings } = load
+  if (script !== undefined) {
+    const ramp = script.rampMs ? `, after a ramp-up of ${formatMs(script.rampMs)}` : ''
+    return `k6 script ${script.name} for at least ${formatMs(lengthMs)}${ramp}`
+  }
   const mix = `${Math.round(100 * writes)} % writes, ${Math.round(100 * lists)} % lists`
   const growth = doublings ? `, then doubled ${count(doublings, 'time')}` : ''
   return `${count(perSecond, 'request')} a second (${mix}) for ${formatMs(lengthMs)}${growth}`

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import type { File } from '../lib/files.ts'
 import type { Pod, PodSpec } from './pod.ts'
-import type { ScriptRunner } from './shell.ts'
+import type { OpenOptions, ScriptRunner } from './shell.ts'
 
 /**
  * The operations that every target implements in its own way. Each is a member of `Cluster`.
@@ -97,13 +97,15 @@ type LoadSpec = {
   readonly files: readonly File[]
 }
 
-type LoadGenerator = {
+export type LoadGenerator = {
   start(): Promise<void>
   /** Waits until the generator exits, and returns its exit status. */
   wait(): Promise<number>
   stop(graceSeconds: number): Promise<void>
   /** @param tail number of lines */
   logs(tail?: number): Promise<string>
+  /** Starts a process beside the generator. It ends with the generator. */
+  open(command: readonly string[], options: OpenOptions): Promise<{ readonly output: Readable }>
   /** Streams a file of the generator, even after it has exited. */
   openFile(path: string): Promise<Readable>
   /** Removes the generator. A failure is printed, not thrown. */

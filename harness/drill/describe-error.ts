@@ -11,6 +11,7 @@ import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts
 import type { Blame, EventBody } from '../verdict/record/record.ts'
 import { ApplicationFailed } from './applications/instance.ts'
 import { PostconditionMissed } from './checks/procedure-checks.ts'
+import { ScriptFailed } from './load/inspect.ts'
 import { ProcessFailed } from './traffic/child-process.ts'
 
 /**
@@ -26,7 +27,7 @@ export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
     const message = `${place}: ${getErrorMessage(error).replaceAll(/\s+/g, ' ').trim()}`
     return { type: 'error', blame: 'cluster', kind: 'assertion', message, ...source }
   }
-  if (error instanceof ApplicationFailed) {
+  if (error instanceof ApplicationFailed || error instanceof ScriptFailed) {
     return { type: 'error', blame: 'input', kind: 'other', message: error.message }
   }
   if (error instanceof PostconditionMissed) {

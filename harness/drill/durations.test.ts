@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { minutes } from '../lib/time.ts'
 import { splitIntoShards } from './durations.ts'
-import type { LoadPlan } from './record/plan.ts'
+import { k6 } from './load/k6.ts'
 
 /** `a4` takes 4 min, and `L4` has a load too. `x` has no duration. */
 const scenariosOf = (names: string) =>
   new Map(
     names.split(' ').map((name) => {
       const takes = name.length > 1 && { takesMs: minutes(Number(name.slice(1))) }
-      return [name, { ...takes, ...(name.startsWith('L') && { load: {} as LoadPlan }) }]
+      return [name, { ...takes, ...(name.startsWith('L') && { load: k6() }) }]
     }),
   )
 

@@ -317,13 +317,15 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
   const { plan, folder, cluster, drill, stops, events } = run
   const { body, before, fault, lastsMs, aloneMs, repair } = run.scenario
   const options = { folder, events, host: run.host?.samples ?? [], signal: stops }
-  const load = plan.load && (await startLoad(cluster, plan.load, options))
+  const load = plan.load && (await startLoad(cluster, { ...plan, load: plan.load }, options))
+  const { objectives } = plan
+  const lengthMs = plan.load?.lengthMs ?? 0
   try {
     await before?.(drill)
     if (fault !== undefined) await drill.startNewInstances()
     // Measure a latency baseline before the fault.
     if (load !== undefined) drill.note('k6 measures the usual latency')
-    await load?.measure(Math.max(seconds(10), (plan.load?.lengthMs ?? 0) / 10))
+    await load?.measure({ from: 0, atLeastMs: Math.max(seconds(10), lengthMs / 10), objectives })
     await waitUntilMeasurable(run)
     if (body !== undefined) await body(drill)
     else {
@@ -340,8 +342,10 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
       await repair?.(drill)
     }
     // Keep measuring latency after the repair, however long the repair took.
-    if (repair !== undefined) await load?.measure(seconds(15), events.clock.now())
-    await load?.finish()
+    if ((fault ?? repair ?? body) !== undefined) {
+      await load?.measure({ from: events.clock.now(), atLeastMs: seconds(15), objectives })
+    }
+    await load?.measure({ from: 0, atLeastMs: lengthMs, objectives })
   } catch (error) {
     // After an abort, report its reason instead of the error of the interrupted wait.
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error

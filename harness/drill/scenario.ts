@@ -5,7 +5,7 @@ import type { Application } from '../verdict/record/applications.ts'
 import type { ClusterOptions } from '../verdict/record/plan.ts'
 import type { Drill } from './drill.ts'
 import type { Fault } from './faults/fault.ts'
-import type { LoadPlan } from './record/plan.ts'
+import type { ScenarioLoad } from './load/k6.ts'
 
 /**
  * A fault, the procedure that repairs it, and the objectives of the recovery. Most scenarios have
@@ -65,7 +65,7 @@ export type Scenario = {
   /** Replaces the project's applications. Relative paths start at the working directory. */
   readonly applications?: readonly Application[]
   /** The k6 load for latency objectives. A scenario with a load never runs in parallel. */
-  readonly load?: LoadPlan
+  readonly load?: ScenarioLoad
   /**
    * How long all requests must succeed after the repair; default: 3 s. Clients keep running at
    * least until all nodes are back.

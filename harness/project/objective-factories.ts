@@ -15,7 +15,7 @@ export type ObjectiveOptions = {
   readonly id?: string
 }
 
-type LatencyOptions = ObjectiveOptions & { readonly operation?: 'read' | 'write' | 'list' }
+type LatencyOptions = ObjectiveOptions & { readonly operation?: string }
 
 /** An objective factory. Without arguments, it uses the project's limit. */
 type Timed = {
@@ -101,7 +101,7 @@ export const slo = ({
 /**
  * A latency percentile of the requests of the scenario's `load`. A failed request counts as too slow.
  * @param percentile above 0, up to 100
- * @param options `operation`: only these requests; default: all
+ * @param options `operation`: only `read`, `write` or `list`, or the requests with this tag
  * @example latency(99, 50, { operation: 'read' }) // p99 of reads within 50 ms
  */
 export const latency = (

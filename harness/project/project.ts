@@ -154,6 +154,15 @@ function readProject(file: string): Project {
   if (helm.chart && !isUrl(helm.chart)) {
     helm.chart = existing(helm.chart, ['targets', 'kubernetes', 'chart'], 'folder')
   }
+  value.load &&= existing(value.load, ['load'], 'file')
+  const hasRate = [value.objectives, ...value.objectives.overrides].some(
+    (each) => each.latency?.rate,
+  )
+  if (value.load && hasRate) {
+    throw new WrongInput(
+      `${citeKey(['load'])}: a k6 script sets its own rate; remove latency.rate from the objectives`,
+    )
+  }
   value.requirements &&= existing(value.requirements, ['requirements'], 'file')
   const files = scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i])))
   const project = { ...value, scenarios: files, file, requiredPaths, citeKey, findLine }

@@ -727,6 +727,9 @@ export const ProjectFile = z.strictObject({
     })
     .prefault({})
     .describe('Your policy for the audit report.'),
+  load: Path.optional().describe(
+    'Your k6 script. It replaces the key-value load, except in scenarios that name a script or double their load. Its thresholds become objectives.',
+  ),
   requirements: Path.optional().describe(
     'A YAML file with further requirements of your DR plan, and the scenarios that test each. Each is a row of the audit report.',
   ),

@@ -215,6 +215,18 @@ const noClients = clients({ write: 0, read: 0, fresh: 0, register: 0, health: 0 
 const loadPlan = plan(() => ({
   load: { perSecond: 200, lengthMs: 28_000, writes: 0 },
 }))
+const withThreshold = withObjectives(objectives.rto(60_000), {
+  kind: 'threshold',
+  id: 'checks rate>0.9',
+  metric: 'checks',
+  expression: 'rate>0.9',
+})
+const checksPass = (value: number) =>
+  event(9000, {
+    type: 'k6',
+    version: '1.2.3',
+    thresholds: [{ id: 'checks rate>0.9', isMet: value > 0.9, value }],
+  })
 const otherFile: Spoil = (run) => ({
   ...run,
   events: run.events.map((each) => (each.type === 'restore' ? { ...each, sha256: '?' } : each)),
@@ -661,6 +673,9 @@ const DEFECTS: readonly Defect[] = [
   ['few-samples', 'k6 sent too few requests', latency, load({ perSecond: 20 })],
   ['failed-requests', 'requests fail after the fault', errors, load({ isOk: false })],
   ['failed-requests', 'requests are refused fast after the fault', latency, load({ isOk: false })],
+  ['threshold', 'k6 reports a missed threshold', withThreshold, checksPass(0.9)],
+  ['nothing', 'k6 reports a met threshold', withThreshold, checksPass(0.91)],
+  ['few-samples', 'k6 reports nothing about a threshold', withThreshold],
   ['late-alert', 'an alert is late', promptAlert, alert],
   ['false-alert', 'an alert is delivered for nothing', noAlert, alert],
   ['no-objective', 'no alert can be delivered', withObjectives(objectives.noAlert({ source }))],

@@ -26,6 +26,7 @@ import { judgeNoOutage } from './no-outage.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
 import { decideSecondAttempt } from './second-attempt.ts'
+import { judgeThreshold } from './thresholds.ts'
 import { describeData, listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
@@ -85,6 +86,7 @@ const JUDGES: Judges<Facts> = {
   dns: judgeDns,
   latency: judgeLoad,
   errors: judgeLoad,
+  threshold: judgeThreshold,
   alert: judgeAlert,
   'no-alert': judgeNoAlert,
 }

@@ -16,7 +16,7 @@ import {
   wasBusy,
 } from '../../verdict/judge/noise.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { HostSample, LoadLine, Span } from '../../verdict/record/record.ts'
+import type { HostSample, LoadLine, LoadSample, Span } from '../../verdict/record/record.ts'
 import type { SloPhase } from '../../verdict/record/verdict.ts'
 import type { LoadPlan } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
@@ -144,7 +144,7 @@ function judgeGrowth(
   objective: LoadObjective,
   facts: Facts,
   start: number,
-  { perSecond, lengthMs, doublings = 0 }: LoadPlan,
+  { perSecond = 0, lengthMs, doublings = 0 }: LoadPlan,
 ): Judgement {
   const judgeAt = (doubled: number): Judgement => {
     const from = start + doubled * lengthMs
@@ -228,9 +228,10 @@ function judgeRequests(objective: LoadObjective, part: LoadPhase): Judgement {
     const because = `k6 completed only ${length} requests, and ${countNeededInPhase(objective, part)} are needed`
     return { ...FEW_SAMPLES, measured: `${length} requests`, because }
   }
-  return objective.kind === 'errors'
-    ? judgeErrors(objective, sample)
-    : judgeLatency(objective, sample)
+  const judged =
+    objective.kind === 'errors' ? judgeErrors(objective, sample) : judgeLatency(objective, sample)
+  if (objective.threshold === undefined || judged.result !== 'missed') return judged
+  return { ...judged, because: `the threshold ${objective.id} was missed: ${judged.measured}` }
 }
 
 const hasTooFewRequests = (objective: LoadObjective, part: LoadPhase): boolean =>
@@ -245,10 +246,16 @@ export const countNeeded = (objective: LoadObjective): number =>
     ? Math.max(100, 1 / (objective.atMost || 1))
     : Math.min(1000, 1000 / (100 - objective.percentile))
 
+/** Whether a request has the operation and the tags that an objective asks for. */
+export function isCounted(objective: LoadObjective, { operation, filters }: LoadSample): boolean {
+  const filter = objective.threshold?.filter
+  if (filter !== undefined && !filters?.includes(filter)) return false
+  return objective.kind === 'errors' || (objective.operation ?? operation) === operation
+}
+
 function buildLoadSample(objective: LoadObjective, { lines }: LoadPhase): Sample {
-  const wanted = objective.kind === 'latency' ? objective.operation : undefined
   const responses = lines.filter((line) => 'ms' in line)
-  const counted = responses.filter(({ operation }) => wanted === undefined || operation === wanted)
+  const counted = responses.filter((sample) => isCounted(objective, sample))
   return {
     times: counted
       .map(({ ok, ms }) => (ok ? ms : Number.POSITIVE_INFINITY))
@@ -260,16 +267,21 @@ function buildLoadSample(objective: LoadObjective, { lines }: LoadPhase): Sample
 
 const describeDropped = (dropped: number) => `${dropped} requests of k6 could not be sent in time`
 
-function judgeErrors({ atMost }: ObjectiveOf<'errors'>, sample: Sample): Judgement {
+function isWithinLimit(objective: LoadObjective, value: number): boolean {
+  const limit = objective.kind === 'errors' ? objective.atMost : objective.withinMs
+  return objective.threshold?.isExclusive ? value < limit : value <= limit
+}
+
+function judgeErrors(objective: ObjectiveOf<'errors'>, sample: Sample): Judgement {
   const { times, failed, dropped } = sample
   const value = failed / times.length
   const measured = `${formatShare(value)} of ${times.length} requests`
   const about = { measured, unit: 'share', value } as const
-  if (value > atMost) {
-    const because = `${measured} failed; the target is ${formatShare(atMost)}`
+  if (!isWithinLimit(objective, value)) {
+    const because = `${measured} failed; the target is ${formatShare(objective.atMost)}`
     return { result: 'missed', reason: 'failed-requests', ...about, because }
   }
-  if ((failed + dropped) / (times.length + dropped) <= atMost) {
+  if (isWithinLimit(objective, (failed + dropped) / (times.length + dropped))) {
     return { result: 'met', ...about }
   }
   const because = `${describeDropped(dropped)}, and they might have failed`
@@ -277,12 +289,15 @@ function judgeErrors({ atMost }: ObjectiveOf<'errors'>, sample: Sample): Judgeme
 }
 
 function judgeLatency(
-  { percentile, withinMs, operation }: ObjectiveOf<'latency'>,
+  objective: ObjectiveOf<'latency'>,
   { times, failed, dropped }: Sample,
 ): Judgement {
-  const at = (share: number, of = times.length) =>
-    times[Math.ceil((share / 100) * of) - 1] ?? Number.POSITIVE_INFINITY
-  const value = at(percentile)
+  const { percentile, withinMs, operation, isMean } = objective
+  const measureAmong = (count: number) => {
+    if (isMean && count === times.length) return sum(times) / count
+    return times[Math.ceil((percentile / 100) * count) - 1] ?? Number.POSITIVE_INFINITY
+  }
+  const value = measureAmong(times.length)
   if (value === Number.POSITIVE_INFINITY) {
     const measured = `${failed} of ${times.length} requests failed`
     const because = `${measured}, and the p${percentile} target is ${formatMs(withinMs)}`
@@ -291,8 +306,10 @@ function judgeLatency(
   const measured = `${formatMs(value)} in ${times.length} requests`
   const about = { measured, unit: 'ms', value } as const
   // Dropped requests count as the slowest.
-  if (at(percentile, times.length + dropped) <= withinMs) return { result: 'met', ...about }
-  if (value <= withinMs) {
+  if (isWithinLimit(objective, measureAmong(times.length + dropped))) {
+    return { result: 'met', ...about }
+  }
+  if (isWithinLimit(objective, value)) {
     const because = `${describeDropped(dropped)}, and they might have been the slowest`
     return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
   }

@@ -6,7 +6,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { Application } from '../../verdict/record/applications.ts'
 import { Objective } from '../../verdict/record/objectives.ts'
 import { ClusterOptions, Product } from '../../verdict/record/plan.ts'
-import { LoadPlan } from '../record/plan.ts'
+import { ScenarioLoad } from '../load/k6.ts'
 import { CONDITIONS, type Scenario, suites } from '../scenario.ts'
 
 const Action = z.custom((value) => typeof value === 'function', {
@@ -47,7 +47,7 @@ const Shape = z.strictObject({
   objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
   cluster: ClusterOptions.omit({ target: true, names: true }).optional(),
   applications: z.array(Application).optional(),
-  load: LoadPlan.optional(),
+  load: ScenarioLoad.optional(),
   holdMs: Ms.optional(),
   takesMs: Ms.optional(),
   deadlineMs: Ms.optional(),

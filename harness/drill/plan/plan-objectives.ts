@@ -8,6 +8,7 @@ import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 import { resolveScenarioObjectives } from './plan-applications.ts'
+import { listThresholds } from './plan-load.ts'
 import type { Overrides, System } from './system.ts'
 
 type Limits = NonNullable<Overrides['limit']>
@@ -20,6 +21,7 @@ export function planObjectives(name: string, scenario: Scenario, system: System)
   return resolveScenarioObjectives(name, { ...scenario, objectives: listed }, project)
     .map((objective) => addSchedule(objective, project))
     .map((objective) => applyLimit(objective, overrides.limit))
+    .concat(listThresholds(scenario.load, system))
 }
 
 /**
@@ -65,6 +67,7 @@ export function findLimitName(objective: Objective, limits: Limits): string | un
 }
 
 function listLimitNames(objective: Objective): readonly string[] {
+  if ('threshold' in objective) return [] // its limit is part of its name
   if (objective.kind === 'alert') return [objective.id, 'alert']
   const isOutage = objective.kind === 'no-outage' && objective.ignoreBelowMs > 0
   return isOutage || 'withinMs' in objective || 'atMost' in objective ? [objective.id] : []

@@ -3,7 +3,6 @@ import { compareVersions, hasFeature, type Release } from '../../cluster/vault/p
 import { resolveImageVersion } from '../../lib/packages/recipe.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { findRate } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { disablesStandbyReads } from '../../project/user-config.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
@@ -14,7 +13,6 @@ import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { listDeletedFolders } from '../faults/deletion.ts'
 import { checkSelector } from '../faults/fault.ts'
-import { computeMaxLoadMs } from '../judge/latency.ts'
 import {
   CLIENTS_UNDER_LOAD,
   FEW_CLIENTS,
@@ -25,7 +23,7 @@ import {
 import type { Scenario } from '../scenario.ts'
 import { findRequiredProduct } from './needs.ts'
 import { checkApplications, chooseApplications } from './plan-applications.ts'
-import { planLoad } from './plan-load.ts'
+import { computeMeasurementMs, planLoad } from './plan-load.ts'
 import {
   checkLimits,
   checkObjectives,
@@ -108,8 +106,7 @@ export function resolvePlan(
   const sized = { ...project, server: { ...project.server, nodes: cluster.nodes } }
   const clients = chooseApplications(name, scenario, project)
   const objectives = planObjectives(name, scenario, { ...system, project: sized })
-  const fit = { rate: findRate(name, project), hasFault: changesCluster(scenario) }
-  const load = scenario.load && planLoad(scenario.load, objectives, fit)
+  const load = scenario.load && planLoad(name, scenario.load, objectives, system)
   readProcedures(scenario, runbook, target.operator, cluster.seal)
   const names = { ...resolveSiteNames(cluster), hosts: target.listNodeNames(product, cluster) }
   for (const { selector } of [scenario.fault ?? []].flat()) checkSelector(selector, names)
@@ -132,8 +129,7 @@ export function resolvePlan(
     ...(deletedFolders.length > 0 && { deletedFolders }),
     steadyMs: seconds(2),
     holdMs: scenario.holdMs ?? seconds(3),
-    deadlineMs:
-      computeDeadline(scenario, objectives, cluster) + computeMaxLoadMs(load?.lengthMs ?? 0),
+    deadlineMs: computeDeadline(scenario, objectives, cluster) + computeMeasurementMs(load),
     cluster,
     ...planStandbyReads(variant, system),
     ...(overrides.attended && { attended: true as const }),

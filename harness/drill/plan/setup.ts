@@ -25,8 +25,11 @@ import { getProcedureByRole } from '../../runbook/procedure-table.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES, type Setup } from '../../verdict/record/plan.ts'
+import { BUILT_IN_SCRIPTS } from '../load/k6.ts'
+import { hashScript } from '../load/script-files.ts'
 import type { Scenario } from '../scenario.ts'
 import { chooseApplications } from './plan-applications.ts'
+import { chooseScript } from './plan-load.ts'
 import { collectProcedures } from './procedures.ts'
 import type { System } from './system.ts'
 
@@ -58,7 +61,10 @@ export function describeSetup(
     ]
     return { part: `application ${each.name}`, value: digest(read) }
   })
-  return [...describeSandbox(system, cluster), ...procedures, ...clients]
+  const script = chooseScript(scenario.load, project)
+  const isOwn = script !== undefined && !BUILT_IN_SCRIPTS.includes(script)
+  const load = isOwn ? [{ part: 'k6 script', value: digest(() => hashScript(script)) }] : []
+  return [...describeSandbox(system, cluster), ...procedures, ...clients, ...load]
 }
 
 function describeSandbox({ target, files }: System, cluster: ClusterOptions): Setup {

@@ -93,7 +93,8 @@ export function countRequiredCores(scenario: Scenario, target: Target, rate?: nu
   const { load } = scenario
   if (load === undefined) return 0
   // A doubling load keeps its own rates, and only the first is judged.
-  const perSecond = (load.doublings ? undefined : rate) ?? load.perSecond
+  // The rate of a script is unknown, and counts as one core.
+  const perSecond = (load.doublings || load.script ? undefined : rate) ?? load.perSecond ?? 1
   const ofProcedures = Object.keys(collectProcedures(scenario)).length > 0 ? 1 : 0
   return target.cores + Math.ceil(perSecond / REQUESTS_PER_CORE) + ofProcedures
 }

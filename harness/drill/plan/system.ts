@@ -9,6 +9,7 @@ import { findAutoUnseal, readRaftMultiplier } from '../../project/user-config.ts
 import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import type { Amounts } from '../../verdict/record/amounts.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
 import type {
   ClusterOptions,
   NodeCount,
@@ -35,6 +36,14 @@ export type System = {
   readonly files: ServerFiles
   /** What the sandbox replaces in the Helm values and in the alert rules. */
   readonly replacements?: Readonly<Record<'values' | 'alerts', readonly Replacement[] | undefined>>
+  /** The scripts that k6 has checked, by name. */
+  readonly scripts?: ReadonlyMap<string, CheckedScript>
+}
+
+export type CheckedScript = {
+  readonly sha256: string
+  readonly rampMs: number
+  readonly thresholds: readonly Objective[]
 }
 
 /** The command-line options that affect a plan. */

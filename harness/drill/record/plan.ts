@@ -57,12 +57,22 @@ export const FEW_CLIENTS: ClientsPlan = {
 
 const Share = z.number().min(0).max(1)
 
-/** The load that k6 generates. */
+/** The load that k6 generates: a script, or else the key-value load with its rate and shares. */
 export const LoadPlan = z.strictObject({
-  perSecond: z.number().positive(),
+  script: z
+    .strictObject({
+      /** The name of a built-in script, or a path. */
+      name: z.string(),
+      /** The hash of the script and its files. If unset, k6 has not checked it, so it cannot run. */
+      sha256: z.string().optional(),
+      /** How long the script's stages take to reach their last load. */
+      rampMs: Ms.optional(),
+    })
+    .optional(),
+  perSecond: z.number().positive().optional(),
   lengthMs: Ms.positive(),
   /** Shares of writes and of lists; the rest are reads. */
-  writes: Share,
+  writes: Share.optional(),
   lists: Share.optional(),
   /** How many times the rate doubles after the first stage. Each stage lasts `lengthMs`. */
   doublings: z.int().nonnegative().max(64).optional(),

@@ -1,48 +1,36 @@
-import { createWriteStream, readFileSync } from 'node:fs'
+import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { minutes } from '../../lib/time.ts'
-import { NotYet, pause, until } from '../../lib/until.ts'
+import type { LoadGenerator } from '../../cluster/controls.ts'
+import { formatMs, hours, minutes } from '../../lib/time.ts'
+import { pause } from '../../lib/until.ts'
+import { ignore } from '../../sandbox/engine/containers.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { resolveImages } from '../../sandbox/images/images.ts'
 import { saveLog } from '../../verdict/record/allow-list.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import type { HostSample, LoadDropped, LoadSample } from '../../verdict/record/record.ts'
-import { computeMaxLoadMs, isLongEnough, WARM_UP_MS } from '../judge/latency.ts'
-import type { LoadPlan } from '../record/plan.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
+import type { HostSample, LoadLine } from '../../verdict/record/record.ts'
+import { Redactor } from '../applications/redactor.ts'
+import { isLongEnough, WARM_UP_MS } from '../judge/latency.ts'
+import { buildK6Container, quoteLog, readVersion, SUMMARY } from '../load/container.ts'
+import { inspectScript, ScriptFailed } from '../load/inspect.ts'
+import { confineToBalancer, extendScenarios } from '../load/options.ts'
+import { type BothClocks, readSamples } from '../load/samples.ts'
+import { hashScript } from '../load/script-files.ts'
+import { buildMetricOptions, readThresholds } from '../load/thresholds.ts'
+import type { LoadPlan, Plan } from '../record/plan.ts'
+import { estimateSamplingMs } from './load.decide.ts'
 
-const SCRIPT = join(import.meta.dirname, '../../../load/kv.ts')
 const SAMPLES = '/load/samples.csv'
-const TENANTS = 100
-/** `kv.ts` logs this with its first request. */
-const BEGINS = 'the load begins'
-/** The output of `k6 version`. */
-const VERSION = /^k6 v(\d\S*).*/m
+const START_MS = minutes(2)
 
-/**
- * Logs the version of k6, which is `$0`, and starts it. A summary would keep every sample in
- * memory. k6 1.2 and k6 2 refuse each other's option to disable it.
- */
-const LAUNCH = `"$0" version
-if "$0" run --help | grep -q -e --no-summary; then export K6_NO_SUMMARY=true
-else export K6_SUMMARY_MODE=disabled; fi
-exec "$0" "$@"`
-
-type Load = {
-  /**
-   * Waits until k6 has measured for `ms` without host noise, or for twice that time in total.
-   * @param from the start on the run's clock; by default the end of k6's warm-up
-   * @throws if k6 fails
-   */
-  readonly measure: (ms: number, from?: number) => Promise<void>
-  /** Resolves when k6 has measured for as long as its plan says. */
-  readonly finish: () => Promise<void>
-  /** Ends k6 if it still runs, records its version, and writes `load.jsonl.gz`. */
-  readonly stop: () => Promise<void>
+type PlanWithLoad = Pick<Plan, 'objectives' | 'deadlineMs' | 'attended'> & {
+  readonly load: LoadPlan
 }
 
 type LoadOptions = {
@@ -53,161 +41,206 @@ type LoadOptions = {
   readonly signal: AbortSignal
 }
 
+type Measurement = {
+  /** The start, on the run's clock. The warm-up and the script's ramp-up never count. */
+  readonly from: number
+  readonly atLeastMs: number
+  /** Only the enforced objectives for latency and errors matter. */
+  readonly objectives: readonly Objective[]
+}
+
 /**
- * Starts k6 in the cluster's network. Its requests go to the load balancer.
- * @throws {ImageMissing} without the k6 image; any other error means that k6 could not start
+ * Starts k6 in the cluster's network, and waits until its `setup()` is done and it sends requests to
+ * the load balancer. It sends them until it is stopped.
+ * @throws {ImageMissing} without the k6 image; {ScriptFailed} if the user's script sends nothing
  */
 export async function startLoad(
   cluster: Cluster,
-  plan: LoadPlan,
-  { folder, events, host, signal }: LoadOptions,
+  plan: PlanWithLoad,
+  options: LoadOptions,
 ): Promise<Load> {
-  const { clock } = events
-  const load = cluster.load
-  const { k6 } = await resolveImages(await connectEngine(), ['k6'], { offline: true })
-  await seedTenants(cluster, signal)
-  const { doublings = 0 } = plan
-  // Schedule a constant load for the longest possible time. It is stopped once enough is measured.
-  const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + computeMaxLoadMs(plan.lengthMs)
-  const { url, ip, ca } = load.balancer
-  const generator = await load.create({
-    image: { ...k6, entrypoint: ['sh', '-ec', LAUNCH, ...k6.entrypoint] },
-    command: [
-      'run',
-      '--quiet',
-      '--no-thresholds',
-      '--out',
-      `csv=fileName=${SAMPLES},timeFormat=unix_milli,saveInterval=200ms`,
-      '/load/kv.ts',
-    ],
+  const generator = await createGenerator(cluster, plan, options.signal)
+  const load = new Load(generator, cluster, plan, options)
+  try {
+    await load.start()
+    return load
+  } catch (error) {
+    await load.stop()
+    throw error
+  }
+}
+
+async function createGenerator(cluster: Cluster, plan: PlanWithLoad, signal: AbortSignal) {
+  const engine = await connectEngine()
+  const { k6 } = await resolveImages(engine, ['k6'], { offline: true })
+  const { script } = plan.load
+  if (script && script.sha256 !== hashScript(script.name)) {
+    throw new ScriptFailed(`${script.name} has changed since it was checked; start a new run`)
+  }
+  const { balancer } = cluster.load
+  // A script's `setup()` may enable engines and auth methods.
+  const access = { ...balancer, token: script ? cluster.data.rootToken : cluster.data.clientsToken }
+  const own = script && (await inspectScript(engine, k6, script.name, { access, signal }))
+  const forMs = plan.deadlineMs + (plan.attended ? hours(2) : 0)
+  const output = `csv=fileName=${SAMPLES},timeFormat=unix_milli,saveInterval=200ms`
+  const container = buildK6Container(k6, script?.name ?? 'kv', access, {
+    command: ['run', '--quiet', '--out', output],
+    options: {
+      ...(own && extendScenarios(own, forMs)),
+      ...confineToBalancer(balancer.ip),
+      ...buildMetricOptions(plan.objectives),
+    },
     env: {
-      LOAD: JSON.stringify({ ...plan, lengthMs, url, ip }),
-      // Idle Go threads spin, and would take CPU time from the servers.
-      GOMAXPROCS: String(Math.ceil((plan.perSecond * 2 ** doublings) / 500)),
+      ...(script === undefined && buildKeyValueEnvironment(plan.load, forMs)),
       // By default, k6 collects garbage for 3 % of the time, which is enough to raise the p99.
       GOGC: '800',
       GOMEMLIMIT: '2GiB',
-      SSL_CERT_FILE: '/load/ca.pem',
-      K6_NO_USAGE_REPORT: 'true',
-      K6_AUTO_EXTENSION_RESOLUTION: 'false',
     },
-    files: [
-      { path: '/load/kv.ts', content: readFileSync(SCRIPT) },
-      { path: '/load/token', content: cluster.data.clientsToken.reveal(), mode: 0o600 },
-      { path: '/load/ca.pem', content: ca },
-    ],
   })
-  const bothClocks = (): BothClocks => ({ at: clock.now(), utc: cluster.now() })
-  const begun = bothClocks()
-  await generator.start()
-  const untilEnded = async () => {
-    const status = await generator.wait()
-    if (status !== 0 && !signal.aborted) {
-      const last = (await generator.logs(5)).replace(VERSION, '').trim()
-      throw new Error(`k6 exited with ${status}: ${last}`)
-    }
-  }
-  const stopped = new AbortController()
-  const waits = AbortSignal.any([signal, stopped.signal])
-  const ended = Promise.race([untilEnded(), pause((1 + doublings) * lengthMs + 60_000, waits)])
-  const findStart = async () => {
-    if (!(await generator.logs()).includes(BEGINS)) throw new NotYet('k6 is starting')
-    return clock.now()
-  }
-  const sending = until('k6 sends requests', findStart, { withinMs: 60_000, signal: waits })
-  const started = Promise.race([sending, ended.then(findStart)])
-  started.catch(() => {}) // `measure` throws the error, unless the scenario has failed before
-  const measure = async (ms: number, since = 0) => {
-    const from = Math.max(since, (await started) + WARM_UP_MS)
-    // Exclude the last second: it has no host sample yet, and may turn out to be noisy.
-    while (!isLongEnough(host, { from, to: clock.now() - 1000 }, ms)) {
-      if (await Promise.race([ended.then(() => true), pause(250, signal)])) return
-    }
-  }
+  // The file is followed from the start, so it must exist.
+  const files = [...container.files, { path: SAMPLES, content: '' }]
+  return cluster.load.create({ ...container, files })
+}
+
+function buildKeyValueEnvironment(load: LoadPlan, forMs: number) {
+  const { perSecond = 1, lengthMs, writes = 0, lists = 0, doublings = 0 } = load
   return {
-    measure,
-    finish: () => (doublings > 0 ? ended : measure(plan.lengthMs)),
-    async stop() {
-      stopped.abort()
-      await generator.stop(30)
-      const over = bothClocks()
-      const log = await generator.logs()
-      saveLog(folder, 'k6', log)
-      // Without this condition, the missing samples would hide why k6 has not started.
-      if (log.includes(BEGINS)) {
-        events.add({ type: 'k6', version: readVersion(log) })
-        await pipeline(
-          Readable.from(convert(await generator.openFile(SAMPLES), begun, over)),
-          createGzip(),
-          createWriteStream(join(folder, 'load.jsonl.gz')),
-        )
+    RATE: String(perSecond),
+    WRITES: String(writes),
+    LISTS: String(lists),
+    DOUBLINGS: String(doublings),
+    DURATION: `${doublings > 0 ? lengthMs : forMs}ms`,
+    // Idle Go threads spin, and would take CPU time from the servers.
+    GOMAXPROCS: String(Math.ceil((perSecond * 2 ** doublings) / 500)),
+  }
+}
+
+/** A running k6. */
+class Load {
+  readonly #generator: LoadGenerator
+  readonly #cluster: Cluster
+  readonly #plan: PlanWithLoad
+  readonly #options: LoadOptions
+  readonly #begun: BothClocks
+  /** The requests so far. They decide only how long to wait; the record is read at the end. */
+  readonly #lines: LoadLine[] = []
+  #exitStatus: number | undefined
+
+  constructor(
+    generator: LoadGenerator,
+    cluster: Cluster,
+    plan: PlanWithLoad,
+    options: LoadOptions,
+  ) {
+    this.#generator = generator
+    this.#cluster = cluster
+    this.#plan = plan
+    this.#options = options
+    this.#begun = this.#readClocks()
+  }
+
+  async start(): Promise<void> {
+    const { events, signal } = this.#options
+    await this.#generator.start()
+    void this.#watchExit()
+    this.#follow().catch(() => {}) // the stream breaks off when k6 exits
+    const isLate = () => events.clock.now() > this.#begun.at + START_MS
+    while (this.#lines.length === 0 && this.#exitStatus === undefined && !isLate()) {
+      await pause(100, signal)
+    }
+    if (this.#lines.length > 0) return
+    const { script } = this.#plan.load
+    const when = isLate() ? `within ${formatMs(START_MS)}` : 'before it exited'
+    const problem = `k6 did not begin its load ${when}: ${quoteLog(await this.#readLog())}`
+    throw script ? new ScriptFailed(`${script.name}: ${problem}`) : new Error(problem)
+  }
+
+  /**
+   * Waits until there are `atLeastMs` without host noise, and enough requests for the objectives.
+   * Noise makes it wait at most twice as long. For a doubling load, it waits for the last stage.
+   * @throws if k6 has ended early
+   */
+  async measure({ from, atLeastMs, objectives }: Measurement): Promise<void> {
+    const { events, host, signal } = this.#options
+    const { script, doublings } = this.#plan.load
+    const warm = (this.#lines[0]?.at ?? 0) + Math.max(WARM_UP_MS, script?.rampMs ?? 0)
+    const isEnough = () => {
+      // Exclude the last second: it has no host sample yet, and may turn out to be noisy.
+      const span = { from: Math.max(from, warm), to: events.clock.now() - 1000 }
+      if (doublings || !isLongEnough(host, span, atLeastMs)) return false
+      return isLongEnough(host, span, estimateSamplingMs(objectives, this.#lines, span))
+    }
+    while (this.#exitStatus === undefined && !isEnough()) await pause(250, signal)
+    if (this.#hasEndedEarly) {
+      throw new Error(
+        `k6 exited early with ${this.#exitStatus}: ${quoteLog(await this.#readLog())}`,
+      )
+    }
+  }
+
+  /** Ends k6, and records its log, version, summary and samples. */
+  async stop(): Promise<void> {
+    const hasEndedEarly = this.#hasEndedEarly
+    const { folder, events } = this.#options
+    await this.#generator.stop(30)
+    const over = this.#readClocks()
+    const log = await this.#readLog()
+    saveLog(folder, 'k6', log)
+    // Without this condition, the missing samples would hide why k6 has not started.
+    if (this.#lines.length > 0) {
+      if (hasEndedEarly) {
+        events.add({ type: 'doubt', kind: 'doubt', text: 'k6 ended early; see logs/k6.log' })
       }
-      await generator.discard()
-    },
-  }
-}
-
-/** Writes the secrets that the load reads. Raft commits concurrent writes together. */
-async function seedTenants(cluster: Cluster, signal: AbortSignal): Promise<void> {
-  const tenants = Array(TENANTS).keys() // shared by all writers
-  const write = async () => {
-    for (const tenant of tenants) {
-      const path = `secret/data/tenants/load-${tenant}/credentials`
-      const data = { api_key: 'key', secret: `load-${tenant}` }
-      await cluster.vault('balancer').call('POST', path, { body: { data }, signal })
+      events.add({ type: 'k6', version: readVersion(log), ...(await this.#saveSummary()) })
+      const lines = this.#readSamples(await this.#generator.openFile(SAMPLES), { over })
+      await pipeline(
+        Readable.from(lines).map((line) => `${JSON.stringify(line)}\n`),
+        createGzip(),
+        createWriteStream(join(folder, 'load.jsonl.gz')),
+      )
     }
+    await this.#generator.discard()
   }
-  await Promise.all(Array.from({ length: 8 }, write))
-}
 
-/**
- * Returns the version in the output of `k6 version`, such as `1.2.3`.
- * @throws {Error} if the log has none
- */
-export function readVersion(log: string): string {
-  const [, version] = VERSION.exec(log) ?? []
-  if (version === undefined) throw new Error(`k6 did not print its version: ${log.slice(0, 200)}`)
-  return version
-}
+  /** Only a doubling load ends by itself. */
+  get #hasEndedEarly(): boolean {
+    if (this.#exitStatus === undefined) return false
+    return this.#exitStatus !== 0 || !this.#plan.load.doublings
+  }
 
-/** The same instant on the clock of the run and on the wall clock, which k6 uses; in ms. */
-type BothClocks = { readonly at: number; readonly utc: number }
+  async #watchExit(): Promise<void> {
+    this.#exitStatus = await this.#generator.wait().catch(() => -1)
+  }
 
-/**
- * Converts the output of k6 to lines of `load.jsonl`. The two clocks drift, so they are compared
- * before and after the load.
- */
-export async function* convert(
-  samples: Readable,
-  begun: BothClocks,
-  over: BothClocks,
-): AsyncGenerator<string> {
-  const speed = (over.at - begun.at) / (over.utc - begun.utc)
-  const onRunClock = (utc: number): number =>
-    Math.round(1000 * (begun.at + speed * (utc - begun.utc))) / 1000
-  let columns: readonly string[] | undefined
-  for await (const line of createInterface({ input: samples })) {
-    // Splitting at commas is safe, because the k6 script chooses all tag values.
-    columns ??= line.split(',')
-    if (!/^(http_req_duration|dropped_iterations),/.test(line)) continue
-    const values = line.split(',')
-    const row = Object.fromEntries(columns.map((name, i) => [name, values[i]]))
-    const value = Number(row.metric_value)
-    const end = Number(row.timestamp)
-    const sent = Number(new URLSearchParams(row.metadata).get('sent'))
-    if (row.metric_name === 'http_req_duration' && !(end - sent < minutes(60))) {
-      throw new Error(`k6's output is truncated: ${line}`)
-    }
-    const sample: LoadSample | LoadDropped =
-      row.metric_name === 'dropped_iterations'
-        ? { at: onRunClock(end), dropped: value }
-        : {
-            at: onRunClock(sent),
-            // k6 reports a duration of 0 if the request never got a connection.
-            ms: value || end - sent,
-            operation: new URLSearchParams(row.extra_tags).get('operation') as 'read',
-            ok: row.expected_response === 'true',
-          }
-    yield `${JSON.stringify(sample)}\n`
+  async #follow(): Promise<void> {
+    const command = ['sh', '-c', `exec tail -n +1 -f ${SAMPLES} 2>/dev/null`]
+    const { output } = await this.#generator.open(command, { env: {}, cwd: '/' })
+    for await (const line of this.#readSamples(output)) this.#lines.push(line)
+  }
+
+  #readSamples(csv: Readable, end?: { over: BothClocks }) {
+    const { objectives } = this.#plan
+    return readSamples(csv, { objectives, redact: this.#redact, begun: this.#begun, ...end })
+  }
+
+  /** Returns the results of the thresholds. A k6 that was killed has no summary. */
+  async #saveSummary() {
+    const summary = await this.#generator.openFile(SUMMARY).then(text, ignore(404))
+    if (!summary) return {}
+    saveLog(this.#options.folder, 'k6-summary', this.#redact(summary))
+    const thresholds = readThresholds(JSON.parse(summary).metrics)
+    return thresholds.length > 0 ? { thresholds } : {}
+  }
+
+  /** k6 escapes its messages, which would hide some secrets from the patterns that mask them. */
+  async #readLog(): Promise<string> {
+    const log = await this.#generator.logs()
+    return this.#redact(log.replaceAll(/\\+"/g, '"').replaceAll(/\\+[nt]/g, ' '))
+  }
+
+  readonly #redact = (log: string): string => new Redactor(this.#cluster.secrets).redact(log)
+
+  #readClocks(): BothClocks {
+    return { at: this.#options.events.clock.now(), utc: this.#cluster.now() }
   }
 }

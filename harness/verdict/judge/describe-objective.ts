@@ -55,7 +55,10 @@ const LABELS = {
 }
 
 function getObjectiveLabel(objective: Objective): string {
+  if ('threshold' in objective && objective.threshold) return objective.id
   switch (objective.kind) {
+    case 'threshold':
+      return objective.id
     case 'recovery':
       if (objective.isFailover) return 'Failover'
       if (objective.from === 'alert') return 'RTO after the alert'

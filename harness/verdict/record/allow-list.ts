@@ -119,7 +119,7 @@ const EVENTS: EventRules<CommonEvent> = {
   clock: names('utc'),
   cluster: names('nodes', 'leader', 'usedBy', 'chart'),
   server: names('node', 'version', 'image'),
-  k6: names('version'),
+  k6: { version: 'name', thresholds: names('id') },
   restart: names('node'),
   'service-manager': names('node', 'decision'),
   fault: names('kind', 'nodes'),
@@ -202,7 +202,11 @@ const omitQuery = (text: string): string => text.replace(/(:\/\/[^?\s]*)\?\S*/g,
 /** The rules for the fields that all plans have. Each kind of run adds rules for its own fields. */
 export const PLAN_RULES = {
   ...names('kind', 'name', 'title', 'source', 'product', 'version', 'changes'),
-  objectives: names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
+  objectives: {
+    ...names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
+    ...names('metric', 'expression'),
+    threshold: names('filter'),
+  },
   setup: names('part', 'value'),
   run: {
     ...names(

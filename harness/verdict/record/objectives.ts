@@ -13,6 +13,14 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
     ...shape,
   })
 
+/** Marks an objective as a threshold of the k6 script. Its `id` is the threshold as written. */
+const Threshold = z.strictObject({
+  /** A value that equals the limit misses it. */
+  isExclusive: z.boolean(),
+  /** The tags of the requests that count, such as `name:login`. */
+  filter: z.string().optional(),
+})
+
 /**
  * One objective of a scenario, as data. `judge/` compares it with the record of the run.
  * Each has an `id`, which is what `--limit id=value` names, and a `source`: where the number
@@ -60,10 +68,15 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('latency', {
     percentile: z.number().gt(0).max(100),
     withinMs: Limit,
-    operation: z.enum(['read', 'write', 'list']).optional(),
+    operation: z.string().optional(),
+    /** The limit applies to the mean. `percentile` is then 100. */
+    isMean: z.boolean().optional(),
+    threshold: Threshold.optional(),
   }),
   /** Share of k6's requests that failed. */
-  kind('errors', { atMost: z.number().min(0).max(1) }),
+  kind('errors', { atMost: z.number().min(0).max(1), threshold: Threshold.optional() }),
+  /** A threshold that k6 judges over the whole run. */
+  kind('threshold', { metric: z.string(), expression: z.string() }),
   /** The time from the fault until the named alert is delivered. */
   kind('alert', {
     alert: z.string(),

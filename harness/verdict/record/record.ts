@@ -183,6 +183,14 @@ export const DOUBTS = [
   'doubt',
 ] as const
 
+/** How k6 has judged a threshold. `value` is unset if the metric has no samples. */
+const ThresholdResult = z.strictObject({
+  id: z.string(),
+  isMet: z.boolean(),
+  value: z.number().optional(),
+})
+export type ThresholdResult = z.infer<typeof ThresholdResult>
+
 /** The events that any kind of run may record. */
 export const CommonEvent = z.discriminatedUnion('type', [
   /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
@@ -204,8 +212,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
   }),
   /** The version that a node's server reports, and the ID of its image. */
   event('server', { node: z.string(), version: z.string(), image: z.string().optional() }),
-  /** The version that the load generator reports. */
-  event('k6', { version: z.string() }),
+  /** The version that the load generator reports, and the thresholds that it has judged. */
+  event('k6', { version: z.string(), thresholds: list(ThresholdResult).optional() }),
   /** The scenario restarted a node outside of a procedure. The node served again at `to`. */
   event('restart', { node: z.string(), ...Span.shape }),
   /** A server has exited, and its service manager has scheduled a restart, or refuses further starts. */
@@ -391,14 +399,16 @@ export type HostSample = z.infer<typeof HostSample>
 const LoadSample = z.strictObject({
   at: Ms,
   ms: Ms,
-  operation: z.enum(['read', 'write', 'list']),
+  /** The request's tag `operation`, or else `read`, `write` or `list`. */
+  operation: z.string(),
   ok: z.boolean(),
+  /** The tag filters of the script's thresholds that select this request. */
+  filters: list(z.string()).optional(),
 })
 export type LoadSample = z.infer<typeof LoadSample>
 
 /** Iterations that k6 could not start in time: all its users were still waiting for responses. */
 const LoadDropped = z.strictObject({ at: Ms, dropped: z.number() })
-export type LoadDropped = z.infer<typeof LoadDropped>
 
 /** One line of `load.jsonl.gz`. */
 export const LoadLine = z.union([LoadSample, LoadDropped])

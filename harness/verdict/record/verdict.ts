@@ -94,6 +94,7 @@ export const Reason = z.enum([
   'slow-recovery',
   'slow-requests',
   'stopped',
+  'threshold',
   'token-refused',
   'too-few-requests',
   'early-outage',

@@ -1,0 +1,52 @@
+import { randomUUID } from 'node:crypto'
+import { maskSecrets, Secret } from '../../lib/secret.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { createContainer } from '../../sandbox/engine/containers.ts'
+import type { Engine } from '../../sandbox/engine/engine.ts'
+import { buildRunLabels } from '../../sandbox/engine/sweep.ts'
+import type { ImageRef } from '../../sandbox/images/images.ts'
+import { type Access, buildK6Container, OUTPUT, quoteLog } from './container.ts'
+import { checkEndless, type K6Options } from './options.ts'
+
+/** A user's k6 script cannot run. That says nothing about the cluster. */
+export class ScriptFailed extends WrongInput {}
+
+const NO_CLUSTER: Access = { url: 'https://balancer:8200', ca: '', token: new Secret('no-token') }
+
+/**
+ * Has k6 compile a script in a container without a network, and returns the script's options.
+ * @throws {WrongInput} if k6 refuses the script, or it would end too early
+ */
+export async function inspectScript(
+  engine: Engine,
+  image: ImageRef,
+  script: string,
+  { access = NO_CLUSTER, signal }: { access?: Access; signal?: AbortSignal | undefined } = {},
+): Promise<K6Options> {
+  const run = `check-k6-${randomUUID()}`
+  const command = ['inspect', '--execution-requirements', '--log-format=raw']
+  await using container = await createContainer(engine.docker, {
+    ...buildK6Container(image, script, access, { command }),
+    name: `drill-${run}`,
+    labels: buildRunLabels(run),
+    network: { name: 'none' },
+  })
+  await container.start()
+  const readStatus = async () => {
+    const state = await container.state()
+    if (state?.running) throw new NotYet('its init code still runs')
+    return state?.exitCode
+  }
+  const status = await until(`k6 compiles ${script}`, readStatus, { withinMs: 60_000, signal })
+  if (status !== 0) {
+    const says = quoteLog(maskSecrets(await container.logs(), [access.token]))
+    throw new ScriptFailed(`k6 refuses ${script}: ${says}\n${HINT}`)
+  }
+  const options: K6Options = JSON.parse(String(await container.read(OUTPUT)))
+  checkEndless(script, options)
+  return options
+}
+
+const HINT =
+  'k6 has no internet access here, and gets only the files that import or open() name with a literal, relative path. See docs/load.md.'

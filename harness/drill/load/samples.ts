@@ -1,0 +1,110 @@
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { maskCredentials } from '../../lib/secret.ts'
+import { minutes } from '../../lib/time.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
+import type { LoadLine } from '../../verdict/record/record.ts'
+import { listFilters, parseFilter } from './thresholds.ts'
+
+/** The same instant on the clock of the run and on the wall clock, which k6 uses; in ms. */
+export type BothClocks = { readonly at: number; readonly utc: number }
+
+type Context = {
+  readonly objectives: readonly Objective[]
+  readonly redact: (text: string) => string
+  readonly begun: BothClocks
+  /** The two clocks drift, so they are compared again once the load is over. */
+  readonly over?: BothClocks
+}
+
+/** The columns of a line of k6's CSV output, and its custom tags. */
+type Row = Readonly<Record<string, string | undefined>>
+
+/**
+ * Converts k6's CSV output to the lines of `load.jsonl`. They have no URL, which may hold a secret.
+ * The requests of `setup()` and `teardown()` are no part of the load.
+ * @throws {Error} if the output is truncated
+ */
+export async function* readSamples(csv: Readable, context: Context): AsyncGenerator<LoadLine> {
+  const { objectives, begun, over } = context
+  const speed = over ? (over.at - begun.at) / (over.utc - begun.utc) : 1
+  const onRunClock = (utc: number): number =>
+    Math.round(1000 * (begun.at + speed * (utc - begun.utc))) / 1000
+  const nameOperation = createOperationNamer(context)
+  const matchFilters = createFilterMatcher(objectives)
+  for await (const row of readRows(csv)) {
+    const value = Number(row.metric_value)
+    const end = Number(row.timestamp)
+    const sent = Number(parsePairs(row.metadata).sent ?? end - value)
+    if (row.metadata === undefined || !(end - sent < minutes(60))) {
+      throw new Error("k6's output is truncated")
+    }
+    if (row.metric_name === 'dropped_iterations') {
+      yield { at: onRunClock(end), dropped: value }
+    } else if (!/^::(setup|teardown)(::|$)/.test(row.group ?? '')) {
+      const filters = matchFilters(row)
+      yield {
+        at: onRunClock(sent),
+        // k6 reports a duration of 0 if the request never got a connection.
+        ms: value || end - sent,
+        operation: nameOperation(row),
+        ok: isExpected(row),
+        ...(filters.length > 0 && { filters }),
+      }
+    }
+  }
+}
+
+const FIELD = /,(?:"((?:[^"]|"")*)"|([^,]*))/g
+
+async function* readRows(csv: Readable): AsyncGenerator<Row> {
+  let columns: readonly string[] | undefined
+  for await (const line of createInterface({ input: csv })) {
+    columns ??= line.split(',')
+    if (!/^(http_req_duration|dropped_iterations),/.test(line)) continue
+    const fields = [...`,${line}`.matchAll(FIELD)]
+    const values = fields.map(([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain)
+    const row = Object.fromEntries(columns.map((name, i) => [name, values[i]]))
+    yield { ...parsePairs(row.extra_tags), ...row }
+  }
+}
+
+/** Parses `a=1&b=2`. k6 escapes nothing in it. */
+const parsePairs = (text = ''): Row =>
+  Object.fromEntries(text.split(/&(?=[^&=]+=)/).map((pair) => pair.split(/=(.*)/)))
+
+/** A script can turn off k6's own classification of responses. */
+const isExpected = ({ expected_response, status = '' }: Row): boolean =>
+  expected_response ? expected_response === 'true' : /^[23]/.test(status)
+
+const MAX_OPERATIONS = 20
+
+/** Names a request by its tag `operation`, or else by its method. A tag may have countless values. */
+function createOperationNamer({ objectives, redact }: Context): (row: Row) => string {
+  const judged = objectives.map((each) => each.kind === 'latency' && each.operation)
+  const names = new Map<string, string>()
+  return (row) => {
+    const operation = row.operation || classifyMethod(row)
+    if (judged.includes(operation)) return operation
+    if (!names.has(operation) && names.size < MAX_OPERATIONS) {
+      names.set(operation, redact(operation).slice(0, 60))
+    }
+    return names.get(operation) ?? 'other'
+  }
+}
+
+function classifyMethod({ method, url = '' }: Row): string {
+  if (method === 'LIST' || /[?&]list=(true|1)(&|$)/.test(url)) return 'list'
+  return method === 'GET' || method === 'HEAD' ? 'read' : 'write'
+}
+
+/** Lists the filters that select a request. They are masked as they are in `plan.json`. */
+function createFilterMatcher(objectives: readonly Objective[]): (row: Row) => string[] {
+  const filters = listFilters(objectives).map((text) => {
+    return { text: maskCredentials(text), tags: parseFilter(text) }
+  })
+  return (row) =>
+    filters
+      .filter(({ tags }) => tags.every(([tag, value]) => row[tag] === value))
+      .map(({ text }) => text)
+}

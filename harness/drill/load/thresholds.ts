@@ -1,0 +1,107 @@
+/** Turns the thresholds of a k6 script into objectives, and reads what k6 says about them. */
+
+import type { Objective } from '../../verdict/record/objectives.ts'
+import type { ThresholdResult } from '../../verdict/record/record.ts'
+import type { K6Options } from './options.ts'
+
+/** Returns one objective for each threshold, with a name such as `checks rate>0.99`. */
+export function planThresholds(source: string, { thresholds }: K6Options): readonly Objective[] {
+  return Object.entries(thresholds ?? {}).flatMap(([metric, all]) => {
+    const expressions = all?.map((each) => (typeof each === 'string' ? each : each.threshold))
+    return [...new Set(expressions)].map((expression): Objective => {
+      const judged = planFromSamples(metric, expression) ?? {
+        kind: 'threshold',
+        metric,
+        expression,
+      }
+      return { ...judged, id: `${metric} ${expression}`, source }
+    })
+  })
+}
+
+/** Returns the objective for an upper limit on latency or errors, which the samples decide. */
+function planFromSamples(metric: string, expression: string) {
+  const { name, filter } = parseMetric(metric)
+  const { statistic, operator, limit } = parseExpression(expression)
+  const isUpperLimit = operator.startsWith('<') || (operator.startsWith('==') && limit === 0)
+  if (!isUpperLimit || !(limit >= 0)) return undefined
+  const threshold = { isExclusive: operator === '<', ...(filter && { filter }) }
+  if (name === 'http_req_failed' && limit <= 1) {
+    return { kind: 'errors', atMost: limit, threshold } as const
+  }
+  const percentile = PERCENTILES[statistic] ?? Number(/^p\((.*)\)$/.exec(statistic)?.[1])
+  if (name !== 'http_req_duration' || !(percentile > 0)) return undefined
+  const mean = statistic === 'avg' && { isMean: true }
+  return { kind: 'latency', percentile, ...mean, withinMs: limit, threshold } as const
+}
+
+/** Like the maximum, the mean depends on every request. */
+const PERCENTILES: Readonly<Record<string, number>> = { med: 50, max: 100, avg: 100 }
+
+function parseMetric(metric: string) {
+  const [, name, filter] = /^([^{]*)(?:\{(.*)\})?$/s.exec(metric) ?? []
+  return { name, filter }
+}
+
+function parseExpression(expression: string) {
+  const [statistic = '', operator = '', limit] = expression.trim().split(/\s*([<>=!]+)\s*/)
+  return { statistic, operator, limit: Number(limit) }
+}
+
+/** Splits a tag filter such as `name:login, method:POST` as k6 does. */
+export function parseFilter(filter: string): readonly (readonly [tag: string, value: string])[] {
+  const unquote = (text: string) => text.trim().replaceAll(/^['"]+|['"]+$/g, '')
+  const pairs = filter.split(',').filter((pair) => pair !== '')
+  return pairs.map((pair) => {
+    const [tag = '', ...value] = pair.split(':')
+    return [unquote(tag), unquote(value.join(':'))]
+  })
+}
+
+/** Lists the tag filters of the objectives that the samples decide. */
+export const listFilters = (objectives: readonly Objective[]): readonly string[] => [
+  ...new Set(objectives.flatMap((each) => ('threshold' in each && each.threshold?.filter) || [])),
+]
+
+const USUAL_TAGS = ['check', 'expected_response', 'group', 'method', 'status', 'url']
+const USUAL_STATISTICS = ['count', 'min', 'avg', 'med', 'p(95)', 'p(99)', 'max']
+
+/**
+ * Returns the options with which k6 measures what the objectives need. No threshold keeps its
+ * `abortOnFail`, because the load must outlast the faults.
+ */
+export function buildMetricOptions(objectives: readonly Objective[]) {
+  const judgedByK6 = objectives.filter((each) => each.kind === 'threshold')
+  const thresholds: Record<string, readonly string[]> = {}
+  for (const { metric, expression } of judgedByK6) {
+    thresholds[metric] = [...(thresholds[metric] ?? []), expression]
+  }
+  const filters = judgedByK6.flatMap(({ metric }) => parseMetric(metric).filter ?? [])
+  const tags = [...filters, ...listFilters(objectives)].flatMap(parseFilter).map(([tag]) => tag)
+  const percentiles = judgedByK6
+    .map(({ expression }) => parseExpression(expression).statistic)
+    .filter((statistic) => statistic.startsWith('p('))
+  return {
+    thresholds,
+    systemTags: [...USUAL_TAGS, ...tags], // k6 ignores the names of custom tags here
+    summaryTrendStats: [...new Set([...USUAL_STATISTICS, ...percentiles])],
+  }
+}
+
+/** A metric in k6's summary. */
+export type Metric = {
+  readonly type: 'counter' | 'gauge' | 'rate' | 'trend'
+  readonly values: Readonly<Record<string, number | null>>
+  readonly thresholds?: Readonly<Record<string, { readonly ok: boolean }>>
+}
+
+/** Lists the results of the thresholds in k6's summary. */
+export const readThresholds = (metrics: Readonly<Record<string, Metric>>): ThresholdResult[] =>
+  Object.entries(metrics).flatMap(([metric, { type, values, thresholds = {} }]) => {
+    const isEmptyRate = type === 'rate' && !values.passes && !values.fails
+    const isEmpty = isEmptyRate || (type === 'trend' && !values.count)
+    return Object.entries(thresholds).map(([expression, { ok }]) => {
+      const value = isEmpty ? null : values[parseExpression(expression).statistic]
+      return { id: `${metric} ${expression}`, isMet: ok, ...(value != null && { value }) }
+    })
+  })
