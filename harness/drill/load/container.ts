@@ -64,7 +64,9 @@ import * as script from ${JSON.stringify(path)}
 
 export * from ${JSON.stringify(path)}
 export default script.default; // k6 needs this semicolon
-export const options = { ...script.options, ...${JSON.stringify(options)} }
+// Unlike "k6 run", "k6 inspect" has no default for the number of virtual users.
+const defaults = script.options?.duration || script.options?.iterations ? { vus: 1 } : {}
+export const options = { ...defaults, ...script.options, ...${JSON.stringify(options)} }
 
 export function handleSummary({ metrics, root_group }) {
   return { '${SUMMARY}': JSON.stringify({ metrics, root_group }, null, 2) }
