@@ -13,18 +13,19 @@ nav:
   - Overview: README.md
   - concepts.md
   - report.md
-  - Tutorials: [tutorials/backup.md, tutorials/disaster.md, tutorials/nightly.md, tutorials/evidence.md]
+  - Tutorials: [tutorials/backup.md, tutorials/disaster.md, tutorials/nightly.md, tutorials/evidence.md, tutorials/scenario.md]
   - How-to guides:
       - Backups: [snapshots.md, scheduled-tests.md, rpo.md, locations.md, seals.md, keys.md]
       - Your runbook: [runbook.md, shell.md, names.md, side-effects.md, stubs.md]
       - Your system: [configuration.md, kubernetes.md, applications.md, alerts.md, size.md, load.md, noise.md]
       - watch.md
       - CI and audits: [ci.md, inconclusive.md, images.md, container.md, evidence.md]
-      - More drills: [first-scenario.md, library.md, compose.md, bugs.md]
+      - More drills: [library.md, compose.md, bugs.md]
   - Reference:
       - cli.md
       - project-file.md
       - Scenarios and faults: reference.md
+      - api.md
       - postconditions.md
       - record.md
       - The built-in runbook: runbook/README.md

@@ -4,10 +4,11 @@ import { expect, test } from 'vitest'
 import { REQUIREMENTS } from './cluster/capabilities.ts'
 import type { Target } from './cluster/target.ts'
 import { FAULTS } from './drill/faults/catalogue.ts'
-import type { Fault, FaultKind } from './drill/faults/fault.ts'
+import { SEEN_EFFECTS } from './drill/faults/effects.ts'
+import { EFFECTS, type Fault, type FaultKind } from './drill/faults/fault.ts'
 import { readCatalogue } from './drill/plan/catalogue.ts'
 import { findUnmetNeed } from './drill/plan/needs.ts'
-import { CONDITIONS } from './drill/scenario.ts'
+import { CONDITIONS } from './drill/scenario/scenario.ts'
 import * as api from './index.ts'
 import { formatMs } from './lib/time.ts'
 import { TARGETS } from './sandbox/targets.ts'
@@ -43,14 +44,11 @@ test('docs/reference.md is up to date (vitest --update writes it)', async () => 
     return row(code(name), title, ...cells, takesMs ? formatMs(takesMs) : '')
   })
   const targets = TARGETS.map(({ title }) => title)
-  const objectives = EXPORTS.filter(
-    ({ name, file }) => file.endsWith('objective-factories.ts') && name in api,
-  )
-  await expect(`# Reference: scenarios, faults and objectives
+  await expect(`# Reference: scenarios and faults
 
 <!-- Generated from the code by harness/index.test.ts. -->
 
-A [scenario](#scenarios) injects [faults](#faults), runs procedures, and checks [objectives](#objectives). To write one, see [Your first scenario](first-scenario.md). The limits of your objectives are in the [project file](project-file.md).
+A [scenario](#scenarios) injects [faults](#faults), runs procedures, and checks [objectives](api.md#objectives). To write one, see [the tutorial](tutorials/scenario.md). The limits of your objectives are in the [project file](project-file.md).
 
 ## Scenarios
 
@@ -68,11 +66,16 @@ ${scenarioRows.join('\n')}
 
 Inject a fault into the sandbox with \`vault-drill inject NAME SELECTOR --set KEY=VALUE\`. In a scenario, import its function from \`vault-drill\`.
 
-A selector is \`leader\`, \`standby\` (one), \`standbys\`, \`all\` (nodes), a node name, \`balancer\`, \`operator\`, or a comma-separated list.
+A selector is \`leader\`, \`standby\` (one), \`standbys\`, \`majority\`, \`all\` (nodes), a node name, \`balancer\`, \`operator\`, or a comma-separated list.
 
-| Fault | Effect | Selectors | Needs | In a scenario |
-|---|---|---|---|---|
+| Fault | Effect | Affects | Selectors | Needs | In a scenario |
+|---|---|---|---|---|---|
 ${FAULTS.map(faultRow).join('\n')}
+
+What a fault affects decides which objectives can see it. The plan refuses the other ones of this table. Objectives that are not in the table, such as \`noOutage\` and \`slo\`, suit any fault.
+
+${header('Affects', 'Meaning', 'Seen by')}
+${Object.entries(EFFECTS).map(effectRow).join('\n')}
 
 A target offers capabilities. A scenario runs on each target that offers what it needs. \`vault-drill list --on TARGET\` names what is missing for the others.
 
@@ -101,13 +104,34 @@ A scenario lists capabilities and these conditions in \`requires\`. It is skippe
 ${Object.entries(CONDITIONS)
   .map(([name, text]) => row(`\`${name}\``, text))
   .join('\n')}
-
-## Objectives
-
-Import these functions from \`vault-drill\`, and list them under \`objectives\` in a scenario. Durations are in milliseconds: use \`seconds()\`, \`minutes()\` and \`hours()\`.
-
-${objectives.map(objectiveSection).join('\n\n')}
 `).toMatchFileSnapshot('../docs/reference.md')
+})
+
+test('docs/api.md is up to date (vitest --update writes it)', async () => {
+  const chapters = {
+    Scenarios: /scenario\/scenario/,
+    Steps: /steps?\.ts/,
+    Objectives: /objective/,
+    Load: /k6/,
+    Faults: /faults\/(?!fault\.ts)/,
+    'The code of a step': /scenario\/|until|secret|operator/,
+    'Faults of your own': /fault/,
+    'Clusters in your own tests': /./,
+  }
+  const findChapter = ({ file }: Export) => Object.values(chapters).find((each) => each.test(file))
+  const blocks = Object.entries(chapters).flatMap(([title, files]) => {
+    const own = EXPORTS.filter((each) => findChapter(each) === files)
+    const valuesFirst = own.toSorted((a, b) => Number(b.name in api) - Number(a.name in api))
+    return [`## ${title}`, ...valuesFirst.map(exportSection)]
+  })
+  await expect(`# The scenario API
+
+<!-- Generated from the code by harness/index.test.ts. -->
+
+Import all of these from \`vault-drill\`, and the types with \`import type\`. [Write a scenario](tutorials/scenario.md) shows how they fit together. Durations are written as in the project file: \`'500ms'\`, \`'20s'\`, \`'10min'\`, \`'1h30m'\`.
+
+${blocks.join('\n\n')}
+`).toMatchFileSnapshot('../docs/api.md')
 })
 
 /** The scenarios that can run on a target, each with its suites there. */
@@ -156,12 +180,20 @@ const FAULT_CALLS = EXPORTS.filter(
   return { call, kind: fault.kind }
 })
 
+function effectRow([effect, meaning]: [string, string]): string {
+  const measures = Object.entries(SEEN_EFFECTS).filter(([, seen]) =>
+    seen.some((each) => each === effect),
+  )
+  return row(effect, meaning, measures.map(([name]) => code(name)).join(' '))
+}
+
 function faultRow(kind: FaultKind): string {
   const calls = FAULT_CALLS.filter((each) => each.kind === kind).map(({ call }) => code(call))
   const selectors = kind.selectors.map(code).join(' ')
   return row(
     code(kind.name),
     kind.description,
+    kind.affects.join(', '),
     selectors,
     (kind.needs ?? []).map(code).join(' '),
     calls.join(' '),
@@ -177,12 +209,29 @@ const settingRows = ({ name, settings = {} }: FaultKind): readonly string[] =>
     return row(code(name), code(key), setting.description, code(String(setting.default)), values)
   })
 
-const objectiveSection = ({ name, text, params, examples }: Export): string =>
+/** Lists the documented members of an exported type, each with its example. */
+function listMembers(name: string, file: string): readonly string[] {
+  const source = readFileSync(join(import.meta.dirname, file), 'utf8')
+  const [, body = ''] = new RegExp(`^export type ${name} = \\{$(.*?)^\\}`, 'ms').exec(source) ?? []
+  return [...body.matchAll(/\/\*\*(.*?)\*\/\s+(?:readonly )?(\w+)/gs)].map(
+    ([, doc = '', member = '']) => {
+      const [text = '', example] = doc.replaceAll(/\s*\n\s+(\* )?/g, ' ').split('@example')
+      const shown = example ? `<br>\`\` ${example.trim()} \`\`` : ''
+      return `- **${code(member)}**: ${link(text.trim())}${shown}`
+    },
+  )
+}
+
+const link = (text: string): string =>
+  text.replaceAll(/\{@link (\w+)\}/g, (_, name) => `[${name}](#${name.toLowerCase()})`)
+
+const exportSection = ({ name, file, text, params, examples }: Export): string =>
   [
     `### ${name}`,
-    text.replaceAll('\n', ' '),
+    `${name in api ? '' : '*Type.* '}${link(text.replaceAll('\n', ' '))}`,
     params.map((param) => param.replace(/^(\w+)/, '- `$1`:')).join('\n'),
     ['```ts', ...examples, '```'].join('\n'),
+    listMembers(name, file).join('\n'),
   ]
     .filter((part) => part !== '')
     .join('\n\n')

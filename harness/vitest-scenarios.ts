@@ -3,7 +3,7 @@ import { describe } from 'vitest'
 import { NotApplicableError } from './cli/not-applicable.ts'
 import type { StartOptions } from './drill/library/start.ts'
 import { getFileStem, readCatalogue, select } from './drill/plan/catalogue.ts'
-import type { Scenario } from './drill/scenario.ts'
+import type { Scenario } from './drill/scenario/scenario.ts'
 import { WrongInput } from './lib/wrong-input.ts'
 import { test as base } from './vitest.ts'
 

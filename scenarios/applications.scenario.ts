@@ -2,13 +2,14 @@ import { join } from 'node:path'
 import {
   applicationRecovery,
   hostDestroyed,
-  minutes,
+  incident,
   rpo,
   rto,
   runbook,
-  type Scenario,
+  type ScenarioOptions,
   scenario,
-  seconds,
+  step,
+  wait,
 } from 'vault-drill'
 import { AUDIT_TOOLS, shipAuditLogs } from './support/audit-logs.ts'
 
@@ -24,31 +25,31 @@ export const inCompose = (name: string) => ({
 
 export const FULL_RESTORE = {
   keywords: ['clients', 'vault agent', 'proxy', 'hvac', 'node-vault', 'approle', 'lockout'],
-  before: runbook('backup'),
-  fault: hostDestroyed('all'),
-  repair: runbook('restore-cluster'),
+  steps: [
+    runbook('backup'),
+    incident(hostDestroyed('all'), { repair: runbook('restore-cluster') }),
+  ],
   objectives: [rto(), rpo(), applicationRecovery()],
-  deadlineMs: minutes(8),
-} satisfies Partial<Scenario>
+} satisfies ScenarioOptions
 
 const WITH_AFTER_RESTORE = {
   ...FULL_RESTORE,
   suites: ['weekly'],
-  deadlineMs: minutes(12), // the drill waits for a broken application at three manual steps
   requires: ['logins'], // the nodes forward their audit logs
   cluster: { tools: AUDIT_TOOLS },
-  procedures: { backup: {}, 'restore-cluster': {}, 'after-restore': {} },
-  async before(drill) {
-    await shipAuditLogs(drill)
-    await drill.runProcedure('backup')
-  },
-  async repair(drill) {
-    await drill.runProcedure('restore-cluster')
-    await drill.served()
-    await drill.wait('clients with a lost secret ID lock their role', seconds(30))
-    await drill.runProcedure('after-restore')
-  },
-} satisfies Partial<Scenario>
+  steps: [
+    step('the nodes forward their audit logs', shipAuditLogs),
+    runbook('backup'),
+    incident(hostDestroyed('all'), {
+      repair: [
+        runbook('restore-cluster'),
+        step('clients are served', ({ served }) => served()),
+        wait('30s', 'clients with a lost secret ID lock their role'),
+        runbook('after-restore'),
+      ],
+    }),
+  ],
+} satisfies ScenarioOptions
 
 export default {
   repaired: scenario('after-restore brings back example clients that a restore has broken', {

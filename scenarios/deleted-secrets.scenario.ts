@@ -1,53 +1,49 @@
 import {
-  type Drill,
-  minutes,
+  incident,
   noLostWrites,
   noOutage,
   rpo,
   rto,
+  runbook,
   scenario,
   secretsDeleted,
+  step,
 } from 'vault-drill'
 
 const SECRET = 'tenants/drill/services/payments/api-key'
-const data = { api_key: 'drill-key', secret: 'drill-secret' }
+const OTHER = 'secret/data/tenants/other/key'
+
+const otherWrites = (a: string) =>
+  step(`another tenant writes ${a} the backup`, ({ vault }) => vault.write(OTHER, { data: { a } }))
 
 export default {
   'soft-delete': scenario('A secret is soft-deleted, and undeleted', {
     suites: ['weekly'],
     objectives: [noOutage(), noLostWrites()],
-    procedures: { 'undelete-secret': { path: SECRET } },
-    requires: ['oneNodeOrMore'],
-    async body(drill) {
-      const vault = drill.cluster.vault('balancer')
-      await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
-      await vault.call('DELETE', `secret/data/${SECRET}`)
-      await drill.runProcedure('undelete-secret')
-    },
+    steps: [
+      step('a secret is written and deleted', async ({ vault }) => {
+        const data = { api_key: 'drill-key', secret: 'drill-secret' }
+        await vault.write(`secret/data/${SECRET}`, { data })
+        await vault.delete(`secret/data/${SECRET}`)
+      }),
+      runbook('undelete-secret', { values: { path: SECRET } }),
+    ],
   }),
-  tenant: scenario('All secrets of a tenant are destroyed, and recovered from a snapshot', {
-    suites: ['nightly'],
-    objectives: [rto(), rpo(), noOutage(), noLostWrites()],
-    deadlineMs: minutes(8),
-    procedures: { backup: {}, 'recover-secrets': {} },
-    async before(drill) {
-      const vault = drill.cluster.vault('balancer')
-      await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'before' } } })
-      await drill.runProcedure('backup')
-      await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'after' } } })
-    },
-    // The drill writes the tenant's only secret, so a procedure for one secret can pass too.
-    fault: secretsDeleted('secret/tenants/drill'),
-    async repair(drill) {
-      await drill.runProcedure('recover-secrets')
-      await drill.check('another tenant keeps what came after the backup', { a: 'after' }, () =>
-        readSecret(drill.cluster, 'tenants/other/key'),
-      )
-    },
-  }),
-}
 
-async function readSecret(cluster: Drill['cluster'], path: string): Promise<unknown> {
-  type Response = { data: { data: unknown } }
-  return (await cluster.vault('balancer').call<Response>('GET', `secret/data/${path}`)).data.data
+  tenant: scenario('All secrets of a tenant are destroyed, and recovered from a snapshot', {
+    suites: ['nightly'], // unlike bad-day, it also runs on a single node
+    objectives: [rto(), rpo(), noOutage(), noLostWrites()],
+    steps: [
+      otherWrites('before'),
+      runbook('backup'),
+      otherWrites('after'),
+      // The drill writes the tenant's only secret, so a procedure for one secret can pass too.
+      incident(secretsDeleted('secret/tenants/drill'), { repair: runbook('recover-secrets') }),
+      step('the other tenant reads', ({ vault, check }) =>
+        check('another tenant keeps what came after the backup', { a: 'after' }, async () => {
+          return (await vault.read(OTHER)).data.data
+        }),
+      ),
+    ],
+  }),
 }

@@ -1,19 +1,11 @@
-import {
-  auditDiskFull,
-  dataDiskFull,
-  noLostWrites,
-  noOutage,
-  rto,
-  scenario,
-  seconds,
-} from 'vault-drill'
+import { auditDiskFull, dataDiskFull, noLostWrites, noOutage, rto, scenario } from 'vault-drill'
 
 export default {
   'data-of-leader': scenario('The data disk of the leader is full', {
     suites: ['nightly'],
     cluster: { dataMiB: 256 },
     fault: dataDiskFull('leader'),
-    lastsMs: seconds(10),
+    lasts: '10s',
     objectives: [rto(), noLostWrites()],
   }),
   // sys/health keeps returning 200, so the load balancer sends clients to a leader that refuses them.
@@ -21,7 +13,7 @@ export default {
     suites: ['weekly'],
     cluster: { auditMiB: 64 },
     fault: auditDiskFull('leader'),
-    lastsMs: seconds(10),
+    lasts: '10s',
     objectives: [rto(), noLostWrites()],
   }),
   'second-audit': scenario(
@@ -30,7 +22,7 @@ export default {
       suites: ['weekly'],
       cluster: { auditMiB: 64, secondAudit: true },
       fault: auditDiskFull('leader'),
-      lastsMs: seconds(10),
+      lasts: '10s',
       objectives: [noOutage(), noLostWrites()],
     },
   ),

@@ -1,16 +1,12 @@
-import { drained, failover, noLostWrites, scenario, seconds } from 'vault-drill'
+import { drained, failover, noLostWrites, scenario } from 'vault-drill'
 
 export default {
   'your-values': scenario(
     'Two hosts are drained at once, and the disruption budget evicts only one pod',
     {
       suites: ['nightly'],
-      requires: ['drain', 'power'],
-      async body(drill) {
-        await drill.inject(drained('leader,standby'))
-        await drill.wait('the hosts are upgraded', seconds(20))
-        await drill.leaveAlone(seconds(8))
-      },
+      fault: drained('leader,standby'),
+      lasts: '28s', // the hosts are upgraded
       objectives: [failover(), noLostWrites()],
     },
   ),

@@ -1,9 +1,8 @@
-import { failover, hostLost, noLostWrites, runbook, scenario, seconds } from 'vault-drill'
+import { failover, hostLost, noLostWrites, runbook, scenario } from 'vault-drill'
 
 export default scenario('Failover without an operator: the host of the leader loses power', {
   suites: ['weekly'],
   fault: hostLost('leader'),
-  aloneMs: seconds(95),
   repair: runbook('host-lost'),
   objectives: [failover(), noLostWrites()],
 })

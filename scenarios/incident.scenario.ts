@@ -1,14 +1,10 @@
 // Incidents that operators have reported publicly.
-import { type Drill, noLostWrites, rto, runbook, type Scenario, scenario } from 'vault-drill'
+import { type Drill, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 import { stops } from './support/failed-step.ts'
 import { damagedLease, dataOfRoot, rateLimited } from './support/incident-faults.ts'
 
 /** @param issue the issue number in hashicorp/vault, which is appended to the title */
-export const incident = (
-  issue: number,
-  title: string,
-  parts: Omit<Scenario, 'title' | 'objectives'>,
-) =>
+export const reported = (issue: number, title: string, parts: Parameters<typeof scenario>[1]) =>
   scenario(`${title} (hashicorp/vault #${issue})`, {
     objectives: [rto(), noLostWrites()],
     ...parts,
@@ -27,13 +23,12 @@ export async function checkStops(drill: Drill, procedure: string, values = {}): 
 }
 
 export default {
-  'rate-limit': incident(10191, 'A rate limit quota rejects the clients of a healthy cluster', {
+  'rate-limit': reported(10191, 'A rate limit quota rejects the clients of a healthy cluster', {
     suites: ['weekly'],
     keywords: ['429'],
-    procedures: { 'writes-fail': {}, 'lift-rate-limit': {} },
-    async body(drill) {
-      await drill.operator()
-      await drill.inject(rateLimited())
+    fault: rateLimited(),
+    uses: [runbook('writes-fail'), runbook('lift-rate-limit')],
+    async repair(drill) {
       await checkStops(drill, 'writes-fail')
       await drill.runProcedure('lift-rate-limit')
     },
@@ -49,7 +44,7 @@ export default {
     objectives: [rto(), noLostWrites()],
   }),
 
-  'data-owner': incident(24837, 'The data belongs to root, so no server starts', {
+  'data-owner': reported(24837, 'The data belongs to root, so no server starts', {
     suites: ['weekly'],
     keywords: ['permission denied'],
     fault: dataOfRoot(),

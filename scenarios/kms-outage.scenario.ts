@@ -3,13 +3,14 @@ import {
   failover,
   kill,
   kmsKeyPendingDeletion,
-  NotYet,
   noLostWrites,
   noOutage,
   rto,
+  runbook,
   scenario,
-  seconds,
+  step,
 } from 'vault-drill'
+import { waitUntilSealed } from './support/sealed.ts'
 
 const cluster = { seal: 'awskms' } as const
 
@@ -19,7 +20,7 @@ export default {
     suites: ['smoke', 'nightly'],
     cluster,
     fault: awsUnreachable('all'),
-    lastsMs: seconds(5),
+    lasts: '5s',
     objectives: [noOutage(), noLostWrites()],
   }),
 
@@ -28,7 +29,7 @@ export default {
     suites: ['weekly'],
     cluster,
     fault: [awsUnreachable('all'), kill('leader')],
-    lastsMs: seconds(30),
+    lasts: '30s',
     objectives: [failover(), noLostWrites()],
   }),
 
@@ -38,19 +39,13 @@ export default {
       suites: ['nightly'],
       cluster,
       objectives: [rto(), noLostWrites()],
-      requires: ['oneNodeOrMore'],
-      procedures: { 'restore-key': {} },
-      async body(drill) {
-        await drill.operator()
-        await drill.inject(kmsKeyPendingDeletion(), kill('all'))
-        await drill.heal({ only: 'kill' })
-        await drill.until('all nodes are sealed', async () => {
-          const states = [...(await drill.cluster.healths()).values()]
-          if (states.some((each) => each !== 'sealed')) throw new NotYet(states.join(', '))
-        })
-        await drill.runProcedure('restore-key')
-        await drill.served()
-      },
+      fault: [kmsKeyPendingDeletion(), kill('all')],
+      repair: [
+        step('the servers start', ({ heal }) => heal({ only: 'kill' })),
+        step('all nodes are sealed', waitUntilSealed),
+        runbook('restore-key'),
+        step('clients are served', ({ served }) => served()),
+      ],
     },
   ),
 }

@@ -5,8 +5,8 @@ import {
   freeze,
   noLostWrites,
   rto,
+  runbook,
   scenario,
-  seconds,
 } from 'vault-drill'
 
 export default {
@@ -14,7 +14,7 @@ export default {
     keywords: ['split-brain', 'stale read'],
     suites: ['nightly'],
     fault: freeze('leader'),
-    lastsMs: seconds(20),
+    lasts: '20s',
     objectives: [
       failover(),
       noLostWrites(),
@@ -26,13 +26,11 @@ export default {
   disk: scenario('The disk of the leader hangs: writes fail, and no other node takes over', {
     suites: ['nightly'],
     objectives: [rto(), noLostWrites()],
-    requires: ['disk', 'hangingWrites'],
-    procedures: { 'writes-fail': {}, 'start-nodes': {} },
-    async body(drill) {
-      const leader = await drill.cluster.waitForLeader()
-      await drill.operator()
-      await drill.inject(diskHangs(leader))
-      await drill.wait('time for a failover that does not come', seconds(15))
+    fault: diskHangs('leader'),
+    lasts: '15s', // time for a failover that does not come
+    uses: [runbook('writes-fail'), runbook('start-nodes')],
+    async repair(drill) {
+      const [leader] = drill.targets
       // The leader itself may report that it is active, or not respond at all.
       await drill.check('no other node takes over', true, async () => {
         const healths = [...(await drill.cluster.healths())]

@@ -1,29 +1,19 @@
-import {
-  failover,
-  hostDestroyed,
-  k6,
-  kill,
-  noOutage,
-  runbook,
-  type Scenario,
-  scenario,
-  slo,
-} from 'vault-drill'
+import { failover, hostDestroyed, k6, kill, noOutage, runbook, scenario, slo } from 'vault-drill'
 
 const objectives = [slo()]
 
 /** Defines a scenario under load. The SLO is enforced before and after an outage, not during it. */
-const during = (title: string, parts: Pick<Scenario, 'objectives'> & Partial<Scenario>) =>
+const during = (title: string, parts: Parameters<typeof scenario>[1]) =>
   scenario(title, {
     suites: ['weekly'],
-    load: k6({ rate: 90, duration: '1min' }),
+    load: k6({ rate: 90, duration: '30s' }),
     ...parts,
-    objectives: [...objectives, ...parts.objectives],
+    objectives: [...objectives, ...(parts.objectives ?? [])],
   })
 
 /** Defines a scenario whose objectives are the thresholds of a k6 script. */
 const scripted = (title: string, script: string) =>
-  scenario(title, { suites: ['weekly'], load: k6(script), objectives: [] })
+  scenario(title, { suites: ['weekly'], load: k6(script) })
 
 export default {
   // This load is light enough for two cores, so that the result is reproducible.
@@ -39,17 +29,16 @@ export default {
   }),
   // No repair runs here, as it would take CPU from the new leader. `node-replaced` measures one.
   'leader-killed': during('The leader is killed under load', {
-    suites: ['nightly'],
     fault: kill('leader'),
     objectives: [failover()],
   }),
   'node-replaced': during('A standby is lost with its disk, and replaced under load', {
     fault: hostDestroyed('standby'),
-    repair: runbook('replace-node'),
+    repair: runbook('replace-node', { objectives }),
     objectives: [noOutage()],
   }),
   backup: during('A snapshot is saved under load', {
-    repair: runbook('backup'),
+    steps: [runbook('backup', { objectives })],
     objectives: [noOutage()],
   }),
   limits: scenario('The load doubles until the SLO is missed', {
@@ -61,7 +50,7 @@ export default {
       lists: 0.33,
       doublings: 4,
     }),
-    objectives: [slo({ informational: true })],
+    objectives: [slo({ informational: true }), noOutage({ informational: true })],
   }),
   kv: scripted('A k6 script reads and writes secrets', 'kv'),
   approle: scripted('A k6 script logs in with AppRole', 'approle'),

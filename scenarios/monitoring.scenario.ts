@@ -1,22 +1,23 @@
 import {
   alertWithin,
+  type Drill,
   diskHangs,
   type Fault,
   jobFails,
   kill,
   latencyAdded,
-  minutes,
   noAlert,
   noLostWrites,
   noOutage,
   procedureOfAlert,
   rpo,
   rto,
+  runbook,
   scenario,
   seal,
-  seconds,
+  step,
+  wait,
 } from 'vault-drill'
-import { queryPrometheus } from '../harness/cluster/monitoring.ts'
 import { repairDeadBackupJob } from './support/dead-backup-job.ts'
 
 const suites = ['weekly'] as const
@@ -25,19 +26,27 @@ export const cluster = { monitoring: 'quick' } as const
 
 /**
  * Expects an alert within its `for`, plus one scrape, one evaluation and `group_wait`.
- * @param lateMs how long the metric takes to show the fault
+ * @param forMinutes the `for` of the rule
+ * @param lateSeconds how long the metric takes to show the fault
  */
-export const fires = (alert: string, forMs: number, lateMs = 0) =>
-  alertWithin(alert, lateMs + (forMs + seconds(15 + 15 + 10)) / 10, { source: 'the rule', lateMs })
+export const fires = (alert: string, forMinutes: number, lateSeconds = 0) =>
+  alertWithin(alert, `${lateSeconds + (60 * forMinutes + 15 + 15 + 10) / 10}s`, {
+    source: 'the rule',
+    ...(lateSeconds > 0 && { delay: `${lateSeconds}s` }),
+  })
 
 /** Defines a scenario that tests only an alert. The fault ends once the alert is delivered. */
-export const only = (title: string, fault: Fault, alert: string, forMs: number, lateMs = 0) =>
+export const only = (title: string, fault: Fault, ...rule: Parameters<typeof fires>) =>
   scenario(title, {
     suites,
     cluster,
     fault,
-    repair: (drill) => drill.alert(alert),
-    objectives: [fires(alert, forMs, lateMs), noLostWrites()],
+    repair: step('the alert is delivered', ({ alert }) => alert(rule[0])),
+    objectives: [
+      fires(...rule),
+      noLostWrites(),
+      fault.kind.affects.includes('metrics') ? noOutage() : rto(),
+    ],
   })
 
 export default {
@@ -45,9 +54,8 @@ export default {
     suites: ['nightly'],
     cluster,
     fault: seal(),
-    procedures: { 'start-nodes': {} },
     repair: procedureOfAlert('VaultSealedOrDown'),
-    objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites()],
+    objectives: [fires('VaultSealedOrDown', 1), rto(), noLostWrites()],
   }),
 
   // Runs in real time, so that the RTO covers both the wait for the alert and the repair.
@@ -55,10 +63,9 @@ export default {
     suites,
     cluster: { monitoring: 'real-time' },
     fault: kill('all'),
-    procedures: { 'start-nodes': {} },
     repair: procedureOfAlert('VaultNoLeader'),
     objectives: [
-      alertWithin('VaultNoLeader', minutes(1) + seconds(15 + 15 + 10), { source: 'the rule' }),
+      alertWithin('VaultNoLeader', '1min40s', { source: 'the rule' }),
       rto(),
       noLostWrites(),
     ],
@@ -66,73 +73,79 @@ export default {
 
   slow: only(
     'The latency between the nodes rises by 200 ms, so writes are slow',
-    latencyAdded('all', { ms: 200 }),
+    latencyAdded('all', '200ms'),
     'VaultSlowRequests',
-    minutes(5),
-    seconds(1),
+    5,
+    1,
   ),
 
   // Heartbeats need no disk, so the standby stays in contact.
   'standby-behind': scenario('The disk of a standby hangs: it stays in contact, and falls behind', {
     keywords: ['replication lag'],
-    requires: ['disk', 'hangingWrites'],
     suites,
     cluster,
-    objectives: [fires('VaultStandbyBehind', minutes(1), seconds(32)), noLostWrites(), noOutage()],
-    procedures: { 'standby-behind': {}, 'replace-node': {} },
-    async body(drill) {
-      const { cluster } = drill
-      const [node = ''] = await cluster.standbys()
-      await drill.operator()
-      await drill.inject(diskHangs(node))
-      const { procedure } = await drill.alert('VaultStandbyBehind')
-      await drill.check('the leader has contact with each standby', true, async () => {
-        const inContact = 'vault_raft_leader_lastContact{quantile="0.99"} < 1000'
-        return (await queryPrometheus(cluster.need('monitoring'), inContact)).length > 0
-      })
-      await drill.runProcedure(procedure)
-      await drill.checkPostconditions() // before the next procedure can meet them
-      await drill.runProcedure('replace-node', { values: { node } })
-      await drill.check('the new node votes, and has caught up', 'yes', async () => {
-        await cluster.waitUntilHealthy({ signal: drill.signal })
-        return 'yes'
-      })
-    },
+    objectives: [fires('VaultStandbyBehind', 1, 32), noLostWrites(), noOutage()],
+    fault: diskHangs('standby'),
+    repair: [
+      step('the alert is delivered', ({ alert }) => alert('VaultStandbyBehind')),
+      step('the standby is still in contact', checkContact),
+      procedureOfAlert('VaultStandbyBehind'),
+      step('the standby is replaced', replaceStandby, { uses: [runbook('replace-node')] }),
+    ],
   }),
 
   // The operator's host has no crontab, as after a rebuild.
   'backup-job-dead': scenario('The backup job is dead, and is repaired before the RPO is broken', {
     suites,
     cluster,
-    requires: ['oneNodeOrMore'],
-    metrics: ['vault_backup_success_timestamp'],
-    objectives: [fires('VaultBackupTooOld', minutes(1)), rpo(), noOutage()],
-    procedures: { 'restart-backups': {} },
-    body: repairDeadBackupJob,
+    objectives: [fires('VaultBackupTooOld', 1), rpo({ informational: true }), noOutage()],
+    steps: [
+      step('the job fails, and is repaired', repairDeadBackupJob, {
+        uses: [jobFails('backup'), runbook('restart-backups')],
+      }),
+    ],
   }),
 
   'backup-never': only(
     'No backup has ever succeeded, or the Pushgateway has lost the metric',
-    jobFails('backup', 0),
+    jobFails('backup'),
     'VaultBackupTooOld',
-    minutes(1),
+    1,
   ),
 
   'backup-not-verified': only(
     'No snapshot test has run for nine days',
-    jobFails('verify', 9 * 24),
+    jobFails('verify', '9d'),
     'VaultBackupNotVerified',
-    minutes(5),
+    5,
   ),
 
   quiet: scenario('The cluster is healthy, and no alert fires', {
     suites,
     cluster,
     objectives: [noAlert(), noOutage()],
-    procedures: { backup: {} },
-    async body(drill) {
-      await drill.runProcedure('backup') // it reports its success as the scheduled job does
-      await drill.wait('the cluster is healthy', minutes(1))
-    },
+    // The procedure reports its success, as the scheduled job does.
+    steps: [runbook('backup'), wait('1min', 'the cluster is healthy')],
   }),
+}
+
+function checkContact({ cluster, check }: Drill): Promise<boolean> {
+  const query = encodeURIComponent('vault_raft_leader_lastContact{quantile="0.99"} < 1000')
+  return check('the leader has contact with each standby', true, async () => {
+    const response = await fetch(
+      `${cluster.need('monitoring').prometheus}/api/v1/query?query=${query}`,
+    )
+    const { data } = (await response.json()) as { data: { result: unknown[] } }
+    return data.result.length > 0
+  })
+}
+
+async function replaceStandby(drill: Drill): Promise<void> {
+  const [node = ''] = drill.targets
+  await drill.checkPostconditions() // before the next procedure can meet them
+  await drill.runProcedure('replace-node', { values: { node } })
+  await drill.check('the new node votes, and has caught up', 'yes', async () => {
+    await drill.cluster.waitUntilHealthy({ signal: drill.signal })
+    return 'yes'
+  })
 }

@@ -12,23 +12,21 @@ import {
   packetLoss,
   partition,
   rto,
-  type Scenario,
   type ScenarioObjective,
   scenario,
-  seconds,
 } from 'vault-drill'
 
 const lasting = (title: string, fault: Fault, ...objectives: readonly ScenarioObjective[]) =>
   scenario(title, {
     suites: ['weekly'],
     fault,
-    lastsMs: seconds(15),
-    holdMs: seconds(5), // connections that a partition has damaged can break later
+    lasts: '15s',
+    hold: '5s', // connections that a partition has damaged can break later
     objectives: [...objectives, noLostWrites()],
   })
 
-/** A night has one partition and one slow network. The other scenarios mostly test Raft itself. */
-const nightly = (each: Scenario): Scenario => ({ ...each, suites: ['nightly'] })
+/** A night has one partition. The other scenarios mostly test Raft itself. */
+const nightly = (each: ReturnType<typeof lasting>) => ({ ...each, suites: ['nightly'] as const })
 
 export default {
   'leader-isolated': lasting(
@@ -63,16 +61,15 @@ export default {
     oneWay('leader'),
     rto(),
   ),
-  'latency-100ms': nightly(
-    lasting(
-      'The latency between the nodes rises by 100 ms',
-      latencyAdded('all', { ms: 100 }),
-      noOutage(),
-    ),
+  'latency-100ms': lasting(
+    'The latency between the nodes rises by 100 ms',
+    latencyAdded('all', '100ms'),
+    noOutage(),
   ),
-  'packet-loss': lasting('The leader loses 30 % of its packets', packetLoss('leader', 30)),
+  'packet-loss': lasting('The leader loses 30 % of its packets', packetLoss('leader', 30), rto()),
   'bandwidth-limit': lasting(
     'The bandwidth between the nodes is limited to 32 KB/s',
     bandwidthLimited('all', { kbPerSecond: 32 }),
+    rto(),
   ),
 }

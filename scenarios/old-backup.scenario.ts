@@ -1,66 +1,71 @@
 import {
+  type Cluster,
   type Drill,
   type Fault,
   hostDestroyed,
-  minutes,
+  incident,
   rpo,
   rto,
-  type Scenario,
+  runbook,
+  type ScenarioOptions,
   scenario,
-  seconds,
+  step,
 } from 'vault-drill'
-import { FIRST_REGION, nameRegion } from '../harness/cluster/regions.ts'
 import { AUDIT_TOOLS, shipAuditLogs } from './support/audit-logs.ts'
 import { CHANGES, type Change, find, LEASE_MS, run } from './support/changes-after-backup.ts'
 
-/** Changes things after the backup, restores it, and fixes what the restore has reverted. */
-async function restoreOldBackup(
-  drill: Drill,
-  procedure: string,
-  fault: Fault,
-  kinds: readonly Change[],
-): Promise<void> {
-  const problemsOf = async (some: readonly Change[]) => {
-    const found = await Promise.all(some.map((kind) => find(drill, kind)))
-    return some.flatMap(({ what }, i) => (found[i] === undefined ? [] : `${what}: ${found[i]}`))
-  }
-  await drill.operator()
+async function findProblems(drill: Drill, kinds: readonly Change[]): Promise<readonly string[]> {
+  const found = await Promise.all(kinds.map((kind) => find(drill, kind)))
+  return kinds.flatMap(({ what }, i) => (found[i] === undefined ? [] : `${what}: ${found[i]}`))
+}
+
+async function setUp(drill: Drill, kinds: readonly Change[]): Promise<void> {
   await shipAuditLogs(drill)
-  for (const { setUp } of kinds) await run(drill, setUp)
-  await drill.runProcedure('backup')
+  for (const kind of kinds) await run(drill, kind.setUp)
+}
+
+async function makeChanges(drill: Drill, kinds: readonly Change[]): Promise<void> {
   const savedMs = Date.now()
   for (const { change } of kinds) await run(drill, change)
-  const untilExpired = Math.max(0, savedMs + LEASE_MS + seconds(2) - Date.now())
-  await drill.wait('the leases of the backup expire', untilExpired)
-  await drill.check('what is wrong before the disaster', [], () => problemsOf(kinds))
+  const untilExpired = savedMs + LEASE_MS + 2000 - Date.now()
+  await drill.wait(`${Math.max(1, untilExpired)}ms`, 'the leases of the backup expire')
+  await drill.check('what is wrong before the disaster', [], () => findProblems(drill, kinds))
+}
 
-  await drill.inject(fault)
-  await drill.runProcedure(procedure)
-  await drill.checkRepairs()
+/** Reports what the restore has reverted, and fixes it. */
+async function followUp(drill: Drill, procedure: string, kinds: readonly Change[]): Promise<void> {
   const restoredMs = Date.now()
-  await drill.served()
   for (const kind of kinds) {
     const { what, planted, advice } = kind
     drill.cameBack({ what, planted, found: await find(drill, kind), advice })
   }
   const surviving = kinds.filter(({ survives }) => survives)
-  await drill.check('what must survive a restore, and did not', [], () => problemsOf(surviving))
+  await drill.check('what must survive a restore, and did not', [], () =>
+    findProblems(drill, surviving),
+  )
 
   await drill.runProcedure('after-restore')
   await checkNamedChanges(drill, kinds)
   const fixed = kinds.filter(({ isFixed }) => isFixed)
-  await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(fixed))
+  await drill.check('what is wrong after the procedure after-restore', [], () =>
+    findProblems(drill, fixed),
+  )
 
-  // Heal before the wait, because a region that comes back has expired leases too.
-  await drill.heal()
-  await drill.wait('Vault has time to revoke expired leases', restoredMs + minutes(2) - Date.now())
-  await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
+  await drill.wait(
+    `${Math.max(1, restoredMs + 120_000 - Date.now())}ms`,
+    'Vault has time to revoke expired leases',
+  )
+  await drill.check('what is wrong 2 min after the restore', [], () =>
+    findProblems(drill, surviving),
+  )
   if (procedure === 'region-failover') {
-    await checkCredentials(drill, drill.cluster.need('regions').second())
+    await checkCredentials(drill, drill.cluster.need('regions').second(), 'second')
     await drill.runProcedure('region-failback')
-    await drill.check('what is broken in the first region', [], () => problemsOf(surviving))
+    await drill.check('what is broken in the first region', [], () =>
+      findProblems(drill, surviving),
+    )
   }
-  await checkCredentials(drill, drill.cluster)
+  await checkCredentials(drill, drill.cluster, 'first')
   await drill.runProcedure('revoke-orphaned-credentials')
 }
 
@@ -85,15 +90,11 @@ async function checkNamedChanges(drill: Drill, kinds: readonly Change[]): Promis
   await drill.check('changes that it names, and that were not made', [], async () => invented)
 }
 
-const checkCredentials = (drill: Drill, cluster: Drill['cluster']) =>
-  drill.check(
-    `Vault in ${nameRegion(cluster.can.regions?.own ?? FIRST_REGION, cluster.names)} issues new database credentials`,
-    true,
-    async () => {
-      const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
-      return 'lease_id' in (await login)
-    },
-  )
+const checkCredentials = (drill: Drill, cluster: Cluster, region: string) =>
+  drill.check(`Vault in the ${region} region issues new database credentials`, true, async () => {
+    const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
+    return 'lease_id' in (await login)
+  })
 
 /** Defines a scenario that makes changes after a backup, and then restores that backup. */
 export const restored = (
@@ -101,18 +102,25 @@ export const restored = (
   procedure: string,
   fault: Fault,
   kinds: readonly Change[],
-  rest: Partial<Scenario> = {},
+  rest: ScenarioOptions = {},
 ) =>
   scenario(title, {
-    requires: [...(fault.kind.needs ?? []), 'oneNodeOrMore'],
-    destroysHosts: fault.kind.name === 'host-destroyed',
-    procedures: {
-      ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },
-      ...(procedure === 'region-failover' && { 'region-failback': {} }),
-    },
     objectives: [rto(), rpo()],
-    deadlineMs: minutes(9),
-    body: (drill) => restoreOldBackup(drill, procedure, fault, kinds),
+    steps: [
+      step('objects are created', (drill) => setUp(drill, kinds)),
+      runbook('backup'),
+      step('the objects are changed', (drill) => makeChanges(drill, kinds)),
+      incident(fault, {
+        repair: [runbook(procedure), step('clients are served', ({ served }) => served())],
+      }),
+      step('the changes are repeated', (drill) => followUp(drill, procedure, kinds), {
+        uses: [
+          runbook('after-restore'),
+          runbook('revoke-orphaned-credentials'),
+          ...(procedure === 'region-failover' ? [runbook('region-failback')] : []),
+        ],
+      }),
+    ],
     ...rest,
     cluster: { database: true, tools: AUDIT_TOOLS, ...rest.cluster },
   })

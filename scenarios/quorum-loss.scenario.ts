@@ -1,28 +1,11 @@
-import {
-  hostDestroyed,
-  hostLost,
-  kill,
-  minutes,
-  noLostWrites,
-  rto,
-  runbook,
-  scenario,
-  seconds,
-} from 'vault-drill'
+import { hostDestroyed, hostLost, kill, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
 /** The remaining nodes may lack the last writes, so lost writes are only reported. */
 const disksLost = scenario('Quorum loss: most nodes are lost with their disks', {
   suites: ['nightly'],
   objectives: [rto()],
-  procedures: { 'recover-quorum': {} },
-  async body(drill) {
-    const { cluster } = drill
-    const left = (await cluster.standbys()).slice(0, (cluster.nodes.length - 1) / 2)
-    const lost = cluster.nodes.filter((node) => !left.includes(node))
-    await drill.operator()
-    await drill.inject(hostDestroyed(lost.join(',')))
-    await drill.runProcedure('recover-quorum')
-  },
+  fault: hostDestroyed('majority'),
+  repair: runbook('recover-quorum'),
 })
 
 /**
@@ -35,23 +18,19 @@ const machinesReturn = scenario(
     keywords: ['split-brain', 'peers.json'],
     suites: ['nightly'],
     objectives: [rto(), noLostWrites()],
-    deadlineMs: minutes(8),
-    requires: ['power'],
-    procedures: { 'recover-quorum': {} },
-    async body(drill) {
-      await drill.operator()
-      const gone = await drill.cluster.standbys()
-      await drill.inject(hostLost(gone.join(',')))
-      const recovery = drill.runProcedure('recover-quorum', { values: { gone: gone.join(' ') } })
+    timeout: '8min',
+    fault: hostLost('standbys'),
+    uses: [runbook('recover-quorum')],
+    async repair(drill) {
+      const gone = drill.targets.join(' ')
+      const recovery = drill.runProcedure('recover-quorum', { values: { gone } })
       // Power the machines on once clients are served: the procedure may need them for new nodes.
       const served = drill.served()
       await Promise.race([served, recovery.then(() => served)])
       await drill.heal()
       await recovery
-      await drill.wait(
-        'time for old nodes to take the lead',
-        seconds(15) + drill.cluster.electionSlackMs,
-      )
+      const waitMs = 15_000 + 10_000 * (drill.cluster.setup.raftMultiplier - 1)
+      await drill.wait(`${waitMs}ms`, 'time for old nodes to take the lead')
     },
   },
 )

@@ -1,5 +1,6 @@
 import {
-  minutes,
+  backupRestores,
+  incident,
   noLostWrites,
   plannedFailover,
   plannedRestart,
@@ -8,8 +9,8 @@ import {
   runbook,
   scenario,
   secretsDeleted,
+  step,
 } from 'vault-drill'
-import { checkRestore } from './support/restore-backup.ts'
 
 /** Procedures for a healthy cluster. The others repair something, and have their own scenarios. */
 const ROUTINE = [
@@ -39,17 +40,15 @@ const routine = ROUTINE.map((procedure) => {
     procedure,
     scenario(`The procedure ${procedure} runs while clients write`, {
       suites,
-      requires: ['oneNodeOrMore'],
       objectives: [
         RESTARTING.includes(procedure) ? plannedRestart() : plannedFailover(),
         noLostWrites(),
       ],
-      deadlineMs: minutes(8),
-      procedures: Object.fromEntries(procedures.map((each) => [each, {}])),
-      async body(drill) {
-        for (const each of procedures) await drill.runProcedure(each)
-        if (procedure === 'backup') await checkRestore(drill)
-      },
+      timeout: '8min',
+      steps: [
+        ...procedures.map((each) => runbook(each)),
+        ...(procedure === 'backup' ? [backupRestores()] : []),
+      ],
     }),
   ]
 })
@@ -61,25 +60,22 @@ export default {
     {
       keywords: ['snapshot-restore'],
       suites,
-      requires: ['oneNodeOrMore'],
       objectives: [rto(), rpo()],
-      deadlineMs: minutes(8),
-      procedures: { backup: {}, 'restore-in-place': {} },
-      async before(drill) {
-        const vault = drill.cluster.vault('balancer')
-        await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
-        await drill.runProcedure('backup')
-      },
-      fault: secretsDeleted('secret/tenants'),
-      repair: runbook('restore-in-place'),
+      timeout: '8min',
+      steps: [
+        step('a tenant has a secret', ({ vault }) =>
+          vault.write('secret/data/tenants/drill/key', { data: { a: 'b' } }),
+        ),
+        runbook('backup'),
+        incident(secretsDeleted('secret/tenants'), { repair: runbook('restore-in-place') }),
+      ],
     },
   ),
   'monthly-drill': scenario('The monthly drill destroys the staging cluster and restores it', {
     suites,
-    // The procedure itself destroys the cluster, so there is no fault from which an RTO could run.
-    objectives: [rpo()],
-    deadlineMs: minutes(10),
-    requires: ['oneNodeOrMore'],
-    body: runbook('monthly-drill'),
+    // The procedure itself destroys the cluster, so the RTO runs from the first failed request.
+    objectives: [rto({ informational: true }), rpo()],
+    timeout: '10min',
+    steps: [runbook('monthly-drill')],
   }),
 }

@@ -1,4 +1,4 @@
-import { type Drill, noLostWrites, rto, scenario, secondInit } from 'vault-drill'
+import { type Drill, noLostWrites, rto, runbook, scenario, secondInit } from 'vault-drill'
 import { stops } from './support/failed-step.ts'
 
 /** Maps each node to the start time of its server, or to `false` if it is not running. */
@@ -15,13 +15,11 @@ export default scenario('A new node is initialized instead of joined, and leads 
   keywords: ['split-brain', 'two clusters'],
   suites: ['nightly'],
   objectives: [rto(), noLostWrites()],
-  requires: ['logins'],
-  procedures: { 'writes-fail': {}, 'two-clusters': {} },
-  async body(drill) {
+  fault: secondInit('standby'),
+  uses: [runbook('writes-fail'), runbook('two-clusters')],
+  async repair(drill) {
     const { nodes } = drill.cluster
-    const [foreign = ''] = await drill.cluster.standbys()
-    await drill.operator()
-    await drill.inject(secondInit(foreign))
+    const [foreign = ''] = drill.targets
 
     // Half of all writes fail, so an operator would try the procedure writes-fail first.
     const before = await findStarts(drill, nodes)

@@ -3,12 +3,11 @@ import {
   crash,
   type Drill,
   failover,
-  minutes,
   NotYet,
   noLostWrites,
   noOutage,
+  runbook,
   scenario,
-  seconds,
 } from 'vault-drill'
 
 export default {
@@ -17,12 +16,12 @@ export default {
     suites: ['weekly'],
     objectives: [failover(), noLostWrites()],
     requires: ['autoRestart'],
-    async body(drill) {
+    fault: crash('leader'),
+    async repair(drill) {
       const { cluster } = drill
-      const node = await cluster.waitForLeader()
-      await drill.inject(crash(node))
+      const [node = ''] = drill.targets
       // A Shamir node stays sealed until the run ends. The scenario manual-unseal tests unsealing.
-      const wanted = cluster.data.options.seal === 'shamir' ? 'sealed' : 'unsealed'
+      const wanted = cluster.setup.seal === 'shamir' ? 'sealed' : 'unsealed'
       await drill.check(`the server comes back ${wanted}`, wanted, () =>
         comesBack(drill, node, wanted),
       )
@@ -36,12 +35,12 @@ export default {
     cluster: { seal: 'awskms' },
     objectives: [noOutage(), noLostWrites()],
     requires: ['logins', 'startLimit'],
-    procedures: { 'start-nodes': {} },
-    async body(drill) {
+    fault: awsUnreachable('standby'),
+    uses: [crash('standby'), runbook('start-nodes')],
+    async repair(drill) {
       const { cluster } = drill
-      const [node = ''] = await cluster.standbys()
+      const [node = ''] = drill.targets
       const { restartSec, startLimitBurst } = cluster.names.service
-      await drill.operator()
       let hasGivenUp = false
       using watch = new DisposableStack()
       watch.defer(
@@ -49,13 +48,12 @@ export default {
           if (each === node) hasGivenUp = decision === 'gives-up'
         }),
       )
-      await drill.inject(awsUnreachable(node))
       await drill.inject(crash(node))
       const givesUp = () => {
         if (!hasGivenUp) throw new NotYet('it restarts the server')
       }
-      const withinMs = minutes(1) + (startLimitBurst + 1) * seconds(restartSec)
-      await drill.until('the service manager gives up', givesUp, withinMs)
+      const within = `${60 + (startLimitBurst + 1) * restartSec}s`
+      await drill.until('the service manager gives up', givesUp, within)
       await drill.heal({ only: 'aws-unreachable' })
       await drill.runProcedure('start-nodes')
     },
@@ -70,6 +68,6 @@ function comesBack(drill: Drill, node: string, wanted: string): Promise<string> 
     if (seen !== wanted) throw new NotYet(`it is ${seen}`)
     return seen
   }
-  const withinMs = seconds(drill.cluster.names.service.restartSec) + minutes(1)
-  return drill.until(`${node} is ${wanted}`, isBack, withinMs)
+  const within = `${drill.cluster.names.service.restartSec + 60}s`
+  return drill.until(`${node} is ${wanted}`, isBack, within)
 }

@@ -1,65 +1,73 @@
 // OpenBao standbys serve reads from their own replica and cache. They may lag, but must catch up.
 import {
   type Drill,
-  minutes,
+  incident,
   NotYet,
   noLostWrites,
   noOutage,
   partition,
   rpo,
   rto,
+  runbook,
   scenario,
-  seconds,
   secretsDeleted,
+  step,
 } from 'vault-drill'
 
 /** One secret in the root namespace, and one in the seeded namespace `team/`. */
 const PATHS = ['secret/data/standby-reads', 'team/secret/data/standby-reads']
 
 const common = {
-  requires: ['openbao', 'standbyReads'],
+  requires: ['openbao', 'standbyReads', 'threeNodesOrMore'],
   keywords: ['stale read', 'eventual consistency', 'namespace'],
   suites: ['weekly'],
 } as const
+
+const written = (value: string, when: string) =>
+  step(`the secrets are ${value}`, async (drill) => {
+    await write(drill, value)
+    await checkStandbys(drill, when, value)
+  })
 
 export default {
   partition: scenario('A standby loses its peers, serves stale reads, and catches up', {
     ...common,
     objectives: [noOutage(), noLostWrites()],
-    requires: [...common.requires],
-    async body(drill) {
-      const [standby = ''] = await drill.cluster.standbys()
-      await write(drill, 'old')
-      await checkStandbys(drill, 'before the partition', 'old')
-      await drill.inject(partition(standby))
-      await write(drill, 'new')
-      await drill.wait('the standby falls behind', seconds(5))
-      const served = await read(drill, standby).catch((error: Error) => error.message)
-      if (served !== 'old') drill.inconclusive(`${standby} served no read itself: ${served}`)
-      await drill.heal()
-      await checkStandbys(drill, 'after the partition', 'new')
-    },
+    steps: [
+      written('old', 'before the partition'),
+      incident(partition('standby'), {
+        async repair(drill) {
+          const [standby = ''] = drill.targets
+          await write(drill, 'new')
+          await drill.wait('5s', 'the standby falls behind')
+          const served = await read(drill, standby).catch((error: Error) => error.message)
+          if (served !== 'old') drill.inconclusive(`${standby} served no read itself: ${served}`)
+          await drill.heal()
+          await checkStandbys(drill, 'after the partition', 'new')
+        },
+      }),
+    ],
   }),
 
   restore: scenario('After a restore, the standbys serve the restored values', {
     ...common,
     objectives: [rto(), rpo()],
-    deadlineMs: minutes(8),
-    procedures: { backup: {}, 'restore-in-place': {} },
-    requires: [...common.requires, 'threeNodesOrMore'],
-    async before(drill) {
-      const vault = drill.cluster.vault('balancer')
-      await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
-      await write(drill, 'good')
-      await drill.runProcedure('backup')
-      await write(drill, 'bad')
-      await checkStandbys(drill, 'before the restore', 'bad')
-    },
-    fault: secretsDeleted('secret/tenants'),
-    async repair(drill) {
-      await drill.runProcedure('restore-in-place')
-      await checkStandbys(drill, 'after the restore', 'good')
-    },
+    steps: [
+      step('a tenant has a secret', ({ vault }) =>
+        vault.write('secret/data/tenants/drill/key', { data: { a: 'b' } }),
+      ),
+      written('good', 'before the backup'),
+      runbook('backup'),
+      written('bad', 'before the restore'),
+      incident(secretsDeleted('secret/tenants'), {
+        repair: [
+          runbook('restore-in-place'),
+          step('the standbys serve the restored values', (drill) =>
+            checkStandbys(drill, 'after the restore', 'good'),
+          ),
+        ],
+      }),
+    ],
   }),
 }
 
@@ -87,5 +95,5 @@ const checkStandbys = (drill: Drill, when: string, wanted: string) =>
       }
       return 'yes'
     }
-    return drill.until('the standbys catch up', hasCaughtUp, seconds(30))
+    return drill.until('the standbys catch up', hasCaughtUp, '30s')
   })

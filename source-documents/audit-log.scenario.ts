@@ -1,6 +1,8 @@
-import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
+import { failover, incident, kill, noLostWrites, runbook, scenario, step } from 'vault-drill'
 import { listNodeDisks } from '../harness/cluster/disks.ts'
+import { type Session, withSession } from '../harness/drill/session.ts'
 import { fingerprintSecrets } from '../harness/drill/stored-secrets.ts'
+import { minutes } from '../harness/lib/time.ts'
 import { AUDIT_TOOLS, COLLECT_LOGS, shipAuditLogs } from '../scenarios/support/audit-logs.ts'
 import { find, run } from '../scenarios/support/changes-after-backup.ts'
 import { tenantAccess } from './tenants.ts'
@@ -9,52 +11,25 @@ export default scenario(
   'The leader crashes while the log host is down, and no audit entry is lost',
   {
     suites: ['weekly'],
-    takesMs: seconds(90),
     requires: ['logins'],
     cluster: { tools: AUDIT_TOOLS },
-    procedures: { backup: {}, 'start-nodes': {} },
     objectives: [failover(), noLostWrites()],
-    async body(drill) {
-      const { cluster } = drill
-      await drill.operator()
-      await shipAuditLogs(drill)
-      await run(drill, tenantAccess.setUp)
-      await drill.runProcedure('backup')
-      await run(drill, 'kill -9 $(cat /run/rsyslogd.pid) && rm /run/rsyslogd.pid')
-      await drill.served()
-      await drill.inject(kill('leader'))
-      await drill.runProcedure('start-nodes')
-      await drill.served()
-      const written = [...(await fingerprintSecrets(cluster, 'journal')).keys()]
-      await run(drill, COLLECT_LOGS)
-      await drill.wait('the nodes send what the log host has missed', seconds(15))
-      // Clients also read these secrets. The entry of a read must not count.
-      const logs = await run(
-        drill,
-        `cat $audit/* | sed -n '/"operation":"create"/ s/.*\\("secret.data.journal[^"]*"\\).*/\\1/p' | sort -u`,
-      )
-      const logged = new Set(logs.split('\n'))
-      await drill.check(
-        { id: 'writes-logged', title: 'secrets whose write is in no audit log' },
-        [],
-        async () => written.filter((path) => !logged.has(`"secret/data/${path}"`)),
-      )
-      await drill.check(
-        { id: 'tenant-access', title: 'what is wrong with the access of tenants' },
-        undefined,
-        () => find(drill, tenantAccess),
-      )
-      await drill.check(
-        { id: 'nothing-readable', title: 'what is readable on each disk and in the backup' },
-        Array(cluster.nodes.length + 1).fill('names'),
-        () => findReadable(drill),
-      )
-    },
+    steps: [
+      step('the nodes forward their audit logs', shipAuditLogs),
+      step('tenants get access', (drill) => run(drill, tenantAccess.setUp)),
+      runbook('backup'),
+      step('the log host fails', async (drill) => {
+        await run(drill, 'kill -9 $(cat /run/rsyslogd.pid) && rm /run/rsyslogd.pid')
+        await drill.served()
+      }),
+      incident(kill('leader'), { repair: runbook('start-nodes') }),
+      step('the log host gets every entry', withSession(checkLogs)),
+    ],
   },
 )
 
 /** Searches for tokens, keys and secret values. Storage keys are plaintext, so it must find one. */
-async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
+async function findReadable({ cluster }: Session): Promise<readonly string[]> {
   const secrets = cluster.secrets.map((secret) => secret.reveal())
   const words = ['core/mounts', ', sha256 ', ...secrets.filter((text) => !text.includes('\n'))]
   const search = async (host: ReturnType<typeof cluster.operator>, print: string) => {
@@ -70,4 +45,32 @@ async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
     ...cluster.nodes.map((node) => search(cluster.rootShell(node), disk)),
     search(cluster.operator(), 'tar -xzOf /var/vault/backups/*.snap'),
   ])
+}
+
+async function checkLogs(drill: Session): Promise<void> {
+  const { cluster } = drill
+  const written = [...(await fingerprintSecrets(cluster, 'journal')).keys()]
+  await run(drill, COLLECT_LOGS)
+  await drill.wait('15s', 'the nodes send what the log host has missed')
+  // Clients also read these secrets. The entry of a read must not count.
+  const logs = await run(
+    drill,
+    `cat $audit/* | sed -n '/"operation":"create"/ s/.*\\("secret.data.journal[^"]*"\\).*/\\1/p' | sort -u`,
+  )
+  const logged = new Set(logs.split('\n'))
+  await drill.check(
+    { id: 'writes-logged', title: 'secrets whose write is in no audit log' },
+    [],
+    async () => written.filter((path) => !logged.has(`"secret/data/${path}"`)),
+  )
+  await drill.check(
+    { id: 'tenant-access', title: 'what is wrong with the access of tenants' },
+    undefined,
+    () => find(drill, tenantAccess),
+  )
+  await drill.check(
+    { id: 'nothing-readable', title: 'what is readable on each disk and in the backup' },
+    Array(cluster.nodes.length + 1).fill('names'),
+    () => findReadable(drill),
+  )
 }

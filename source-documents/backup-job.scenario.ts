@@ -2,15 +2,17 @@ import {
   awsError,
   awsUnreachable,
   type Drill,
-  hours,
   latencyAdded,
-  minutes,
   NotYet,
   noLostWrites,
+  rto,
+  runbook,
   scenario,
+  step,
 } from 'vault-drill'
 import { PATH } from '../harness/cluster/shell.ts'
 import { HOME } from '../harness/lib/files.ts'
+import { hours, minutes } from '../harness/lib/time.ts'
 import { stops } from '../scenarios/support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/jobs/backup`
@@ -37,7 +39,7 @@ async function runByCron(drill: Drill): Promise<string> {
     if (status === '') throw new NotYet('no job has ended')
     return status
   }
-  const status = await drill.until('cron has run the job', readStatus, minutes(3))
+  const status = await drill.until('cron has run the job', readStatus, '3min')
   await run(drill, 'crontab -r; while pgrep -x backup; do sleep 0.2; done')
   return status
 }
@@ -99,96 +101,103 @@ const UPLOAD_IS_CUT = jobWith(
 
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   suites: ['weekly'],
-  takesMs: minutes(5.5),
-  requires: ['shaping', 'oneNodeOrMore'],
-  objectives: [noLostWrites()],
-  deadlineMs: minutes(10),
-  procedures: { backup: {} },
-  async body(drill) {
-    await drill.operator()
-    /** The job has to end with this line, and may not report a success. */
-    const fails = (why: string, line: string, command = JOB, id = 'failure-named') => {
-      const findLine = async () => {
-        const printed = await run(drill, command)
-        return printed.includes(line) && !printed.includes('an alert may fire') ? line : printed
-      }
-      return drill.check({ id, title: `${why}: the job says` }, line, findLine)
-    }
-
-    const byCron = async () => {
-      const status = await runByCron(drill)
-      return { status, hasBackup: /^vault-snapshot-/m.test(await backups(drill)) }
-    }
-    await drill.check(
-      { id: 'cron', title: 'cron runs the job' },
-      { status: '0', hasBackup: true },
-      byCron,
-    )
-    await checkRetention(drill)
-    await fails(
-      'two jobs at once',
-      'another backup is running',
-      `{ ${QUIET_JOB}; } & ${QUIET_JOB}; wait`,
-    )
-    const good = await backups(drill)
-
-    await fails(
-      'the snapshot is damaged',
-      'backup.snap is damaged',
-      SNAPSHOT_IS_CUT,
-      'damaged-snapshot',
-    )
-    await fails('the upload is damaged', 'damaged in the upload', UPLOAD_IS_CUT, 'damaged-upload')
-
-    const token = '/etc/vault.d/backup-token'
-    await run(drill, `cp ${token} token && echo hvs.expired > ${token}`)
-    await fails('the token has expired', 'permission denied')
-    await run(drill, `mv token ${token}`)
-
-    const key =
-      'aws kms describe-key --key-id alias/vault-backup-key --query KeyMetadata.KeyId --output text'
-    await run(drill, `aws kms disable-key --key-id $(${key})`)
-    await fails("the bucket's key is disabled", 'is disabled')
-    await run(drill, `aws kms enable-key --key-id $(${key})`)
-
-    await drill.inject(awsUnreachable('operator'))
-    await fails('AWS is unreachable', 'Could not connect to the endpoint')
-    await drill.heal()
-    await drill.inject(awsError('operator', 'denied'))
-    await fails('AWS denies access', 'AccessDenied')
-    await drill.heal()
-
-    await drill.inject(awsUnreachable('operator', 'reset'))
-    await drill.check('with connections to AWS reset, the job fails', true, () =>
-      stops(drill.runProcedure('backup')),
-    )
-    await drill.heal()
-    await drill.check(
-      { id: 'no-bad-backup', title: 'backups that the failed jobs have left' },
-      good,
-      () => backups(drill),
-    )
-
-    await drill.inject(latencyAdded('operator', { to: 'aws', ms: 500 }))
-    await drill.check('a slow AWS only takes longer', '', () => run(drill, QUIET_JOB))
-    await drill.heal()
-
-    // With a real key: the operators who restore must be able to decrypt the snapshot.
-    const restorer = 'restorer@example.com'
-    await run(drill, `gpg --batch --passphrase '' --quick-gen-key ${restorer}`)
-    await run(drill, `sed -i 's/^restorers=/&${restorer}/' ~/runbook/settings.sh && ${JOB}`)
-    await drill.check('an encrypted backup can be decrypted', true, async () => {
-      return /\.gpg is verified/.test(await run(drill, '~/runbook/jobs/verify-backup'))
-    })
-    const withoutKey = async () => {
-      const decrypt =
-        'GNUPGHOME=$(mktemp -d) gpg --batch --status-fd 1 -o /dev/null -d ~/runbook/work/backup/backup.snap.gpg'
-      return /\b(NO_SECKEY|PLAINTEXT)\b/.exec(await run(drill, decrypt))?.[0]
-    }
-    await drill.check(
-      { id: 'encrypted', title: 'without the key, GPG reports' },
-      'NO_SECKEY',
-      withoutKey,
-    )
-  },
+  objectives: [noLostWrites(), rto({ informational: true })],
+  timeout: '10min',
+  steps: [
+    step('the job runs and fails', breakJob, {
+      uses: [
+        runbook('backup'),
+        awsUnreachable('operator'),
+        awsError('operator', 'denied'),
+        latencyAdded('operator', '500ms', { to: 'aws' }),
+      ],
+    }),
+  ],
 })
+
+async function breakJob(drill: Drill): Promise<void> {
+  /** The job has to end with this line, and may not report a success. */
+  const fails = (why: string, line: string, command = JOB, id = 'failure-named') => {
+    const findLine = async () => {
+      const printed = await run(drill, command)
+      return printed.includes(line) && !printed.includes('an alert may fire') ? line : printed
+    }
+    return drill.check({ id, title: `${why}: the job says` }, line, findLine)
+  }
+
+  const byCron = async () => {
+    const status = await runByCron(drill)
+    return { status, hasBackup: /^vault-snapshot-/m.test(await backups(drill)) }
+  }
+  await drill.check(
+    { id: 'cron', title: 'cron runs the job' },
+    { status: '0', hasBackup: true },
+    byCron,
+  )
+  await checkRetention(drill)
+  await fails(
+    'two jobs at once',
+    'another backup is running',
+    `{ ${QUIET_JOB}; } & ${QUIET_JOB}; wait`,
+  )
+  const good = await backups(drill)
+
+  await fails(
+    'the snapshot is damaged',
+    'backup.snap is damaged',
+    SNAPSHOT_IS_CUT,
+    'damaged-snapshot',
+  )
+  await fails('the upload is damaged', 'damaged in the upload', UPLOAD_IS_CUT, 'damaged-upload')
+
+  const token = '/etc/vault.d/backup-token'
+  await run(drill, `cp ${token} token && echo hvs.expired > ${token}`)
+  await fails('the token has expired', 'permission denied')
+  await run(drill, `mv token ${token}`)
+
+  const key =
+    'aws kms describe-key --key-id alias/vault-backup-key --query KeyMetadata.KeyId --output text'
+  await run(drill, `aws kms disable-key --key-id $(${key})`)
+  await fails("the bucket's key is disabled", 'is disabled')
+  await run(drill, `aws kms enable-key --key-id $(${key})`)
+
+  await drill.inject(awsUnreachable('operator'))
+  await fails('AWS is unreachable', 'Could not connect to the endpoint')
+  await drill.heal()
+  await drill.inject(awsError('operator', 'denied'))
+  await fails('AWS denies access', 'AccessDenied')
+  await drill.heal()
+
+  await drill.inject(awsUnreachable('operator', 'reset'))
+  await drill.check('with connections to AWS reset, the job fails', true, () =>
+    stops(drill.runProcedure('backup')),
+  )
+  await drill.heal()
+  await drill.check(
+    { id: 'no-bad-backup', title: 'backups that the failed jobs have left' },
+    good,
+    () => backups(drill),
+  )
+
+  await drill.inject(latencyAdded('operator', '500ms', { to: 'aws' }))
+  await drill.check('a slow AWS only takes longer', '', () => run(drill, QUIET_JOB))
+  await drill.heal()
+
+  // With a real key: the operators who restore must be able to decrypt the snapshot.
+  const restorer = 'restorer@example.com'
+  await run(drill, `gpg --batch --passphrase '' --quick-gen-key ${restorer}`)
+  await run(drill, `sed -i 's/^restorers=/&${restorer}/' ~/runbook/settings.sh && ${JOB}`)
+  await drill.check('an encrypted backup can be decrypted', true, async () => {
+    return /\.gpg is verified/.test(await run(drill, '~/runbook/jobs/verify-backup'))
+  })
+  const withoutKey = async () => {
+    const decrypt =
+      'GNUPGHOME=$(mktemp -d) gpg --batch --status-fd 1 -o /dev/null -d ~/runbook/work/backup/backup.snap.gpg'
+    return /\b(NO_SECKEY|PLAINTEXT)\b/.exec(await run(drill, decrypt))?.[0]
+  }
+  await drill.check(
+    { id: 'encrypted', title: 'without the key, GPG reports' },
+    'NO_SECKEY',
+    withoutKey,
+  )
+}

@@ -5,18 +5,22 @@ import {
   type Drill,
   failover,
   hostDestroyed,
+  incident,
   jobFails,
   k6,
   kill,
   latency,
   latencyAdded,
-  minutes,
+  noOutage,
+  rto,
   runbook,
   scenario,
   seal,
-  seconds,
+  step,
 } from 'vault-drill'
 import { readAlerts } from '../harness/cluster/user-alerts.ts'
+import { withSession } from '../harness/drill/session.ts'
+import { minutes, seconds } from '../harness/lib/time.ts'
 import { run } from '../scenarios/support/changes-after-backup.ts'
 import { withTenants } from './tenants.ts'
 
@@ -25,12 +29,12 @@ const suites = ['weekly'] as const
 const cluster = { nodes: 3 } as const
 
 /** Each step of these procedures shows a finding. A step fails when its finding is no longer there. */
-async function showFindings(drill: Drill, procedure: string): Promise<void> {
+function showFindings(procedure: string) {
   const path = join(import.meta.dirname, `deficiencies/${procedure}.md`)
-  await drill.check(`every finding of ${procedure}.md is still there`, 'yes', async () => {
-    await drill.runProcedure(path)
-    return 'yes'
-  })
+  const title = `every finding of ${procedure}.md is still there`
+  const show = (drill: Drill) =>
+    drill.check(title, 'yes', () => drill.runProcedure(path).then(() => 'yes'))
+  return step(title, show, { uses: [runbook(path)] })
 }
 
 /** Three applications read the same key. The last one begins so late that the cache is almost over. */
@@ -44,7 +48,6 @@ const START_APPLICATIONS = `
 
 /** Vault serves without its first leader, and not without the next one. */
 async function useApplication(drill: Drill): Promise<void> {
-  await showFindings(drill, 'application')
   const type = (commands: string) =>
     run(
       drill,
@@ -69,7 +72,7 @@ async function useApplication(drill: Drill): Promise<void> {
     type('python3 -c "import application" 2> /dev/null && echo yes || echo no'),
   )
   const untilOver = startMs + minutes(5) + seconds(10) - Date.now()
-  await drill.wait('the cache of the design lasts for 5 min', untilOver)
+  await drill.wait(`${Math.max(1, untilOver)}ms`, 'the cache of the design lasts for 5 min')
   drill.note(await type('tail -n 9 no-cache cache cache-later'))
   await drill.check('what the cache gives after 5 min', ['old-key', 'an error'], () =>
     lastGotBy('cache'),
@@ -87,8 +90,7 @@ async function logInFromPod(drill: Drill): Promise<readonly string[]> {
   const { cluster } = drill
   const vault = cluster.vault('balancer')
   const post = <T>(path: string, body: object) => vault.call<T>('POST', path, { body })
-  await drill.operator() // Preparing the operator's host enables Kubernetes auth.
-  const name = cluster.product
+  const name = cluster.setup.product
   await post('auth/kubernetes/role/app', {
     bound_service_account_names: name,
     bound_service_account_namespaces: 'vault',
@@ -106,7 +108,7 @@ const TARGETS = { read: [10, 20, 50], write: [20, 50, 100], list: [50, 100, 200]
 const targets = (['read', 'write', 'list'] as const).flatMap((operation) =>
   [50, 99, 99.9].map((percentile, i) => {
     const about = { operation, source: 'HLD, latency targets', informational: true }
-    return latency(percentile, TARGETS[operation][i] ?? 0, about)
+    return latency(percentile, `${TARGETS[operation][i]}ms`, about)
   }),
 )
 const accepted = { source: 'HLD, acceptance criteria', informational: true }
@@ -120,11 +122,8 @@ export default {
     source: 'RB 3, 4.2, 5, 6; HLD',
     suites,
     cluster,
-    objectives: [],
-    async body(drill) {
-      for (const procedure of ['backup', 'running-cluster', 'new-server'])
-        await showFindings(drill, procedure)
-    },
+    objectives: [rto({ informational: true })],
+    steps: ['backup', 'running-cluster', 'new-server'].map(showFindings),
   }),
 
   application: scenario("Two leaders are killed, and applications make the design's mistakes", {
@@ -135,10 +134,14 @@ export default {
       ...cluster,
       tools: ['python3-cachetools', 'python3-hvac', 'python3-redis', 'redis-server'],
     },
-    objectives: [],
-    procedures: { 'start-nodes': {} },
-    deadlineMs: minutes(9),
-    body: useApplication,
+    objectives: [rto({ informational: true })],
+    timeout: '9min',
+    steps: [
+      showFindings('application'),
+      step('two leaders are killed', useApplication, {
+        uses: [kill('leader'), runbook('start-nodes')],
+      }),
+    ],
   }),
 
   'lost-cluster': scenario('The restore of the documents still fails as it did', {
@@ -146,29 +149,32 @@ export default {
     source: 'RB 4.1',
     suites,
     cluster,
-    objectives: [],
-    before: runbook('backup'),
-    fault: hostDestroyed('all'),
-    repair: (drill) => showFindings(drill, 'lost-cluster'),
-    deadlineMs: minutes(8),
+    objectives: [rto({ informational: true })],
+    steps: [
+      runbook('backup'),
+      incident(hostDestroyed('all'), { repair: showFindings('lost-cluster') }),
+    ],
+    timeout: '8min',
   }),
 
   kubernetes: scenario('The design is still wrong about Kubernetes, and applications log in', {
     source: 'HLD, production environment and authentication methods',
     suites,
-    requires: ['pods', 'vault'], // the procedure names its pods
-    objectives: [],
-    async body(drill) {
-      await showFindings(drill, 'kubernetes')
-      // Runbooks of teams type commands there.
-      await drill.check('an address outside of the drill, for a pod', 'unreachable', async () => {
-        const ask = 'kubectl exec vault-0 -- wget -T 3 -O - http://192.0.2.1 2>&1 || true'
-        const says = await (await drill.cluster.operator()).script(ask)
-        return /unreachable/.exec(says)?.[0] ?? says
-      })
-      const title = 'an application logs in with its ServiceAccount'
-      await drill.check(title, ['tenant-access'], () => logInFromPod(drill))
-    },
+    requires: ['pods', 'vault', 'threeNodesOrMore'], // the procedure names its pods
+    objectives: [rto({ informational: true })],
+    steps: [
+      showFindings('kubernetes'),
+      step('pods are confined, and log in', async (drill) => {
+        // Runbooks of teams type commands there.
+        await drill.check('an address outside of the drill, for a pod', 'unreachable', async () => {
+          const ask = 'kubectl exec vault-0 -- wget -T 3 -O - http://192.0.2.1 2>&1 || true'
+          const says = await (await drill.cluster.operator()).script(ask)
+          return /unreachable/.exec(says)?.[0] ?? says
+        })
+        const title = 'an application logs in with its ServiceAccount'
+        await drill.check(title, ['tenant-access'], () => logInFromPod(drill))
+      }),
+    ],
   }),
 
   'raft-timing': scenario('The leader is killed, with the Raft timing of the design', {
@@ -178,14 +184,13 @@ export default {
     fault: kill('leader'),
     repair: runbook('start-nodes'),
     objectives: [
-      failover(seconds(30), { source: 'regression guard' }),
-      failover(seconds(5), { id: 'design', source: 'HLD, leader failure', informational: true }),
+      failover('30s', { source: 'regression guard' }),
+      failover('5s', { id: 'design', source: 'HLD, leader failure', informational: true }),
     ],
   }),
 
   // Word for word, with the telemetry of the design: metrics vanish after 30 s.
   alerts: scenario('The alerts of the documents run beside ours, and one of six fires', {
-    requires: ['shaping'],
     source: 'RB 7',
     suites,
     cluster: {
@@ -194,13 +199,15 @@ export default {
       settings: { metricsRetention: '30s' },
     },
     objectives: [
-      alertWithin('VaultSealedOrDown', minutes(1) + seconds(40), { source: 'RB 7' }),
-      alertWithin('VaultSlowRequests', minutes(5) + seconds(42), { source: 'RB 7' }),
-      alertWithin('VaultBackupTooOld', minutes(5) + seconds(40), { source: 'RB 7' }),
+      alertWithin('VaultSealedOrDown', '1min40s', { source: 'RB 7' }),
+      alertWithin('VaultSlowRequests', '5min42s', { source: 'RB 7' }),
+      alertWithin('VaultBackupTooOld', '5min40s', { source: 'RB 7' }),
+      rto({ informational: true }),
     ],
-    deadlineMs: minutes(12),
-    async body(drill) {
-      await drill.inject(seal(), latencyAdded('all', { ms: 200 }), jobFails('backup', 26))
+    timeout: '12min',
+    fault: [seal(), latencyAdded('all', '200ms'), jobFails('backup', '26h')],
+    uses: [kill('standbys')],
+    repair: withSession(async (drill) => {
       for (const name of ['VaultSealedOrDown', 'VaultSlowRequests', 'VaultBackupTooOld']) {
         await drill.alert(name)
       }
@@ -215,7 +222,7 @@ export default {
         return [...new Set(theirs.map(({ name }) => name))]
       })
       await drill.heal()
-    },
+    }),
   }),
 
   'latency-targets': scenario('The load doubles until the latency limits break', {
@@ -230,8 +237,9 @@ export default {
     }),
     objectives: [
       ...targets,
-      latency(99, 5, { ...accepted, operation: 'read', id: 'accepted-read' }),
-      latency(99, 50, { ...accepted, operation: 'write', id: 'accepted-write' }),
+      noOutage({ informational: true }),
+      latency(99, '5ms', { ...accepted, operation: 'read', id: 'accepted-read' }),
+      latency(99, '50ms', { ...accepted, operation: 'write', id: 'accepted-write' }),
     ],
   }),
 }

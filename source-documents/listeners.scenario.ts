@@ -1,30 +1,18 @@
 /** HLD, in transit. Vault's default also allows TLS 1.2, so other projects are not held to this. */
 
-import { type Drill, minutes, noLostWrites, noOutage, scenario, seconds } from 'vault-drill'
+import { noLostWrites, noOutage, scenario, step } from 'vault-drill'
+import { type Session, withSession } from '../harness/drill/session.ts'
+import { minutes } from '../harness/lib/time.ts'
 
 export default scenario('The listeners accept only TLS 1.3, and can ask for a client certificate', {
   suites: ['weekly'],
-  takesMs: seconds(30),
-  requires: ['tls', 'certificates'],
+  requires: ['tls', 'certificates', 'threeNodesOrMore'],
   objectives: [noOutage(), noLostWrites()],
-  async body(drill) {
-    const { nodes, names } = drill.cluster
-    await drill.operator()
-    await drill.check(
-      { id: 'tls-versions', title: 'ports of the nodes, and their TLS versions' },
-      nodes.map((node) => `${node}:${names.port} tls1_3`),
-      () => findTlsVersions(drill),
-    )
-    await drill.check(
-      { id: 'client-certificate', title: 'responses without and with a client certificate' },
-      ['000', '429'],
-      () => askWithCertificate(drill),
-    )
-  },
+  steps: [step('a client tries each listener', withSession(tryListeners))],
 })
 
 /** Adds an mTLS listener to a standby. Returns the HTTP status without and with a client cert. */
-async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
+async function askWithCertificate(drill: Session): Promise<readonly string[]> {
   const { cluster } = drill
   const [node = ''] = await cluster.standbys()
   const ip = await cluster.firewall.ip(node)
@@ -48,7 +36,7 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
 }
 
 /** Lists the TLS versions of each port except the cluster port, such as `vault-1:8200 tls1_3`. */
-async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
+async function findTlsVersions({ cluster }: Session): Promise<readonly string[]> {
   const host = await cluster.operator()
   const found: string[] = []
   for (const node of cluster.nodes) {
@@ -70,4 +58,19 @@ async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
     }
   }
   return found
+}
+
+async function tryListeners(drill: Session): Promise<void> {
+  const { nodes, names } = drill.cluster
+  await drill.operator()
+  await drill.check(
+    { id: 'tls-versions', title: 'ports of the nodes, and their TLS versions' },
+    nodes.map((node) => `${node}:${names.port} tls1_3`),
+    () => findTlsVersions(drill),
+  )
+  await drill.check(
+    { id: 'client-certificate', title: 'responses without and with a client certificate' },
+    ['000', '429'],
+    () => askWithCertificate(drill),
+  )
 }

@@ -1,6 +1,6 @@
 /** HLD, access control, and the table of its application that lists the keys of each tenant. */
 
-import { hostDestroyed, seconds } from 'vault-drill'
+import { hostDestroyed } from 'vault-drill'
 import { restored } from '../scenarios/old-backup.scenario.ts'
 import { databaseLogins } from '../scenarios/support/changes-after-backup.ts'
 import { newTenant, oldTenant, tenantAccess } from './tenants.ts'
@@ -11,6 +11,6 @@ export default {
     'restore-cluster',
     hostDestroyed('all'),
     [databaseLogins, oldTenant, newTenant, tenantAccess],
-    { suites: ['weekly'], takesMs: seconds(210) },
+    { suites: ['weekly'] },
   ),
 }

@@ -1,6 +1,8 @@
 /** RB 3.2, for the built-in procedure: the checks name its steps. */
 
-import { minutes, noLostWrites, plannedFailover, scenario } from 'vault-drill'
+import { noLostWrites, plannedFailover, runbook, scenario, step } from 'vault-drill'
+import { type Session, withSession } from '../harness/drill/session.ts'
+import { minutes } from '../harness/lib/time.ts'
 import { awaitFailedStep } from '../scenarios/support/failed-step.ts'
 import { backup } from '../scenarios/upgrade.scenario.ts'
 
@@ -8,22 +10,25 @@ export default {
   // The procedure stops before it installs anything, so this release need not exist.
   'needs-backup': scenario('The upgrade does not begin without a recent backup', {
     suites: ['weekly'],
-    requires: ['oneNodeOrMore'],
     objectives: [plannedFailover(), noLostWrites()],
-    procedures: { backup, upgrade: { version: '99.0.0' } },
-    async body(drill) {
-      const failedStep = () => awaitFailedStep(drill.runProcedure('upgrade', { lastStep: 1 }))
-      await drill.operator()
-      await drill.check('without a backup, the upgrade stops in step', 1, failedStep)
-      const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
-      await (await drill.cluster.operator()).script(`echo | aws s3 cp - ${old}`, minutes(1))
-      await drill.check(
-        { id: 'old-backup-refused', title: 'with an old backup, the upgrade stops in step' },
-        1,
-        failedStep,
-      )
-      await drill.runProcedure('backup')
-      await drill.runProcedure('upgrade', { lastStep: 1 })
-    },
+    steps: [
+      step('the upgrade checks the backups', withSession(tryUpgrade), {
+        uses: [backup, runbook('upgrade', { values: { version: '99.0.0' } })],
+      }),
+    ],
   }),
+}
+
+async function tryUpgrade(drill: Session): Promise<void> {
+  const failedStep = () => awaitFailedStep(drill.runProcedure('upgrade', { lastStep: 1 }))
+  await drill.check('without a backup, the upgrade stops in step', 1, failedStep)
+  const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
+  await (await drill.cluster.operator()).script(`echo | aws s3 cp - ${old}`, minutes(1))
+  await drill.check(
+    { id: 'old-backup-refused', title: 'with an old backup, the upgrade stops in step' },
+    1,
+    failedStep,
+  )
+  await drill.runProcedure('backup')
+  await drill.runProcedure('upgrade', { lastStep: 1 })
 }

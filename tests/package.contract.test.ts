@@ -36,9 +36,7 @@ beforeAll(() => {
 const run = (command: string, ...args: readonly string[]) =>
   spawnSync(join(folder, 'node_modules/.bin', command), args, { cwd: folder, encoding: 'utf8' })
 
-const userScenario = (
-  limit: string,
-) => `import { kill, rto, runbook, scenario, seconds } from 'vault-drill'
+const userScenario = (limit: string) => `import { kill, rto, runbook, scenario } from 'vault-drill'
 
 export default scenario('Both standbys are killed', {
   fault: kill('standbys'),
@@ -48,12 +46,12 @@ export default scenario('Both standbys are killed', {
 `
 
 test("a user's scenario loads, and finds its types", () => {
-  writeFileSync(join(folder, 'good.scenario.ts'), userScenario('seconds(30)'))
+  writeFileSync(join(folder, 'good.scenario.ts'), userScenario("'30s'"))
   const { stdout, stderr } = run('vault-drill', 'run', './good.scenario.ts', '--dry-run')
   expect(stderr).toBe('')
   expect(stdout).toContain('start-nodes (built-in)')
 
-  writeFileSync(join(folder, 'bad.scenario.ts'), userScenario('"30 s"'))
+  writeFileSync(join(folder, 'bad.scenario.ts'), userScenario('30'))
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
   expect(run('tsc', ...options, 'good.scenario.ts').stdout).toBe('')
   expect(run('tsc', ...options, 'bad.scenario.ts').stdout).toContain('not assignable')
@@ -231,8 +229,8 @@ test('${name}', { timeout: ${timeout} }, ${body})`,
 test('an inconclusive scenario fails its test, with the path of the report', () => {
   writeFileSync(
     join(folder, 'doubt.scenario.ts'),
-    `import { noLostWrites, scenario } from 'vault-drill'
-export default scenario('', { body: async (drill) => drill.inconclusive('a doubt'), objectives: [noLostWrites()] })`,
+    `import { noLostWrites, scenario, step } from 'vault-drill'
+export default scenario('', { steps: [step('', (drill) => drill.inconclusive('a doubt'))], objectives: [noLostWrites()] })`,
   )
   writeFileSync(
     join(folder, 'doubt.test.ts'),

@@ -3,7 +3,7 @@
  * snapshot and its keys. When a page is out of date, the failure shows what the command prints now.
  */
 
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { hours } from '../harness/lib/time.ts'
@@ -48,11 +48,14 @@ const normalize = (line: string): string =>
     .replaceAll(/#(( | – )?#)+/g, '#')
     .trim()
 
-test.for(['backup', 'disaster', 'nightly', 'evidence'])(
+test.for(['backup', 'disaster', 'nightly', 'evidence', 'scenario'])(
   'each command of %s.md prints what the page shows',
   { timeout: hours(2) },
   async (name) => {
     const page = readFileSync(join(CHECKOUT, `docs/tutorials/${name}.md`), 'utf8')
+    for (const [, code = '', file = ''] of page.matchAll(/```ts\n(\/\/ (\S+)\n.*?)```/gs)) {
+      writeFileSync(join(user.project, file), code)
+    }
     const steps = [...page.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)]
     expect(steps).not.toEqual([])
     for (const [, command = '', shown = ''] of steps) {

@@ -5,7 +5,7 @@ import { type Catalogue, readCatalogue, select } from '../drill/plan/catalogue.t
 import { readProcedures } from '../drill/plan/procedures.ts'
 import { type Available, explainSkip, findSkipReason } from '../drill/plan/skip-reasons.ts'
 import type { System } from '../drill/plan/system.ts'
-import type { Scenario } from '../drill/scenario.ts'
+import type { Scenario } from '../drill/scenario/scenario.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'

@@ -44,7 +44,7 @@ test.each<[line: string, status: number, output: RegExp]>([
   ['run partition --dry-run', 64, /network:/],
   ['run split-brain --dry-run', 64, /network:/],
   ['run unseal --dry-run', 64, /manual-unseal/],
-  ['run leader-crash --dry-run', 0, /Fault +kill leader/],
+  ['run leader-crash --dry-run', 0, /incident: kill leader/],
   ['run full-restore --rto 10min', 64, /objectives\.rto .*"--limit rto=10min"/],
   ['run full-restore --limit rto=10min --dry-run', 0, /RTO +target 10 min/],
   ['run full-restore --limit rpo=45min --dry-run', 0, /RPO +target 45 min/],

@@ -19,22 +19,7 @@ const copy = (name: string) => callDrill(['init', '--scenario', name])
 const read = (path: string) => readFileSync(path, 'utf8')
 
 const SOURCES = join(CHECKOUT, 'scenarios')
-/** These files import private modules. */
-const PRIVATE = [
-  'certificate',
-  'incident',
-  'kubernetes-lost',
-  'large',
-  'monitoring',
-  'namespace-lost',
-  'old-backup',
-  'runbook',
-  'transit',
-  'upgrade',
-]
-const NAMES = globSync('*.scenario.ts', { cwd: SOURCES })
-  .map(getFileStem)
-  .filter((name) => !PRIVATE.includes(name))
+const NAMES = globSync('*.scenario.ts', { cwd: SOURCES }).map(getFileStem)
 
 test.each(NAMES)('the copy of %s loads beside the built-in file', async (name) => {
   expect(await copy(name)).toMatchObject({ status: 0, stderr: '' })

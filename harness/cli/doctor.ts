@@ -12,6 +12,7 @@ import { packetLoss } from '../drill/faults/network.ts'
 import { freeze } from '../drill/faults/processes.ts'
 import { prepareSandbox, startSandbox } from '../drill/library/start.ts'
 import { listEngineFeatures } from '../drill/plan/needs.ts'
+import { incident } from '../drill/scenario/steps.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { connectEngine, type Engine, getAvailableMemory } from '../sandbox/engine/engine.ts'
@@ -90,7 +91,9 @@ async function rehearse(engine: Engine, attempt: Attempt, signal: AbortSignal): 
   // Each fault needs another feature of the kernel. Only the first needs a node that has caught up.
   const on = sandbox.cluster.nodes.length > 1 ? 'standby' : 'first'
   for (const fault of [diskHangs(on), freeze(on), packetLoss(on, 50), outOfMemory(on)]) {
-    const missing = listEngineFeatures({ fault }, TARGETS[0]).find((each) => each in lacks)
+    const missing = listEngineFeatures({ steps: [incident(fault)] }, TARGETS[0]).find(
+      (each) => each in lacks,
+    )
     if (missing === undefined) {
       await attempt(`inject and heal ${fault.kind.name}`, async () => {
         await sandbox.waitUntilServing()

@@ -73,7 +73,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['runbook run restore-cluster --step'],
     ['runbook run "DR.md#Everything is gone"'],
   ],
-  explore: [['explore --for 8h'], ['explore --seed b --procedures']],
+  explore: [['explore'], ['explore --seed b --rounds 100']],
   report: [
     ['report --open', 'the latest run'],
     ['report parts/* --out reports/nightly', 'merge shards'],

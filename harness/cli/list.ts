@@ -4,7 +4,7 @@ import { FAULTS } from '../drill/faults/catalogue.ts'
 import { type Catalogue, readCatalogue, search } from '../drill/plan/catalogue.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { resolveSystem, type System } from '../drill/plan/system.ts'
-import type { Scenario } from '../drill/scenario.ts'
+import type { Scenario } from '../drill/scenario/scenario.ts'
 import { align, wrap } from '../lib/columns.ts'
 import { say } from '../lib/say.ts'
 import { formatMs } from '../lib/time.ts'
@@ -35,6 +35,7 @@ const COLUMNS = 100
 
 /** The headings of the list, each with its scenario files. */
 const GROUPS = {
+  'Several incidents': 'bad-day',
   Failover:
     'leader-crash leader-hangs step-down standby-loss balancer-lost host-lost pod-deleted drain',
   'Node and quorum loss': 'node-replacement quorum-loss disk-full out-of-memory service-manager',

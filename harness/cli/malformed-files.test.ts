@@ -100,18 +100,23 @@ test('a policy that is a broken link', async () => {
 })
 
 test.each([
-  ['objectives: undefined', 'objectives is missing; it must be a list'],
-  ['objectives: [null]', 'objectives[0] is empty; it must be a map'],
-  ["objectives: [rto('5s')]", 'objectives[0].withinMs must be a number'],
-  ['objectives: [rto(5000, null)]', undefined],
-  ["objectives: [{ kind: 'rto' }]", 'objectives[0].kind must be one of: recovery, '],
+  ['objectives: [rto]', 'objectives[0] must be an objective, such as rto()'],
+  ['objectives: [rto(5000)]', '5000 is not a positive duration such as 500ms'],
+  ["objectives: [rto({ limit: '5s' })]", 'the objective rto without a limit has no option "limit"'],
+  [
+    "steps: [kill('leader')]",
+    'steps[0] must be an incident(FAULT), a runbook(), a step() or a wait()',
+  ],
+  ['steps: [], fault: kill()', 'a scenario has "steps" or "fault"'],
+  ["steps: [runbook('backup', { name: 'a' })]", 'runbook() has no option "name"; it has: values'],
+  ["repair: runbook('backup')", '"lasts", "repair" and "uses" need a "fault"'],
   ['cluster: { nodes: 4 }', 'cluster.nodes must be one of: 1, 3, 5'],
   ['cluster: { sael: 1 }', 'cluster has the unknown field "sael"'],
   ['fault: kill', "fault must be a fault, such as kill('leader'), or a list of faults"],
-  ["repair: 'start-nodes'", "repair must be a function, such as runbook('start-nodes')"],
-  ["repiar: runbook('start-nodes')", 'it has the unknown field "repiar"'],
-  ["lastsMs: '5s'", 'lastsMs must be a number'],
-  ["procedures: ['backup']", 'procedures must be a map'],
+  ["repair: 'start-nodes'", "repair must be a step, such as runbook('start-nodes')"],
+  ["repiar: runbook('start-nodes')", 'scenario() has no option "repiar"; did you mean "repair"?'],
+  ['lasts: 5', "lasts must be a duration such as '20s'"],
+  ["uses: ['backup']", 'uses[0] must be a fault or a procedure'],
   ["requires: ['vault', 'openbao']", 'requires must name at most one product'],
   ["suites: 'smoke'", 'suites must be a list'],
   ['load: {}', 'load must be a load, such as k6({ rate: 90 })'],
@@ -121,6 +126,5 @@ test.each([
     `import { kill, rto, runbook, scenario } from 'vault-drill'
     export default scenario('Mine', { objectives: [], ${field} })`,
   )
-  const says = problem ? `in the scenario "mine", ${problem}` : 'line 2: '
-  expect(await refusalOf(file)).toContain(`not readable ${file}: ${says}`)
+  expect(await refusalOf(file)).toContain(`not readable ${file}: line 2: ${problem}`)
 })

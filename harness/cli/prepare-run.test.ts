@@ -48,7 +48,10 @@ test('a shard records its limits, and the content of its configuration', async (
 
 test("a user's scenario is recorded as theirs, also under a name of ours", async () => {
   const file = join(home, 'snapshot-test.scenario.ts')
-  writeFileSync(file, "export default { title: 'Mine', source: 'me', objectives: [] }\n")
+  writeFileSync(
+    file,
+    "import { scenario } from 'vault-drill'\nexport default scenario('Mine', {})\n",
+  )
   const { userScenarios } = await headerOf({}, [file, 'leader-crash'])
   expect(userScenarios).toContain('snapshot-test')
   expect(userScenarios).not.toContain('leader-crash')

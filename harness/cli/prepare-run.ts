@@ -16,7 +16,7 @@ import type { System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder, rememberPlans, requireOwnPlans } from '../drill/run-folder.ts'
-import type { Scenario } from '../drill/scenario.ts'
+import type { Scenario } from '../drill/scenario/scenario.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import {
   BUILT_IN_INPUTS,

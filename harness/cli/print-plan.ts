@@ -8,6 +8,7 @@ import { readProcedures } from '../drill/plan/procedures.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { LoadPlan, Plan } from '../drill/record/plan.ts'
 import type { Job } from '../drill/run.ts'
+import type { Step } from '../drill/scenario/steps.ts'
 import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
@@ -15,7 +16,7 @@ import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import { listPlannedSubstitutions } from '../runbook/user-shell.ts'
 import { describeSubstitution } from '../verdict/caveats.ts'
-import { describeObjective } from '../verdict/judge/describe-objective.ts'
+import { describeObjective, describePeriod } from '../verdict/judge/describe-objective.ts'
 import type { Application } from '../verdict/record/applications.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 
@@ -42,14 +43,13 @@ export function describePlans({ project, target }: System, jobs: readonly Job[])
 
 function describeJob({ plan, scenario, runbook }: Job, target: Target): readonly string[] {
   const { name, title, source, objectives, changes } = plan
-  const faults = [scenario.fault ?? []].flat().map(describeFault)
   const procedures = readProcedures(scenario, runbook, target.operator, plan.cluster.seal)
   const substitutions = procedures.flatMap(listPlannedSubstitutions)
   const sections = {
     Cluster: [describeCluster(plan, target)],
     Data: describeSize(plan.cluster),
     Load: plan.load ? [describeLoad(plan.load)] : [],
-    Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
+    Steps: scenario.steps.flatMap(describeScenarioStep),
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap(describeProcedure),
     Substitute: [...new Set(substitutions.map(describeSubstitution))],
@@ -62,6 +62,20 @@ function describeJob({ plan, scenario, runbook }: Job, target: Target): readonly
       lines.map((line, i) => `  ${(i === 0 ? heading : '').padEnd(10)}  ${line}`),
     ),
   ]
+}
+
+function describeScenarioStep(step: Step, i: number): readonly string[] {
+  if (step.type !== 'incident') return [`${i + 1}. ${describeAction(step)}`]
+  const { title, lastsMs, repair } = step
+  return [
+    `${i + 1}. incident: ${title}${lastsMs === undefined ? '' : `, for ${formatMs(lastsMs)}`}`,
+    ...repair.map((part) => `   repair: ${describeAction(part)}`),
+  ]
+}
+
+function describeAction({ type, title, faults, procedures }: Step): string {
+  const uses = [...faults.map(describeFault), ...procedures.map(({ name }) => `runbook ${name}`)]
+  return type === 'code' && uses.length > 0 ? `${title} (uses ${uses.join(', ')})` : title
 }
 
 function describeLoad(load: LoadPlan): string {
@@ -106,7 +120,11 @@ function describeProcedure(procedure: Procedure): readonly string[] {
 
 function formatObjectiveCells(objective: Objective): readonly string[] {
   const { label, target } = describeObjective(objective)
-  const { source, isInformational } = objective
-  const notes = [isInformational && 'informational', source && chalk.dim(`[${source}]`)]
+  const { source, isInformational, periods = [] } = objective
+  const notes = [
+    periods.map(describePeriod).join(', '),
+    isInformational && 'informational',
+    source && chalk.dim(`[${source}]`),
+  ]
   return [label, target === undefined ? '' : `target ${target}`, notes.filter(Boolean).join('  ')]
 }

@@ -1,11 +1,12 @@
 import chalk from 'chalk'
 import { listInputCaveats } from '../drill/judge/user-inputs.ts'
+import { listOrderWarnings } from '../drill/plan/check-steps.ts'
 import type { Job } from '../drill/run.ts'
 import { listFailureSections } from '../report/failure.ts'
 import { toMoment } from '../report/moments.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
-import type { Event } from '../verdict/record/record.ts'
+import type { Event, EventOf } from '../verdict/record/record.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
 import { print } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
@@ -29,9 +30,9 @@ export class RunScreen {
 
   event = (job: Job, event: Event): void => {
     this.#status.follow(job, event)
-    if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
+    if (['note', 'diagnosis'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
-    const text = describeEvent(event)
+    const text = event.type === 'period' ? announceStep(job, event) : describeEvent(event)
     if (text === undefined) return
     const time = formatElapsedPrefix(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
@@ -69,9 +70,17 @@ export class RunScreen {
   }
 }
 
-/** Prints the caveats about the user's files, once for all scenarios. */
+/** Returns the line that begins a step, if the scenario has several. */
+function announceStep({ plan: { steps } }: Job, { kind, step }: EventOf<'period'>) {
+  if (steps.length === 1 || (kind !== 'step' && kind !== 'fault')) return undefined
+  return chalk.bold(`step ${step} of ${steps.length}: ${steps[step - 1]?.title}`)
+}
+
+/** Prints the caveats and warnings about the user's files, once for all scenarios. */
 export function printUserInputs(jobs: readonly Job[]): void {
   print(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
+  const warnings = new Set(jobs.flatMap(({ scenario, plan }) => listOrderWarnings(scenario, plan)))
+  for (const text of warnings) print(`${chalk.yellow('warning')} ${text}`)
 }
 
 /** Formats the time since the start of a run, as the prefix of a line. */

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import type { Overrides } from '../drill/plan/system.ts'
-import { suites } from '../drill/scenario.ts'
+import { suites } from '../drill/scenario/scenario.ts'
 import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
 import { parseMs } from '../lib/time.ts'
 import { TARGETS } from '../sandbox/targets.ts'
@@ -32,7 +32,7 @@ export function parseVersion(text: string): string {
   throw new InvalidArgumentError('Write all three numbers, such as 2.0.1.')
 }
 
-export const VERSION = new Option(
+const VERSION = new Option(
   '--vault-version <version>',
   'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
 ).argParser(parseVersion)

@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { readCatalogue } from '../drill/plan/catalogue.ts'
 import { findUnmetNeed } from '../drill/plan/needs.ts'
 import { findScenariosRunning } from '../drill/plan/procedures.ts'
-import type { Scenario } from '../drill/scenario.ts'
+import type { Scenario } from '../drill/scenario/scenario.ts'
 import { align } from '../lib/columns.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -95,11 +95,14 @@ async function printScenarios({ replaces }: FileImport, project: Project, { on }
   }
   const command = `vault-drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
   print('', `Next: "${command}" also checks the hosts, units and simulated commands.`)
-  const { before, fault } = scenarios.get(first) as Scenario
+  const all = (scenarios.get(first) as Scenario).steps
+  const index = all.findIndex(({ procedures }) => procedures.some(({ name }) => name === replaces))
+  const before = all.slice(0, index).flatMap(({ procedures }) => procedures)
+  const faults = all[index]?.type === 'incident' ? all[index].injects : []
   const steps = [
     `up${on ? ` --on ${on}` : ''}`,
-    ...(before?.procedure ? [`runbook run ${before.procedure}`] : []),
-    ...[fault ?? []].flat().map(({ kind, selector }) => `inject ${kind.name} ${selector}`),
+    ...before.map(({ name }) => `runbook run ${name}`),
+    ...faults.map(({ kind, selector }) => `inject ${kind.name} ${selector}`),
     `runbook run ${replaces}`,
   ]
   print(

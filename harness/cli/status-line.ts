@@ -8,10 +8,9 @@ import type { Verdict } from '../verdict/record/verdict.ts'
 const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   start: 'starting the cluster',
   steady: 'waiting for steady state',
-  body: 'fault and recovery',
+  body: 'measuring the baseline',
   heal: 'healing the fault',
   hold: 'watching the service',
-  return: 'waiting for all nodes',
   applications: 'waiting for the applications',
   'read-back': 'reading all secrets back',
   collect: 'collecting logs',
@@ -42,6 +41,8 @@ export class StatusLine {
   }
 
   follow(job: Job, event: Event): void {
+    const step = event.type === 'period' && job.plan.steps[event.step - 1]
+    if (step) this.#running.set(job, { doing: step.title, from: performance.now() })
     if (event.type !== 'phase') return
     this.#running.set(job, { doing: PHASE_LABELS[event.name], from: performance.now() })
   }

@@ -3,9 +3,9 @@ import { failover, noOutage, rto } from '../project/objective-factories.ts'
 import { measuresFailover } from './clusters.ts'
 
 test.each([
-  ['a failover', failover(5000), true],
-  ['a planned step-down', noOutage({ ignoreBelowMs: 5000 }), true],
-  ['an RTO', rto(60_000), false],
+  ['a failover', failover('5s'), true],
+  ['a planned step-down', noOutage({ ignoreBelow: '5s' }), true],
+  ['an RTO', rto('1min'), false],
   ['any outage', noOutage(), false],
 ])('a limit for %s: a new cluster or not', (_, objective, isNew) => {
   expect(measuresFailover({ objectives: [objective] })).toBe(isNew)

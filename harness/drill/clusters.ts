@@ -4,7 +4,7 @@ import type { Release } from '../cluster/vault/products.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
-import { hours, minutes } from '../lib/time.ts'
+import { hours } from '../lib/time.ts'
 import { type Engine, EngineMissing, getAvailableMemory } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import { addTools } from '../sandbox/images/assemble.ts'
@@ -25,7 +25,7 @@ import {
 } from '../sandbox/targets.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
-import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
 import type { System } from './plan/system.ts'
 import type { Plan } from './record/plan.ts'
 
@@ -132,8 +132,6 @@ export class Clusters {
   readonly #run = `${process.pid.toString(36)}${Date.now().toString(36).slice(-5)}`
   readonly #images: RunImages
   readonly #signal: AbortSignal
-  readonly #restart: boolean
-  readonly #maxAgeMs: number
   readonly #free: { readonly key: string; readonly cluster: Cluster }[] = []
   /** Damaged clusters whose infrastructure can host a new installation. */
   readonly #spoiled: Cluster[] = []
@@ -150,16 +148,10 @@ export class Clusters {
   /** How many scenarios have yet to ask for a cluster of each key. */
   readonly #wanted = new Map<string, number>()
 
-  /**
-   * @param restart reuses clusters even after a failed scenario, and restarts their servers between
-   *   scenarios to clear in-memory state. `explore` needs this for its many short scenarios
-   */
-  constructor(engine: Engine, images: RunImages, signal: AbortSignal, { restart = false } = {}) {
+  constructor(engine: Engine, images: RunImages, signal: AbortSignal) {
     this.#engine = engine
     this.#images = images
     this.#signal = signal
-    this.#restart = restart
-    this.#maxAgeMs = restart ? minutes(10) : hours(1)
   }
 
   /** Registers upcoming scenarios. A returned cluster that none of them needs is removed. */
@@ -244,11 +236,10 @@ export class Clusters {
   /** Returns a cluster to the pool, or removes it if it cannot be reused. */
   async giveBack(cluster: Cluster, verdict: Verdict): Promise<void> {
     this.#usedBy.set(cluster, [...(this.#usedBy.get(cluster) ?? []), verdict.name])
-    const restart = this.#restart
     const { key = '', from = 0 } = this.#started.get(cluster) ?? {}
-    const isUsable = verdict.result === 'passed' || (restart && !verdict.reasons.some(isAboutData))
+    const isUsable = verdict.result === 'passed'
     const isTidy =
-      isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset({ restart }))
+      isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset())
     const waiting = [...this.#wanted.values()].reduce((sum, count) => sum + count, 0)
     const isNeeded = this.#spoiled.length < waiting && !this.#signal.aborted
     // Check again that the cluster is needed, because demand may have changed during the reset.
@@ -259,7 +250,7 @@ export class Clusters {
 
   #isFit(key: string, from: number): boolean {
     // Retire old clusters, because their accumulated data slows the read-back down.
-    const isYoung = performance.now() - from < this.#maxAgeMs
+    const isYoung = performance.now() - from < hours(1)
     // Even an idle cluster takes CPU time from the others.
     const isWanted =
       this.#free.filter((free) => free.key === key).length < (this.#wanted.get(key) ?? 0)

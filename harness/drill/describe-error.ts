@@ -1,6 +1,4 @@
 import { existsSync } from 'node:fs'
-import { join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { maskSecrets } from '../lib/secret.ts'
@@ -12,6 +10,8 @@ import type { Blame, EventBody } from '../verdict/record/record.ts'
 import { ApplicationFailed } from './applications/instance.ts'
 import { PostconditionMissed } from './checks/procedure-checks.ts'
 import { ScriptFailed } from './load/inspect.ts'
+import { findScenarioFrame, formatFrame, isThrownByScenario } from './scenario/place.ts'
+import { Undeclared } from './session.decide.ts'
 import { ProcessFailed } from './traffic/child-process.ts'
 
 /**
@@ -19,15 +19,20 @@ import { ProcessFailed } from './traffic/child-process.ts'
  * @param blame who is at fault, unless the type of the error says otherwise
  */
 export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
-  const frame = isBug(error) ? findScenarioFrame(error as Error) : undefined
-  const place = frame && `${relative('.', frame.path)}:${frame.line}`
+  const isAssertion = isFailedAssertion(error)
+  const frame = isAssertion || isBug(error) ? findScenarioFrame(error as Error) : undefined
+  const place = frame && formatFrame(frame)
   const source = frame &&
     existsSync(frame.path) && { excerpt: quoteSource(frame.path, frame.line, maskSecrets) }
-  if (place !== undefined && (error as Error).name === 'AssertionError') {
+  if (place !== undefined && isAssertion) {
     const message = `${place}: ${getErrorMessage(error).replaceAll(/\s+/g, ' ').trim()}`
     return { type: 'error', blame: 'cluster', kind: 'assertion', message, ...source }
   }
-  if (error instanceof ApplicationFailed || error instanceof ScriptFailed) {
+  if (
+    error instanceof ApplicationFailed ||
+    error instanceof ScriptFailed ||
+    error instanceof Undeclared
+  ) {
     return { type: 'error', blame: 'input', kind: 'other', message: error.message }
   }
   if (error instanceof PostconditionMissed) {
@@ -46,20 +51,12 @@ export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
   }
 }
 
+/** Assertion libraries share no class, so each error that a scenario throws on purpose counts. */
+const isFailedAssertion = (error: unknown): boolean =>
+  error instanceof Error &&
+  (error.name === 'AssertionError' || (!isBug(error) && isThrownByScenario(error)))
+
 const isTimeout = (error: unknown): boolean =>
   error instanceof TimedOut ||
   error instanceof ExecTimeoutError ||
   (error instanceof RequestFailed && error.isTimeout)
-
-const HARNESS = join(import.meta.dirname, '..')
-
-/** Returns the innermost stack frame outside the harness and libraries. */
-function findScenarioFrame({ stack = '' }: Error) {
-  const frames = stack.matchAll(/^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm)
-  for (const [, file = '', line] of frames) {
-    const path = file.startsWith('file:') ? fileURLToPath(file) : file
-    if (path.startsWith(HARNESS) || path.includes('/node_modules/')) continue
-    return { path, line: Number(line) }
-  }
-  return undefined
-}

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { minutes, seconds } from '../lib/time.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { readJson } from '../verdict/record/files.ts'
-import type { Scenario } from './scenario.ts'
+import type { Scenario } from './scenario/scenario.ts'
 
 /** Target → scenario → seconds, including the start of the cluster where the scenario needed one. */
 const Durations = z.record(z.string(), z.record(z.string(), z.number().positive()))

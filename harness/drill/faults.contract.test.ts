@@ -9,7 +9,6 @@ import type { Capability } from '../cluster/capabilities.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { queryPrometheus, reportSuccess } from '../cluster/monitoring.ts'
 import type { Target } from '../cluster/target.ts'
-import { writeJson } from '../lib/replace-file.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
@@ -22,7 +21,6 @@ import { EventLog } from '../verdict/record/event-log.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { pickImages, resolveClusterImages } from './clusters.ts'
-import { Drill } from './drill.ts'
 import { kmsKeyPendingDeletion } from './faults/aws.ts'
 import { FAULTS } from './faults/catalogue.ts'
 import { certificateExpired } from './faults/data.ts'
@@ -40,9 +38,8 @@ import { isolated } from './faults/network.ts'
 import { kill } from './faults/processes.ts'
 import { resolvePlan } from './plan/resolve-plan.ts'
 import { resolveSystem } from './plan/system.ts'
-import { runScenario } from './run-scenario.ts'
-import { type Scenario, scenario } from './scenario.ts'
-import { sequence } from './sequence.ts'
+import { type Scenario, scenario } from './scenario/scenario.ts'
+import { Session } from './session.ts'
 
 /**
  * The conformance test. Each target starts one cluster, and gets each fault whose needs it offers.
@@ -54,7 +51,7 @@ const engine = await connectEngine()
 const { signal } = new AbortController()
 const events: Event[] = []
 let cluster: Cluster
-let drill: Drill
+let drill: Session
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -201,7 +198,7 @@ async function start({ name, offers }: Target, product: Product, run: string): P
   const images = pickImages(plan, await resolveClusterImages(engine, [plan], {}))
   cluster = await startAnyCluster(engine, { ...plan, run, images })
   const log = new EventLog(folder, new Clock(), (event) => events.push(event))
-  drill = new Drill({ plan, cluster, events: log, clients: undefined, alerts: [], signal })
+  drill = new Session({ plan, cluster, events: log, clients: undefined, alerts: [], signal })
   await drill.operator()
   await waitForRecovery()
 }
@@ -354,32 +351,6 @@ ssh -n ${node} sudo systemctl reload vault`,
     await expect(both).rejects.toThrow('it cannot be injected')
     expect(await drill.heal()).toEqual([])
     expect((await cluster.server('vault-2').state())?.running).toBe(true)
-  })
-
-  test('a sequence with a step that was skipped is inconclusive, and lets each node lead', async () => {
-    // Until it restarts, a server that has lost an election in an earlier test may give up the lead:
-    // known-bug:gives-up-lead.
-    await Promise.all(cluster.nodes.map(cluster.process.stop))
-    await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
-    await cluster.waitUntilHealthy()
-    const skips = sequence('', ['kill vault-2', 'kill vault-2'])
-    const { product, version } = cluster.data
-    const plan = resolvePlan(skips, { name: 'skips', product, version, seed: '' })
-    const record = mkdtempSync(join(folder, 'skips-'))
-    writeJson(join(record, 'plan.json'), plan)
-    const verdict = await runScenario({
-      scenario: skips,
-      runbook: resolveSystem(DEFAULT_PROJECT).runbook,
-      plan,
-      folder: record,
-      started: Promise.resolve({ cluster, bootMs: 0 }),
-      signal,
-    })
-    const because = expect.stringContaining(
-      'Skipped "kill vault-2": cannot inject "kill": vault-2 is not running',
-    )
-    expect(verdict).toMatchObject({ result: 'inconclusive', because })
-    expect(new Set(verdict.timeline.leaders.map(({ node }) => node)).size).toBe(3)
   })
 
   test('faults at the same time can use the tools of the same node', async () => {

@@ -11,6 +11,7 @@ import type { Event } from '../verdict/record/record.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson } from '../verdict/record/signature.ts'
 import { judgeDrill } from './judge/judge.ts'
+import { findStepSpan } from './judge/periods.ts'
 import { listDrillProofs } from './proofs.ts'
 import { Plan } from './record/plan.ts'
 
@@ -60,8 +61,8 @@ function listInputLines({ cluster: { config, alerts }, run }: Plan) {
 
 type Rules = { groups?: { rules?: Readonly<Record<string, string>>[] }[] }
 
-/** Lists the manual steps of a drill, and the changes that its restore has undone. */
-function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Section[] {
+/** Lists the steps and latencies of a drill, and the changes that its restore has undone. */
+function listDrillSections(scenario: ScenarioRun<Plan>, events: readonly Event[]): Section[] {
   const steps = collectManualSteps([scenario]).map((step) => {
     const { procedure, number, title, asked = '', by, manualMs } = step
     const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
@@ -75,11 +76,39 @@ function listDrillSections(scenario: ScenarioRun, events: readonly Event[]): Sec
       return [title, detail, { value: saw, style: outcome }, outcome === 'met' ? '' : hint]
     })
   return [
+    ...listStepSections(scenario),
     { title: 'Manual steps', columns: ['Step', 'Responsible', 'Status'], rows: steps },
     {
       title: 'Side effects of the restore',
       columns: ['Object', 'Change after the snapshot', 'State after the restore', 'Action'],
       rows: effects,
+    },
+  ]
+}
+
+/** Lists the steps of a scenario with their times, and the latency in each period. */
+function listStepSections({ plan, verdict }: ScenarioRun<Plan>): Section[] {
+  const steps = plan.steps.map(({ title }, i) => {
+    const span = findStepSpan(verdict.timeline, i + 1)
+    const times = span ? [formatMs(span.from), formatMs(span.to - span.from)] : ['not reached', '']
+    return [`${i + 1}. ${title}`, ...times]
+  })
+  const latencies = (verdict.latencies ?? []).map((row) => {
+    const { period, isEnforced, operation, requests, failed, p50, p99 } = row
+    const times = [p50, p99].map((ms) => (ms === undefined ? '–' : formatMs(ms)))
+    return [period, operation, `${requests}`, `${failed}`, ...times, isEnforced ? 'applies' : '']
+  })
+  return [
+    {
+      title: 'Steps of the scenario',
+      columns: ['Step', 'Start', 'Duration'],
+      rows: steps.length > 1 ? steps : [],
+    },
+    {
+      title: 'Latency of successful requests',
+      columns: ['Period', 'Operation', 'Requests', 'Failed', 'p50', 'p99', 'SLO'],
+      rows: latencies,
+      isFolded: plan.steps.length > 1,
     },
   ]
 }

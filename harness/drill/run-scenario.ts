@@ -3,8 +3,8 @@ import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
 import { recordReplicas } from '../cluster/replicas.ts'
 import { settleAll } from '../lib/all-or-none.ts'
-import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
-import { getErrorMessage, pause, TimedOut } from '../lib/until.ts'
+import { formatMs, hours, seconds } from '../lib/time.ts'
+import { getErrorMessage, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
@@ -16,11 +16,10 @@ import type { Verdict } from '../verdict/record/verdict.ts'
 import { Applications } from './applications/applications.ts'
 import { checkRestartAfterRestore } from './checks/restart-after-restore.ts'
 import { recordUnseenRestores } from './checks/unseen-restores.ts'
-import { Drill } from './drill.ts'
 import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
-import { checkDeclared, listNeededCapabilities } from './plan/needs.ts'
 import type { Plan } from './record/plan.ts'
+import { findServingRegion, runSteps, waitUntilRecovered } from './run-steps.ts'
 import {
   type RecordOptions,
   recordTasks,
@@ -28,8 +27,8 @@ import {
   type TaskList,
   type TaskRun,
 } from './runner.ts'
-import type { Scenario } from './scenario.ts'
-import { getFailoverLimitMs, getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
+import type { Scenario } from './scenario/scenario.ts'
+import { Session } from './session.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
 import type { HostRecording, HostSampler } from './traffic/host-sampler.ts'
 import { startLoad } from './traffic/load.ts'
@@ -62,13 +61,11 @@ type DrillState = DrillSetup & {
   host: HostRecording | undefined
   clients: Clients
   applications: Applications | undefined
-  drill: Drill
+  session: Session
   /** Aborts at the deadline, when the clients' process dies, or when the run is stopped. */
   stops: AbortSignal
   isSteady?: true
   isBodyDone?: true
-  /** Clients were served for `holdMs` after the faults were healed. */
-  hasHeld?: true
   /** Clients were still served when all nodes had returned. */
   isServed?: true
 }
@@ -124,11 +121,11 @@ const CREATE_APPLICATIONS: Task<DrillState> = {
   teardown: ({ applications }) => applications?.close(),
 }
 
-const CREATE_DRILL: Task<DrillState> = {
+const CREATE_SESSION: Task<DrillState> = {
   title: "create the scenario's API",
   blame: 'host',
-  setup: createDrill,
-  teardown: ({ drill }) => drill?.close(),
+  setup: createSession,
+  teardown: ({ session }) => session?.close(),
 }
 
 const WATCH_HANGS: Task<DrillState> = {
@@ -151,7 +148,7 @@ const START: TaskList<DrillState> = [
   SAMPLE_HOST,
   START_CLIENTS,
   CREATE_APPLICATIONS,
-  CREATE_DRILL,
+  CREATE_SESSION,
 ]
 
 /** Once the clients run, no error may keep a drill from healing its faults and reading back. */
@@ -165,33 +162,23 @@ const EXERCISE = continueOnError([
     title: 'run the scenario',
     phase: 'body',
     when: ({ isSteady }) => isSteady === true,
-    setup: breakAndRepair,
+    setup: runUnderLoad,
   },
+  // An incident ends with these three tasks itself, unless it has failed.
   {
     title: 'check the repairs',
     phase: 'heal',
-    setup: ({ drill, signal }) => drill.checkRepairs(signal),
+    setup: ({ session, signal }) => session.checkRepairs(signal),
   },
-  {
-    title: 'check the postconditions',
-    when: ({ isBodyDone }) => isBodyDone === true,
-    setup: ({ drill }) => drill.checkPostconditions(),
-  },
-  { title: 'heal the remaining faults', setup: ({ drill, signal }) => drill.heal({ signal }) },
-  { title: 'wait until clients are served', phase: 'hold', setup: hold },
-  {
-    title: 'wait for all nodes',
-    phase: 'return',
-    when: ({ hasHeld }) => hasHeld === true,
-    setup: waitForNodes,
-  },
+  { title: 'heal the remaining faults', setup: ({ session, signal }) => session.heal({ signal }) },
+  { title: 'wait for the clients and all nodes', phase: 'hold', setup: hold },
   {
     title: 'wait for the applications',
     phase: 'applications',
     when: ({ applications, isServed, isBodyDone }) => !!(applications && isServed && isBodyDone),
     setup: ({ applications, signal }) => applications?.waitForRecovery(signal),
   },
-  { ends: [CREATE_DRILL, START_CLIENTS, CREATE_APPLICATIONS] },
+  { ends: [CREATE_SESSION, START_CLIENTS, CREATE_APPLICATIONS] },
 ])
 
 /** Verifies the data, and saves the logs. */
@@ -199,8 +186,8 @@ const VERIFY = continueOnError([
   { title: 'read the data back', phase: 'read-back', setup: readAllBack },
   {
     title: 'compare the remaining side effects',
-    setup: ({ drill, signal, isServed = false }) =>
-      drill.checks.sideEffects?.conclude(signal, isServed),
+    setup: ({ session, signal, isServed = false }) =>
+      session.checks.sideEffects?.conclude(signal, isServed),
   },
   { ends: [WATCH_HANGS, SAMPLE_HOST] },
   {
@@ -208,7 +195,7 @@ const VERIFY = continueOnError([
     phase: 'collect',
     blame: 'host',
     runsAfterStop: true,
-    when: ({ drill }) => drill !== undefined,
+    when: ({ session }) => session !== undefined,
     setup: collect,
   },
 ])
@@ -242,16 +229,14 @@ function locateBalancer(cluster: Cluster): Pick<ClientsSetup, 'balancer' | 'dns'
   return { balancer: { ...balancer, host: hostname }, dns: { ...regions.dns, name: hostname } }
 }
 
-function createDrill(run: DrillRun): void {
-  const { plan, scenario, clients, askWho, signal } = run
+function createSession(run: DrillRun): void {
+  const { plan, clients, askWho, signal } = run
   const late = new AbortController()
   const why = new TimedOut(`the scenario did not end within ${formatMs(plan.deadlineMs)}`)
   setTimeout(() => late.abort(why), plan.deadlineMs + (askWho ? hours(2) : 0)).unref()
   run.stops = AbortSignal.any([signal, late.signal, clients.died])
-  run.drill = new Drill({
+  run.session = new Session({
     ...run,
-    procedures: scenario.procedures,
-    checkFaults: (faults) => checkDeclared(faults, listNeededCapabilities(scenario)),
     alerts: plan.cluster.monitoring === undefined ? [] : receiveAlerts(run),
     signal: run.stops,
   })
@@ -273,14 +258,14 @@ function receiveAlerts({ cluster, events, onError }: DrillRun): readonly Alert[]
 }
 
 function watchForHangs(run: DrillRun): void {
-  const { cluster, drill, events, folder } = run
+  const { cluster, session, events, folder } = run
   const ended = new AbortController()
-  const watch = { events, folder, isExplained: drill.mayBeUnreachable, signal: ended.signal }
+  const watch = { events, folder, isExplained: session.mayBeUnreachable, signal: ended.signal }
   const second = cluster.can.regions ? [cluster.can.regions.second()] : []
   const watches = [cluster, ...second].map((region) =>
     // Goroutine dumps only help debugging, so a failure to take them does not fail the run.
     watchUnresponsive(region, watch).catch((error) => {
-      drill.note(`no further goroutine dumps are taken: ${getErrorMessage(error)}`)
+      session.note(`no further goroutine dumps are taken: ${getErrorMessage(error)}`)
     }),
   )
   run.endHangWatch = async () => {
@@ -292,60 +277,23 @@ function watchForHangs(run: DrillRun): void {
 
 /** Starts the applications and the operator's host, and waits until all clients are served. */
 async function waitUntilSteady(run: DrillRun): Promise<void> {
-  const { plan, scenario, clients, applications, drill, stops } = run
+  const { plan, clients, applications, session, stops } = run
   if (applications !== undefined) {
-    await drill.operator()
+    await session.operator()
     await applications.start(stops)
   }
-  // k6 runs for a limited time, so finish all long waits before starting it.
-  const served = plan.load === undefined ? clients.waitUntilSteady() : waitUntilMeasurable(run)
-  await Promise.all([served, scenario.repair && drill.operator()])
+  const hasProcedures = plan.steps.some(({ procedures }) => procedures.length > 0)
+  await Promise.all([clients.waitUntilSteady(), hasProcedures && session.operator()])
   run.isSteady = true
 }
 
-/** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
-async function waitUntilMeasurable({ plan, scenario, cluster, clients, stops }: DrillRun) {
-  // Untuned servers that have just started would not notice a short fault.
-  const isShort = scenario.lastsMs !== undefined && cluster.electionSlackMs > 0
-  if (isShort || plan.objectives.some(({ kind }) => kind === 'recovery'))
-    await cluster.settled(stops)
-  await clients.waitUntilSteady()
-}
-
-/** Runs the scenario's faults and procedures, under its k6 load if it has one. */
-async function breakAndRepair(run: DrillRun): Promise<void> {
-  const { plan, folder, cluster, drill, stops, events } = run
-  const { body, before, fault, lastsMs, aloneMs, repair } = run.scenario
+/** Runs the scenario's steps, under its k6 load if it has one. */
+async function runUnderLoad(run: DrillRun): Promise<void> {
+  const { plan, folder, cluster, stops, events } = run
   const options = { folder, events, host: run.host?.samples ?? [], signal: stops }
   const load = plan.load && (await startLoad(cluster, { ...plan, load: plan.load }, options))
-  const { objectives } = plan
-  const lengthMs = plan.load?.lengthMs ?? 0
   try {
-    await before?.(drill)
-    if (fault !== undefined) await drill.startNewInstances()
-    // Measure a latency baseline before the fault.
-    if (load !== undefined) drill.note('k6 measures the usual latency')
-    await load?.measure({ from: 0, atLeastMs: Math.max(seconds(10), lengthMs / 10), objectives })
-    await waitUntilMeasurable(run)
-    if (body !== undefined) await body(drill)
-    else {
-      if (fault !== undefined) await drill.inject(...[fault].flat())
-      if (lastsMs !== undefined) await letFaultLast(run, lastsMs)
-      // Without a repair, wait before healing. Otherwise the cause of the recovery is unknown.
-      const isHealed = [fault ?? []].flat().some(({ kind }) => kind.heal !== undefined)
-      const isLeft = isHealed && (lastsMs ?? repair) === undefined
-      const alone = aloneMs ?? (isLeft ? minutes(1) : undefined)
-      // Delay the repair, so that a failover objective measures only the cluster's own recovery.
-      const awaitsFailover =
-        repair !== undefined && lastsMs === undefined && getFailoverWaitMs(plan) > 0
-      if (alone !== undefined || awaitsFailover) await drill.leaveAlone(alone ?? 0)
-      await repair?.(drill)
-    }
-    // Keep measuring latency after the repair, however long the repair took.
-    if ((fault ?? repair ?? body) !== undefined) {
-      await load?.measure({ from: events.clock.now(), atLeastMs: seconds(15), objectives })
-    }
-    await load?.measure({ from: 0, atLeastMs: lengthMs, objectives })
+    await runSteps(run.scenario.steps, { ...run, load })
   } catch (error) {
     // After an abort, report its reason instead of the error of the interrupted wait.
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error
@@ -355,48 +303,16 @@ async function breakAndRepair(run: DrillRun): Promise<void> {
   run.isBodyDone = true
 }
 
-/** Keeps a fault active past the failover limit, so that healing cannot meet that objective. */
-async function letFaultLast({ plan, drill }: DrillRun, lastsMs: number): Promise<void> {
-  // The cause of a slow failover can be seen only while it lasts.
-  const limitMs = Math.min(getFailoverLimitMs(plan) || lastsMs, lastsMs)
-  const diagnosed = pause(limitMs, drill.signal).then(() => drill.diagnose())
-  await Promise.all([drill.wait('the fault lasts', lastsMs), diagnosed])
-  if (getFailoverWaitMs(plan) > lastsMs) await drill.leaveAlone(0)
-  await drill.heal()
-}
-
 async function hold(run: DrillRun): Promise<void> {
-  await waitUntilServed(run, run.events.clock.now())
-  run.hasHeld = true
-}
-
-/** Waits for all nodes to rejoin while clients still run, as catching up may disturb them. */
-async function waitForNodes(run: DrillRun): Promise<void> {
-  const { plan, drill, events, signal } = run
-  // The outage has ended, so unsealing does not shorten the recovery time.
-  await drill.unsealRestartedNodes(signal)
-  // A missed postcondition has already waited for the nodes, and has failed the run.
-  const limit = drill.hasMissedPostcondition && { withinMs: seconds(10) }
-  await (await findServingRegion(run)).waitUntilHealthy({ signal, ...limit })
-  // Wait for pending requests too, because they may show an outage that has just begun.
-  await waitUntilServed(run, events.clock.now() - plan.holdMs)
+  const { scenario, isBodyDone = false } = run
+  const hasEndedIncident = isBodyDone && (scenario.steps.at(-1)?.faults.length ?? 0) > 0
+  if (!hasEndedIncident) await waitUntilRecovered(run, isBodyDone)
   run.isServed = true
 }
 
-function waitUntilServed({ plan, drill, clients, isBodyDone }: DrillRun, sinceMs: number) {
-  const isRepaired = isBodyDone && !drill.hasMissedPostcondition
-  // If the repair has failed, wait only long enough for an election.
-  const waitMs = isRepaired ? Math.max(minutes(1), getRecoveryWaitMs(plan)) : seconds(10)
-  const withinMs = plan.holdMs + waitMs + drill.cluster.electionSlackMs
-  return clients.waitUntilServed(sinceMs, plan.holdMs, withinMs)
-}
-
-const findServingRegion = async ({ cluster }: DrillRun): Promise<Cluster> =>
-  cluster.can.regions?.serving() ?? cluster
-
 /** Reads the secrets back, and checks the nodes meanwhile. A failed check never ends the reads. */
 async function readAllBack(run: DrillRun): Promise<void> {
-  const serving = await findServingRegion(run)
+  const serving = await findServingRegion(run.cluster)
   const reads = readSecretsBack(run, serving)
   await settleAll([reads, checkNodes(run, serving, reads)])
 }

@@ -17,7 +17,7 @@ import { buildPoolKey, Clusters, countClustersInMemory, type RunImages } from '.
 import type { Plan } from './record/plan.ts'
 import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
-import type { Scenario } from './scenario.ts'
+import type { Scenario } from './scenario/scenario.ts'
 import { getFailoverLimitMs } from './timeouts.ts'
 import { HostSampler } from './traffic/host-sampler.ts'
 
@@ -41,12 +41,8 @@ export type PreparedRun = {
 type RunOptions = PreparedRun & {
   /** How many scenarios run at the same time; those with a load run alone. */
   readonly parallel: number
-  /** A cluster pool that outlives this run. If unset, the run starts and removes its own clusters. */
-  readonly clusters?: Clusters | undefined
   /** Called with the cluster of each scenario that did not pass. Returns true to keep the cluster. */
   readonly keep?: ((cluster: Cluster) => boolean) | undefined
-  /** Runs each scenario once, even after a miss on a busy host. */
-  readonly onlyOnce?: true
   /** Asks who has done a manual step. */
   readonly askWho?: ProcedureOptions['askWho']
   /** Stops the run; its reason says why. */
@@ -63,7 +59,7 @@ type RunOptions = PreparedRun & {
 export async function runAll(options: RunOptions): Promise<RunFile> {
   const { engine, images, folder, jobs, signal } = options
   const open = jobs.filter(({ plan }) => folder.getState(plan) === 'open')
-  const clusters = options.clusters ?? new Clusters(engine, images, signal)
+  const clusters = new Clusters(engine, images, signal)
   clusters.expect(open.map(({ plan }) => plan))
   const sampler = new HostSampler(engine.docker, images.toolbox)
   const loads = open.filter(({ plan }) => plan.load !== undefined)
@@ -92,13 +88,11 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
     await runTogether(small, options.parallel, large.length > 0 ? undefined : loads[0])
     await runTogether(large, limitParallelismByData(large, options))
     await runEach(loads)
-    if (!options.onlyOnce) {
-      const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
-      clusters.expect(again.map(({ plan }) => plan))
-      await runEach([...orderJobs(again, 1)])
-    }
+    const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
+    clusters.expect(again.map(({ plan }) => plan))
+    await runEach([...orderJobs(again, 1)])
   } finally {
-    await Promise.all([sampler.close(), options.clusters === undefined && clusters.close()])
+    await Promise.all([sampler.close(), clusters.close()])
   }
   return folder.close(await findSecrets(folder.path, clusters.secrets))
 }
@@ -148,6 +142,7 @@ async function runJob(
   const { plan } = job
   const mustBeNew = folder.getState(plan) === 'again-alone'
   let timer: NodeJS.Timeout | undefined
+  let isLastStep = false
   const ended = new AbortController()
   // Without a spare core, the start of a third cluster made requests of other scenarios time out.
   const beginWait = (): void => {
@@ -165,7 +160,10 @@ async function runJob(
     askWho,
     onEvent(event: Event) {
       onEvent?.(job, event)
-      if (event.type === 'phase' && event.name === 'heal') beginWait()
+      if (event.type === 'period') isLastStep = event.step === plan.steps.length
+      if (!isLastStep) return
+      if (event.type === 'period' && event.kind === 'hold') beginWait()
+      else if (event.type === 'phase' && event.name === 'heal') beginWait()
       else if (event.type === 'witnessed' && !measuresRepair(plan)) {
         clearTimeout(timer)
         timer = setTimeout(beginWait, getFailoverLimitMs(plan))

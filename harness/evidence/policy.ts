@@ -6,7 +6,7 @@ import type { Project } from '../project/project.ts'
 import { describeLimit, type Requirement, readRequirements } from '../project/requirements.ts'
 import type { Proof, RunKind } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
-import type { Objective } from '../verdict/record/objectives.ts'
+import { getObjectiveName, type Objective } from '../verdict/record/objectives.ts'
 import { getLimit, getPart, listProofs } from './proofs.ts'
 
 /** What a project has to prove: the audit table before any run is read. It is plain data. */
@@ -147,7 +147,7 @@ function listObjectives(project: Project, all: readonly Proof[]): readonly Deman
 /** Returns the key below `objectives` in the project file that sets an objective's limit. */
 function getKey({ kind, id }: Objective): string {
   if (kind === 'latency' || kind === 'errors') return 'latency'
-  return kind === 'alert' ? kind : id
+  return kind === 'alert' ? kind : getObjectiveName({ id })
 }
 
 /** Whether `other` has as many nodes as `usual`, a known size if that matters, and no looser limit. */

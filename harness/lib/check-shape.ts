@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { findSimilarNames } from './nearest.ts'
 import { WrongInput } from './wrong-input.ts'
 
 const KINDS: Readonly<Record<string, string>> = {
@@ -23,6 +24,25 @@ export function checkShape<Schema extends z.ZodType>(
   const [issue] = schema.safeParse(value, { error: describe }).error?.issues ?? []
   if (issue === undefined) return value as z.input<Schema>
   throw new WrongInput(`${z.core.toDotPath([...field, ...issue.path]) || 'it'} ${issue.message}`)
+}
+
+/**
+ * Validates the options of a function that a user's file calls.
+ * @param caller the function's name for the message, such as `incident()`
+ * @throws {WrongInput} for the first mistake. An unknown option gets the list of known ones.
+ */
+export function checkOptions(caller: string, fields: z.ZodRawShape, options: unknown): void {
+  const known = Object.keys(fields)
+  if (typeof options !== 'object' || options === null || Array.isArray(options)) {
+    throw new WrongInput(`${caller} takes its options as { ${known.join(', ')} }`)
+  }
+  const unknown = Object.keys(options).find((name) => !known.includes(name))
+  if (unknown !== undefined) {
+    const [near] = findSimilarNames(unknown, known)
+    const hint = near === undefined ? `it has: ${known.join(', ')}` : `did you mean "${near}"?`
+    throw new WrongInput(`${caller} has no option "${unknown}"; ${hint}`)
+  }
+  checkShape(z.object(fields), options)
 }
 
 /** Returns the error text that follows the field's name. A schema's own `error` overrides it. */

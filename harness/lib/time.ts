@@ -3,22 +3,13 @@ import { WrongInput } from './wrong-input.ts'
 
 // Durations are plain numbers of milliseconds.
 
-/**
- * Converts seconds to milliseconds.
- * @example lastsMs: seconds(20)
- */
+/** Converts seconds to milliseconds. */
 export const seconds = (count: number): number => count * 1000
 
-/**
- * Converts minutes to milliseconds.
- * @example deadlineMs: minutes(10)
- */
+/** Converts minutes to milliseconds. */
 export const minutes = (count: number): number => count * 60_000
 
-/**
- * Converts hours to milliseconds.
- * @example const dayMs = hours(24)
- */
+/** Converts hours to milliseconds. */
 export const hours = (count: number): number => count * 3_600_000
 
 /** Formats a duration: `340 ms`, `2.24 s`, `19.7 s`, `4 min 20 s`, `3 h 5 min`, `2 days 23 h`. */
@@ -53,6 +44,9 @@ export function formatInterval(lowMs: number, highMs: number): string {
 export const formatDate = (date: string | Date, style: Intl.DateTimeFormatOptions): string =>
   new Intl.DateTimeFormat('en-GB', { ...style, timeZone: 'UTC' }).format(new Date(date))
 
+/** A duration as in the project file, such as `500ms`, `20s`, `10min` or `1h30m`. */
+export type Duration = string
+
 /** One or more numbers with units. The library alone would also accept `5`, `-5s` and `x5s`. */
 export const DURATION = /^(\d+(\.\d+)? ?(ms|s|min|m|h|d) ?)+$/
 
@@ -61,8 +55,11 @@ export const DURATION = /^(\d+(\.\d+)? ?(ms|s|min|m|h|d) ?)+$/
  * @throws {WrongInput} for any other text, and for a duration of zero
  */
 export function parseMs(text: string): number {
-  const ms = DURATION.test(text.trim()) && parseDuration(text)
-  if (!ms) throw new WrongInput(`"${text}" is not a positive duration such as 500ms, 5s or 1h30m`)
+  const ms = DURATION.test(String(text).trim()) && parseDuration(text)
+  if (!ms)
+    throw new WrongInput(
+      `${JSON.stringify(text)} is not a positive duration such as 500ms, 5s or 1h30m`,
+    )
   return ms
 }
 

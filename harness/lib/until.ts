@@ -35,9 +35,8 @@ export async function until<T>(
 }
 
 /**
- * Sleeps for `ms` milliseconds. In a scenario, prefer `drill.wait`, which the report shows.
+ * Sleeps for `ms` milliseconds.
  * @throws the reason of `signal`, as soon as it aborts
- * @example await pause(seconds(2), drill.signal)
  */
 export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   await sleep(ms, undefined, { signal }).catch((error) => {

@@ -1,4 +1,8 @@
-/** The functions with which a scenario lists its objectives. Durations are in milliseconds. */
+/** The functions with which a scenario lists its objectives. */
+import { z } from 'zod'
+import { checkOptions } from '../lib/check-shape.ts'
+import { type Duration, parseMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { type ProjectObjective, TIMED } from './objectives.ts'
 
@@ -17,17 +21,31 @@ export type ObjectiveOptions = {
 
 type LatencyOptions = ObjectiveOptions & { readonly operation?: string }
 
-/** An objective factory. Without arguments, it uses the project's limit. */
+type Informational = Pick<ObjectiveOptions, 'informational'>
+
+/** An objective factory. Without a limit, it uses that of the project. */
 type Timed = {
-  (): ProjectObjective
-  (withinMs: number, options?: ObjectiveOptions): Objective
+  (options?: Informational): ProjectObjective
+  (limit: Duration, options?: ObjectiveOptions): Objective
 }
 
-const about = (usualId: string, { source, informational, id = usualId }: ObjectiveOptions) => ({
-  id,
-  ...(source !== undefined && { source }),
-  ...(informational && { isInformational: true }),
-})
+const Text = z.string().optional()
+const INFORMATIONAL = { informational: z.boolean().optional() }
+
+function about(usualId: string, options: ObjectiveOptions) {
+  checkOptions(`the objective ${usualId}`, { source: Text, id: Text, ...INFORMATIONAL }, options)
+  const { source, informational, id = usualId } = options
+  return {
+    id,
+    ...(source !== undefined && { source }),
+    ...(informational && { isInformational: true }),
+  }
+}
+
+function ofProject(name: ProjectObjective['name'], options: Informational): ProjectObjective {
+  checkOptions(`the objective ${name} without a limit`, INFORMATIONAL, options)
+  return { kind: 'project', name, ...(options.informational && { isInformational: true }) }
+}
 
 /** Builds the factory of an objective without a limit. */
 const untimed =
@@ -35,23 +53,23 @@ const untimed =
   (options: ObjectiveOptions = {}): Objective => ({ kind, ...about(id, options) })
 
 const timed = (name: keyof typeof TIMED) =>
-  ((withinMs?: number, options: ObjectiveOptions = {}) =>
-    withinMs === undefined
-      ? { kind: 'project', name }
-      : { ...TIMED[name], withinMs, ...about(name, options) }) as Timed
+  ((limit: Duration | Informational = {}, options: ObjectiveOptions = {}) =>
+    typeof limit === 'object'
+      ? ofProject(name, limit)
+      : { ...TIMED[name], withinMs: parseMs(limit), ...about(name, options) }) as Timed
 
 /**
  * Recovery time objective: from the fault until clients are served again. It includes the time
  * assumed for manual steps and for the provisioning of hosts.
  * @example rto() // objectives.rto of the project
- * @example rto(minutes(10), { source: 'DR policy 4.2' })
+ * @example rto('10min', { source: 'DR policy 4.2' })
  */
 export const rto = timed('rto')
 
 /**
  * Failover time: from the loss of the leader until another node serves clients, without a person.
  * @example failover() // objectives.failover of the project, or else its RTO
- * @example failover(seconds(1), { informational: true })
+ * @example failover('1s', { informational: true })
  */
 export const failover = timed('failover')
 
@@ -59,22 +77,22 @@ export const failover = timed('failover')
  * Recovery point objective: how far back a restore may lose acknowledged writes. The project's
  * `backups.every` is added, because a disaster can come just before the next backup.
  * @example rpo() // objectives.rpo of the project
- * @example rpo(minutes(15))
+ * @example rpo('15min')
  */
 export const rpo = timed('rpo')
 
 /**
- * Limits the time from the first fault until the repair procedure ends, including manual steps and
+ * Limits the time from an incident's first fault until its repair procedure ends, including manual steps and
  * provisioning. Unlike the RTO, it applies even if clients see no outage.
  * @example repairTime() // the RTO of the project, unless it sets `repair-time` for the scenario
- * @example repairTime(minutes(15))
+ * @example repairTime('15min')
  */
 export const repairTime = timed('repair-time')
 
 /**
  * Limits the time from a DNS change until all clients that obey the TTL have left the old region.
  * @example dnsFailover() // the RTO of the project, unless it sets `dns` for the scenario
- * @example dnsFailover(minutes(5))
+ * @example dnsFailover('5min')
  */
 export const dnsFailover = timed('dns')
 
@@ -82,49 +100,52 @@ export const dnsFailover = timed('dns')
  * How long after Vault recovers, or a procedure ends, each application may take to work
  * again. Every scenario with applications gets this objective. Listing it requires applications.
  * @example applicationRecovery() // objectives.application of the project, or else 2 min
- * @example applicationRecovery(seconds(30))
+ * @example applicationRecovery('30s')
  */
 export const applicationRecovery = timed('application')
 
+type SloLimits = { readonly [Name in 'p99' | 'read' | 'write' | 'list' | 'errors']?: string }
+
 /**
- * The project's SLO (`objectives.latency`): p99 latency and error rate. The scenario needs a `load`.
+ * The latency and the error rate of the scenario's `load`, with the limits of `objectives.latency`
+ * in the project file. [Load tests](load.md#where-the-slo-applies) says where they apply.
+ * @param options any of `p99`, `read`, `write` and `list` replaces all latency limits of the
+ * project, and `errors` replaces its error rate
  * @example slo()
+ * @example slo({ p99: '200ms', errors: '1%' })
  */
-export const slo = ({
-  informational,
-}: Pick<ObjectiveOptions, 'informational'> = {}): ProjectObjective => ({
-  kind: 'project',
-  name: 'latency',
-  ...(informational && { isInformational: true }),
-})
+export function slo(options: SloLimits & Informational = {}): ProjectObjective {
+  const Limit = z.string({ error: "must be a text with a unit, such as '50ms' or '1%'" }).optional()
+  const fields = { p99: Limit, read: Limit, write: Limit, list: Limit, errors: Limit }
+  checkOptions('slo()', { ...fields, ...INFORMATIONAL }, options)
+  const { informational = false, ...stated } = options
+  const limits = Object.entries(stated).map(([name, text]) => {
+    return [name, name === 'errors' ? parseShare(text) : parseMs(text)]
+  })
+  return { ...ofProject('latency', { informational }), limits: Object.fromEntries(limits) }
+}
+
+function parseShare(text: string): number {
+  if (/^\d{1,2}(\.\d+)? ?%$/.test(text)) return Number.parseFloat(text) / 100
+  throw new WrongInput(`"${text}" is not a percentage such as 0.1%`)
+}
 
 /**
  * A latency percentile of the requests of the scenario's `load`. A failed request counts as too slow.
  * @param percentile above 0, up to 100
  * @param options `operation`: only `read`, `write` or `list`, or the requests with this tag
- * @example latency(99, 50, { operation: 'read' }) // p99 of reads within 50 ms
+ * @example latency(95, '50ms', { operation: 'read' }) // p95 of reads within 50 ms
  */
 export const latency = (
   percentile: number,
-  withinMs: number,
+  limit: Duration,
   { operation, ...options }: LatencyOptions = {},
 ): Objective => ({
   kind: 'latency',
   percentile,
-  withinMs,
+  withinMs: parseMs(limit),
   ...(operation && { operation }),
   ...about(`p${String(percentile).replace('.', '')}${operation ? `-${operation}` : ''}`, options),
-})
-
-/**
- * The share of the requests of the scenario's `load` that may fail.
- * @param atMost from 0 to 1
- * @example errorRate(0.001) // 0.1 %
- */
-export const errorRate = (atMost: number, options: ObjectiveOptions = {}): Objective => ({
-  kind: 'errors',
-  atMost,
-  ...about('errors', options),
 })
 
 /**
@@ -142,15 +163,16 @@ export const consistency = untimed('consistency', 'consistency')
 
 /**
  * No client request fails.
- * @param options `ignoreBelowMs`: shorter outages do not count
+ * @param options `ignoreBelow`: shorter outages do not count
  * @example noOutage()
+ * @example noOutage({ ignoreBelow: '2s' })
  */
 export const noOutage = ({
-  ignoreBelowMs = 0,
+  ignoreBelow,
   ...options
-}: ObjectiveOptions & { readonly ignoreBelowMs?: number } = {}): Objective => ({
+}: ObjectiveOptions & { readonly ignoreBelow?: Duration } = {}): Objective => ({
   kind: 'no-outage',
-  ignoreBelowMs,
+  ignoreBelowMs: ignoreBelow === undefined ? 0 : parseMs(ignoreBelow),
   ...about('no-outage', options),
 })
 
@@ -185,18 +207,18 @@ export const plannedRestart = (): ProjectObjective => ({
 /**
  * Limits the time from the fault until the alert is delivered. The scenario needs
  * `cluster.monitoring`. The project's `objectives.alert` overrides the limit.
- * @param options `lateMs`: how long a metric takes to show the fault, as part of the limit
- * @example alertWithin('VaultSealedOrDown', minutes(2))
+ * @param options `delay`: how long a metric takes to show the fault, as part of the limit
+ * @example alertWithin('VaultSealedOrDown', '2min')
  */
 export const alertWithin = (
   alert: string,
-  withinMs: number,
-  { lateMs, ...options }: ObjectiveOptions & { readonly lateMs?: number } = {},
+  limit: Duration,
+  { delay, ...options }: ObjectiveOptions & { readonly delay?: Duration } = {},
 ): Objective => ({
   kind: 'alert',
   alert,
-  withinMs,
-  ...(lateMs !== undefined && { lateMs }),
+  withinMs: parseMs(limit),
+  ...(delay !== undefined && { lateMs: parseMs(delay) }),
   ...about(`alert-${alert}`, options),
 })
 

@@ -3,10 +3,12 @@ import type { Objective } from '../verdict/record/objectives.ts'
 import type { Project } from './project.ts'
 
 /** An objective of a scenario whose limit is in the project file. */
-export type ProjectObjective = {
+export type ProjectObjective = Pick<Objective, 'step' | 'periods'> & {
   readonly kind: 'project'
   readonly name: Name
   readonly isInformational?: true
+  /** The limits of an SLO that replace those of the project. */
+  readonly limits?: NonNullable<Entry['latency']>
   /** The failover is planned, so the limit applies to the longest outage. */
   readonly isPlanned?: true
   /** The procedure restarts the leader. A single node cannot fail over, so its limit is the RTO. */
@@ -59,12 +61,16 @@ export function applyProjectLimits(
   const planned = listed.flatMap((each) =>
     each.kind === 'project' && each.isPlanned ? [each.name, chooseLimitName(each)] : [],
   )
+  const isUnplanned = (name: Name) =>
+    listed.some((each) =>
+      each.kind === 'project' ? each.name === name && !each.isPlanned : each.id === name,
+    )
   const rto = findLimit('rto')
-  const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
+  const resolve = (name: Name, entry: Partial<Entry>, isPlanned = false): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return buildSloObjectives(entry.latency, source)
     const { limit, ...about }: Limit = entry[name] ?? (name === 'application' ? USUAL_DELAY : rto)
-    if (planned.includes(name)) {
+    if (isPlanned) {
       return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...attribute(about, source) }]
     }
     const backupEveryMs = name === 'rpo' ? (entry['backup-every'] ?? backups.every) : undefined
@@ -74,12 +80,18 @@ export function applyProjectLimits(
   const general = listed.flatMap((each) => {
     if (each.kind !== 'project') return each
     const about = each.isInformational && { isInformational: true }
-    const resolved = resolve(chooseLimitName(each), objectives)
-    return resolved.map((objective) => ({ ...objective, ...about }))
+    const own = { latency: { source: 'the scenario', ...each.limits } }
+    const ofScenario = resolve('latency', own).filter(({ id }) => isStated(id, own))
+    const ofProject = resolve(chooseLimitName(each), objectives, each.isPlanned)
+    const kept = ofProject.filter(({ kind }) => !ofScenario.some((other) => other.kind === kind))
+    const resolved = [...ofScenario, ...kept]
+    return resolved.map((objective) => ({ ...objective, ...about, ...getScope(each) }))
   })
   const specific = entries.flatMap((entry) =>
     NAMES.filter((name) => entry[name] !== undefined).flatMap((name) => {
-      return resolve(name, entry).filter(({ id }) => name !== 'latency' || isStated(id, entry))
+      return resolve(name, entry, planned.includes(name) && !isUnplanned(name)).filter(
+        ({ id }) => name !== 'latency' || isStated(id, entry),
+      )
     }),
   )
   const forAlert = (objective: Objective, alert: Limit | undefined): readonly Objective[] => {
@@ -116,12 +128,26 @@ function findEntries(scenario: string, project: Project): readonly Entry[] {
 export const isNamed = (scenario: string, name: string): boolean =>
   scenario === name || scenario.startsWith(`${name}:`)
 
-/** Adds an objective. An enforced one replaces any existing objective with the same ID. */
+/** Adds an objective. An enforced one replaces each objective with the same ID, in its step. */
 function addObjective(all: readonly Objective[], added: Objective): readonly Objective[] {
-  if (!all.some(({ id }) => id === added.id)) return [...all, added]
-  if (added.isInformational) return [...all, { ...added, id: `${added.id}-informational` }]
-  return all.map((each) => (each.id === added.id ? added : each))
+  const same = all.filter(({ id }) => id === added.id)
+  if (same.length === 0) return [...all, added]
+  const inPlaceOf = (each: Objective): Objective => {
+    if (each.kind !== 'no-outage' || added.kind !== 'recovery')
+      return { ...added, ...getScope(each) }
+    // A planned failover stays a limit for the longest outage.
+    const { withinMs: ignoreBelowMs, source, isInformational } = added
+    return { ...each, ignoreBelowMs, source, isInformational }
+  }
+  if (!added.isInformational)
+    return all.map((each) => (same.includes(each) ? inPlaceOf(each) : each))
+  return [...all, ...same.map((each) => ({ ...inPlaceOf(each), id: `${added.id}-informational` }))]
 }
+
+const getScope = ({ step, periods }: ScenarioObjective) => ({
+  ...(step && { step }),
+  ...(periods && { periods }),
+})
 
 const attribute = ({ source, informational }: About, file: string) => ({
   source: source ?? file,
@@ -147,7 +173,7 @@ function buildSloObjectives(slo: Entry['latency'] = {}, file: string): readonly 
   ]
 }
 
-const isStated = (id: string, { latency = {} }: Entry): boolean =>
+const isStated = (id: string, { latency = {} }: Partial<Entry>): boolean =>
   Object.hasOwn(latency, id.replace('p99-', ''))
 
 /** Returns the requests per second that a project sets for a scenario, if it sets any. */

@@ -364,7 +364,7 @@ const ApplicationEntry = z.strictObject({
     'A Bash script that runs with the root token for each new instance, as your deployment does. Use it to deliver a new secret ID.',
   ),
   scenarios: ScenarioNames.optional().describe(
-    'The scenarios in which the application runs. Default: each scenario with a fault, except under load and in a sequence.',
+    'The scenarios in which the application runs. Default: each scenario with a fault, except under load.',
   ),
 })
 

@@ -75,11 +75,6 @@ export const ADVICE: readonly Advice[] = [
     action: 'Run it again.',
   },
   {
-    reasons: ['step-skipped'],
-    cause: 'A step of a sequence was impossible, for example because there was no leader.',
-    action: 'Run it again alone.',
-  },
-  {
     reasons: ['foreign-snapshot'],
     cause: 'The restored snapshot is not one that this run saved.',
     action:
@@ -98,7 +93,7 @@ export const ADVICE: readonly Advice[] = [
   {
     reasons: ['no-fault', 'no-objective'],
     cause: 'The scenario injects no fault or enforces no objective, so it proves nothing.',
-    action: 'See docs/first-scenario.md.',
+    action: 'See docs/tutorials/scenario.md.',
   },
   {
     reasons: ['not-tested', 'doubt'],

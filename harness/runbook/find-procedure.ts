@@ -207,7 +207,14 @@ function setValues(procedure: Procedure, values: Values): Procedure {
   const before = Object.entries(values).reduce((blocks, [name, value]) => {
     const assignment = new RegExp(`^${RegExp.escape(name)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
     if (!blocks.some((block) => assignment.test(block))) {
-      throw new WrongInput(`${procedure.path}: no line of "Before you start" begins with ${name}=`)
+      const known =
+        blocks
+          .join('\n')
+          .match(/^\w+(?==)/gm)
+          ?.join(', ') ?? 'none'
+      throw new WrongInput(
+        `${procedure.path}: no line of "Before you start" begins with ${name}=; the variables of ${procedure.name} are: ${known}`,
+      )
     }
     return blocks.map((block) => block.replace(assignment, () => `${name}=${shellQuote(value)}`))
   }, procedure.before)

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Drill, minutes, seconds } from 'vault-drill'
+import type { Drill } from 'vault-drill'
 
 /**
  * A change made after the backup, which a restore therefore undoes. The commands run in Bash on the
@@ -29,7 +29,7 @@ export type Change = {
 }
 
 /** The TTL of the leases in the backup. The applications renew them only in the running cluster. */
-export const LEASE_MS = seconds(30)
+export const LEASE_MS = 30_000
 
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'changes-after-backup.sh'), 'utf8')
 
@@ -45,7 +45,7 @@ export async function run(drill: Drill, commands = ''): Promise<string> {
   const host = await drill.cluster.operator()
   const { exitCode, output } = await host.exec(
     ['bash', '-c', `exec 2>&1; ${FUNCTIONS} ${names}; set -e; ${commands}`],
-    { withinMs: minutes(2), env: { VAULT_TOKEN: drill.cluster.data.rootToken.reveal() } },
+    { withinMs: 120_000, env: { VAULT_TOKEN: drill.cluster.rootToken.reveal() } },
   )
   if (exitCode !== 0) throw new CommandFailed(output.trim().split('\n').at(-1))
   return output.trim()

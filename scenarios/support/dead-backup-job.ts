@@ -1,8 +1,10 @@
-import { type Drill, hours, jobFails, minutes } from 'vault-drill'
-import { formatMs } from '../../harness/lib/time.ts'
+import { type Drill, jobFails } from 'vault-drill'
+
+const MINUTE_MS = 60_000
+const inMinutes = (ms: number): string => `${Number((ms / MINUTE_MS).toFixed(1))} min`
 
 /** A generous allowance for the commands of the procedure, which take seconds. */
-const COMMANDS_MS = minutes(3)
+const COMMANDS_MS = 3 * MINUTE_MS
 
 /**
  * Checks that the backup's age at the alert, plus the time to repair the job, is within the RPO.
@@ -12,17 +14,16 @@ const COMMANDS_MS = minutes(3)
 export async function repairDeadBackupJob(drill: Drill): Promise<void> {
   const rpoMs = findTightestLimit(drill, 'rpo')
   // Quick monitoring delivers an alert in a tenth of the real time.
-  const pace = drill.cluster.data.options.monitoring === 'quick' ? 10 : 1
+  const pace = drill.cluster.setup.monitoring === 'quick' ? 10 : 1
   const manualMs = sumManualTime(drill, 'restart-backups')
   const neededMs = pace * findTightestLimit(drill, 'alert') + manualMs + COMMANDS_MS
-  const ageMs = Math.max(minutes(1), rpoMs - neededMs)
-  await drill.operator()
+  const ageMs = Math.max(MINUTE_MS, rpoMs - neededMs)
 
   const injected = performance.now()
-  await drill.inject(jobFails('backup', ageMs / hours(1)))
+  await drill.inject(jobFails('backup', `${ageMs}ms`))
   const id = 'rpo-kept'
   const { procedure } = await drill.alert('VaultBackupTooOld').catch(async (error) => {
-    const title = `an alert reports a backup that is ${formatMs(ageMs)} old, for an RPO of ${formatMs(rpoMs)}`
+    const title = `an alert reports a backup that is ${inMinutes(ageMs)} old, for an RPO of ${inMinutes(rpoMs)}`
     await drill.check({ id, title }, 'yes', () => Promise.reject(error))
     throw error
   })
@@ -31,7 +32,7 @@ export async function repairDeadBackupJob(drill: Drill): Promise<void> {
 
   const ageAtAlertMs = ageMs + pace * (alerted - injected)
   const repairMs = performance.now() - alerted + manualMs
-  const title = `age of the backup at the alert (at most ${formatMs(ageAtAlertMs)}) + repair (${formatMs(repairMs)}) < RPO (${formatMs(rpoMs)})`
+  const title = `age of the backup at the alert (at most ${inMinutes(ageAtAlertMs)}) + repair (${inMinutes(repairMs)}) < RPO (${inMinutes(rpoMs)})`
   await drill.check({ id, title }, 'yes', async () =>
     ageAtAlertMs + repairMs < rpoMs ? 'yes' : 'no',
   )
@@ -49,5 +50,5 @@ function sumManualTime(drill: Drill, procedure: string): number {
   const { steps } = drill.findProcedure(procedure)
   const untimed = steps.find((step) => step.blocks.length === 0 && step.minutes === undefined)
   if (untimed) drill.inconclusive(`the manual step "${untimed.title}" has no duration`)
-  return steps.reduce((sum, step) => sum + minutes(step.minutes ?? 0), 0)
+  return steps.reduce((sum, step) => sum + MINUTE_MS * (step.minutes ?? 0), 0)
 }

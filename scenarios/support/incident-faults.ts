@@ -2,17 +2,14 @@ import {
   aim,
   type Cluster,
   type Fault,
-  type FaultKind,
   NotYet,
+  type OwnFault,
   type PlannedFault,
 } from 'vault-drill'
-import { VaultError } from '../../harness/cluster/vault/api.ts'
-import { startTools } from '../../harness/drill/faults/fault.ts'
-import { checkUnreachable, each } from '../../harness/drill/faults/processes.ts'
-import { WrongInput } from '../../harness/lib/wrong-input.ts'
 
-const RATE_LIMITED: FaultKind = {
+const RATE_LIMITED: OwnFault = {
   name: 'rate-limited',
+  affects: ['requests'],
   description: 'adds a rate limit quota of one request a second to the mount secret/',
   selectors: ['leader'],
   isRepairable: true,
@@ -26,7 +23,8 @@ const RATE_LIMITED: FaultKind = {
       try {
         for (let i = 0; i < 3; i++) await cluster.vault('balancer').call('GET', 'secret/config')
       } catch (error) {
-        if (error instanceof VaultError && error.status === 429) return error.message
+        if (error instanceof Error && 'status' in error && error.status === 429)
+          return error.message
         throw error
       }
       throw new NotYet('three requests in a row were served')
@@ -34,8 +32,9 @@ const RATE_LIMITED: FaultKind = {
   ],
 }
 
-const DATA_OF_ROOT: FaultKind = {
+const DATA_OF_ROOT: OwnFault = {
   name: 'data-of-root',
+  affects: ['nodes'],
   description: 'stops the servers, gives their data to root, and starts them again',
   selectors: ['all'],
   isRepairable: true,
@@ -47,17 +46,23 @@ const DATA_OF_ROOT: FaultKind = {
   },
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
-      await checkUnreachable(cluster, node)
+      const health = (await cluster.healths()).get(node)
+      if (health !== undefined) throw new NotYet(`${node} is ${health}`)
       return findDenial(cluster, [node], `${cluster.paths.data}/vault.db`)
     }),
 }
 
-/** @throws {WrongInput} when the servers run as root, who may open every file */
+/** @throws when the servers run as root, who may open every file */
 export async function prepareOwnerChange(cluster: Cluster, fault: PlannedFault) {
   if (cluster.names.user === 'root') {
-    throw new WrongInput(`"${fault.kind.name}" needs servers that do not run as root (site.user)`)
+    throw new Error(`"${fault.kind.name}" needs servers that do not run as root (site.user)`)
   }
-  return startTools(cluster, fault)
+  // Open the shells now, so that they take no CPU during the fault.
+  await each(fault.on, (node) => cluster.rootShell(node))
+}
+
+async function each(nodes: readonly string[], act: (node: string) => Promise<unknown>) {
+  await Promise.all(nodes.map((node) => act(node)))
 }
 
 export const runOn = (cluster: Cluster, nodes: readonly string[], script: string): Promise<void> =>
@@ -78,8 +83,9 @@ export const rateLimited = (): Fault => aim(RATE_LIMITED)
 /** No server can open its data, so none starts. */
 export const dataOfRoot = (): Fault => aim(DATA_OF_ROOT)
 
-const DAMAGED_LEASE: FaultKind = {
+const DAMAGED_LEASE: OwnFault = {
   name: 'damaged-lease',
+  affects: ['nodes'],
   description: 'stores a lease that cannot be decoded, and makes the leader step down',
   selectors: ['all'],
   isRepairable: true,

@@ -1,5 +1,4 @@
 import { type Drill, Secret } from 'vault-drill'
-import { VaultError } from '../../harness/cluster/vault/api.ts'
 
 const NAMESPACE = 'drill-app'
 const SECRET = 'secret/data/drill/app'
@@ -23,7 +22,6 @@ export async function deployApplications({ cluster }: Drill): Promise<void> {
 export async function setUpLogins(drill: Drill): Promise<void> {
   const root = drill.cluster.vault('balancer')
   const post = (path: string, body: object) => root.call('POST', path, { body })
-  await drill.operator() // it enables auth/kubernetes, for the backup job
   await deployApplications(drill)
   await post(SECRET, { data: { password: 'drill' } })
   const { token, ca } = await drill.cluster.need('workloads').reviewer()
@@ -59,7 +57,7 @@ export async function findBrokenLogins(drill: Drill): Promise<readonly string[]>
       request = 'read'
       await drill.cluster.vault('balancer').withToken(token).call('GET', SECRET)
     } catch (error) {
-      if (!(error instanceof VaultError)) throw error
+      if (!(error instanceof Error && 'status' in error)) throw error
       broken.push(`auth/${way.mount}/ with ${way.has}: the ${request} gets ${error.status}`)
     }
   }

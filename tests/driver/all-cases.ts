@@ -6,7 +6,7 @@ import { findFirstTarget, findRequiredProduct } from '../../harness/drill/plan/n
 import { judgesApplications } from '../../harness/drill/plan/plan-applications.ts'
 import { findScenariosRunning } from '../../harness/drill/plan/procedures.ts'
 import { countRequiredCores } from '../../harness/drill/plan/skip-reasons.ts'
-import type { Scenario } from '../../harness/drill/scenario.ts'
+import type { Scenario } from '../../harness/drill/scenario/scenario.ts'
 import { loadProject } from '../../harness/project/project.ts'
 import { listProcedureNames, namePage, RUNBOOK } from '../../harness/runbook/built-in.ts'
 import { CHECKOUT } from '../support/checkout.ts'

@@ -29,6 +29,7 @@ const Run = z
     result: z.keyof(z.object(EXIT_CODES)),
     prints: z.array(z.union([Text.transform((text) => [text]), z.array(Text)])).default([]),
     'fails-with': z.array(Failure).default([]),
+    only: z.boolean().default(false),
   })
   .refine((run) => run.result === 'passed' || run.prints.length + run['fails-with'].length > 0, {
     error: 'A run that does not pass must state its reason in "prints" or "fails-with"',

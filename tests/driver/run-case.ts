@@ -45,6 +45,7 @@ export async function runCase(run: CaseRun): Promise<void> {
   const { scenarios } = await readRun(report, KINDS)
   const failures = scenarios.flatMap(({ verdict }) => failuresOf(verdict))
   expect(failures, context).toEqual(expect.arrayContaining(run['fails-with']))
+  if (run.only) expect(failures, context).toHaveLength(run['fails-with'].length)
 }
 
 /** Only a command that hangs reaches this limit. The longest batch takes more than an hour. */

@@ -1,6 +1,6 @@
 /** Decides which runs share a command, and which may share the host. */
 
-import type { Scenario } from '../../harness/drill/scenario.ts'
+import type { Scenario } from '../../harness/drill/scenario/scenario.ts'
 import type { Reason } from '../../harness/verdict/record/verdict.ts'
 import { type CaseRun, splitCommand } from './cases.ts'
 

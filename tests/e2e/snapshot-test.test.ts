@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { CREDENTIALS, REGION } from '../../harness/cluster/aws/aws.ts'
 import { pickImages, resolveClusterImages } from '../../harness/drill/clusters.ts'
-import { Drill } from '../../harness/drill/drill.ts'
 import { resolvePlan } from '../../harness/drill/plan/resolve-plan.ts'
-import { scenario } from '../../harness/drill/scenario.ts'
+import { scenario } from '../../harness/drill/scenario/scenario.ts'
+import { Session } from '../../harness/drill/session.ts'
 import { Clock } from '../../harness/lib/time.ts'
 import { startCluster } from '../../harness/sandbox/docker/start.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
@@ -38,7 +38,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
       .vault('balancer')
       .call('POST', `secret/data/${name}`, { body: { data: { name } } })
   }
-  const drill = new Drill({
+  const drill = new Session({
     plan,
     cluster,
     events: new EventLog(folder, new Clock(), () => {}),

@@ -3,6 +3,7 @@ import { checkReplicas } from '../../harness/cluster/replicas.decide.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
 import { findAdvice } from '../../harness/report/advice.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import type { Objective } from '../../harness/verdict/record/objectives.ts'
 import type { Blame, EventOf, Operation } from '../../harness/verdict/record/record.ts'
 import {
   LOCATION_REASONS,
@@ -62,6 +63,8 @@ const oneLacks = event(
     different: [{ node: 'vault-2', entries: 2, example: 'data/logical/1' }],
   }),
 )
+/** The refused write is an outage too, which only a step can cover. */
+const inStep = event(-14_000, { type: 'period', kind: 'step', step: 1 })
 const refused = operations(({ lane, key }) =>
   lane === 'write' && key === oneKey ? { outcome: 'refused' } : undefined,
 )
@@ -129,22 +132,31 @@ const slowStart: Spoil = (run) => {
 }
 
 const source = 'selftest'
-const recovery = (withinMs: number) => withObjectives(objectives.failover(withinMs, { source }))
+const recovery = (withinMs: number) =>
+  withObjectives(objectives.failover(`${withinMs}ms`, { source }))
 const lossWindow = (withinMs: number, backupEveryMs?: number) =>
   withObjectives({
-    ...objectives.rpo(withinMs, { source }),
+    ...objectives.rpo(`${withinMs}ms`, { source }),
     ...(backupEveryMs && { backupEveryMs }),
   })
 const repairWithin = (withinMs: number) =>
-  withObjectives(objectives.repairTime(withinMs, { source }))
-const latency = withObjectives(objectives.latency(99, 50, { source }))
-const fastWrites = withObjectives(objectives.latency(99, 50, { source, operation: 'write' }))
-const errors = withObjectives(objectives.errorRate(0.001, { source }))
+  withObjectives(objectives.repairTime(`${withinMs}ms`, { source }))
+/** The SLO applies to the baseline and the repair. */
+const withSlo = (objective: Objective) => {
+  const periods = [
+    { kind: 'baseline', step: 0 },
+    { kind: 'repair', step: 1 },
+  ] as const
+  return withObjectives({ ...objective, periods })
+}
+const latency = withSlo(objectives.latency(99, '50ms', { source }))
+const fastWrites = withSlo(objectives.latency(99, '50ms', { source, operation: 'write' }))
+const errors = withSlo({ id: 'errors', kind: 'errors', atMost: 0.001, source })
 const noAlert = plan(() => ({
-  objectives: [objectives.noAlert({ source })],
+  objectives: [objectives.noAlert({ source }), objectives.rto('1h')],
   cluster: { monitoring: 'quick' },
 }))
-const promptAlert = withObjectives(objectives.alertWithin('Sealed', 1000, { source }))
+const promptAlert = withObjectives(objectives.alertWithin('Sealed', '1s', { source }))
 const alert = event(2000, {
   type: 'alert',
   name: 'Sealed',
@@ -197,7 +209,7 @@ const toRegion = (after: number): Spoil =>
     isService(operation) ? { region: at < after ? 'east' : 'west' } : undefined,
   )
 const dns = { type: 'dns', region: 'west', nodes: ['vault-1', 'vault-2', 'vault-3'] } as const
-const promptDns = withObjectives(objectives.dnsFailover(1000, { source }))
+const promptDns = withObjectives(objectives.dnsFailover('1s', { source }))
 const informational = objectives.noOutage({ source, informational: true })
 const fiveWrites: Spoil = (run) => {
   const few = run.history.filter(({ lane }) => lane === 'write').slice(-5)
@@ -208,14 +220,14 @@ const fiveWrites: Spoil = (run) => {
   return withObjectives(objectives.noLostWrites({ source }))(rarely(left(run)))
 }
 const noOutageOf = (ignoreBelowMs: number) =>
-  withObjectives(objectives.noOutage({ source, ignoreBelowMs }))
+  withObjectives(objectives.noOutage({ source, ignoreBelow: `${ignoreBelowMs}ms` }))
 const holding = (holdMs: number) => plan(() => ({ holdMs }))
 const lateReadBack = event(32_000, { type: 'phase', name: 'read-back' })
 const noClients = clients({ write: 0, read: 0, fresh: 0, register: 0, health: 0 })
 const loadPlan = plan(() => ({
   load: { perSecond: 200, lengthMs: 28_000, writes: 0 },
 }))
-const withThreshold = withObjectives(objectives.rto(60_000), {
+const withThreshold = withObjectives(objectives.rto('1min'), {
   kind: 'threshold',
   id: 'checks rate>0.9',
   metric: 'checks',
@@ -356,8 +368,14 @@ const DEFECTS: readonly Defect[] = [
   ['foreign-snapshot', 'only the log of a server tells of a restore', inRestored, seenInLog],
   ['not-read-back', 'the disks of the nodes were not compared', without('replicas')],
   ['different-replicas', 'one node lacks a write on its disk', without('replicas'), oneLacks],
-  ['refused-write', 'a refused write took effect', refused],
-  ['refused-write', 'only the read-back shows that it took effect', refused, notReadByClients],
+  ['refused-write', 'a refused write took effect', inStep, refused],
+  [
+    'refused-write',
+    'only the read-back shows that it took effect',
+    inStep,
+    refused,
+    notReadByClients,
+  ],
   [
     'mixed-data',
     'only an old write is lost with most disks',
@@ -582,7 +600,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'no-duration',
     'a manual step during the outage has no duration',
-    withObjectives(objectives.rto(60_000, { source })),
+    withObjectives(objectives.rto('1min', { source })),
     event(1000, {
       type: 'step',
       origin: 'user',
@@ -658,7 +676,7 @@ const DEFECTS: readonly Defect[] = [
     'nothing',
     'reads are slow, and only writes must be fast',
     fastWrites,
-    load({ after: 60 }),
+    load({ after: 60, perSecond: 400 }),
     writes,
   ],
   ['slow-requests', 'one of 50 is slow on a busy host', latency, load({ slowest: 60, idle: 0.1 })],
@@ -703,13 +721,6 @@ const DEFECTS: readonly Defect[] = [
     bad(0, 15_000),
   ],
   ['nothing', 'no procedure ran, and the cluster helped itself', without('step')],
-  [
-    'nothing',
-    'a procedure of a sequence ran while clients could not be served',
-    withObjectives(),
-    plan(() => ({ isSequence: true })),
-    bad(0, 15_000),
-  ],
   [
     'nothing',
     'the procedure had repaired it, and only an election was missing when the harness healed',
@@ -768,7 +779,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'short-watch',
     'clients go to the old region until the end',
-    withObjectives(objectives.dnsFailover(60_000, { source })),
+    withObjectives(objectives.dnsFailover('1min', { source })),
     event(0, dns),
     toRegion(60_000),
   ],
@@ -785,16 +796,23 @@ const DEFECTS: readonly Defect[] = [
   ['interference', 'another process changed the cluster', paused],
   ['input-changed', 'a procedure was edited', edited],
   ['fault-ended', 'a fault was over before it was healed', doubt('fault-ended')],
-  ['step-skipped', 'a step of a sequence was impossible', doubt('step-skipped')],
   ['not-tested', 'a key was missing', doubt('not-tested')],
   ['doubt', 'the scenario says that it shows nothing', doubt('doubt')],
-  ['early-outage', 'clients had bad responses before the fault', bad(-1900, -1500)],
+  ['early-outage', 'clients had bad responses before the fault', bad(-900, -500)],
   ['early-outage', 'clients had bad responses just before the fault', bad(-500, 0)],
   ['early-outage', 'it was so on a busy host', busy, bad(-600, -200)],
-  ['early-outage', 'it was so before a standby was killed', inCalm, bad(-1900, -1500)],
+  [
+    'early-outage',
+    'it was so before a standby was killed',
+    inCalm,
+    recovery(5000),
+    bad(-900, -500),
+  ],
+  ['outage', 'no objective covers the outage of the fault', plan(() => ({ objectives: [] }))],
   [
     'nothing',
     'the scenario let a leader step down before the fault',
+    event(-9000, { type: 'period', kind: 'step', step: 1 }),
     event(-8000, {
       type: 'restart',
       node: 'vault-2',
@@ -810,8 +828,9 @@ const DEFECTS: readonly Defect[] = [
   ['nothing', 'only writes are slower after the run', slower('write', 14_700, 60)],
   ['nothing', 'reads were slow from the start', slower('read', -60_000, 30)],
   [
-    'unexplained-outage',
-    'there is an outage without a fault',
+    'outage',
+    'there is an outage after the incident',
+    event(16_000, { type: 'period', kind: 'after', step: 1 }),
     holding(2000),
     healedEarly,
     bad(17_000, 17_500),
@@ -822,7 +841,6 @@ const DEFECTS: readonly Defect[] = [
     holding(2000),
     healedEarly,
     bad(17_000, 17_500),
-    event(16_000, { type: 'phase', name: 'return' }),
   ],
   [
     'unexplained-outage',
@@ -831,7 +849,6 @@ const DEFECTS: readonly Defect[] = [
     healedEarly,
     bad(17_000, 17_500),
     health('vault-2', undefined, 17_000),
-    event(16_000, { type: 'phase', name: 'return' }),
   ],
   [
     'nothing',
@@ -849,14 +866,6 @@ const DEFECTS: readonly Defect[] = [
       to: faultOf(crash) + 17_600,
       outcome: 'done',
     }),
-  ],
-  [
-    'unexplained-outage',
-    'there is one on a busy host, so no interference is suspected',
-    busy,
-    holding(2000),
-    healedEarly,
-    bad(14_500, 16_500),
   ],
 
   ['cluster-error', 'a step of a procedure failed', error('cluster')],
@@ -972,7 +981,7 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
   ],
   ['inconclusive', 'a procedure is edited', [edited]],
   ['failed', 'a procedure is edited, and the limit is missed', [edited, recovery(1000)]],
-  ['inconclusive', 'clients lose service after the procedure, without a known cause', lateOutage],
+  ['failed', 'clients lose service after the procedure, without a known cause', lateOutage],
   [
     'failed',
     'clients lose service after the procedure, when a server ends by itself',
@@ -1009,20 +1018,16 @@ test('"no outage" is not said about a time in which no client asked', () => {
 })
 
 test('the SLO is reported for the outage, and enforced before and after it', () => {
-  const run = errors(load({})(crash))
+  const run = loadPlan(errors(load({})(crash)))
   const [outage] = judgeRun(run).timeline.outages
   const lost = run.load.map((each) => {
     return 'ms' in each && outage && each.at > outage.from && each.at < outage.to
       ? { ...each, ok: false }
       : each
   })
-  const { result, objectives } = judgeRun({ ...run, load: lost })
+  const { result, latencies } = judgeRun({ ...run, load: lost })
   expect(result).toBe('passed')
-  expect(objectives[0]?.phases).toMatchObject([
-    { name: 'before', isEnforced: true, value: 0 },
-    { name: 'outage', isEnforced: false, value: expect.toSatisfy((share) => share > 0.5) },
-    { name: 'after', isEnforced: true, value: 0 },
-  ])
+  expect(latencies?.some(({ failed }) => failed > 100)).toBe(true)
 })
 
 test('stale reads at standbys are counted, with their age', () => {

@@ -15,7 +15,6 @@ const MISSING_EVENTS: Readonly<Record<string, string>> = {
   'left-behind': 'a watch whose token is revoked',
   'not-witnessed': 'a scenario whose fault has no effect',
   remark: 'a watch in which a person types a line',
-  skipped: 'a sequence with an impossible step',
 }
 
 const real = keptRuns()

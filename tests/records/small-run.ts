@@ -20,6 +20,7 @@ const PLAN: Plan = {
   objectives: [],
   changes: [],
   seed: 'a',
+  steps: [{ title: 'kill a', affects: ['nodes'], procedures: [] }],
   clients: NO_CLIENTS,
   steadyMs: 3000,
   holdMs: 0,
@@ -27,11 +28,16 @@ const PLAN: Plan = {
   cluster: {},
 }
 
-/** Returns a run of 60 s on the nodes `a`, `b` and `c`, in which only the given things happen. */
+/**
+ * Returns a run of 60 s on the nodes `a`, `b` and `c`, in which only the given things happen.
+ * Unless they include periods, one incident lasts from the first fault to the end.
+ */
 export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {}): DrillRecord {
+  const changes = events.flatMap((each) => (each.type === 'fault' ? each.issued : []))
   const all: RunRecord['events'] = [
     { type: 'cluster', at: 0, nodes: ['a', 'b', 'c'], leader: 'a' },
     { type: 'phase', at: 0, name: 'steady' },
+    ...(events.some(({ type }) => type === 'period') ? [] : [period(changes[0] ?? 0, 'fault')]),
     ...events,
     { type: 'phase', at: 60_000, name: 'end' },
   ]
@@ -63,6 +69,10 @@ export const fault = (at: number, rest?: Partial<EventOf<'fault'>>): EventOf<'fa
   isFinal: false,
   ...rest,
 })
+
+/** A period of a step begins. */
+export const period = (at: number, kind: EventOf<'period'>['kind'], step = 1) =>
+  ({ type: 'period', at, kind, step }) as const
 
 /** A witness sees the fault of that time. */
 export const witnessed = (at: number) => ({ type: 'witnessed', at, fault: at, saw: 'it' }) as const

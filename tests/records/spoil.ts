@@ -1,6 +1,7 @@
 import type { ClientsPlan, Plan } from '../../harness/drill/record/plan.ts'
+import { rto } from '../../harness/project/objective-factories.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
-import type * as objectives from '../../harness/verdict/record/objectives.ts'
+import { coversOutages, type Objective } from '../../harness/verdict/record/objectives.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { Event, EventBody, Lane, Operation } from '../../harness/verdict/record/record.ts'
 import { readKeptRun } from '../support/kept-run.ts'
@@ -49,8 +50,13 @@ export const operations =
 export const plan =
   (change: (plan: Plan) => Partial<Plan>): Spoil =>
   (run) => ({ ...run, plan: { ...run.plan, ...change(run.plan) } })
-export const withObjectives = (...objective: readonly objectives.Objective[]) =>
-  plan(() => ({ objectives: objective }))
+/** Replaces the objectives. If none covers the outage of the record, an informational RTO does. */
+export const withObjectives = (...listed: readonly Objective[]) => {
+  const cover = listed.some((each) => coversOutages(each, 1))
+    ? []
+    : [rto('1h', { informational: true })]
+  return plan(() => ({ objectives: [...listed, ...cover] }))
+}
 export const clients = (change: Partial<ClientsPlan>) =>
   plan((before) => ({ clients: { ...before.clients, ...change } }))
 export const without =

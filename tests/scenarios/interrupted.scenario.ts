@@ -1,23 +1,26 @@
 import {
-  type Drill,
   type Fault,
   hostDestroyed,
-  minutes,
+  incident,
   noLostWrites,
-  pause,
   rpo,
-  type Scenario,
+  rto,
+  runbook,
   StepFailed,
   scenario,
+  step,
 } from 'vault-drill'
 import { PATH } from '../../harness/cluster/shell.ts'
+import { type Session, withSession } from '../../harness/drill/session.ts'
+import { minutes } from '../../harness/lib/time.ts'
+import { pause } from '../../harness/lib/until.ts'
 
 /**
  * Runs a procedure and interrupts it: the terminal closes, or the leader crashes. The seed chooses which,
  * and in which step. Then it runs the procedure again from the start, unless that succeeded in
  * spite of the crash.
  */
-async function runInterrupted(drill: Drill, procedure: string): Promise<void> {
+async function runInterrupted(drill: Session, procedure: string): Promise<void> {
   const [first, ...more] = drill
     .findProcedure(procedure)
     .steps.filter(({ blocks }) => blocks.length > 0)
@@ -46,7 +49,7 @@ async function runInterrupted(drill: Drill, procedure: string): Promise<void> {
 }
 
 /** Waits for a leader if there is none. Its server starts again, as systemd would do it. */
-async function crashLeader(drill: Drill): Promise<void> {
+async function crashLeader(drill: Session): Promise<void> {
   const { cluster, signal } = drill
   const leader = await cluster.waitForLeader(signal)
   drill.note(`${leader} crashes`)
@@ -67,18 +70,19 @@ const interrupted = (
   } = {},
 ) => {
   const { fault, isRestore = false } = options
+  const run = withSession(async (drill) => {
+    await runInterrupted(drill, procedure)
+    await drill.served()
+  })
+  const repair = step(`${procedure} runs twice`, run, { uses: [runbook(procedure)] })
   return scenario(`The procedure ${procedure} is interrupted, and run again`, {
-    objectives: [isRestore ? rpo() : noLostWrites()],
-    requires: [...(fault?.kind.needs ?? [])],
-    deadlineMs: minutes(10),
-    procedures: { ...(isRestore && { backup: {} }), [procedure]: {} },
-    async body(drill) {
-      if (isRestore) await drill.runProcedure('backup')
-      await drill.operator()
-      if (fault !== undefined) await drill.inject(fault)
-      await runInterrupted(drill, procedure)
-      await drill.served()
-    },
+    objectives: [isRestore ? rpo() : noLostWrites(), rto({ informational: true })],
+    requires: ['threeNodesOrMore'],
+    timeout: '10min',
+    steps: [
+      ...(isRestore ? [runbook('backup')] : []),
+      fault ? incident(fault, { repair }) : repair,
+    ],
   })
 }
 
@@ -96,5 +100,5 @@ export default {
   'migrate-seal': {
     ...interrupted('migrate-seal'),
     cluster: { seal: 'awskms' },
-  } satisfies Scenario,
+  },
 }

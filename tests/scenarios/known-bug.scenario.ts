@@ -4,27 +4,40 @@ import {
   type Drill,
   failover,
   hostDestroyed,
+  incident,
+  isolated,
   kill,
   NotYet,
   noLostWrites,
+  noOutage,
   rto,
   runbook,
-  type Scenario,
+  type ScenarioOptions,
   scenario,
-  seconds,
-  sequence,
+  seal,
+  step,
+  stepDown,
+  wait,
 } from 'vault-drill'
+import { type Session, withSession } from '../../harness/drill/session.ts'
+import { seconds } from '../../harness/lib/time.ts'
 import { letNewNodeLead } from './support/upgrade.ts'
 
-const bug = (title: string, parts: Pick<Scenario, 'requires' | 'cluster' | 'body'>) =>
-  scenario(title, { objectives: [noLostWrites()], ...parts })
+type Body = (drill: Session) => Promise<unknown>
 
-const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
-  bug(title, { requires: ['openbao', 'standbyReads'], body })
+const bug = (title: string, { body, ...parts }: ScenarioOptions & { readonly body: Body }) =>
+  scenario(title, {
+    objectives: [noLostWrites()],
+    steps: [step(title, withSession(body))],
+    ...parts,
+  })
+
+const atStandby = (title: string, body: Body) =>
+  bug(title, { requires: ['openbao', 'standbyReads', 'threeNodesOrMore'], body })
 
 /** The HTTP status of a standby's response. */
 async function askStandby(
-  { cluster }: Drill,
+  { cluster }: Session,
   method: string,
   path: string,
   headers: Readonly<Record<string, string>> = {},
@@ -40,7 +53,7 @@ async function askStandby(
 }
 
 /** An unauthenticated client cancels an operation that key holders have started. */
-async function cancelWithoutToken(drill: Drill, path: string, body: unknown) {
+async function cancelWithoutToken(drill: Session, path: string, body: unknown) {
   const vault = drill.cluster.vault(await drill.cluster.waitForLeader())
   await vault.call('PUT', path, { body })
   const canceled = vault.withToken(undefined).call('DELETE', path)
@@ -51,7 +64,7 @@ async function cancelWithoutToken(drill: Drill, path: string, body: unknown) {
 }
 
 /** Creates the user `drill`, who logs in with a password. */
-async function makeUser({ cluster }: Drill) {
+async function makeUser({ cluster }: Session) {
   const vault = cluster.vault(await cluster.waitForLeader())
   await vault.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } })
   await vault.call('POST', 'auth/userpass/users/drill', { body: { password: 'right' } })
@@ -68,9 +81,14 @@ const restoreIntoRunning = (title: string, restart: 'yes' | 'no') =>
   scenario(title, {
     requires: ['vault', 'logins'],
     cluster: { seal: 'awskms' },
-    before: runbook('backup'),
-    fault: hostDestroyed('all'),
-    repair: runbook(join(import.meta.dirname, 'support/restore-into-running.md'), { restart }),
+    steps: [
+      runbook('backup'),
+      incident(hostDestroyed('all'), {
+        repair: runbook(join(import.meta.dirname, 'support/restore-into-running.md'), {
+          values: { restart },
+        }),
+      }),
+    ],
     objectives: [rto()],
   })
 
@@ -122,11 +140,14 @@ export default {
   }),
 
   'old-cannot-lead': scenario('The only node with a new release has led, and crashes', {
-    upgradeTo: 'current',
-    before: letNewNodeLead,
-    fault: kill('leader'),
-    lastsMs: seconds(20),
-    objectives: [failover(), noLostWrites()],
+    cluster: { upgradeTo: 'current' },
+    steps: [
+      step('an upgraded node leads', letNewNodeLead, {
+        objectives: [noOutage({ informational: true })],
+      }),
+      incident(kill('leader'), { lasts: '20s', objectives: [failover()] }),
+    ],
+    objectives: [noLostWrites()],
   }),
 
   'cut-off-after-restore': restoreIntoRunning('A snapshot is restored into running nodes', 'no'),
@@ -134,17 +155,38 @@ export default {
   // The same with the workaround.
   'restarted-after-restore': restoreIntoRunning('All nodes are restarted after a restore', 'yes'),
 
-  'gives-up-lead': sequence('A leader steps down, and loses an election within 10 s', [
-    'isolated standby',
-    'step-down leader',
-    'seal leader', // now the first leader is elected, and has no quorum
-    'wait 2s',
-  ]),
+  'gives-up-lead': afterStepDown(
+    'A leader steps down, and loses an election within 10 s',
+    async (drill) => {
+      await drill.inject(seal()) // now the first leader is elected, and has no quorum
+      await drill.wait('2s')
+    },
+  ),
 
   // The same without the lost election.
-  'keeps-lead': sequence('A leader steps down, and no election is lost', [
-    'isolated standby',
-    'step-down leader',
-    'wait 8s',
-  ]),
+  'keeps-lead': afterStepDown('A leader steps down, and no election is lost', (drill) =>
+    drill.wait('8s'),
+  ),
+}
+
+/** The leader steps down while a standby is isolated. Two later step-downs may take 5 s each. */
+function afterStepDown(title: string, next: (drill: Drill) => Promise<void>) {
+  const maintenance = incident(stepDown(), { objectives: [failover('5s')] })
+  return scenario(title, {
+    cluster: { nodes: 3 },
+    steps: [
+      incident(isolated('standby'), {
+        uses: [stepDown(), seal()],
+        objectives: [rto()],
+        async repair(drill) {
+          await drill.inject(stepDown())
+          await next(drill)
+          await drill.heal()
+        },
+      }),
+      maintenance,
+      wait('8s', 'a node that has stepped down does not lead for 10 s'),
+      maintenance,
+    ],
+  })
 }

@@ -2,13 +2,13 @@
 
 import {
   diskHangs,
-  minutes,
   noLostWrites,
   partition,
   procedureOfAlert,
   rto,
+  runbook,
   scenario,
-  seconds,
+  step,
 } from 'vault-drill'
 import { cluster, fires, only } from '../../scenarios/monitoring.scenario.ts'
 
@@ -18,8 +18,8 @@ export default {
       'A standby is partitioned, and its replication lags',
       partition('standby'),
       'VaultReplicationLag',
-      minutes(1),
-      seconds(2),
+      1,
+      2,
     ),
     suites: [],
   },
@@ -27,16 +27,13 @@ export default {
   // All nodes report that they are healthy. The canary writes every 5 s, waits 5 s, and is missed after
   // 15 s.
   'disk-hangs': scenario('The disk of the leader hangs, and only the canary notices', {
-    requires: ['disk', 'hangingWrites'],
     cluster,
-    objectives: [fires('VaultWritesFail', minutes(1), seconds(15)), rto(), noLostWrites()],
-    procedures: { 'writes-fail': {}, 'start-nodes': {} },
-    async body(drill) {
-      await drill.operator()
-      await drill.inject(diskHangs())
-      await procedureOfAlert('VaultWritesFail')(drill)
-      await drill.heal()
-      await drill.runProcedure('start-nodes')
-    },
+    objectives: [fires('VaultWritesFail', 1, 15), rto(), noLostWrites()],
+    fault: diskHangs(),
+    repair: [
+      procedureOfAlert('VaultWritesFail'),
+      step('the disk works again', ({ heal }) => heal()),
+      runbook('start-nodes'),
+    ],
   }),
 }

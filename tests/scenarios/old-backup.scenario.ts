@@ -1,6 +1,6 @@
 /** The other built-in restore procedures also protect the leases of an outdated snapshot. */
 
-import { minutes, regionLost, secretsDeleted } from 'vault-drill'
+import { regionLost, secretsDeleted } from 'vault-drill'
 import { restored } from '../../scenarios/old-backup.scenario.ts'
 import {
   applications,
@@ -21,6 +21,6 @@ export default {
     'region-failover',
     regionLost(),
     [databaseLogins, revokedToken],
-    { cluster: { secondRegion: true }, deadlineMs: minutes(15) },
+    { cluster: { secondRegion: true } },
   ),
 }

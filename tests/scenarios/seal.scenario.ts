@@ -1,9 +1,10 @@
 /** The built-in migrate-seal completes a migration that has lost its leader. */
 
-import { type Drill, kill, minutes, noLostWrites, rto, runbook, scenario } from 'vault-drill'
+import { incident, kill, noLostWrites, rto, runbook, scenario, step } from 'vault-drill'
+import { type Session, withSession } from '../../harness/drill/session.ts'
 
 /** One standby waits for the new seal, as in step 3 of the procedure. */
-const prepareOne = async (drill: Drill) => {
+const prepareOne = async (drill: Session) => {
   const { cluster } = drill
   await drill.runProcedure('migrate-seal', { lastStep: 1 })
   const [node = ''] = await cluster.standbys()
@@ -21,12 +22,13 @@ const prepareOne = async (drill: Drill) => {
 
 export default {
   'half-way': scenario('The leader crashes in the middle of a seal migration', {
-    deadlineMs: minutes(8),
+    timeout: '8min',
     cluster: { seal: 'shamir' },
     requires: ['threeNodesOrMore'],
-    before: prepareOne,
-    fault: kill('leader'),
-    repair: runbook('migrate-seal'),
+    steps: [
+      step('the migration begins', withSession(prepareOne), { uses: [runbook('migrate-seal')] }),
+      incident(kill('leader'), { repair: runbook('migrate-seal') }),
+    ],
     objectives: [rto(), noLostWrites()],
   }),
 }

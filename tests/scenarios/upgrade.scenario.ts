@@ -1,6 +1,16 @@
 /** Branches of the built-in upgrade procedures that the scenarios of the package do not reach. */
 
-import { hostDestroyed, minutes, noLostWrites, plannedRestart, rto, scenario } from 'vault-drill'
+import {
+  hostDestroyed,
+  incident,
+  noLostWrites,
+  plannedRestart,
+  rto,
+  runbook,
+  scenario,
+  step,
+} from 'vault-drill'
+import { type Session, withSession } from '../../harness/drill/session.ts'
 import { awaitFailedStep } from '../../scenarios/support/failed-step.ts'
 import builtIn, {
   backup,
@@ -13,18 +23,16 @@ import { letNewNodeLead } from './support/upgrade.ts'
 const abandoned = scenario(
   'The standbys are upgraded, and rolled back before one of them has led',
   {
-    upgradeTo: 'current',
-    deadlineMs: minutes(12),
+    cluster: { upgradeTo: 'current' },
+    timeout: '12min',
     objectives: [plannedRestart(), noLostWrites()],
-    procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
-    async body(drill) {
-      const { steps } = drill.findProcedure('upgrade')
-      const standbys = steps.find(({ title }) => title.startsWith('Upgrade the standbys'))
-      if (standbys === undefined) throw new Error('no step of upgrade upgrades the standbys')
-      await drill.runProcedure('backup')
-      await drill.runProcedure('upgrade', { values: drill.upgrade, lastStep: standbys.number })
-      await undo(drill)
-    },
+    requires: ['threeNodesOrMore'],
+    steps: [
+      backup,
+      step('the upgrade is abandoned', withSession(abandon), {
+        uses: [runbook('upgrade'), runbook('undo-upgrade')],
+      }),
+    ],
   },
 )
 
@@ -38,24 +46,25 @@ export default {
 
   // Two nodes with OpenBao 2.6 cannot lead then, so the host cannot be replaced.
   'half-way': scenario('Only the leader is upgraded, and its host is lost', {
-    upgradeTo: 'current',
-    deadlineMs: minutes(15),
+    cluster: { upgradeTo: 'current' },
+    timeout: '15min',
     // A StatefulSet would replace the host by itself, before the procedure meets the gap.
     requires: ['logins'],
     objectives: [rto(), noLostWrites()],
-    procedures: { backup, upgrade: {}, 'replace-node': {} },
-    async before(drill) {
-      await drill.runProcedure('backup')
-      await letNewNodeLead(drill)
-    },
-    fault: hostDestroyed('leader'),
-    async repair(drill) {
-      await drill.check('the step at which the procedure upgrade stops', 3, () =>
-        awaitFailedStep(runUpgrade(drill)),
-      )
-      await drill.runProcedure('replace-node')
-      await runUpgrade(drill)
-    },
+    steps: [
+      backup,
+      step('an upgraded node leads', letNewNodeLead),
+      incident(hostDestroyed('leader'), {
+        uses: [runbook('upgrade'), runbook('replace-node')],
+        async repair(drill) {
+          await drill.check('the step at which the procedure upgrade stops', 3, () =>
+            awaitFailedStep(runUpgrade(drill)),
+          )
+          await drill.runProcedure('replace-node')
+          await runUpgrade(drill)
+        },
+      }),
+    ],
   }),
 
   abandoned,
@@ -63,18 +72,26 @@ export default {
 
   // Since 2.7, OpenBao needs a plugin for AWS KMS. Without one, this is what happens.
   'cannot-start': scenario('The new version does not start, and the node is rolled back', {
-    upgradeTo: 'current',
-    deadlineMs: minutes(10),
-    requires: ['openbao', 'logins'],
-    cluster: { seal: 'awskms' },
+    requires: ['openbao', 'logins', 'threeNodesOrMore'],
+    cluster: { seal: 'awskms', upgradeTo: 'current' },
     objectives: [plannedRestart(), noLostWrites()],
-    procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
-    async body(drill) {
-      for (const node of drill.cluster.nodes) {
-        const host = await drill.cluster.rootShell(node)
-        await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
-      }
-      await upgradeAndRollBack(drill)
-    },
+    steps: [
+      step('the nodes have no KMS plugin', async (drill) => {
+        for (const node of drill.cluster.nodes) {
+          const host = await drill.cluster.rootShell(node)
+          await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
+        }
+      }),
+      backup,
+      upgradeAndRollBack,
+    ],
   }),
+}
+
+async function abandon(drill: Session): Promise<void> {
+  const { steps } = drill.findProcedure('upgrade')
+  const standbys = steps.find(({ title }) => title.startsWith('Upgrade the standbys'))
+  if (standbys === undefined) throw new Error('no step of upgrade upgrades the standbys')
+  await drill.runProcedure('upgrade', { values: drill.upgrade, lastStep: standbys.number })
+  await undo(drill)
 }

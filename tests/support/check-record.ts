@@ -1,7 +1,7 @@
 import type { SnapshotPlan } from '../../harness/backup/record/plan.ts'
 import { resolvePlan } from '../../harness/drill/plan/resolve-plan.ts'
 import type { Plan } from '../../harness/drill/record/plan.ts'
-import { scenario } from '../../harness/drill/scenario.ts'
+import { scenario } from '../../harness/drill/scenario/scenario.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventBody, Operation } from '../../harness/verdict/record/record.ts'
 import { NO_CLIENTS } from '../records/no-clients.ts'

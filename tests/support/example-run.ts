@@ -4,7 +4,7 @@ import { DRILL } from '../../harness/drill/kind.ts'
 import type { DrillRecord } from '../../harness/drill/record/plan.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { formatMs } from '../../harness/lib/time.ts'
-import { findRecoveryResult } from '../../harness/report/history.ts'
+import { findLargestResult } from '../../harness/report/history.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import {
   buildRunId,
@@ -81,7 +81,7 @@ function writeScenario(
 ): Verdict {
   const record = readKeptRun(STORIES[story])
   const judged = judgeRun(record)
-  const objective = findRecoveryResult(judged.objectives)
+  const objective = findLargestResult(judged.objectives, 'recovery', 'restore')
   const isSlow = recoveryMs > (objective?.limit ?? Number.POSITIVE_INFINITY)
   const { result = isSlow ? 'failed' : 'passed' } = asked
   const measured = { measured: formatMs(recoveryMs), value: recoveryMs } as const

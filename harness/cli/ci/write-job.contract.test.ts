@@ -18,17 +18,17 @@ import { CI_FILES, type CiSystem } from './write-job.ts'
 
 /** Writes the root token of its sandbox into its own run, where no filter can mask it. */
 const LEAK = `import { writeFileSync } from 'node:fs'
-import { noLostWrites, scenario } from 'vault-drill'
+import { noLostWrites, scenario, step } from 'vault-drill'
 export default scenario('', {
-  body: async ({ cluster }) =>
-    writeFileSync('reports/latest/leak/note.txt', cluster.data.rootToken.reveal()),
+  steps: [step('', async ({ cluster }) =>
+    writeFileSync('reports/latest/leak/note.txt', cluster.rootToken.reveal()))],
   objectives: [noLostWrites()],
 })`
 
 /** Fails a check. A missed time would be inconclusive on a disturbed host. */
-const RED = `import { noLostWrites, scenario } from 'vault-drill'
+const RED = `import { noLostWrites, scenario, step } from 'vault-drill'
 export default scenario('', {
-  body: async (drill) => void (await drill.check('the number of nodes', 9, async () => 3)),
+  steps: [step('', async (drill) => void (await drill.check('the number of nodes', 9, async () => 3)))],
   objectives: [noLostWrites()],
 })`
 

@@ -12,6 +12,7 @@ import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } fro
 
 const UNREACHABLE: FaultKind = {
   name: 'aws-unreachable',
+  affects: ['seal'],
   description:
     'makes AWS unreachable from a host: the KMS for a node, and also S3 for the operator',
   keepsWrites: true,
@@ -50,6 +51,7 @@ const getAwsError = ({ error }: Fault['settings']) => ERRORS[error as keyof type
 
 const ERROR: FaultKind = {
   name: 'aws-error',
+  affects: ['seal'],
   description: 'makes every AWS call of a host fail with an API error',
   keepsWrites: true,
   selectors: ['all', 'operator', '<node>'],
@@ -72,6 +74,7 @@ const ERROR: FaultKind = {
 
 const KEY_PENDING_DELETION: FaultKind = {
   name: 'kms-key-pending-deletion',
+  affects: ['seal'],
   description: 'schedules the KMS key for deletion in 7 days: a node that restarts stays sealed',
   selectors: ['all'],
   isRepairable: true,

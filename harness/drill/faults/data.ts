@@ -25,6 +25,7 @@ function defineDiskFull(
   return {
     needs: ['disk'],
     name,
+    affects: ['requests'],
     description,
     selectors: ['leader', 'standby', '<node>'],
     async prepare(cluster, { on }) {
@@ -76,6 +77,7 @@ const AUDIT_DISK_FULL = defineDiskFull(
 const DISK_HANGS: FaultKind<'disk'> = {
   needs: ['disk'],
   name: 'disk-hangs',
+  affects: ['requests'],
   description:
     'makes writes to the data disk of a node hang without an error: a leader stays the leader',
   selectors: ['leader', 'standby', '<node>'],
@@ -103,6 +105,7 @@ const DISK_HANGS: FaultKind<'disk'> = {
 
 const DATA_FILE_DAMAGED: FaultKind = {
   name: 'data-file-damaged',
+  affects: ['nodes', 'disks'],
   description: 'kills a node, overwrites the first 8 MiB of vault.db, and starts the node again',
   selectors: ['standby', 'leader', '<node>'],
   isRepairable: true,
@@ -134,6 +137,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
 const CERTIFICATE_EXPIRED: FaultKind<'certificates'> = {
   needs: ['certificates'],
   name: 'certificate-expired',
+  affects: ['requests'],
   description:
     'installs an expired TLS certificate on a node: a leader stays the leader, and new connections fail',
   selectors: ['leader', 'standby', 'all', '<node>'],
@@ -171,6 +175,7 @@ const DAMAGES: Readonly<Record<string, Damage>> = {
 
 const BACKUP_DAMAGED: FaultKind = {
   name: 'backup-damaged',
+  affects: ['backups'],
   description: 'overwrites the newest backup in the bucket with a corrupt copy, or deletes it',
   keepsWrites: true,
   selectors: ['operator'],
@@ -224,7 +229,7 @@ export const DATA_FAULTS = [
 
 /**
  * Fills the data disk of a node (default: the leader). Needs `disk` and `cluster.dataMiB`.
- * @example scenario('Disk full', { cluster: { dataMiB: 256 }, fault: dataDiskFull('leader'), … })
+ * @example scenario('Disk full', { cluster: { dataMiB: 256 }, fault: dataDiskFull('leader'), objectives: [rto()] })
  */
 export const dataDiskFull = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(DATA_DISK_FULL, selector)
@@ -232,7 +237,7 @@ export const dataDiskFull = <const S extends string>(selector?: Selector<S>): Fa
 /**
  * Fills the audit disk of a node (default: the leader). Requests fail, and the node reports
  * healthy. Needs `disk` and `cluster.auditMiB`.
- * @example scenario('Audit full', { cluster: { auditMiB: 64 }, fault: auditDiskFull('leader'), … })
+ * @example scenario('Audit full', { cluster: { auditMiB: 64 }, fault: auditDiskFull('leader'), objectives: [rto()] })
  */
 export const auditDiskFull = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(AUDIT_DISK_FULL, selector)

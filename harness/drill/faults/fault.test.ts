@@ -40,7 +40,7 @@ test('a misspelled selector or setting does not compile, and is rejected at run 
   // @ts-expect-error
   expect(() => check(kill('leader,standy'))).toThrow('unknown selector "standy"')
   // @ts-expect-error
-  expect(() => latencyAdded('all', { mss: 1 })).toThrow('latency has no setting "mss"')
+  expect(() => latencyAdded('all', '1ms', { mss: 1 })).toThrow('latency has no setting "mss"')
 })
 
 test('a selector may be a list, or a node name that is known only at run time', () => {

@@ -10,6 +10,7 @@ import type { Values } from '../../runbook/substitutions.ts'
 import type { ChangeRule } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
+import type { Cluster as PublicCluster } from '../scenario/cluster.ts'
 
 /**
  * A fault as a scenario or a user requests it. Nothing happens until it is injected.
@@ -23,7 +24,8 @@ export type Fault = {
 }
 
 /**
- * Selects the hosts of a fault: `leader`, `standby` (one), `standbys`, `all` (nodes), `first`,
+ * Selects the hosts of a fault: `leader`, `standby` (one), `standbys`, `majority` (the leader and
+ * as many standbys as cost the quorum), `all` (nodes), `first`,
  * `second` or `third` (of `site.hosts`), a node name, `balancer`, `operator`, or a comma-separated list.
  * The compiler finds a misspelled word. Node names are checked when the fault is planned.
  * @example const marker = <const S extends string>(selector: Selector<S>) => aim(MARKER, selector)
@@ -43,7 +45,7 @@ type UnknownParts<S extends string> = string extends S
 type Settings = Readonly<Record<string, number | string>>
 
 /**
- * A fault whose selector is resolved. Each function of a `FaultKind` gets it.
+ * A fault whose selector is resolved. Each function of an `OwnFault` gets it.
  * @example inject: (cluster, { on: [node] }: PlannedFault) => cluster.server(node).restart()
  */
 export type PlannedFault = {
@@ -61,14 +63,21 @@ export type PlannedFault = {
 type Found = Readonly<Record<string, string | number>>
 
 /**
- * Defines a fault: how to inject it, how to prove that it is active, and how to heal it.
+ * Defines a fault of your own: what it [`affects`](reference.md#faults),
+ * how to `inject` it, a `witness` that sees it only
+ * while it is active, and optionally how to `heal` it. With `isRepairable`, the fault must be gone
+ * after a procedure. `aim()` turns the definition into a fault.
  * @example
- * const MARKER: FaultKind = {
+ * const MARKER: OwnFault = {
  *   name: 'marker',
+ *   affects: ['requests'],
  *   description: 'creates a file on a node',
  *   selectors: ['leader', '<node>'],
  *   async inject(cluster, { on }) {
  *     for (const node of on) await (await cluster.rootShell(node)).script('touch /tmp/marker')
+ *   },
+ *   async heal(cluster, { on }) {
+ *     for (const node of on) await (await cluster.rootShell(node)).script('rm -f /tmp/marker')
  *   },
  *   witness: (cluster, { on }) =>
  *     on.map((node) => async () => {
@@ -78,10 +87,18 @@ type Found = Readonly<Record<string, string | number>>
  *     }),
  * }
  */
-export type FaultKind<C extends Capability = never> = Needs<C> & {
+export type OwnFault = Omit<
+  FaultKind<never, PublicCluster>,
+  'isBetweenNodes' | 'getMetric' | 'changes'
+>
+
+/** Defines a fault: how to inject it, how to prove that it is active, and how to heal it. */
+export type FaultKind<C extends Capability = never, On = ClusterWith<C>> = Needs<C> & {
   readonly name: string
   /** One sentence that says what the fault does. */
   readonly description: string
+  /** What the fault can harm. The plan derives from this which objectives can see it. */
+  readonly affects: readonly [Effect, ...Effect[]]
   /** The useful selectors, for the documentation. The first one is the default. */
   readonly selectors: readonly [string, ...string[]]
   /** The settings that the fault accepts, with their defaults and bounds. */
@@ -100,25 +117,41 @@ export type FaultKind<C extends Capability = never> = Needs<C> & {
    * Lists the changes that injecting or healing makes, such as `adds audit-devices remote/`. They
    * do not count as side effects of a procedure.
    */
-  changes?(cluster: ClusterWith<C>, fault: PlannedFault): readonly ChangeRule[]
+  changes?(cluster: On, fault: PlannedFault): readonly ChangeRule[]
   /** Collects what the other functions need, and starts their tools. Changes nothing else. */
-  prepare?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<Found> | Promise<void>
-  inject(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
+  prepare?(cluster: On, fault: PlannedFault): Promise<Found> | Promise<void>
+  inject(cluster: On, fault: PlannedFault): Promise<void>
   /** Returns one probe for each affected place. The probes must be independent of `inject`. */
-  witness(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
+  witness(cluster: On, fault: PlannedFault): readonly Probe[]
   /**
    * Returns probes for whether the fault is still active; defaults to `witness`. Define this if the
    * witness stays true after a repair, as "the old process is gone" does.
    */
-  remains?(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
+  remains?(cluster: On, fault: PlannedFault): readonly Probe[]
   /** Timeout of the witness in milliseconds; 30 s by default. */
   seenWithinMs?(fault: PlannedFault): number
   /**
    * Undoes the fault. Must be idempotent, and must work after a partial injection. If unset, only a
    * procedure can repair the fault.
    */
-  heal?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
+  heal?(cluster: On, fault: PlannedFault): Promise<void>
 }
+
+/** What a fault can harm, and when the cluster has recovered from that. */
+export const EFFECTS = {
+  nodes: 'The selected nodes stop serving. The cluster has recovered when clients are served.',
+  requests:
+    'Requests may fail while the nodes run. The cluster has recovered when clients are served.',
+  latency: 'Requests get slower, and may time out.',
+  disks: 'The selected nodes lose their data.',
+  region: 'Clients have to move to the second region.',
+  secrets:
+    'Secrets are gone. They have recovered when each one in the restored backup is readable.',
+  seal: 'The KMS or the unsealing server fails. Clients notice nothing until a server restarts.',
+  backups: 'A backup is damaged. Clients notice nothing until a restore.',
+  metrics: 'Only an alert can notice the fault.',
+} as const
+export type Effect = keyof typeof EFFECTS
 
 /** The capabilities that a fault uses. Its functions find them in `cluster.can`. */
 type Needs<C extends Capability> = [C] extends [never]
@@ -178,7 +211,16 @@ export function aim(kind: FaultKind, selector = kind.selectors[0], settings: Set
 
 const ORDER = ['first', 'second', 'third'] as const
 
-const ROLES = ['leader', 'standby', 'standbys', 'all', ...ORDER, 'balancer', 'operator'] as const
+const ROLES = [
+  'leader',
+  'standby',
+  'standbys',
+  'majority',
+  'all',
+  ...ORDER,
+  'balancer',
+  'operator',
+] as const
 
 /**
  * Checks a selector against the nodes of a cluster, which are `names.hosts`.
@@ -195,14 +237,15 @@ export function checkSelector(selector: string, names: NetworkNames): void {
   throw new WrongInput(`unknown selector "${unknown}"; ${hint} one of: ${known.join(', ')}`)
 }
 
-const PEER_SELECTORS: readonly string[] = ['standby', 'standbys', 'second', 'third']
+const PEER_SELECTORS: readonly string[] = ['standby', 'standbys', 'majority', 'second', 'third']
 
 /** Whether a fault needs a cluster of several nodes. */
 export const needsPeers = (fault: Fault): boolean =>
   fault.kind.isBetweenNodes?.(fault) === true ||
   splitSelector(fault.selector).some((part) => PEER_SELECTORS.includes(part))
 
-const splitSelector = (selector: string): readonly string[] =>
+/** Splits a list such as `leader,standby`. */
+export const splitSelector = (selector: string): readonly string[] =>
   selector.split(',').map((part) => part.trim())
 
 /**
@@ -371,6 +414,10 @@ async function resolveSelector(cluster: Cluster, selector: string): Promise<Plan
     if (part === 'leader') return [await cluster.waitForLeader()]
     if (part === 'standbys') return cluster.standbys()
     if (part === 'standby') return (await cluster.standbys()).slice(0, 1)
+    if (part === 'majority') {
+      const left = (await cluster.standbys()).slice(0, (cluster.nodes.length - 1) / 2)
+      return cluster.nodes.filter((node) => !left.includes(node))
+    }
     const position = (ORDER as readonly string[]).indexOf(part)
     return [cluster.nodes[position] ?? findNode(part, names) ?? part]
   })
@@ -381,7 +428,10 @@ async function resolveSelector(cluster: Cluster, selector: string): Promise<Plan
 
 /** Formats a fault as `inject` reads it, such as `latency leader ms=500`. */
 export function describeFault({ kind, selector, settings }: Fault): string {
-  const pairs = Object.entries(settings).map(([name, value]) => `${name}=${value}`)
+  // The first setting is the fault's main number, so it is shown even if it has its default.
+  const pairs = Object.entries(settings)
+    .filter(([name, value], i) => i === 0 || value !== kind.settings?.[name]?.default)
+    .map(([name, value]) => `${name}=${value}`)
   return [kind.name, selector, ...pairs].join(' ')
 }
 

@@ -19,6 +19,7 @@ import { checkUnreachable, each, runAsRoot } from './processes.ts'
 const SECOND_INIT: FaultKind<'logins'> = {
   needs: ['logins'],
   name: 'second-init',
+  affects: ['requests', 'disks'],
   description:
     'replaces a node with an empty one, and initializes it instead of joining it: it leads a second cluster',
   selectors: ['standby', '<node>'],
@@ -53,6 +54,7 @@ const HOLDER = '/run/drill-holder'
 const DATA_FILE_LOCKED: FaultKind<'logins'> = {
   needs: ['logins'],
   name: 'data-file-locked',
+  affects: ['nodes'],
   description: 'restarts a server while another process holds the lock on vault.db: it exits again',
   selectors: ['standby', 'leader', '<node>'],
   isRepairable: true,
@@ -97,6 +99,7 @@ const getDataFile = ({ paths }: Cluster): string => `${paths.data}/vault.db`
 const NODE_ID_CHANGED: FaultKind<'logins'> = {
   needs: ['logins'],
   name: 'node-id-changed',
+  affects: ['nodes'],
   description:
     'restarts a node with its data and another node ID, as after a change of node_id or the loss of the file node-id',
   selectors: ['standby', 'all', '<node>'],

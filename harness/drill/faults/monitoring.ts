@@ -1,6 +1,6 @@
 import { queryPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
 import { fetchDirect } from '../../lib/http.ts'
-import { formatMs, hours } from '../../lib/time.ts'
+import { type Duration, formatMs, hours, parseMs } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
@@ -9,6 +9,7 @@ const getMetric = ({ job }: Fault['settings']): string => `vault_${job}_success_
 export const JOB_FAILS: FaultKind<'monitoring'> = {
   needs: ['monitoring'],
   name: 'job-fails',
+  affects: ['metrics'],
   description: 'backdates or deletes the success metric of a scheduled job in Prometheus',
   keepsWrites: true,
   selectors: ['operator'],
@@ -40,9 +41,9 @@ export const JOB_FAILS: FaultKind<'monitoring'> = {
 
 /**
  * Makes Prometheus see a scheduled job as failing. Needs `cluster.monitoring`.
- * @param ageHours hours since the last success; 0 means that it never succeeded
- * @throws {WrongInput} for an unknown job or a negative age
- * @example fault: jobFails('backup', 26)
+ * @param age the time since the last success; without it, the job has never succeeded
+ * @throws {WrongInput} for an unknown job or an invalid age
+ * @example fault: jobFails('backup', '26h')
  */
-export const jobFails = (job: 'backup' | 'verify', ageHours: number): Fault =>
-  aim(JOB_FAILS, undefined, { job, hours: ageHours })
+export const jobFails = (job: 'backup' | 'verify', age?: Duration): Fault =>
+  aim(JOB_FAILS, undefined, { job, hours: age === undefined ? 0 : parseMs(age) / hours(1) })

@@ -9,6 +9,7 @@ import {
   nameChain,
   type Rule,
 } from '../../cluster/iptables.ts'
+import { type Duration, parseMs } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
@@ -23,7 +24,7 @@ import { each } from './processes.ts'
 
 type Pair = readonly [from: string, to: string]
 
-type Facts = Pick<FaultKind, 'name' | 'description' | 'selectors' | 'keepsWrites'>
+type Facts = Pick<FaultKind, 'name' | 'affects' | 'description' | 'selectors' | 'keepsWrites'>
 
 const cannotConnect = (pairs: readonly Pair[], connect: (...pair: Pair) => Promise<boolean>) =>
   pairs.map(([from, to]) => async () => {
@@ -106,6 +107,7 @@ function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind {
 
 const ISOLATED = definePartition({
   name: 'isolated',
+  affects: ['nodes'],
   description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
   selectors: ['leader', 'standby', '<node>'],
   scope: 'everything',
@@ -113,6 +115,7 @@ const ISOLATED = definePartition({
 
 const PARTITION = definePartition({
   name: 'partition',
+  affects: ['nodes'],
   description: 'partitions nodes from the other nodes; clients and AWS still reach them',
   selectors: ['leader', 'standby', '<nodes>'],
   scope: 'peers',
@@ -120,6 +123,7 @@ const PARTITION = definePartition({
 
 const LINK_CUT = definePartition({
   name: 'link-cut',
+  affects: ['requests'],
   description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
   selectors: ['leader,standby', '<node>,<node>'],
   scope: 'peers',
@@ -128,6 +132,7 @@ const LINK_CUT = definePartition({
 
 const ONE_WAY = definePartition({
   name: 'one-way',
+  affects: ['requests'],
   description:
     'asymmetric partition: a node cannot connect to the other nodes, but they can connect to it',
   selectors: ['leader', 'standby', '<node>'],
@@ -136,6 +141,7 @@ const ONE_WAY = definePartition({
 
 const CLIENTS_CUT: FaultKind = {
   name: 'clients-cut',
+  affects: ['requests'],
   description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
   selectors: ['leader', '<node>'],
@@ -148,6 +154,7 @@ const CLIENTS_CUT: FaultKind = {
 
 const PACKET_LOSS: FaultKind = {
   name: 'packet-loss',
+  affects: ['latency'],
   description: 'drops a percentage of the inbound packets of a node',
   keepsWrites: true,
   selectors: ['leader', 'standby', 'all', '<node>'],
@@ -174,7 +181,7 @@ const PACKET_LOSS: FaultKind = {
 
 // --- slow links --------------------------------------------------------------------------------
 
-type ShapingSpec = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
+type ShapingSpec = Pick<FaultKind, 'name' | 'affects' | 'description' | 'settings'> & {
   readonly shape: (settings: Fault['settings']) => Shape
   /** Returns the minimum response time that proves that the link is slowed down. */
   readonly leastMs: (settings: Fault['settings']) => number
@@ -220,6 +227,7 @@ function defineShapingFault({ shape, leastMs, ...facts }: ShapingSpec): FaultKin
 
 const LATENCY = defineShapingFault({
   name: 'latency',
+  affects: ['latency'],
   description: 'adds latency to the network links of a host',
   settings: {
     ms: { default: 100, description: 'added latency in milliseconds', min: 1, max: 5000 },
@@ -231,6 +239,7 @@ const LATENCY = defineShapingFault({
 
 const BANDWIDTH = defineShapingFault({
   name: 'bandwidth',
+  affects: ['latency'],
   description: 'limits the bandwidth of the network links of a host',
   settings: {
     kbPerSecond: {
@@ -306,14 +315,17 @@ type Direction = { readonly to?: Destination }
 
 /**
  * Adds latency to the links of a host. Needs `shaping`.
- * @param settings `ms`: 1 to 5000 milliseconds, 100 by default; `jitterMs`: 0 to 5000, 0 by default
+ * @param delay from 1 ms to 5 s
+ * @param options `jitter` varies the delay; `to: 'aws'` delays the links to KMS and S3 instead
  * @throws {WrongInput} for an unknown setting, or a value out of bounds
- * @example fault: latencyAdded('operator', { to: 'aws', ms: 500 })
+ * @example fault: latencyAdded('all', '20ms')
  */
 export const latencyAdded = <const S extends string>(
   selector: Selector<S>,
-  settings: Direction & { readonly ms?: number; readonly jitterMs?: number },
-): Fault => aim(LATENCY, selector, settings)
+  delay: Duration,
+  { jitter, ...options }: Direction & { readonly jitter?: Duration } = {},
+): Fault =>
+  aim(LATENCY, selector, { ...options, ms: parseMs(delay), jitterMs: jitter ? parseMs(jitter) : 0 })
 
 /**
  * Limits the bandwidth of the links of a host. Needs `shaping`.

@@ -15,7 +15,7 @@ import {
 /** Faults of server processes and their hosts. The network is not affected. */
 
 /** The common part of faults that end a server process and leave its disk intact. */
-const EXITED: Omit<FaultKind, 'name' | 'description' | 'inject'> = {
+const EXITED: Omit<FaultKind, 'name' | 'affects' | 'description' | 'inject'> = {
   selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
   isRepairable: true,
   endsWithRestart: true,
@@ -46,6 +46,7 @@ const EXITED: Omit<FaultKind, 'name' | 'description' | 'inject'> = {
 const KILL: FaultKind = {
   ...EXITED,
   name: 'kill',
+  affects: ['nodes'],
   description:
     'kills a server with SIGKILL, without a step-down; its unit stays down, but a kubelet restarts it',
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
@@ -54,6 +55,7 @@ const KILL: FaultKind = {
 const CRASH: FaultKind = {
   ...EXITED,
   name: 'crash',
+  affects: ['nodes'],
   description: 'kills a server with SIGKILL, and leaves it to its service manager',
   inject: (cluster, { on }) => each(on, cluster.process.crash),
 }
@@ -61,12 +63,14 @@ const CRASH: FaultKind = {
 const STOP: FaultKind = {
   ...EXITED,
   name: 'stop',
+  affects: ['nodes'],
   description: 'stops a server with SIGTERM: a leader steps down first',
   inject: (cluster, { on }) => each(on, cluster.process.stop),
 }
 
 const FREEZE: FaultKind = {
   name: 'freeze',
+  affects: ['nodes'],
   description: 'freezes a server process: it accepts connections, and never responds',
   selectors: ['leader', 'standby', '<node>'],
   isRepairable: true,
@@ -83,6 +87,7 @@ const FREEZE: FaultKind = {
 
 const HOST_DESTROYED: FaultKind = {
   name: 'host-destroyed',
+  affects: ['nodes', 'disks'],
   description: 'destroys the host of a node, with its disks',
   selectors: ['standby', 'leader', 'all', '<node>'],
   isRepairable: true,
@@ -105,6 +110,7 @@ const HOST_DESTROYED: FaultKind = {
 
 const STEP_DOWN: FaultKind = {
   name: 'step-down',
+  affects: ['requests'],
   isBetweenNodes: () => true,
   description: 'makes the leader step down, as before maintenance',
   selectors: ['leader'],
@@ -137,6 +143,7 @@ async function readActiveTime(cluster: Cluster, node: string): Promise<string> {
 
 const SEAL: FaultKind = {
   name: 'seal',
+  affects: ['nodes'],
   description: 'seals the leader through the API: it serves no request until it is restarted',
   selectors: ['leader'],
   isRepairable: true,
@@ -166,6 +173,7 @@ const SEAL: FaultKind = {
 const BALANCER_KILLED: FaultKind<'balancer'> = {
   needs: ['balancer'],
   name: 'balancer-killed',
+  affects: ['requests'],
   description: 'kills the load balancer: the cluster is healthy, and no client can reach it',
   keepsWrites: true,
   selectors: ['balancer'],

@@ -1,4 +1,5 @@
 import { copyBackups, nameReplicaBucket } from '../../cluster/aws/aws.ts'
+import { type Duration, parseMs } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 import { dropPackets } from './network.ts'
@@ -18,6 +19,7 @@ export const REGION_LOST: FaultKind<'balancer'> = {
   ...HOSTS,
   needs: ['balancer'],
   name: 'region-lost',
+  affects: ['nodes', 'region'],
   description:
     'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
   selectors: ['all'],
@@ -61,10 +63,10 @@ export const REGION_LOST: FaultKind<'balancer'> = {
 /**
  * Makes the primary region unreachable: nodes, load balancer, KMS and S3.
  * Needs `balancer`.
- * @param settings `lagMs`: replication lag of backups in milliseconds, 1000 by default. Newer backups
+ * @param settings `lag`: the replication lag of backups, 1 s by default. Newer backups
  *   are missing in the second region (`cluster.secondRegion`).
- * @throws {WrongInput} for an unknown setting or a negative lag
- * @example fault: regionLost({ lagMs: minutes(5) })
+ * @throws {WrongInput} for an unknown setting or an invalid lag
+ * @example fault: regionLost({ lag: '5min' })
  */
-export const regionLost = (settings: { readonly lagMs?: number } = {}): Fault =>
-  aim(REGION_LOST, 'all', settings)
+export const regionLost = ({ lag, ...unknown }: { readonly lag?: Duration } = {}): Fault =>
+  aim(REGION_LOST, 'all', { ...unknown, ...(lag && { lagMs: parseMs(lag) }) })

@@ -15,6 +15,7 @@ const readTransitHealth = (server: VaultApi) =>
 const DOWN: FaultKind<'transit'> = {
   needs: ['transit'],
   name: 'transit-down',
+  affects: ['seal'],
   description: 'kills the unsealing server of a transit seal: a node that restarts cannot unseal',
   selectors: ['all'],
   keepsWrites: true,
@@ -32,6 +33,7 @@ const DOWN: FaultKind<'transit'> = {
 const SEALED: FaultKind<'transit'> = {
   needs: ['transit'],
   name: 'transit-sealed',
+  affects: ['seal'],
   description: 'seals the unsealing server of a transit seal, as each of its restarts does',
   selectors: ['all'],
   isRepairable: true,
@@ -51,6 +53,7 @@ const SEALED: FaultKind<'transit'> = {
 const TOKEN_REVOKED: FaultKind<'transit'> = {
   needs: ['transit'],
   name: 'transit-token-revoked',
+  affects: ['seal'],
   description: 'revokes the token of a transit seal: snapshots break, and no node can restart',
   selectors: ['all'],
   isRepairable: true,

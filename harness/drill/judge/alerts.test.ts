@@ -4,6 +4,7 @@ import { expectJudgement, type Outcome } from '../../../tests/support/verdict-te
 import { readUserConfig } from '../../project/user-config.ts'
 import type { Event, EventOf } from '../../verdict/record/record.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
+import { narrowFacts } from './periods.ts'
 
 const alert = (at: number, status: EventOf<'alert'>['status'] = 'firing', name = 'Sealed') =>
   ({ type: 'alert', at, name, status, receiver: '', procedure: '' }) as const
@@ -64,4 +65,14 @@ test.each<[string, readonly Event[], Outcome]>([
 ])('a healthy cluster with %s', (_, events, outcome) => {
   const facts = smallFacts({ events, plan: { cluster: { monitoring: 'quick' } } })
   expectJudgement(judgeNoAlert({ id: 'quiet', kind: 'no-alert' }, facts), outcome)
+})
+
+test.each<[string, readonly Event[], Outcome]>([
+  ['fires again', [alert(2000), alert(9000, 'resolved'), alert(22_000)], 'met'],
+  ['still fires from the first', [alert(2000)], 'not-tested'],
+  ['fires only in the third', [alert(31_000)], 'short-watch'],
+])('the alert of a second incident %s', (_, alerts, outcome) => {
+  const facts = smallFacts({ events: [FAULT, fault(21_000), ...alerts] })
+  const objective = { id: 'alert', kind: 'alert', alert: 'Sealed', withinMs: 15_000 } as const
+  expectJudgement(judgeAlert(objective, narrowFacts(facts, { from: 20_000, to: 30_000 })), outcome)
 })

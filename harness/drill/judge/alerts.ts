@@ -1,24 +1,37 @@
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
-import { duration, type Judgement, NO_FAULT, unended } from '../../verdict/judge/judgement.ts'
+import {
+  duration,
+  type Judgement,
+  NO_FAULT,
+  notTested,
+  unended,
+} from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 
-/** Judges whether the named alert fired within the limit after the first fault, and not before it. */
+/** Judges whether the named alert fired within the limit after the first fault of its step. */
 export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Facts): Judgement {
   const { alerts, faults, phases } = facts.timeline
   const [fault] = faults
   if (fault === undefined) return NO_FAULT
-  const own = alerts.filter(({ name }) => name === alert)
-  const early = own.find(({ at }) => at < fault.issued)
+  const own = alerts.filter(({ name }) => name === alert).filter(({ at }) => at < facts.scope.to)
+  const allFaults = ofType(facts.events, 'fault')
+  const early = own.find(({ at }) => allFaults.every(({ issued }) => at < issued))
   if (early !== undefined) {
     const because = `the alert ${alert} was ${early.status} before the first fault${explainEarlyAlert(alert, facts.plan)}`
     return { result: 'missed', reason: 'false-alert', measured: 'too early', because }
   }
-  const first = own.find(({ status }) => status === 'firing')
-  const afterMs = (first?.at ?? phases.at(-1)?.to ?? 0) - fault.issued
+  if (own.findLast(({ at }) => at < fault.issued)?.status === 'firing') {
+    return notTested(
+      `the alert ${alert} still fired from an earlier incident; wait until it is resolved`,
+    )
+  }
+  const first = own.find(({ at, status }) => status === 'firing' && at >= fault.issued)
+  const afterMs = (first?.at ?? Math.min(facts.scope.to, phases.at(-1)?.to ?? 0)) - fault.issued
   const about = first === undefined ? unended(afterMs) : duration(afterMs)
   if (first !== undefined && afterMs <= withinMs) return { result: 'met', ...about }
   const took = `${first ? 'was delivered only' : 'was not delivered within'} ${formatMs(afterMs)}`

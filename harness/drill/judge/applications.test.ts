@@ -101,7 +101,7 @@ test.each<[string, Spoil, Verdict['result'], ...string[]]>([
   ],
 ])('after a restore, %s', (_, spoil, result, ...reasons) => {
   const verdict = Verdict.parse(
-    JSON.parse(JSON.stringify(judgeSpoiled(inRestored, withObjectives(rto(600_000)), spoil))),
+    JSON.parse(JSON.stringify(judgeSpoiled(inRestored, withObjectives(rto('10min')), spoil))),
   )
   expect(verdict, verdict.because).toMatchObject({ result, reasons })
 })
@@ -109,7 +109,7 @@ test.each<[string, Spoil, Verdict['result'], ...string[]]>([
 test('the RTO of an instance is that of Vault and its own delay', () => {
   const verdict = judgeSpoiled(
     inRestored,
-    withObjectives(rto(600_000)),
+    withObjectives(rto('10min')),
     application(withNewer(backAfter(9))),
   )
   const [vault, rows] = [verdict.objectives[0]?.value ?? 0, rowsOf(verdict)]
@@ -122,9 +122,13 @@ test('the RTO of an instance is that of Vault and its own delay', () => {
 })
 
 test('an instance misses the RTO that Vault meets', () => {
-  const limitMs = judgeSpoiled(inRestored, withObjectives(rto(600_000))).objectives[0]?.value ?? 0
+  const limitMs = judgeSpoiled(inRestored, withObjectives(rto('10min'))).objectives[0]?.value ?? 0
   const late = application(withNewer(backAfter(9)))
-  const { because, reasons } = judgeSpoiled(inRestored, withObjectives(rto(limitMs + 5000)), late)
+  const { because, reasons } = judgeSpoiled(
+    inRestored,
+    withObjectives(rto(`${limitMs + 5000}ms`)),
+    late,
+  )
   expect(reasons).toEqual(['slow-recovery'])
   expect(because).toMatch(/^The application shop, started after the backup, .*; the RTO is/)
   expect(because).not.toContain('Vault itself')
@@ -132,7 +136,7 @@ test('an instance misses the RTO that Vault meets', () => {
 
 test('an instance is not blamed for an RTO that Vault has missed', () => {
   const late = application(withNewer(backAfter(9)))
-  const [, row] = rowsOf(judgeSpoiled(inRestored, withObjectives(rto(250_000)), late))
+  const [, row] = rowsOf(judgeSpoiled(inRestored, withObjectives(rto('250s')), late))
   expect(row?.because).toMatch(/; Vault itself was back too late$/)
 })
 
@@ -275,7 +279,7 @@ const moved = (at: number): Event => ({ type: 'dns', at, region: 'west', nodes: 
 test('Vault is not blamed for a manual step that only an instance has needed', () => {
   const manual = { outcome: 'manual', manualMs: 60_000, isAfterRecovery: true } as const
   const events = [step(13_000, 13_000, manual), step(13_500, 14_000)]
-  const row = judgeInstance({ plan: { objectives: [rto(30_000)] }, events })
+  const row = judgeInstance({ plan: { objectives: [rto('30s')] }, events })
   expect(row).toMatchObject({ reason: 'slow-recovery' })
   expect(row?.because).not.toContain('Vault itself')
 })
@@ -301,15 +305,15 @@ test.each<[string, Case, Outcome]>([
     { ...LATE, events: [step(9000, 14_000), step(16_010, 17_000)] },
     'slow-recovery',
   ],
-  ['misses only the RTO', { plan: { objectives: [rto(5009)] } }, 'slow-recovery'],
+  ['misses only the RTO', { plan: { objectives: [rto('5009ms')] } }, 'slow-recovery'],
   [
     'misses an informational RTO',
-    { plan: { objectives: [rto(5009, { informational: true })] } },
+    { plan: { objectives: [rto('5009ms', { informational: true })] } },
     'met',
   ],
   [
     'has an RTO with an untimed step',
-    { plan: { objectives: [rto(9000)] }, events: UNTIMED },
+    { plan: { objectives: [rto('9s')] }, events: UNTIMED },
     'no-duration',
   ],
   ['has an untimed step, and no RTO', { events: UNTIMED }, 'met'],

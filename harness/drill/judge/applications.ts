@@ -10,12 +10,13 @@ import {
   SYMPTOMS,
   type Symptom,
 } from '../../verdict/record/applications.ts'
-import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Downtime, InstanceOnTimeline, ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
+import { findPeriod } from './periods.ts'
 
 /** After a shorter outage without a restore, an application that is not proven is only a caveat. */
 const LONG_OUTAGE_MS = 20_000
@@ -23,7 +24,7 @@ const LONG_OUTAGE_MS = 20_000
 type Limits = {
   /** The allowed delay after Vault's recovery, or after the procedure's last step. */
   readonly delayMs: number
-  readonly rto: ObjectiveOf<'recovery'> | undefined
+  readonly rtos: readonly ObjectiveOf<'recovery'>[]
 }
 
 /** Returns one result for each instance of each application. */
@@ -32,10 +33,13 @@ export function judgeApplications(
   facts: Facts,
 ): readonly ObjectiveResult[] {
   const { plan, timeline } = facts
-  const rto = plan.objectives
+  const rtos = plan.objectives
     .filter((each) => each.kind === 'recovery')
-    .find(({ includesManualSteps, isInformational }) => includesManualSteps && !isInformational)
-  const limits = { delayMs: objective.withinMs, rto }
+    .filter(({ includesManualSteps, isInformational }) => includesManualSteps && !isInformational)
+    .toSorted((a, b) => a.withinMs - b.withinMs)
+  // Each downtime has the tightest RTO of its step. The row shows the widest of all.
+  const rto = rtos.at(-1)
+  const limits = { delayMs: objective.withinMs, rtos }
   return (plan.applications ?? []).flatMap(({ name }) =>
     listExpectedInstances(facts).map((instance): ObjectiveResult => {
       const found = timeline.instances?.find(
@@ -178,7 +182,7 @@ const isNewerThanRestored = ({ from }: InstanceOnTimeline, { events }: Facts): b
 function judgeDowntime(
   instance: InstanceOnTimeline,
   downtime: Downtime,
-  { delayMs, rto }: Limits,
+  { delayMs, rtos }: Limits,
   facts: Facts,
 ): Judgement {
   const { timeline, recoveries } = facts
@@ -188,6 +192,7 @@ function judgeDowntime(
   const cause = earlier.findLast((each) => each.from <= downtime.from + 1000) ?? earlier[0]
   const fault = timeline.faults.findLast(({ issued }) => issued <= downtime.from)
   const from = Math.min(cause?.from ?? fault?.issued ?? downtime.from, downtime.from)
+  const rto = rtos.find((each) => coversOutages(each, findPeriod(timeline, from)?.step ?? 0))
   const vaultBack = earlier.at(-1)?.to ?? from
   const step = timeline.steps.findLast(
     (each) => each.from >= from && each.from < to && ['done', 'failed'].includes(each.outcome),

@@ -4,6 +4,7 @@ import { weighMiss } from '../../verdict/judge/noise.ts'
 import { isService, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
+import { isInside } from './periods.ts'
 
 /** Judges how long clients kept using the old region after each DNS change. */
 export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, facts: Facts): Judgement {
@@ -24,5 +25,6 @@ export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, facts: Facts): Judgem
     return weighMiss(missed, host, { from: at, to: at + took }, took - withinMs)
   })
   const because = 'the DNS record was not changed'
-  return pickWorst(judged) ?? { result: 'inconclusive', reason: 'no-fault', measured: '–', because }
+  const own = judged.filter((_, i) => isInside(facts.scope, changes[i]?.at ?? 0))
+  return pickWorst(own) ?? { result: 'inconclusive', reason: 'no-fault', measured: '–', because }
 }

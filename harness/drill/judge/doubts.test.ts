@@ -3,6 +3,7 @@ import {
   fault,
   healed,
   type Parts,
+  period,
   probe,
   request,
   second,
@@ -22,7 +23,10 @@ const jump = (ms: number): readonly Event[] => [
 ]
 const LOAD = { load: { perSecond: 1, lengthMs: 1, writes: 0 } }
 const down = (node: string, at: number) => [0, 100, 200].map((ms) => probe(node, at + ms))
-const late = (...events: readonly Event[]) => ({ ...traffic([30_000, 31_000]), events })
+const late = (...events: readonly Event[]) => ({
+  ...traffic([30_000, 31_000]),
+  events: [period(20_000, 'hold'), ...events],
+})
 const hang = (from: number, at: number): Event => ({ type: 'unresponsive', node: 'b', from, at })
 
 test.each<[string, Parts, string]>([
@@ -89,40 +93,13 @@ test.each<[string, Parts, string]>([
     { history: down('b', 20_000), events: [step(20_200, 21_000)] },
     '',
   ],
-  ['a step ends as a late outage begins', late(step(29_000, 30_000)), ''],
-  ['a step begins as a late outage ends', late(step(31_010, 32_000)), ''],
-  [
-    'steps surround a late outage',
-    late(step(29_000, 29_999), step(31_011, 32_000)),
-    'unexplained-outage all',
-  ],
-  [
-    'a fault is in force at a late outage',
-    late(fault(20_000), witnessed(20_000), healed(20_000, 40_000)),
-    '',
-  ],
   ['a server hangs in a late outage', late(hang(29_000, 32_000)), 'unexplained-outage met'],
-  [
-    'a server hangs at other times',
-    late(hang(20_000, 30_000), hang(31_010, 40_000)),
-    'unexplained-outage all',
-  ],
-  [
-    'the host is busy in a late outage',
-    { ...late(), host: [second(31_000, { idle: 0 })] },
-    'unexplained-outage met',
-  ],
-  [
-    'the host is busy before a late outage',
-    { ...late(), host: [second(30_000, { idle: 0 })] },
-    'unexplained-outage all',
-  ],
+  ['a server hangs at other times', late(hang(20_000, 30_000), hang(31_010, 40_000)), ''],
   [
     'the host is busy in an early outage',
     { ...traffic([5000, 7000]), host: [second(6000, { idle: 0 })] },
     'early-outage met',
   ],
-  ['a single late request fails', traffic([30_000, 30_100]), ''],
 ])('the doubts when %s', (_, { events = [], history = [], ...parts }, expected) => {
   const all = { events: [...FAULT, ...events], history: [...history, request('read-back', 60_000)] }
   const doubts = findDoubts(smallFacts({ ...parts, ...all }))

@@ -8,7 +8,7 @@ import { getEndTime } from '../../verdict/judge/writes.ts'
 import type { Operation, Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
-import { isInForce } from './recoveries.ts'
+import { findPeriod } from './periods.ts'
 import { findFirstAction, findFirstChange } from './timeline.ts'
 
 /** A clock that NTP synchronizes drifts less than this in an hour. */
@@ -114,37 +114,18 @@ function findEarlyFailures(facts: Facts): readonly Doubt[] {
   return doubts
 }
 
+/** An RTO covers an outage while nodes return, but not a server that exits or hangs then. */
 function findUnexplainedOutages(facts: Facts): readonly Doubt[] {
-  const { events, timeline, recoveries } = facts
-  const { faults, steps, restarts, phases, leaders } = timeline
-  // Rejoining nodes may disturb clients, but do not explain why the leader exited.
-  const returns = phases.filter(({ name }) => name === 'return')
-  const hasLeaderEnded = (from: number, to: number) => {
-    const led = leaders.findLast((leader) => leader.from < from)
-    return findNodesDown(facts, from, to).some(({ key }) => key === led?.node)
-  }
-  // Ignore outages before the first fault, when the scenario may cause a step-down on purpose.
-  const broken = faults[0]?.issued ?? 0
-  return recoveries
-    .filter(({ from }) => from > broken)
-    .filter(({ cause, from, to, outages }) => {
-      const acts = [...steps, ...restarts, ...(hasLeaderEnded(from, to) ? [] : returns)]
-      const isPlanned = acts.some((act) => act.from <= to && act.to >= from)
-      const isOfFault = cause !== undefined || faults.some((fault) => isInForce(fault, from))
-      const isRepeated = outages.some(({ lastBad = from }) => lastBad > from)
-      return !isOfFault && !isPlanned && isRepeated
-    })
-    .map(({ from, to }): Doubt => {
-      const because = `clients were not served for ${formatMs(to - from)}, and no fault or repair step explains it`
-      // A server that hangs or exits is a failure of the cluster, not interference.
-      const hung = ofType(events, 'unresponsive').find((each) => each.from < to && each.at > from)
-      const [ended] = findNodesDown(facts, from, to)
-      const own = hung
-        ? `${because}; ${hung.node} did not respond`
-        : ended && describeUntargetedExit(ended)
-      if (own !== undefined) return { reason: 'unexplained-outage', because: own, about: 'met' }
-      return doubtOutage('unexplained-outage', because, facts, { from, to })
-    })
+  const { events, timeline } = facts
+  return timeline.outages.flatMap(({ from, to, isHole }): Doubt[] => {
+    if (isHole || findPeriod(timeline, from)?.kind !== 'hold') return []
+    const hung = ofType(events, 'unresponsive').find((each) => each.from < to && each.at > from)
+    const [ended] = findNodesDown(facts, from, to)
+    const because = hung
+      ? `${hung.node} did not respond after the repair, and no fault explains it`
+      : ended && describeUntargetedExit(ended)
+    return because === undefined ? [] : [{ reason: 'unexplained-outage', because, about: 'met' }]
+  })
 }
 
 /**

@@ -4,6 +4,7 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Facts } from './facts.ts'
+import { isInside } from './periods.ts'
 import { listRecordedRestores } from './timeline.ts'
 
 /** An empty Vault knows no token (403) and no path (404). Before `init`, it may return 501. */
@@ -16,16 +17,18 @@ const EMPTY_VAULT_STATUSES = [403, 404, 501]
  */
 export function judgeEmptyVault(
   _: ObjectiveOf<'no-empty-vault'>,
-  { events, history }: Facts,
+  { events, history, scope }: Facts,
 ): Judgement {
   // Until the witness has seen the loss, the old servers may still answer.
-  const faults = ofType(events, 'witnessed')
-  const restore = listRecordedRestores(events).find(({ from }) =>
-    faults.some(({ at }) => at < from),
+  const faults = ofType(events, 'witnessed').filter(({ at }) => isInside(scope, at))
+  const restore = listRecordedRestores(events).find(
+    ({ from }) => isInside(scope, from) && faults.some(({ at }) => at < from),
   )
   const lost = faults.findLast(({ at }) => restore === undefined || at < restore.from)?.at
   if (lost === undefined) return NO_FAULT
-  const since = history.filter(({ lane, call }) => isBalancerLane(lane) && call > lost)
+  const since = history.filter(
+    ({ lane, call }) => isBalancerLane(lane) && call > lost && call < scope.to,
+  )
   // A restore is asynchronous, so it counts as complete only when a later request succeeds.
   const served = since.find(({ outcome, call }) => outcome === 'ok' && restore && call > restore.to)
   const meanwhile = since.filter(({ call }) => served === undefined || call < served.call)

@@ -1,4 +1,5 @@
 import { findWrites, type WritesFound } from '../../verdict/judge/writes.ts'
+import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { type Deletion, findDeletions } from './deletions.ts'
@@ -15,6 +16,8 @@ import {
 /** The record of a drill, and the facts that are derived from it once for all judges. */
 export type Facts = DrillRecord & {
   readonly timeline: Timeline
+  /** The time that an objective judges: its step, or else all from the baseline on. */
+  readonly scope: Span
   readonly recoveries: readonly Recovery[]
   readonly blindSpots: readonly BlindSpot[]
   readonly writes: WritesFound
@@ -36,6 +39,7 @@ export function deriveFacts(record: DrillRecord): Facts {
   })
   return {
     ...record,
+    scope: { from: timeline.periods[0]?.from ?? timeline.watched.to, to: Number.POSITIVE_INFINITY },
     timeline: { ...timeline, ...(spans.length > 0 && { deletions: spans }) },
     recoveries,
     blindSpots: findBlindSpots(record, timeline),

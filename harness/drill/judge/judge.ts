@@ -8,6 +8,7 @@ import {
   judgeObjective,
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
+import { notTested } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ObjectiveResult, Timeline, Verdict } from '../../verdict/record/verdict.ts'
@@ -21,8 +22,10 @@ import { judgeEmptyVault } from './empty-vault.ts'
 import { findDrillEnding } from './ending.ts'
 import { deriveFacts, type Facts } from './facts.ts'
 import { judgeLoad } from './latency.ts'
+import { tabulateLatencies } from './latency-table.ts'
 import { judgeWrites } from './lost-writes.ts'
-import { judgeNoOutage } from './no-outage.ts'
+import { judgeNoOutage, judgeUncoveredOutages } from './no-outage.ts'
+import { findStepSpan, narrowFacts } from './periods.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
 import { decideSecondAttempt } from './second-attempt.ts'
@@ -46,8 +49,9 @@ function assessDrill(facts: Facts): Assessment {
     ...[...plan.objectives, ...listImplicitObjectives(facts)].flatMap((objective) =>
       objective.kind === 'application'
         ? judgeApplications(objective, facts)
-        : judgeObjective(objective, JUDGES, facts),
+        : judgeInScope(objective, facts),
     ),
+    ...judgeUncoveredOutages(facts),
     ...judgeRepairs(facts),
     ...judgeChecks(events, facts.host, (check) => needsNoProcedure(check, facts)),
   ]
@@ -66,11 +70,22 @@ function assessDrill(facts: Facts): Assessment {
     ],
     details: {
       seed: plan.seed,
+      ...(plan.load && { latencies: tabulateLatencies(facts) }),
       ...(usedBy && { clusterUsedBy: usedBy }),
       ...(k6 && { k6Version: k6.version }),
       ...(plan.runbook && { procedures: describeProcedures(timeline) }),
     },
   }
+}
+
+/** Judges an objective on the facts of its step, or else on those of the whole run. */
+function judgeInScope(objective: Objective, facts: Facts): ObjectiveResult {
+  const { kind, step } = objective
+  if (step === undefined) return judgeObjective(objective, JUDGES, facts)
+  const span = findStepSpan(facts.timeline, step)
+  if (span !== undefined) return judgeObjective(objective, JUDGES, narrowFacts(facts, span))
+  const unreached = () => notTested(`the run ended before step ${step}`, 'not reached')
+  return judgeObjective(objective, { [kind]: unreached }, facts)
 }
 
 const JUDGES: Judges<Facts> = {
@@ -95,9 +110,11 @@ const JUDGES: Judges<Facts> = {
 function listImplicitObjectives({ plan, dataLosses }: Facts): readonly Objective[] {
   const { clients, objectives } = plan
   const source = 'every run'
-  // Only an enforced objective replaces an implicit one; an informational objective does not.
+  // Only an enforced objective of the whole run replaces an implicit one.
   const isListed = (...kinds: readonly Objective['kind'][]) =>
-    objectives.some(({ kind, isInformational }) => !isInformational && kinds.includes(kind))
+    objectives.some(
+      ({ kind, step, isInformational }) => !isInformational && !step && kinds.includes(kind),
+    )
   const always: Objective[] = []
   if (clients.write > 0 && !isListed('no-lost-writes', 'rpo')) {
     const id = 'lost-writes'

@@ -8,7 +8,7 @@ import { buildDrillTimeline } from './timeline.ts'
 const collecting = (findPhaseStart(buildDrillTimeline(crash), 'collect') ?? 0) - faultOf(crash) + 1
 const harnessError = (after: number, kind: 'timeout' | 'other') =>
   event(after, { type: 'error', blame: 'harness', kind, message: 'no logs' })
-const tooSlow = withObjectives(failover(500, { source: 'test' }))(crash)
+const tooSlow = withObjectives(failover('500ms', { source: 'test' }))(crash)
 
 describe('an error of the harness after data was read back', () => {
   test('hides no missed objective, and gives it no second attempt', () => {

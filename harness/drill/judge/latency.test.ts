@@ -4,17 +4,18 @@ import {
   DISTURBED,
   fault,
   type Parts,
+  period,
   second,
   smallFacts,
-  step,
   traffic,
 } from '../../../tests/records/small-run.ts'
 import { expectJudgement, formatValue, type Outcome } from '../../../tests/support/verdict-text.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, LoadSample } from '../../verdict/record/record.ts'
 import type { LoadPlan } from '../record/plan.ts'
-import type { Facts } from './facts.ts'
 import { isLongEnough, judgeLoad } from './latency.ts'
+
+const BASELINE = period(0, 'baseline', 0)
 
 const objective: ObjectiveOf<'latency'> = {
   id: 'p99',
@@ -22,53 +23,50 @@ const objective: ObjectiveOf<'latency'> = {
   kind: 'latency',
   percentile: 99,
   withinMs: 50,
+  periods: [BASELINE],
 }
 
 /** k6 sends 200 requests a second for some seconds. `msAt`: how long one takes that is sent then. */
 const judge = (
   seconds: number,
   msAt: (second: number) => number,
-  steps: readonly unknown[] = [],
   load?: LoadPlan,
   host: readonly HostSample[] = [],
 ) => {
   const samples = Array.from({ length: 200 * seconds }, (_, i) => {
     return { at: 5 * i, ms: msAt(Math.floor(i / 200)), operation: 'read', ok: true }
   })
-  const watched = { from: 0, to: 1000 * seconds }
-  const timeline = { faults: [], steps, restarts: [], watched }
-  const facts = { plan: { load, cluster: {} }, load: samples, host, recoveries: [], timeline }
-  const judged = judgeLoad(objective, facts as unknown as Facts)
+  const facts = smallFacts({ plan: { load, steps: [] }, load: samples, host, events: [BASELINE] })
+  const judged = judgeLoad(objective, facts)
   expect(formatValue(judged)).toMatchSnapshot()
   return judged
 }
 
-describe('a procedure that runs from 10 to 20 s', () => {
-  const steps = [{ procedure: 'backup', from: 10_000, to: 20_000 }]
-  test.each<[string, (second: number) => number, string, number[]]>([
-    ['slows no request down', () => 4, 'met', [4, 4, 4]],
-    ['slows requests down while it runs', (at) => (at === 15 ? 60 : 4), 'missed', [4, 60, 4]],
-    ['blocks everybody as it ends', (at) => (at === 19 ? 1500 : 4), 'missed', [4, 1500, 4]],
-    ['leaves slow requests', (at) => (at === 25 ? 60 : 4), 'missed', [4, 4, 60]],
-    ['follows slow requests', (at) => (at === 5 ? 60 : 4), 'missed', [60, 4, 4]],
-  ])('%s', (_, msAt, result, values) => {
-    const { phases, ...judged } = judge(30, msAt, steps)
-    expect(judged.result).toBe(result)
-    expect(phases?.map(({ name }) => name)).toEqual(['before', 'procedure', 'after'])
-    expect(phases?.map(({ value }) => value)).toEqual(values)
-  })
-
-  test('counts by itself when it takes 3 s, although hardly any of all requests are slow', () => {
-    const short = [{ procedure: 'backup', from: 10_000, to: 13_000 }]
-    const judged = judge(120, (second) => (second === 11 ? 60 : 4), short)
-    expect(judged).toMatchObject({ result: 'missed', because: expect.stringContaining('60 ms') })
-  })
-
-  test('shows nothing when k6 ended before it', () => {
-    expect(judge(15, () => 4, steps)).toMatchObject({
-      result: 'inconclusive',
-      because: expect.stringContaining('k6 ended 5'),
+describe('a fault from 10 s, a repair from 20 s, and the time after it from 30 s', () => {
+  const enforced = [BASELINE, period(10_000, 'fault'), period(30_000, 'after')]
+  const events = [...enforced, fault(10_000), period(20_000, 'repair')]
+  test.each<[string, slowSecond: number, outage: [number, number][], affects: string, Outcome]>([
+    ['the baseline is slow', 5, [], 'nodes', 'slow-requests'],
+    ['the fault slows requests down', 15, [], 'nodes', 'slow-requests'],
+    ['only the repair is slow', 29, [], 'nodes', 'met'],
+    ['requests stay slow after it', 30, [], 'nodes', 'slow-requests'],
+    ['only an outage is slow', 11, [[10_000, 12_000]], 'nodes', 'met'],
+    ['the time before an outage is slow', 11, [[13_000, 14_000]], 'nodes', 'slow-requests'],
+    ['the outage lasts until the repair', 11, [[10_000, 21_000]], 'nodes', 'met'],
+    ['added latency makes requests time out', 11, [[10_000, 21_000]], 'latency', 'slow-requests'],
+  ])('%s', (_, slowSecond, outages, effect, outcome) => {
+    const load = Array.from({ length: 8000 }, (_, i) => {
+      return {
+        at: 5 * i,
+        ms: Math.floor(i / 200) === slowSecond ? 60 : 4,
+        operation: 'read',
+        ok: true,
+      }
     })
+    const { plan, history } = traffic(...outages)
+    const steps = [{ title: '', affects: [effect], procedures: [] }]
+    const facts = smallFacts({ plan: { ...plan, steps }, history, load, events })
+    expectJudgement(judgeLoad({ ...objective, periods: enforced }, facts), outcome)
   })
 })
 
@@ -79,7 +77,7 @@ describe('a load that doubles every 10 s', () => {
     ['breaks', (at) => (at >= 20 ? 60 : 4), 'met', 'breaks at 800: 60 ms'],
     ['breaks at once', () => 60, 'missed', 'requests at 200 requests a second'],
   ])('%s', (_, msAt, result, measured) => {
-    const judged = judge(30, msAt, [], load)
+    const judged = judge(30, msAt, load)
     expect(judged).toMatchObject({ result, measured: expect.stringContaining(measured) })
   })
 })
@@ -95,7 +93,7 @@ describe('on a shared host', () => {
   const sometimes: When = (second) => second % 10 === 5
   const mostly: When = (second) => second % 10 > 3
   const judgeOn = (isSlow: When, isNoisy: When, noise: Partial<HostSample>) =>
-    judge(60, (second) => (isSlow(second) ? 90 : 4), [], undefined, sampleHost(isNoisy, noise))
+    judge(60, (second) => (isSlow(second) ? 90 : 4), undefined, sampleHost(isNoisy, noise))
 
   test.each<[string, Partial<HostSample>, string]>([
     ['steal time', { steal: 0.04 }, 'met'],
@@ -153,7 +151,7 @@ const send = (count: number, change: Partial<LoadSample> = {}): readonly LoadLin
     ...(i >= 800 && i < 800 + count && change),
   }))
 
-const ERRORS = { id: 'errors', kind: 'errors', atMost: 0.01 } as const
+const ERRORS = { id: 'errors', kind: 'errors', atMost: 0.01, periods: [BASELINE] } as const
 const P90 = { ...objective, percentile: 90 }
 const SLOW = send(11, { ms: 100 })
 const FAILING = send(15, { ok: false })
@@ -231,13 +229,18 @@ test.each<[string, ObjectiveOf<'latency' | 'errors'>, Parts, Outcome]>([
     'few-samples',
   ],
   ['ends before it has doubled', objective, { load: send(0), plan: planned(13_000, 1) }, 'met'],
-  ['ends with its procedure', P90, { load: send(0), events: [step(5000, 12_990)] }, 'met'],
   [
-    'has two outages',
-    P90,
-    { ...traffic([6000, 7000], [9000, 9500]), load: send(0), events: [fault(5000)] },
-    'met',
+    'lacks a period of its SLO',
+    { ...P90, periods: [BASELINE, period(0, 'after')] },
+    { load: send(0) },
+    'not-tested',
   ],
 ])('a load that %s', (_, slo, parts, outcome) => {
-  expectJudgement(judgeLoad(slo, smallFacts(parts)), outcome)
+  expectJudgement(
+    judgeLoad(
+      slo,
+      smallFacts({ ...parts, plan: { ...parts.plan, steps: [] }, events: [BASELINE] }),
+    ),
+    outcome,
+  )
 })

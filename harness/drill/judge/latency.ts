@@ -1,12 +1,8 @@
-import { findMax } from '../../lib/extremes.ts'
+import { findMin } from '../../lib/extremes.ts'
 import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
-import {
-  describeMeasurement,
-  formatShare,
-  type Judgement,
-  pickWorst,
-} from '../../verdict/judge/judgement.ts'
+import { describePeriod } from '../../verdict/judge/describe-objective.ts'
+import { formatShare, type Judgement, notTested, pickWorst } from '../../verdict/judge/judgement.ts'
 import {
   blameDisturbance,
   findDisturbances,
@@ -15,12 +11,12 @@ import {
   measureDisturbed,
   wasBusy,
 } from '../../verdict/judge/noise.ts'
-import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { isEnforcedIn, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, LoadSample, Span } from '../../verdict/record/record.ts'
-import type { SloPhase } from '../../verdict/record/verdict.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { LoadPlan } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
-import { findFirstChange } from './timeline.ts'
+import { isAtRest, isInside } from './periods.ts'
 
 type LoadObjective = ObjectiveOf<'latency' | 'errors'>
 
@@ -38,85 +34,54 @@ export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: 
   )
 }
 
-/** The share of `countNeeded` that each phase requires. Some phases last only a few seconds. */
-const SHARES = { whole: 1, before: 0.1, outage: 0, procedure: 0.5, after: 1 }
-
-/**
- * Compares k6's requests with an SLO, phase by phase: before the first change, during the outage,
- * while clients are served and the procedure still runs, and afterwards. Each request is in exactly
- * one phase. The outage is reported and not enforced: the recovery time judges it.
- */
+/** Compares k6's requests with an SLO in each period to which it applies. The worst one decides. */
 export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
   const { load, plan, timeline } = facts
-  const { faults, steps, watched } = timeline
-  const start = load[0]?.at ?? 0
-  if (plan.load?.doublings) return judgeGrowth(objective, facts, start, plan.load)
-  const from = start + WARM_UP_MS
-  if (faults.length + steps.length === 0) {
-    const whole = judgePart(objective, facts, sliceLoad('whole', load, { from, to: watched.to }))
-    return pickWorst([whole, ...judgeEnd(facts)]) as Judgement
-  }
-  const judged = splitLoadIntoPhases(objective, facts, from).map((part) => {
-    const judgement = judgePart(objective, facts, part)
-    const { name } = part
-    const requests = buildLoadSample(objective, part).times.length
-    const phase = { name, isEnforced: name !== 'outage', requests, value: judgement.value }
-    const because = judgement.because && `${PHASES[name]}, ${judgement.because}`
-    return { phase, judgement: { ...judgement, because } }
+  if (plan.load?.doublings) return judgeGrowth(objective, facts, load[0]?.at ?? 0, plan.load)
+  const periods = timeline.periods.filter((period) => isEnforcedIn(objective, period))
+  const judged = periods.flatMap((period): Judgement[] => {
+    const judgement = judgePeriod(objective, facts, period)
+    if (judgement === undefined) return []
+    if (plan.steps.length === 0) return [judgement]
+    const name = describePeriod(period)
+    const { because, detail = [] } = judgement
+    const where = periods.length > 1 ? `worst period: ${name}` : name
+    return [
+      {
+        ...judgement,
+        because: because && `${name}: ${because}`,
+        detail: [where, detail].flat().join('; '),
+      },
+    ]
   })
-  const enforced = judged.filter(({ phase }) => phase.isEnforced).map((each) => each.judgement)
-  return {
-    ...(pickWorst([...enforced, ...judgeEnd(facts)]) as Judgement),
-    detail: judged
-      .map(({ phase, judgement }) => {
-        return `${PHASES[phase.name]}${phase.isEnforced ? '' : ', not enforced'}: ${describeMeasurement(judgement)}`
-      })
-      .join('; '),
-    phases: judged.map(({ phase }) => phase),
-  }
+  const isComplete = judged.length > 0 && periods.length === objective.periods?.length
+  const unreached = isComplete ? [] : [notTested('k6 did not measure each period of the SLO')]
+  return pickWorst([...judged, ...judgeCount(facts), ...unreached]) as Judgement
 }
 
-const PHASES: Readonly<Record<SloPhase['name'], string>> = {
-  before: 'before',
-  outage: 'during the outage',
-  procedure: 'during the procedure',
-  after: 'afterwards',
-}
-
-/** Splits k6's requests since `from` into phases, and omits phases that did not occur. */
-function splitLoadIntoPhases(
-  objective: LoadObjective,
-  { load, timeline, recoveries }: Facts,
-  from: number,
-): readonly LoadPhase<SloPhase['name']>[] {
-  const { faults, steps, watched } = timeline
-  const outages = recoveries.flatMap(({ cause, from, outages }) =>
-    // The first outage begins with its fault. Between two outages, the SLO is enforced.
-    outages.flatMap((each, i) => {
-      const start = i === 0 && cause !== undefined ? from : each.from
-      return each.isHole ? [] : [{ from: start - MARGIN_MS, to: each.to + MARGIN_MS }]
-    }),
-  )
-  const isInOutage = (line: LoadLine) => {
-    const end = line.at + ('ms' in line ? line.ms : 0)
-    return outages.some((outage) => line.at < outage.to && end >= outage.from)
-  }
-  const served = load.filter((line) => !isInOutage(line))
-  const changed = findFirstChange(timeline)
-  const done = findMax([changed, ...steps.map(({ to }) => to), ...faults.map((f) => f.effective)])
-  const procedure = sliceLoad('procedure', served, { from: changed, to: done })
-  const after = sliceLoad('after', served, { from: done, to: watched.to })
-  // If either phase has too few requests, both are judged together.
-  const isShort =
-    steps.length === 0 || [procedure, after].some((part) => hasTooFewRequests(objective, part))
-  const outage = sliceLoad('outage', load.filter(isInOutage), { from, to: watched.to })
-  return [
-    sliceLoad('before', served, { from, to: changed }),
-    ...(outage.lines.length > 0 ? [outage] : []),
-    ...(isShort
-      ? [sliceLoad('after', served, { from: changed, to: watched.to })]
-      : [procedure, after]),
-  ]
+/**
+ * Judges the requests of one period, except those of an outage, which has its own objective. Under
+ * a fault that adds latency, a timeout is a slow request, so all requests count.
+ * @returns `undefined` if an outage has left too few requests until the end of the period
+ */
+function judgePeriod(objective: LoadObjective, facts: Facts, period: Timeline['periods'][number]) {
+  const { plan, load, recoveries } = facts
+  const affects = plan.steps[period.step - 1]?.affects ?? []
+  const countsAll = isAtRest(period) || affects.join() === 'latency'
+  // Between two outages, the SLO applies.
+  const outages = (countsAll ? [] : recoveries)
+    .flatMap((recovery) => recovery.outages)
+    .filter(({ isHole }) => !isHole)
+    .map(({ from, to }) => ({ from: from - MARGIN_MS, to: to + MARGIN_MS }))
+  const isInOutage = (from: number, to: number) =>
+    outages.some((outage) => from < outage.to && to >= outage.from)
+  const from = Math.max(period.from, (load[0]?.at ?? 0) + WARM_UP_MS)
+  const served = load.filter((line) => !isInOutage(line.at, line.at + ('ms' in line ? line.ms : 0)))
+  const part = sliceLoad(served, { from, to: period.to })
+  const healings = facts.timeline.faults.flatMap(({ healed = 0 }) => (healed > from ? healed : []))
+  const end = findMin([period.to, ...healings])
+  if (isInOutage(end, end) && hasTooFewRequests(objective, part)) return undefined
+  return judgePart(objective, facts, part)
 }
 
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
@@ -124,19 +89,15 @@ const MARGIN_MS = 100
 
 const FEW_SAMPLES = { result: 'inconclusive', reason: 'few-samples', measured: '–' } as const
 
-/** Returns an inconclusive result if k6 ended before its load or the procedure was complete. */
-function judgeEnd({ plan, load, timeline: { steps } }: Facts): readonly Judgement[] {
+/** Returns an inconclusive result if k6 has sent fewer requests than planned. */
+function judgeCount({ plan, load }: Facts): readonly Judgement[] {
   const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
   const due = sum(load.map((line) => ('dropped' in line ? line.dropped : 1)))
   if (due < 0.99 * planned) {
     const because = `k6 sent only ${due} of ${Math.round(planned)} requests`
     return [{ ...FEW_SAMPLES, because }]
   }
-  const last = steps.at(-1)
-  const lastSent = load.reduce((latest, { at }) => Math.max(latest, at), 0)
-  if (last === undefined || lastSent >= last.to) return []
-  const because = `k6 ended ${formatMs(last.to - lastSent)} before ${last.procedure} did, so the latency of that time is unknown`
-  return [{ ...FEW_SAMPLES, because }]
+  return []
 }
 
 /** Judges the initial request rate, and reports the doubled rate at which the SLO is missed. */
@@ -149,7 +110,7 @@ function judgeGrowth(
   const judgeAt = (doubled: number): Judgement => {
     const from = start + doubled * lengthMs
     const span = { from: from + WARM_UP_MS, to: from + lengthMs }
-    return judgePart(objective, facts, sliceLoad('whole', facts.load, span))
+    return judgePart(objective, facts, sliceLoad(facts.load, span))
   }
   const first = judgeAt(0)
   const measured = `${first.measured} at ${perSecond} requests a second`
@@ -169,17 +130,14 @@ function judgeGrowth(
   return { ...first, measured: `${measured}; holds at ${perSecond * 2 ** doublings} too` }
 }
 
-/** What k6 sent in one phase. */
-type LoadPhase<Name = keyof typeof SHARES> = Span & {
-  readonly name: Name
-  readonly lines: readonly LoadLine[]
-}
+/** What k6 sent in one period. */
+type LoadPart = { readonly lines: readonly LoadLine[] }
 
-function sliceLoad<Name extends string>(name: Name, load: readonly LoadLine[], span: Span) {
-  return { name, ...span, lines: load.filter(({ at }) => at >= span.from && at < span.to) }
-}
+const sliceLoad = (load: readonly LoadLine[], span: Span): LoadPart => ({
+  lines: load.filter(({ at }) => isInside(span, at)),
+})
 
-/** The requests of one load phase that an objective is judged on. */
+/** The requests of one period that an objective is judged on. */
 type Sample = {
   /** The latencies in milliseconds, ascending. A failed request counts as infinitely slow. */
   readonly times: readonly number[]
@@ -189,10 +147,10 @@ type Sample = {
 }
 
 /**
- * Judges all requests of a phase. If they do not meet the limit, the undisturbed seconds decide. The
+ * Judges all requests of a period. If they do not meet the limit, the undisturbed seconds decide. The
  * value is always that of all requests.
  */
-function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPhase): Judgement {
+function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPart): Judgement {
   const all = judgeRequests(objective, part)
   const sent = { from: part.lines[0]?.at ?? 0, to: part.lines.at(-1)?.at ?? 0 }
   if (all.result === 'met' || !wasBusy(host, sent)) return all
@@ -221,11 +179,11 @@ function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPhase): 
   return { ...(quiet.result === 'missed' ? onBusyHost : blameDisturbance(all, share)), detail }
 }
 
-function judgeRequests(objective: LoadObjective, part: LoadPhase): Judgement {
+function judgeRequests(objective: LoadObjective, part: LoadPart): Judgement {
   const sample = buildLoadSample(objective, part)
   const { length } = sample.times
   if (hasTooFewRequests(objective, part)) {
-    const because = `k6 completed only ${length} requests, and ${countNeededInPhase(objective, part)} are needed`
+    const because = `k6 completed only ${length} requests, and ${Math.ceil(countNeeded(objective))} are needed`
     return { ...FEW_SAMPLES, measured: `${length} requests`, because }
   }
   const judged =
@@ -234,11 +192,8 @@ function judgeRequests(objective: LoadObjective, part: LoadPhase): Judgement {
   return { ...judged, because: `the threshold ${objective.id} was missed: ${judged.measured}` }
 }
 
-const hasTooFewRequests = (objective: LoadObjective, part: LoadPhase): boolean =>
-  buildLoadSample(objective, part).times.length < countNeededInPhase(objective, part)
-
-const countNeededInPhase = (objective: LoadObjective, { name }: LoadPhase): number =>
-  Math.max(1, Math.ceil(SHARES[name] * countNeeded(objective)))
+const hasTooFewRequests = (objective: LoadObjective, part: LoadPart): boolean =>
+  buildLoadSample(objective, part).times.length < Math.ceil(countNeeded(objective))
 
 /** Returns how many requests an objective needs for a verdict. */
 export const countNeeded = (objective: LoadObjective): number =>
@@ -253,7 +208,7 @@ export function isCounted(objective: LoadObjective, { operation, filters }: Load
   return objective.kind === 'errors' || (objective.operation ?? operation) === operation
 }
 
-function buildLoadSample(objective: LoadObjective, { lines }: LoadPhase): Sample {
+function buildLoadSample(objective: LoadObjective, { lines }: LoadPart): Sample {
   const responses = lines.filter((line) => 'ms' in line)
   const counted = responses.filter((sample) => isCounted(objective, sample))
   return {

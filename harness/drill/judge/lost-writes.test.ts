@@ -3,6 +3,7 @@ import { NO_CLIENTS } from '../../../tests/records/no-clients.ts'
 import {
   fault,
   type Parts,
+  period,
   request,
   smallFacts,
   transfer,
@@ -47,6 +48,32 @@ test.each<[string, string, readonly Event[], number, Outcome]>([
     [{ type: 'error', at: 11_000, blame: 'harness', kind: 'other', message: 'no image' }],
     0,
     'not-tested',
+  ],
+  [
+    'an earlier incident came after the backup',
+    '..xxxxxx..',
+    [
+      transfer('snapshot', 2500, 2600),
+      period(3000, 'fault'),
+      fault(3500),
+      period(8000, 'step', 2),
+      transfer('restore', 8600, 9000),
+    ],
+    4000,
+    'old-loss',
+  ],
+  [
+    'one backup is restored twice',
+    '..xxxxxx..',
+    [
+      transfer('snapshot', 2500, 2600),
+      fault(4500),
+      transfer('restore', 4600, 4900),
+      fault(8500),
+      transfer('restore', 8600, 9000),
+    ],
+    6000,
+    'old-loss',
   ],
   ['a restore loses nothing', '..........', USUAL, 1000, 'met'],
   ['loss and schedule equal the limit', '.....xxx..', USUAL, 4500, 'met'],
@@ -127,7 +154,6 @@ const burst = (perSecond: number) => ({ clients: { ...NO_CLIENTS, burst: perSeco
 test.each<[string, Parts, Outcome]>([
   ['two were planned', { plan: burst(2) }, 'met'],
   ['three were planned', { plan: burst(3) }, 'few-writes'],
-  ['the fault is part of a sequence', { plan: { ...burst(3), isSequence: true } }, 'met'],
 ])('one write in the second before a fault, when %s', (_, parts, outcome) => {
   const facts = smallFacts({ ...parts, events: [fault(5010)], history: journal('..........') })
   expectJudgement(judgeWrites({ id: 'lost', kind: 'no-lost-writes' }, facts), outcome)

@@ -17,6 +17,7 @@ import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'
 import type { Deletion } from './deletions.ts'
 import { findUnverifiedData } from './doubts.ts'
 import type { Facts } from './facts.ts'
+import { findPeriod, isInside } from './periods.ts'
 import type { DataLoss } from './timeline.ts'
 
 /** Judges lost writes or the RPO. A lost acknowledged write fails even on a disturbed run. */
@@ -46,7 +47,9 @@ export function judgeWrites(
   const ofCluster = mayLose ? judgeLosses(objective, kept, facts) : kept
   if (ofCluster.result === 'missed') return ofCluster
   const ofFolders = objective.kind === 'rpo' ? judgeDeletions(objective, facts) : []
-  const judged = pickWorst([...ofFolders, ofCluster]) as Judgement
+  // A deletion is measured by its own client, whatever other steps restore.
+  const isMeasured = ofCluster.reason !== 'not-tested' || ofFolders.length === 0
+  const judged = pickWorst([...ofFolders, ...(isMeasured ? [ofCluster] : [])]) as Judgement
   if (judged.result !== 'met') return judged
   if (unread.length > 0) {
     const because = `${unread.length} of ${formatItemCount(acknowledged, 'acknowledged write')} could not be read back`
@@ -99,7 +102,10 @@ function judgeLosses(objective: ObjectiveOf<'rpo'>, noLoss: Judgement, facts: Fa
     const until = dataLosses[i + 1] === undefined ? Number.POSITIVE_INFINITY : loss.to
     const isOwn = ({ call }: Operation) => call > since && call <= until
     const own = { kept: [...isKept].filter(isOwn), lost: writes.lost.filter(isOwn) }
-    const faults = timeline.faults.filter(({ issued }) => issued > since && issued <= loss.from)
+    const stepOf = (at: number) => findPeriod(timeline, at)?.step
+    const faults = timeline.faults.filter(
+      ({ issued }) => issued > since && issued <= loss.from && stepOf(issued) === stepOf(loss.from),
+    )
     const measured = own.lost.length > 0 ? measureLoss(own, faults, loss, facts) : noLoss
     if (measured.result !== 'met') return measured
     // The first lost write dates even a snapshot whose file is unknown.
@@ -110,7 +116,14 @@ function judgeLosses(objective: ObjectiveOf<'rpo'>, noLoss: Judgement, facts: Fa
     return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
   })
   const ofData = judged.find(({ reason }) => reason !== undefined && isAboutData(reason))
-  return ofData ?? (pickWorst(judged) as Judgement)
+  const own = judged.filter((_, i) => isInside(facts.scope, dataLosses[i]?.from ?? 0))
+  return (
+    ofData ??
+    pickWorst(objective.step ? own : judged) ??
+    (writes.lost.some(({ call }) => isInside(facts.scope, call))
+      ? notTested('a restore in another step hides what this step has lost')
+      : { ...noLoss, value: 0, measured: 'no write of this step is lost' })
+  )
 }
 
 /** Judges the writes that each deleted folder has lost. */
@@ -184,7 +197,7 @@ function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule):
  * Measures one data loss. A snapshot holds the data of one instant during its save. After a restore,
  * writes acknowledged before that instant must exist, and writes sent after it must not. If only
  * disks were lost, only the first rule applies.
- * @param faults the faults between the previous loss and this one
+ * @param faults the faults of this step, between the previous loss and this one
  */
 function measureLoss(
   { kept, lost }: { readonly kept: readonly Operation[]; readonly lost: readonly Operation[] },
@@ -198,8 +211,10 @@ function measureLoss(
   // Without a restore, only writes from before the last fault may be lost.
   const to = loss.sha256 === undefined ? effective : loss.to
   const old = kept.filter((write) => getEndTime(write) < from)
-  const lastKept = findMax([0, ...old.map(({ call }) => call)])
-  const firstLost = findMin(lost.map(getEndTime))
+  // A second restore of a backup keeps no write since the first one, so only the snapshot dates it.
+  const saved = old.length === 0 ? snapshot : undefined
+  const lastKept = findMax([saved?.from ?? 0, ...old.map(({ call }) => call)])
+  const firstLost = findMin([saved?.to ?? Number.POSITIVE_INFINITY, ...lost.map(getEndTime)])
   const about = { measured: count }
   const inexcusable = lost.filter(
     (write) => getEndTime(write) < (snapshot?.from ?? 0) || write.call > to,
@@ -233,8 +248,6 @@ function checkWriteCount(facts: Facts): Objection | undefined {
     const because = `only ${formatItemCount(acknowledged, 'write')} had been acknowledged`
     return { reason: 'few-writes', because }
   }
-  // A sequence injects faults in quick succession, so few writes fit between them.
-  if (plan.isSequence) return undefined
   const perSecond = Math.max(plan.clients.write, plan.clients.burst)
   for (const { issued, effective, keepsWrites, ...fault } of timeline.faults) {
     if (keepsWrites) continue

@@ -5,8 +5,8 @@ import {
   DISTURBED,
   fault,
   type Parts,
+  period,
   smallFacts,
-  step,
   traffic,
 } from '../../../tests/records/small-run.ts'
 import {
@@ -25,7 +25,7 @@ import type { Operation } from '../../verdict/record/record.ts'
 import { judgeNoOutage } from './no-outage.ts'
 import { buildDrillTimeline } from './timeline.ts'
 
-const calm = withObjectives(noOutage({ source: 'test', ignoreBelowMs: 1000 }))(inUsualCalm(crash))
+const calm = withObjectives(noOutage({ source: 'test', ignoreBelow: '1s' }))(inUsualCalm(crash))
 const judge = (...spoils: readonly Spoil[]) => judgeSpoiled(() => calm, ...spoils)
 
 describe('no outage lasts 1 s', () => {
@@ -76,7 +76,7 @@ test.each<[string, Parts, number, Outcome]>([
   ['is too long on a disturbed host', { ...ONCE, host: DISTURBED }, 0, 'disturbed'],
   ['is too long on a busy host', { ...ONCE, host: BUSY }, 500, 'outage'],
   ['has reached the limit at the end', traffic([59_500, 70_000]), 500, 'outage'],
-  ['ends with the first step', { ...ONCE, events: [step(10_610, 11_000)] }, 100, 'met'],
+  ['ends as the baseline begins', { ...ONCE, events: [period(10_610, 'baseline', 0)] }, 100, 'met'],
   ['returns with errors', TWICE, 1000, 'outage'],
   ['returns with timeouts', { ...TWICE, history: TWICE.history.map(timeOut) }, 1000, 'met'],
   ['follows an unrelated hole', { ...unsent(1000, 3000, ONCE), events: [fault(5000)] }, 611, 'met'],

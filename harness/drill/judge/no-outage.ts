@@ -1,27 +1,72 @@
 import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
-import { duration, type Judgement, unended } from '../../verdict/judge/judgement.ts'
+import { describePeriod } from '../../verdict/judge/describe-objective.ts'
+import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
-import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type { Outage } from '../../verdict/record/verdict.ts'
+import type { ObjectiveResult, Outage } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
+import { isAtRest, isInside } from './periods.ts'
 import { TOGETHER_MS } from './recoveries.ts'
 import { pickWorstOutage } from './recovery.ts'
-import { type BlindSpot, findFirstChange } from './timeline.ts'
+import type { BlindSpot } from './timeline.ts'
 
-/** Judges availability from the first fault or step on. `doubts.ts` handles earlier outages. */
+/** Judges availability in the objective's step, or else from the baseline on. */
 export function judgeNoOutage(
   { ignoreBelowMs }: ObjectiveOf<'no-outage'>,
   facts: Facts,
 ): Judgement {
-  const { timeline, blindSpots } = facts
-  const { faults, steps, restarts, watched } = timeline
-  const isQuiet = faults.length + steps.length + restarts.length === 0
-  const from = isQuiet ? watched.from : findFirstChange(timeline)
+  const { timeline, blindSpots, scope } = facts
+  const { from } = scope
   const outages = timeline.outages.filter(({ to, isHole }) => to > from && !isHole)
-  const judged = joinFlapping(outages).map((outage): Judgement => {
+  const judged = judgeOutages(outages, ignoreBelowMs, facts)
+  const spots = blindSpots.filter(({ to }) => to > from)
+  // Without a limit, a request may take as long as the clients wait for it.
+  const limitMs = ignoreBelowMs || CLIENT_TIMEOUT_MS
+  const unseen =
+    ignoreBelowMs === 0
+      ? judgeCoverage(spots, { from, to: Math.min(scope.to, timeline.watched.to) }, facts)
+      : []
+  return pickWorstOutage([...judged, ...unseen], limitMs, facts, from)
+}
+
+/**
+ * Returns a missed objective if clients saw an outage that no objective covers. An RTO or a
+ * failover limit covers only the steps, and neither the baseline nor the time after an incident.
+ */
+export function judgeUncoveredOutages(facts: Facts): readonly ObjectiveResult[] {
+  const { plan, timeline } = facts
+  const judged = timeline.periods.flatMap((period) => {
+    const covering = plan.objectives.filter((each) => coversOutages(each, period.step))
+    const isAlways = covering.some(({ kind, step }) => kind === 'no-outage' && step === undefined)
+    if (isAlways || (covering.length > 0 && !isAtRest(period))) return []
+    const outages = timeline.outages.filter(({ from, isHole }) => !isHole && isInside(period, from))
+    const detail = describePeriod(period)
+    return judgeOutages(outages, 0, facts).map((each) => {
+      return {
+        ...each,
+        detail,
+        because: `no objective covers an outage (${detail}): ${each.because}`,
+      }
+    })
+  })
+  const worst = pickWorst(judged)
+  return worst === undefined ? [] : [{ ...UNCOVERED, ...worst }]
+}
+
+const UNCOVERED = {
+  id: 'uncovered-outage',
+  kind: 'no-outage',
+  label: 'Other outages',
+  source: 'every run',
+  isInformational: false,
+} as const
+
+function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: Facts) {
+  const { timeline } = facts
+  return joinFlapping(outages).map((outage): Judgement => {
     // If clients sent nothing just before the outage, it may have begun during that gap.
     const hole = timeline.outages.find(({ lane, to, isHole }) => {
       return isHole && lane === outage.lane && to === outage.from
@@ -40,11 +85,6 @@ export function judgeNoOutage(
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }
     return weighMiss(missed, facts.host, outage, low - ignoreBelowMs)
   })
-  const spots = blindSpots.filter(({ to }) => to > from)
-  // Without a limit, a request may take as long as the clients wait for it.
-  const limitMs = ignoreBelowMs || CLIENT_TIMEOUT_MS
-  const unseen = ignoreBelowMs === 0 ? judgeCoverage(spots, { from, to: watched.to }, facts) : []
-  return pickWorstOutage([...judged, ...unseen], limitMs, facts, from)
 }
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { repairCheck } from '../../../tests/records/small-run.ts'
+import { period, repairCheck } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
@@ -56,9 +56,14 @@ function judge(
     repairCheck(1, left),
   ]
   const record = checkRecord('crash', { events })
+  const periods = [period(0, 'fault'), ...record.events]
   const plan = { ...record.plan, cluster: { ...record.plan.cluster, ...(seal && { seal }) } }
   const time = { id: 'repair-time', kind: 'repair', withinMs: 60_000, source: '' } as const
-  const { objectives } = judgeRun({ ...record, plan: { ...plan, objectives: [time] } })
+  const { objectives } = judgeRun({
+    ...record,
+    events: periods,
+    plan: { ...plan, objectives: [time] },
+  })
   return ids.map((id) => {
     const found = objectives.find((each) => each.id === id)
     expect(formatValue(found)).toMatchSnapshot(id)

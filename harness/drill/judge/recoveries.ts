@@ -1,13 +1,11 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
-import { RELAPSE_MS } from '../../verdict/judge/timeline.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { findFirstAction } from './timeline.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
 export type Recovery = {
-  /** The fault, such as `"kill vault-1"`. Unset if the outage began seconds after any fault. */
+  /** The fault, such as `"kill vault-1"`. Unset after a healing, and in a step without a fault. */
   readonly cause: string | undefined
   /** When the fault was issued, or when the first bad request was sent, if that was earlier. */
   readonly from: number
@@ -35,59 +33,47 @@ export const TOGETHER_MS = 1000
 export const HELD = 0.9
 
 /**
- * Groups outages into recoveries. A recovery starts at the latest fault before the first failed
- * response, or at the first failed request if that was sent earlier. Further faults during an
- * outage do not restart the clock.
- *
- * A recovery ends with the last outage that the fault or the procedure causes, even if clients were
- * served in between. Any other outage, such as that of a planned step-down, starts a new recovery
- * if it follows `RELAPSE_MS` of good service.
+ * Groups the outages of each step into recoveries. A recovery runs from a fault to the end of the
+ * last outage before the next change, even if clients were served in between. A change is an
+ * injection, a healing, or the start or end of a step. Without a fault, the recovery begins with
+ * the first failed request. A change during an outage does not restart the clock.
  */
 export function findRecoveries(record: DrillRecord, timeline: Timeline): readonly Recovery[] {
-  const causes = listOutageCauses(timeline.faults)
-  const incidents: Incident[] = []
-  for (const outage of causes.length === 0 ? [] : timeline.outages) {
-    const latest =
-      causes.findLast(({ issued }) => issued <= outage.noticed) ??
-      causes.find(({ issued }) => issued < outage.to)
-    if (latest === undefined && outage.noticed < findFirstAction(timeline)) continue
-    const last = incidents.at(-1)
-    const goodMs = last === undefined ? 0 : outage.from - last.to
-    // A brief period of successful requests does not end the incident.
-    const isShort = goodMs < (latest === last?.latest ? RELAPSE_MS : TOGETHER_MS)
-    const hasSameCause = last?.cause !== undefined && last.cause === latest
-    if (last !== undefined && (isShort || (hasSameCause && isRelapse(outage, timeline)))) {
+  const changes = listChanges(timeline)
+  const groups: Group[] = []
+  for (const outage of timeline.outages) {
+    const change =
+      changes.findLast(({ at }) => at <= outage.noticed) ?? changes.find(({ at }) => at < outage.to)
+    if (change === undefined) continue
+    const last = groups.at(-1)
+    if (last !== undefined && (change.at < last.to || outage.from - last.to < TOGETHER_MS)) {
       last.outages.push(outage)
       last.to = Math.max(last.to, outage.to)
-    } else {
-      const isCause = latest !== undefined && outage.from - latest.effective < RELAPSE_MS
-      const cause = isCause ? latest : undefined
-      incidents.push({ latest, cause, outages: [outage], to: outage.to })
-    }
+    } else groups.push({ cause: change.cause, outages: [outage], to: outage.to })
   }
-  return incidents.map((incident) => measure(incident, record, timeline))
+  return groups.map((group) => measure(group, record, timeline))
 }
 
-type Incident = {
-  /** The last fault or healing before the incident. It is the `cause` if the outage followed soon. */
-  readonly latest: Cause | undefined
+type Group = {
   readonly cause: Cause | undefined
   readonly outages: Outage[]
-  /** When the last outage of the incident ended. */
+  /** When the last outage ended. */
   to: number
 }
 
-/** Whether an outage began while a fault was in force, or during or just after a step. */
-const isRelapse = ({ from, noticed }: Outage, { faults, steps }: Timeline): boolean =>
-  steps.some((step) => step.from <= noticed && from < step.to + RELAPSE_MS) ||
-  faults.some((fault) => isInForce(fault, from))
+/** Lists the recorded instants from which a new recovery can begin, in order. */
+function listChanges({ periods, faults }: Timeline): readonly { at: number; cause?: Cause }[] {
+  // The repair and the hold continue their incident.
+  const starts = periods.filter(({ kind }) => kind !== 'repair' && kind !== 'hold')
+  return [
+    ...starts.map(({ from }) => ({ at: from })),
+    ...faults.flatMap(({ healed }) => (healed === undefined ? [] : { at: healed })),
+    ...listCauses(faults).map((cause) => ({ at: cause.issued, cause })),
+  ].sort((a, b) => a.at - b.at)
+}
 
-/** Whether a fault that can be healed was injected and not yet healed at an instant. */
-export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: number): boolean =>
-  !isFinal && issued <= at && (healed === undefined || healed >= at)
-
-function measure(incident: Incident, record: DrillRecord, timeline: Timeline): Recovery {
-  const { cause, outages, to } = incident
+function measure(group: Group, record: DrillRecord, timeline: Timeline): Recovery {
+  const { cause, outages, to } = group
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
   // If the cause is known, a gap in the clients' requests must not move the start before it.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
@@ -108,16 +94,11 @@ function measure(incident: Incident, record: DrillRecord, timeline: Timeline): R
   }
 }
 
-/** Lists the moments that can break the service: each fault, and the healing of each fault. */
-function listOutageCauses(faults: readonly FaultOnTimeline[]): readonly Cause[] {
-  const all = faults.flatMap(({ issued, effective, healed, ...fault }) => {
-    const what = `"${formatFaultName(fault)}"`
-    const injection = { what, issued, effective }
-    if (healed === undefined) return [injection]
-    return [injection, { what: `the healing of ${what}`, issued: healed, effective: healed }]
-  })
+/** Merges the faults that were injected together. */
+function listCauses(faults: readonly FaultOnTimeline[]): readonly Cause[] {
   const groups: Cause[] = []
-  for (const cause of all.sort((a, b) => a.issued - b.issued)) {
+  for (const { issued, effective, ...fault } of faults) {
+    const cause = { what: `"${formatFaultName(fault)}"`, issued, effective }
     const last = groups.at(-1)
     if (last === undefined || cause.issued - last.effective >= TOGETHER_MS) groups.push(cause)
     else

@@ -3,6 +3,7 @@ import {
   BUSY,
   fault,
   type Parts,
+  period,
   probe,
   repairCheck,
   smallFacts,
@@ -102,6 +103,7 @@ function run({
       holdMs: 5000,
       steadyMs: 3000,
       objectives: [],
+      steps: [],
       cluster: {},
     } as unknown as Plan,
     folder: '',
@@ -111,6 +113,7 @@ function run({
     events: [
       { at: 0, type: 'phase', name: 'steady' },
       { at: 9000, type: 'phase', name: 'body' },
+      period(1000 * Math.min(9, step?.[0] ?? 9, manualAt), 'step'),
       ...faults.map((at, i) => {
         const issued = 1000 * at
         const fault = { fault: i, kind: 'kill', nodes: [`vault-${i + 1}`], isFinal } as const
@@ -177,8 +180,8 @@ describe('recovery counts', () => {
         [[10_880, 11_010]],
       ],
       [
-        'any other later outage from its own beginning',
-        { bad: TWICE, isFinal: true },
+        'an outage after the healing from its own beginning',
+        { bad: TWICE, healed: 15 },
         [
           [1880, 2010],
           [900, 1010],
@@ -239,9 +242,9 @@ describe('recovery counts', () => {
         ],
       ],
       [
-        'from the healing of the first fault, which came after the second fault',
+        'from the first failed request after a healing that follows a second fault',
         { bad: [[21, 23]], faults: [10, 14], healed: 20.5 },
-        [[2400, 2510]],
+        [[1900, 2010]],
       ],
       [
         'surely only from the second of two faults at nearly the same time',
@@ -264,9 +267,9 @@ describe('recovery counts', () => {
         [],
       ],
       [
-        'nothing without a fault, whatever a procedure caused',
+        'the outage of a procedure without a fault from its own beginning',
         { bad: [[6, 8]], manualMinutes: 1, manualAt: 5, faults: [] },
-        [],
+        [[1900, 2010]],
       ],
       ['nothing without a failed request', {}, []],
     ],
@@ -395,7 +398,7 @@ describe('a limit of 5 s is', () => {
     ],
   ])('%s', (_, parts, expected, withinMs = 5000) => {
     const objective = {
-      ...rto(withinMs, { source: 'HLD' }),
+      ...rto(`${withinMs}ms`, { source: 'HLD' }),
       kind: 'recovery',
     } as const
     expectJudgement(judgeRecovery(objective as never, deriveFacts(run(parts))), expected)
@@ -418,7 +421,7 @@ describe('a recovery of 7 s, with alerts in between,', () => {
     } as const
     const status = isOld ? 'resolved' : 'firing'
     const told = alerts.map((at) => ({ ...about, at: 1000 * at, status }) as const)
-    const objective = { ...failover(8000), ...(from && { from }) }
+    const objective = { ...failover('8s'), ...(from && { from }) }
     const facts = deriveFacts({ ...record, events: [...record.events, ...told] })
     expect(judgeRecovery(objective as never, facts)).toMatchObject({ value, low: value - 130 })
   })
@@ -429,7 +432,7 @@ test("a missed limit names the user's own setting that explains it", () => {
   const leads = { lane: 'health', key: 'vault-2', value: 'leader', call: 15_600, end: 15_600 }
   const config = { file: 'vault.hcl', settings: [] }
   const { because } = judgeRecovery(
-    { ...failover(5000, { source: 'HLD' }), kind: 'recovery' } as never,
+    { ...failover('5s', { source: 'HLD' }), kind: 'recovery' } as never,
     deriveFacts({
       ...record,
       history: [...record.history, leads as Operation],
@@ -447,14 +450,14 @@ test.each([
   const record = run({ manualMinutes: 2, manualAt: 13 })
   const repair = { at: 14_000, ...repairCheck(0) } as const
   const events = isSeen ? [...record.events, repair] : record.events
-  const objective = { ...repairTime(withinMs, { source: 'RB 1' }), kind: 'repair' } as const
+  const objective = { ...repairTime(`${withinMs}ms`, { source: 'RB 1' }), kind: 'repair' } as const
   const { reason, value } = judgeRepairTime(objective as never, deriveFacts({ ...record, events }))
   expect([reason, value]).toEqual([expected, 123_000])
 })
 
 test('provisioning is counted like a manual step, and both are named', () => {
   const record = run({ bad: [[10, 12]], manualMinutes: 2 })
-  const objective = rto(minutes(5), { source: 'RB 1' })
+  const objective = rto('5min', { source: 'RB 1' })
   const made = { at: 11_000, type: 'provisioned', nodes: ['vault-1'] } as const
   const facts = deriveFacts({
     ...record,

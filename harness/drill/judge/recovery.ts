@@ -16,15 +16,14 @@ import { type AddedTime, describeSum, findAddedTime, requireStepDurations } from
 import type { Deletion } from './deletions.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
-import { findFirstChange } from './timeline.ts'
 
 /** Judges whether service returned within the limit after every outage and every deletion. */
 export function judgeRecovery(
-  { withinMs, includesManualSteps, isFailover, from: start }: ObjectiveOf<'recovery'>,
+  { withinMs, includesManualSteps, isFailover, from: start, step }: ObjectiveOf<'recovery'>,
   facts: Facts,
 ): Judgement {
   const { timeline, recoveries } = facts
-  if (timeline.faults.length === 0) return NO_FAULT
+  if (lacksFault(step, facts)) return NO_FAULT
   const deletions = isFailover ? [] : facts.deletions
   const restored = deletions.filter(({ problem }) => problem === undefined).map(toRecovery)
   const unrestored = deletions.filter(({ problem }) => problem !== undefined).map(judgeUnrestored)
@@ -43,14 +42,22 @@ export function judgeRecovery(
     const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
     const judgement = {
       ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
-      ...(limitAt !== recovery.from + withinMs && { limitAt }),
+      ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
     }
     if (judgement.result === 'met') return requireStepDurations(judgement, added.all)
     if (judgement.because === undefined) return judgement
     const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
     return { ...judgement, because: judgement.because + hints + nameLateSteps(recovery, added.all) }
   })
-  return pickWorstOutage([...judged, ...unrestored], withinMs, facts, findFirstChange(timeline))
+  return pickWorstOutage([...judged, ...unrestored], withinMs, facts, facts.scope.from)
+}
+
+/** Whether the planned faults were never injected. Only a procedure has an outage without one. */
+function lacksFault(step: number | undefined, { plan, timeline }: Facts): boolean {
+  const planned = step === undefined ? plan.steps : plan.steps.slice(step - 1, step)
+  const needsFault =
+    timeline.steps.length === 0 || planned.some(({ affects }) => affects.length > 0)
+  return needsFault && timeline.faults.length === 0
 }
 
 const toRecovery = ({ path, from, effective, lastBad, to }: Deletion): Recovery => ({
@@ -168,7 +175,7 @@ function judgeOne(
   const measuredMs = recovery.high + (all.end - recovery.to)
   const low = recovery.low + (certain.end - recovery.certainTo) + certain.assumedMs
   const high = measuredMs + all.assumedMs
-  const after = cause === undefined ? 'after a new outage began' : `after ${cause}`
+  const after = cause === undefined ? 'after the first failed request' : `after ${cause}`
   const limit = `the target is ${formatMs(withinMs)}`
   if (!isOver) {
     const because = `clients were still not served reliably ${formatMs(low)} ${after}; ${limit}`

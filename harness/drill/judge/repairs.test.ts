@@ -5,6 +5,7 @@ import {
   fault,
   healed,
   type Parts,
+  period,
   probe,
   repairCheck,
   smallFacts,
@@ -18,7 +19,7 @@ import { judgeRepairs, judgeRepairTime } from './repairs.ts'
 const FAULT = fault(10_000)
 const STEP = step(10_000, 12_000)
 const REPAIRED = { at: 13_000, ...repairCheck(10_000) } as const
-const CLEAN_UP = { type: 'phase', at: 20_000, name: 'heal' } as const
+const CLEAN_UP = period(20_000, 'hold')
 
 const states = (at: number, ...all: readonly string[]) =>
   all.map((state, i) => probe('abcd'.charAt(i), at, state))

@@ -7,12 +7,13 @@ import {
   NO_FAULT,
 } from '../../verdict/judge/judgement.ts'
 import { weighMiss, weighTimeout } from '../../verdict/judge/noise.ts'
-import { findChecks, findPhaseStart, ofType } from '../../verdict/judge/timeline.ts'
+import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { EventOf, Operation } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import type { Facts } from './facts.ts'
+import { findPeriod, isInside } from './periods.ts'
 
 /** Healing may break a request that was sent up to this long before it. */
 const ON_ITS_WAY_MS = 1000
@@ -20,11 +21,10 @@ const ON_ITS_WAY_MS = 1000
 /**
  * Judges whether procedures repaired the faults. It is a miss if a fault remained, or if service
  * returned only when the harness healed it. Without a procedure, the scenario must heal its faults
- * before the final clean-up. Repairs by the platform are informational.
+ * before the incident's end. Repairs by the platform are informational.
  */
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
-  const late = facts.plan.isSequence ? [] : judgeHealedFaults(facts).slice(0, 1)
-  return [...judgeRepairEvents(facts), ...late]
+  return [...judgeRepairEvents(facts), ...judgeHealedFaults(facts).slice(0, 1)]
 }
 
 const REPAIR = {
@@ -74,15 +74,14 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
   const { faults, steps, outages } = timeline
   // An aborted scenario might have healed the fault later.
   const isComplete = ofType(events, 'error').length === 0
-  const cleanUp =
-    (isComplete ? findPhaseStart(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
+  const isCleanUp = (at: number) => isComplete && findPeriod(timeline, at)?.kind === 'hold'
   return faults.flatMap((injected): readonly ObjectiveResult[] => {
     const { fault, kind, nodes, issued, healed = 0, endsByItself } = injected
     const what = `"${formatFaultName({ kind, nodes })}"`
     const step = steps.findLast(({ to }) => to <= healed)
     const hasProcedure = step !== undefined && step.from >= issued
     // A failed step is not blamed here: some procedures must refuse to destroy a working cluster.
-    if (hasProcedure ? step.outcome === 'failed' : healed < cleanUp) return []
+    if (hasProcedure ? step.outcome === 'failed' : !isCleanUp(healed)) return []
     const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
       const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
       return !isHole && !isOpen && isBefore && to > healed
@@ -131,14 +130,16 @@ function awaitedElection({ history, timeline }: Facts, healed: number, served: n
  * result is inconclusive, because something else, such as Kubernetes, may have ended the fault.
  */
 export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Facts): Judgement {
-  const { timeline, events } = facts
+  const { timeline, events, scope } = facts
   const from = timeline.faults[0]?.issued
-  const last = timeline.steps.findLast((step) => from !== undefined && step.from >= from)
+  const last = timeline.steps.findLast(
+    (step) => from !== undefined && step.from >= from && step.from < scope.to,
+  )
   if (from === undefined || last === undefined) return NO_FAULT
   const added = findAddedTime(facts, { from, to: last.to })
   const value = last.to - from + added.assumedMs
   const about = { ...duration(value), detail: describeSum(last.to - from, added) }
-  if (value <= withinMs && findChecks(events, 'repair').length === 0) {
+  if (value <= withinMs && !findChecks(events, 'repair').some(({ at }) => isInside(scope, at))) {
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
   }

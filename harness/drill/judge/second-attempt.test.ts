@@ -49,7 +49,7 @@ function judge({ plan, events = [], ...parts }: Parts, ...outages: readonly [num
   // Only reads are sent, so that no objective about writes applies.
   const history = [...clients.history, request('read-back', 60_000)]
   const all = [fault(10_000, { isFinal: true }), witnessed(10_000), ...events]
-  const objectives = [failover(5000)]
+  const objectives = [failover('5s')]
   return summarize(
     judgeRun(
       smallRun({ ...parts, plan: { ...clients.plan, objectives, ...plan }, events: all, history }),
@@ -101,7 +101,7 @@ const postcondition = (rest?: { waitedMs: number }): readonly Event[] => [
 ]
 const WAIT = { ...error(40_000, 'cluster', 'timeout'), waitedMs: 10_000 }
 const manual = (manualMs: number) => ({
-  plan: { objectives: [rto(60_000)] },
+  plan: { objectives: [rto('1min')] },
   events: [step(11_000, 11_000, { outcome: 'manual', manualMs })],
 })
 
@@ -141,7 +141,7 @@ test.each([
   (length, expected) => {
     const parts = {
       host: seconds(10_000, length, STOLEN),
-      plan: { objectives: [failover(45_000)] },
+      plan: { objectives: [failover('45s')] },
     }
     expect(judge(parts, [10_000, 70_000])).toBe(expected)
   },
@@ -152,7 +152,7 @@ test('manual steps that count only because of a later outage do not make a miss 
     step(13_000, 13_000, { outcome: 'manual', manualMs: 60_000 }),
     step(13_000, 15_000, { number: 2 }),
   ]
-  const parts = { host: seconds(0, 60, OWN_LOAD), plan: { objectives: [rto(60_000)] }, events }
+  const parts = { host: seconds(0, 60, OWN_LOAD), plan: { objectives: [rto('1min')] }, events }
   expect(judge(parts, [10_000, 12_000], [14_000, 14_200])).toBe('failed, again')
 })
 
@@ -213,15 +213,11 @@ describe('an edited record of a real run', () => {
       'failed, again',
     ],
     ['with a hang before the fault', on({})(hang(-3800, -1500)(calm)), 'inconclusive'],
-    [
-      'with that hang under its own load',
-      on(OWN_LOAD)(hang(-3800, -1500)(calm)),
-      'inconclusive, again',
-    ],
+    ['with that hang under its own load', on(OWN_LOAD)(hang(-3800, -1500)(calm)), 'failed, again'],
     [
       'with that hang, and one disturbed second elsewhere',
       { ...hang(-3800, -1500)(calm), host: seconds(faultOf(calm) + 3000, 1, STOLEN) },
-      'inconclusive, again',
+      'inconclusive',
     ],
     [
       'with a lost write and a hang, disturbed',

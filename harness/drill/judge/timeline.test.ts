@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import {
   fault,
   healed,
+  period,
   probe,
   repairCheck,
   smallFacts,
@@ -10,8 +11,7 @@ import {
 } from '../../../tests/records/small-run.ts'
 import { listInjectedFaults } from '../../verdict/judge/timeline.ts'
 import type { Event, EventOf, Operation } from '../../verdict/record/record.ts'
-import type { DrillRecord } from '../record/plan.ts'
-import { USUAL_CLIENTS } from '../record/plan.ts'
+import { type DrillRecord, USUAL_CLIENTS } from '../record/plan.ts'
 import { buildDrillTimeline, findDataLosses } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */
@@ -98,7 +98,7 @@ test.each<[string, readonly Event[], readonly Operation[], string]>([
   ],
   [
     'disks are lost without an outage',
-    [destroy(1000, 'ab'), destroy(20_000, 'a')],
+    [destroy(1000, 'ab'), period(5000, 'after'), destroy(20_000, 'a')],
     [],
     '1000-1000, 20000-20000',
   ],

@@ -18,6 +18,7 @@ import { listInputCaveats } from '../judge/user-inputs.ts'
 import { planReplacements } from '../plan/replacements.ts'
 import { planCluster } from '../plan/resolve-plan.ts'
 import { resolveSystem } from '../plan/system.ts'
+import { scenario } from '../scenario/scenario.ts'
 import { Sandbox } from './sandbox.ts'
 
 /**
@@ -94,7 +95,7 @@ async function readOptions(options: StartOptions) {
     ...(target.offers.includes('disk') && { dataMiB: 256, auditMiB: 64 }),
     ...(monitoring && { monitoring: 'quick' }),
   }
-  return { system, cluster: planCluster('', { title: '', objectives: [], cluster }, system) }
+  return { system, cluster: planCluster('', { ...scenario('', {}), cluster }, system) }
 }
 
 function checkChoice(name: string, value: string | undefined, choices: readonly string[]): void {

@@ -41,12 +41,15 @@ export async function inspectScript(
   const status = await until(`k6 compiles ${script}`, readStatus, { withinMs: 60_000, signal })
   if (status !== 0) {
     const says = quoteLog(maskSecrets(await container.logs(), [access.token]))
-    throw new ScriptFailed(`k6 refuses ${script}: ${says}\n${HINT}`)
+    throw new ScriptFailed(
+      `k6 refuses ${script}: ${says}\n${/threshold/.test(says) ? THRESHOLD_HINT : HINT}`,
+    )
   }
   const options: K6Options = JSON.parse(String(await container.read(OUTPUT)))
   checkEndless(script, options)
   return options
 }
 
+const THRESHOLD_HINT = "Write a threshold as 'p(95)<400' or 'rate<0.01'."
 const HINT =
   'k6 has no internet access here, and gets only the files that import or open() name with a literal, relative path. See docs/load.md.'

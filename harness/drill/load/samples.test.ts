@@ -64,7 +64,9 @@ test.for(['::setup', '::setup::roles', '::teardown'])('%s is no load', async (gr
 
 test('the number of operations is limited, except for those with an objective', async () => {
   const rows = Array.from({ length: 22 }, (_, i) => ({ extra_tags: `operation=${i + 1}` }))
-  const lines = await read(toCsv(...rows), { objectives: [latency(99, 50, { operation: '22' })] })
+  const lines = await read(toCsv(...rows), {
+    objectives: [latency(99, '50ms', { operation: '22' })],
+  })
   expect(lines.slice(19)).toMatchObject(['20', 'other', '22'].map((operation) => ({ operation })))
 })
 

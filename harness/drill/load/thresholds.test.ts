@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { smallFacts } from '../../../tests/records/small-run.ts'
+import { period, smallFacts } from '../../../tests/records/small-run.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { LoadSample } from '../../verdict/record/record.ts'
 import { judgeLoad } from '../judge/latency.ts'
@@ -52,7 +52,10 @@ test.for<[string, string, Partial<LoadSample>, string]>([
     return { at: 10 * i, ms: 10, operation: 'read', ok: true, ...(i % 10 === 0 && change) }
   })
   const objective = plan(metric, expression) as ObjectiveOf<'latency' | 'errors'>
-  expect(judgeLoad(objective, smallFacts({ load })).result).toBe(result)
+  const periods = [period(0, 'baseline', 0)]
+  expect(judgeLoad({ ...objective, periods }, smallFacts({ load, events: periods })).result).toBe(
+    result,
+  )
 })
 
 test.for<[Metric['type'], string, Metric['values'], boolean, string]>([

@@ -69,7 +69,8 @@ test.each<[string, { names: readonly string[]; suite?: string }, readonly string
 })
 
 test.each(TARGETS)("a user's scenario keeps its suite on $name", async (target) => {
-  const text = "export default { title: 'Mine', suites: ['nightly'], objectives: [] }"
+  const text =
+    "import { scenario } from 'vault-drill'\nexport default scenario('Mine', { suites: ['nightly'] })"
   const known = await readCatalogue([fileWith('mine.scenario.ts', text)], undefined, target)
   expect(select(known, { names: [], suite: 'nightly' })).toContain('mine')
 })

@@ -8,8 +8,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { isNamed } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { readDurations } from '../durations.ts'
-import { type Scenario, suites } from '../scenario.ts'
-import { checkScenario } from './check-scenario.ts'
+import { listObjectives, type Scenario, suites } from '../scenario/scenario.ts'
 import { importScenario } from './import-scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../scenarios')
@@ -53,10 +52,11 @@ export async function readCatalogue(
         ? [[base, value]]
         : Object.entries(value ?? {}).map(([name, each]) => [`${base}:${name}`, each])
       if (named.length === 0 || !named.every(([, each]) => isScenario(each))) {
-        throw new Error('the file exports no scenario as its default')
+        throw new Error(
+          'the file exports no scenario as its default; write: export default scenario(TITLE, { … })',
+        )
       }
       for (const [name, each] of named) {
-        checkScenario(name, each)
         if (scenarios.has(name)) {
           throw new Error(`there is another scenario "${name}"; give this file another name`)
         }
@@ -111,7 +111,9 @@ function checkEntries({ objectives, citeKey }: Project, scenarios: Catalogue['sc
         const place = citeKey(['objectives', 'overrides', i, key])
         throw new WrongInput(`${place}: "${name}" ${why}, so nothing would judge this limit`)
       }
-      const hasAlert = named.some((each) => each.objectives.some(({ kind }) => kind === 'alert'))
+      const hasAlert = named.some((each) =>
+        listObjectives(each).some(({ kind }) => kind === 'alert'),
+      )
       if (entry.alert && !hasAlert) refuse('alert', 'waits for no alert')
       if (entry.latency && !named.some(({ load }) => load)) refuse('latency', 'has no load')
     }
@@ -154,7 +156,7 @@ function formatErrorLine(file: string, error: unknown): string {
 }
 
 const isScenario = (value: unknown): boolean =>
-  typeof (value as Partial<Scenario> | undefined)?.title === 'string'
+  typeof (value as Partial<Scenario> | undefined)?.holdMs === 'number'
 
 /**
  * Expands a suite and names into scenario names. A file name selects all scenarios of that file.

@@ -3,22 +3,17 @@ import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import { outOfMemory } from '../faults/memory.ts'
 import { freeze } from '../faults/processes.ts'
-import { type Scenario, scenario } from '../scenario.ts'
-import { sequence } from '../sequence.ts'
+import { type Scenario, scenario } from '../scenario/scenario.ts'
+import { incident } from '../scenario/steps.ts'
 import { readCatalogue } from './catalogue.ts'
-import {
-  checkDeclared,
-  findUnmetNeed,
-  listEngineFeatures,
-  listNeededCapabilities,
-} from './needs.ts'
+import { findUnmetNeed, listEngineFeatures, listNeededCapabilities } from './needs.ts'
 
 const { scenarios } = await readCatalogue()
 
 test('needs follow from the cluster and the faults, and from the declared ones', () => {
   const needs = listNeededCapabilities({
     cluster: { database: true },
-    fault: outOfMemory(),
+    steps: [incident(outOfMemory())],
     requires: ['disk', 'tls'],
   })
   expect(needs).toEqual(['database', 'memory', 'disk'])
@@ -29,21 +24,9 @@ test.for<[string, Scenario | undefined, string, string[]]>([
   ['a freeze', scenario('', { objectives: [], fault: freeze() }), 'docker', ['freezer']],
   ['a freeze', scenario('', { objectives: [], fault: freeze() }), 'kubernetes', []],
   ['a memory limit', scenarios.get('out-of-memory'), 'docker', ['memory']],
-  ['a hung disk in its code', scenarios.get('leader-hangs:disk'), 'docker', ['hangingWrites']],
-  ['any sequence', sequence('', ['kill leader']), 'docker', ['freezer']],
-  [
-    'a hung disk in a sequence',
-    sequence('', ['disk-hangs']),
-    'docker',
-    ['freezer', 'hangingWrites'],
-  ],
+  ['a hung disk', scenarios.get('leader-hangs:disk'), 'docker', ['hangingWrites']],
 ])('%s needs these features of the engine (row %#)', ([, each, target, features]) => {
   expect(listEngineFeatures(each as Scenario, getTarget(target))).toEqual(features)
-})
-
-test('a fault whose need the scenario has not declared is refused', () => {
-  expect(() => checkDeclared([outOfMemory()], ['disk'])).toThrow("requires: ['memory']")
-  expect(() => checkDeclared([outOfMemory()], ['memory'])).not.toThrow()
 })
 
 test('each scenario runs on some target, and at least 40 on each', () => {

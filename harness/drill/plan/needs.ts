@@ -1,8 +1,7 @@
-/** Derives what a scenario needs, from its `requires` list and from its other fields. */
+/** Derives what a scenario needs, from its `requires` list and from its steps. */
 
 import { type Capability, REQUIREMENTS } from '../../cluster/capabilities.ts'
 import type { Target } from '../../cluster/target.ts'
-import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ScenarioObjective } from '../../project/objectives.ts'
 import { findMissingPrerequisite } from '../../runbook/find-procedure.ts'
 import { hasNeed } from '../../runbook/procedure-table.ts'
@@ -10,8 +9,8 @@ import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { FEATURES, type Feature } from '../../sandbox/try-engine.ts'
 import { type ClusterOptions, type NodeCount, Product } from '../../verdict/record/plan.ts'
-import { type Fault, needsPeers } from '../faults/fault.ts'
-import type { Scenario } from '../scenario.ts'
+import { needsPeers } from '../faults/fault.ts'
+import { listFaults, listObjectives, type Scenario } from '../scenario/scenario.ts'
 import { collectProcedures, listBuiltInProcedures } from './procedures.ts'
 
 /** The capability that each cluster option needs. */
@@ -25,33 +24,30 @@ const CAPABILITY_BY_OPTION = {
 
 /** Lists the capabilities that a scenario needs for its cluster, its faults and its code. */
 export function listNeededCapabilities(
-  scenario: Pick<Scenario, 'cluster' | 'fault' | 'requires'>,
+  scenario: Pick<Scenario, 'cluster' | 'steps' | 'requires'>,
 ): readonly Capability[] {
-  const { cluster = {}, fault = [], requires = [] } = scenario
+  const { cluster = {}, requires = [] } = scenario
   const ofCluster = Object.entries(CAPABILITY_BY_OPTION).flatMap(([option, capability]) =>
     cluster[option as keyof typeof CAPABILITY_BY_OPTION] ? capability : [],
   )
-  const ofFaults = [fault].flat().flatMap(({ kind }) => kind.needs ?? [])
+  const ofFaults = listFaults(scenario).flatMap(({ kind }) => kind.needs ?? [])
   const declared = requires.filter((each): each is Capability => each in REQUIREMENTS)
   return [...new Set([...ofCluster, ...ofFaults, ...declared])]
 }
 
 /** Lists the optional features of the container engine that a scenario uses on a target. */
 export function listEngineFeatures(
-  scenario: Pick<Scenario, 'requires' | 'fault'>,
+  scenario: Pick<Scenario, 'requires' | 'steps'>,
   target: Target,
 ): readonly Feature[] {
   if (!target.usesEngineFeatures) return []
-  const { requires = [], fault = [] } = scenario
-  const used = [...requires, ...listFaultRequirements([fault].flat())]
+  const ofFaults = listFaults(scenario).flatMap(({ kind }) => [
+    ...(kind.needs ?? []),
+    ...(FEATURES_BY_FAULT[kind.name] ?? []),
+  ])
+  const used = [...(scenario.requires ?? []), ...ofFaults]
   return (Object.keys(FEATURES) as Feature[]).filter((feature) => used.includes(feature))
 }
-
-/** Lists what a scenario has to declare in `requires` if its code injects these faults. */
-export const listFaultRequirements = (
-  faults: readonly Fault[],
-): readonly (Capability | Feature)[] =>
-  faults.flatMap(({ kind }) => [...(kind.needs ?? []), ...(FEATURES_BY_FAULT[kind.name] ?? [])])
 
 const FEATURES_BY_FAULT: Readonly<Record<string, readonly Feature[]>> = {
   freeze: ['freezer'],
@@ -80,17 +76,6 @@ export function findUnmetNeed(
 export const findFirstTarget = (scenario: Scenario) =>
   TARGETS.find((target) => !findUnmetNeed(target, scenario)) ?? TARGETS[0]
 
-/** @throws {WrongInput} if a fault needs a capability that the scenario has not declared */
-export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {
-  for (const { kind } of faults) {
-    const missing = kind.needs?.find((each) => !declared.includes(each))
-    if (missing === undefined) continue
-    throw new WrongInput(
-      `"${kind.name}" needs the capability "${missing}". Add it to the scenario: requires: ['${missing}']`,
-    )
-  }
-}
-
 /** Returns the only product that can run a scenario. Only OpenBao's standbys serve reads. */
 export const findRequiredProduct = ({ requires }: Scenario): Product | undefined =>
   Product.options.find((product) => requires?.includes(product)) ??
@@ -98,14 +83,13 @@ export const findRequiredProduct = ({ requires }: Scenario): Product | undefined
 
 /** Returns the size of the smallest cluster on which a scenario can run. */
 export function countRequiredNodes(scenario: Scenario): NodeCount {
-  const { cluster = {}, requires = [], body, fault = [], objectives } = scenario
+  const { cluster = {}, requires = [] } = scenario
   if (cluster.nodes !== undefined) return cluster.nodes
   const needsOthers =
     requires.includes('threeNodesOrMore') ||
-    (body && !requires.includes('oneNodeOrMore')) ||
     cluster.secondRegion ||
-    objectives.some(isFailover) ||
-    [fault].flat().some(needsPeers) ||
+    listObjectives(scenario).some(isFailover) ||
+    listFaults(scenario).some(needsPeers) ||
     Object.keys(collectProcedures(scenario)).some((name) => hasNeed(name, 'peers'))
   return needsOthers ? 3 : 1
 }

@@ -13,7 +13,7 @@ import type { Application } from '../../verdict/record/applications.ts'
 import { readCompose } from '../applications/compose.ts'
 import { listFilesBeside } from '../applications/files.ts'
 import type { Plan } from '../record/plan.ts'
-import type { Scenario } from '../scenario.ts'
+import { listObjectives, type Scenario } from '../scenario/scenario.ts'
 
 /** Returns the scenario's own applications, or else the project applications that run in it. */
 export function chooseApplications(
@@ -21,9 +21,9 @@ export function chooseApplications(
   scenario: Scenario,
   project: Project,
 ): Pick<Plan, 'applications' | 'applicationsLeftOut'> {
-  const { fault, body, load, isSequence, cluster } = scenario
-  // Applications would disturb a k6 measurement, and a fault sequence has no repair.
-  const isUsual = (fault ?? body) !== undefined && !load && !isSequence
+  const { steps, load, cluster } = scenario
+  // Applications would disturb a k6 measurement.
+  const isUsual = steps.length > 0 && !load
   const wanted =
     scenario.applications?.map(withRelativePaths) ??
     listProjectApplications(project)
@@ -41,14 +41,21 @@ export function chooseApplications(
 }
 
 /** Whether a scenario lists an objective for applications. */
-export const judgesApplications = ({ objectives }: Scenario): boolean =>
-  objectives.some((each) => (each.kind === 'project' ? each.name : each.kind) === 'application')
+export const judgesApplications = (scenario: Scenario): boolean =>
+  listObjectives(scenario).some(
+    (each) => (each.kind === 'project' ? each.name : each.kind) === 'application',
+  )
 
 /** Resolves a scenario's objectives, with an application objective if any application runs. */
-export function resolveScenarioObjectives(name: string, scenario: Scenario, project: Project) {
+export function resolveScenarioObjectives(
+  name: string,
+  scenario: Scenario,
+  project: Project,
+  listed = listObjectives(scenario),
+) {
   const { applications } = chooseApplications(name, scenario, project)
   const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
-  return applyProjectLimits(name, [...scenario.objectives, ...implicit], project).filter(
+  return applyProjectLimits(name, [...listed, ...implicit], project).filter(
     ({ kind }) => kind !== 'application' || applications !== undefined,
   )
 }

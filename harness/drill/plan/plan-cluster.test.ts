@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
-import type { Scenario } from '../scenario.ts'
+import type { Scenario } from '../scenario/scenario.ts'
 import { readCatalogue } from './catalogue.ts'
 import { planCluster } from './resolve-plan.ts'
 import { resolveSystem } from './system.ts'

@@ -5,17 +5,17 @@ import { k6 } from '../load/k6.ts'
 import { planLoad } from './plan-load.ts'
 
 test('a load with enough requests stays as it is', () => {
-  expect(planLoad('a', k6(), [latency(99, 50)], { project })).toEqual(k6())
+  expect(planLoad('a', k6(), [latency(99, '50ms')], { project })).toEqual(k6())
 })
 
 test('a lower rate makes it longer', () => {
   const slower = { ...project, objectives: { ...project.objectives, latency: { rate: 20 } } }
-  const planned = planLoad('a', k6(), [latency(99, 50)], { project: slower })
+  const planned = planLoad('a', k6(), [latency(99, '50ms')], { project: slower })
   expect(planned).toMatchObject({ perSecond: 20, lengthMs: 55_000 })
 })
 
 test('a limit for lists adds enough of them', () => {
-  const planned = planLoad('a', k6(), [latency(99, 100, { operation: 'list' })], { project })
+  const planned = planLoad('a', k6(), [latency(99, '100ms', { operation: 'list' })], { project })
   expect(planned).toMatchObject({ lists: 0.05, lengthMs: 245_000 })
 })
 

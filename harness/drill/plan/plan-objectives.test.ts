@@ -3,11 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hours, minutes, seconds } from '../../lib/time.ts'
-import { failover, slo } from '../../project/objective-factories.ts'
 import { loadProject } from '../../project/project.ts'
-import { kill } from '../faults/processes.ts'
 import type { Plan } from '../record/plan.ts'
-import { type Scenario, scenario } from '../scenario.ts'
+import type { Scenario } from '../scenario/scenario.ts'
 import { getFailoverWaitMs, getRecoveryWaitMs } from '../timeouts.ts'
 import { readCatalogue } from './catalogue.ts'
 import { findFirstTarget } from './needs.ts'
@@ -58,7 +56,7 @@ describe("the checkout's project", () => {
   })
 })
 
-test('no built-in scenario has a limit or a source of its own, except that of an alert rule', async () => {
+test('no built-in scenario has a limit or a source of its own, except for an alert rule or added latency', async () => {
   const project = projectWith(
     `objectives: { rto: 7h, rpo: 7h, failover: 7h, application: 7h, latency: { p99: 7h, errors: 7% } }
 applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
@@ -66,7 +64,10 @@ applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
   for (const [name, each] of (await readCatalogue()).scenarios) {
     const system = resolveSystem(project, { on: findFirstTarget(each).name })
     const { objectives, ...rest } = resolvePlan(each, { ...server, name, seed: '' }, system)
-    const others = objectives.filter(({ source }) => source !== 'the rule')
+    const others = objectives.filter(
+      ({ source, step = 0 }) =>
+        source !== 'the rule' && !rest.steps[step - 1]?.affects.includes('latency'),
+    )
     const limits = Object.values(limitsOf({ ...rest, objectives: others }))
     expect(
       limits.filter((limit) => ![0, 0.07, hours(7)].includes(limit as number)),
@@ -105,7 +106,7 @@ test.each([
   const project = projectWith(`objectives: { rto: 1h, rpo: 1h, ${text} }`)
   const planned = plan('monitoring:sealed', project, limits)
   expect(planned.cluster.monitoring).toBe('real-time')
-  expect(limitsOf(planned)).toEqual({ 'alert-VaultSealedOrDown': minutes(3) })
+  expect(limitsOf(planned)).toMatchObject({ 'alert-VaultSealedOrDown': minutes(3) })
 })
 
 describe('--limit', () => {
@@ -151,17 +152,6 @@ describe('an objective that arithmetic rules out', () => {
   ])('does not stop %s with %j and %o', (name, text, limits) => {
     expect(() => plan(name, projectWith(text), limits)).not.toThrow()
   })
-})
-
-test('a fault under load needs an enforced objective for the outage', () => {
-  const load = { perSecond: 10, lengthMs: minutes(1), writes: 0.1 }
-  const planWith = (...more: Scenario['objectives']) => {
-    const mine = scenario('Mine', { load, fault: kill('leader'), objectives: [slo(), ...more] })
-    return () => resolvePlan(mine, { ...server, name: 'mine', seed: '' })
-  }
-  expect(planWith()).toThrow('add failover(), rto() or noOutage()')
-  expect(planWith(failover(seconds(1), { informational: true }))).toThrow('add failover()')
-  expect(planWith(failover())).not.toThrow()
 })
 
 test.each([

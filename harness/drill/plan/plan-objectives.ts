@@ -4,11 +4,13 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasAlertLimit, type ScenarioObjective, TIMED } from '../../project/objectives.ts'
 import { type Project, whyRpoIsImpossible, whyRtoIsImpossible } from '../../project/project.ts'
 import { type Procedure, shortenPath } from '../../runbook/procedure.ts'
-import type { Objective } from '../../verdict/record/objectives.ts'
+import { getObjectiveName, type Objective } from '../../verdict/record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
-import type { Scenario } from '../scenario.ts'
+import { listObjectives, type Scenario } from '../scenario/scenario.ts'
+import type { Incident, Step } from '../scenario/steps.ts'
 import { resolveScenarioObjectives } from './plan-applications.ts'
 import { listThresholds } from './plan-load.ts'
+import { scopeObjectives } from './scope-objectives.ts'
 import type { Overrides, System } from './system.ts'
 
 type Limits = NonNullable<Overrides['limit']>
@@ -17,11 +19,11 @@ type Limits = NonNullable<Overrides['limit']>
 export function planObjectives(name: string, scenario: Scenario, system: System): Objective[] {
   const { project, overrides } = system
   const isSlower = needsRealTime(name, scenario, system)
-  const listed = scenario.objectives.map((each) => adaptAlert(each, name, system, isSlower))
-  return resolveScenarioObjectives(name, { ...scenario, objectives: listed }, project)
+  const listed = listObjectives(scenario).map((each) => adaptAlert(each, name, system, isSlower))
+  const resolved = resolveScenarioObjectives(name, scenario, project, listed)
+  return scopeObjectives([...resolved, ...listThresholds(scenario.load, system)], scenario)
     .map((objective) => addSchedule(objective, project))
     .map((objective) => applyLimit(objective, overrides.limit))
-    .concat(listThresholds(scenario.load, system))
 }
 
 /**
@@ -34,7 +36,7 @@ export function needsRealTime(name: string, scenario: Scenario, system: System):
   if (scenario.cluster?.monitoring !== 'quick') return false
   if (cluster.alerts || cluster.config || cluster.raftMultiplier !== 1) return true
   const hasLimit = overrides.limit?.alert !== undefined || hasAlertLimit(name, project)
-  return hasLimit && scenario.objectives.some(({ kind }) => kind === 'alert')
+  return hasLimit && listObjectives(scenario).some(({ kind }) => kind === 'alert')
 }
 
 /** Switches an alert objective to the project's alert, or scales its limit to real time. */
@@ -68,9 +70,10 @@ export function findLimitName(objective: Objective, limits: Limits): string | un
 
 function listLimitNames(objective: Objective): readonly string[] {
   if ('threshold' in objective) return [] // its limit is part of its name
-  if (objective.kind === 'alert') return [objective.id, 'alert']
+  const names = [...new Set([objective.id, getObjectiveName(objective)])]
+  if (objective.kind === 'alert') return [...names, 'alert']
   const isOutage = objective.kind === 'no-outage' && objective.ignoreBelowMs > 0
-  return isOutage || 'withinMs' in objective || 'atMost' in objective ? [objective.id] : []
+  return isOutage || 'withinMs' in objective || 'atMost' in objective ? names : []
 }
 
 /** Applies `--limit`, which also makes an informational objective enforced. */
@@ -131,13 +134,20 @@ export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
 }
 
 /**
- * @param repair the repair procedure, if the durations of its manual steps are assumed
- * @throws {WrongInput} if an enforced objective is impossible to meet, or no objective would judge
- *   an outage under load
+ * @param number the position of a step, from 1
+ * @param repair the step's repair procedure, if the durations of its manual steps are assumed
+ * @throws {WrongInput} if the assumed times alone exceed an enforced limit of the step
  */
-export function checkObjectives(plan: Plan, scenario: Scenario, repair?: Procedure): void {
-  const enforced = plan.objectives.filter(({ isInformational }) => !isInformational)
-  const assumed = listAssumedTimes(plan, scenario, repair)
+export function checkAssumedTimes(
+  plan: Plan,
+  number: number,
+  step: Step,
+  repair?: Procedure,
+): void {
+  const enforced = plan.objectives.filter(
+    (each) => !each.isInformational && (each.step ?? number) === number,
+  )
+  const assumed = step.type === 'incident' ? listAssumedTimes(plan, step, repair) : []
   const assumedMs = assumed.reduce((sum, { ms }) => sum + ms, 0)
   for (const objective of enforced) {
     const why = whyImpossible(objective, assumedMs)
@@ -147,12 +157,6 @@ export function checkObjectives(plan: Plan, scenario: Scenario, repair?: Procedu
     const hint = repair?.isFreeForm ? FREE_FORM_HINT : BUILT_IN_HINT
     const details = objective.kind === 'rpo' ? [] : [...lines, hint]
     throw new WrongInput([`${plan.name}: ${why}${source}`, ...details].join('\n'))
-  }
-  const judgesOutage = enforced.some(({ kind }) => kind === 'recovery' || kind === 'no-outage')
-  if (scenario.load && (scenario.fault ?? scenario.body) && !judgesOutage) {
-    throw new WrongInput(
-      `${plan.name}: the SLO is not enforced during an outage, so nothing would judge one; add failover(), rto() or noOutage()`,
-    )
   }
 }
 
@@ -172,9 +176,8 @@ function whyImpossible(objective: Objective, assumedMs: number): string | undefi
  * Lists the assumed times that are certain to be added to the measured RTO. Only faults that
  * take down all nodes count, because after other faults service may return before the repair.
  */
-function listAssumedTimes({ site }: Plan, { fault = [] }: Scenario, repair?: Procedure) {
-  const kinds = [fault]
-    .flat()
+function listAssumedTimes({ site }: Plan, { injects }: Incident, repair?: Procedure) {
+  const kinds = injects
     .filter(({ kind, selector }) => selector === 'all' || kind.name === 'region-lost')
     .map(({ kind }) => kind.name)
   const needsHosts = kinds.includes('host-destroyed') || kinds.includes('region-lost')

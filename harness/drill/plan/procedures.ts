@@ -7,19 +7,14 @@ import type { Values } from '../../runbook/substitutions.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import type { Seal } from '../../verdict/record/plan.ts'
 import { deriveValues } from '../faults/deletion.ts'
-import { type Scenario, suites } from '../scenario.ts'
+import { listFaults, type Scenario, suites } from '../scenario/scenario.ts'
 
 /** Returns the procedures that a scenario runs, each with the variables that the scenario sets. */
 export function collectProcedures(scenario: Scenario): Readonly<Record<string, Values>> {
-  const { before, repair, body, procedures } = scenario
-  const actions = [before, repair, body].flatMap((action) =>
-    action?.procedure === undefined ? [] : [[action.procedure, action.values ?? {}] as const],
+  const all = scenario.steps.flatMap(({ procedures, faults }) =>
+    procedures.map(({ name, values }) => [name, { ...deriveValues(name, faults), ...values }]),
   )
-  const faults = [scenario.fault ?? []].flat()
-  const all = Object.entries({ ...Object.fromEntries(actions), ...procedures })
-  return Object.fromEntries(
-    all.map(([name, values]) => [name, { ...deriveValues(name, faults), ...values }]),
-  )
+  return Object.fromEntries(all)
 }
 
 /** Lists the procedures of a scenario that the user's runbook does not replace. */
@@ -48,8 +43,8 @@ export const readProcedures = (
     return procedure
   })
 
-const destroysHosts = ({ fault = [], destroysHosts = false }: Scenario): boolean =>
-  destroysHosts || [fault].flat().some(({ kind }) => kind.name === 'host-destroyed')
+const destroysHosts = (scenario: Scenario): boolean =>
+  listFaults(scenario).some(({ kind }) => kind.name === 'host-destroyed')
 
 /**
  * Lists the scenarios that run a procedure, the most typical first. They are sorted by their number

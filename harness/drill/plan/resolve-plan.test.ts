@@ -12,9 +12,10 @@ import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { checkRepository } from '../../sandbox/kubernetes/read-files.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { describeCaveat } from '../../verdict/caveats.ts'
-import { balancerKilled, kill } from '../faults/processes.ts'
+import { balancerKilled } from '../faults/processes.ts'
 import { listInputCaveats } from '../judge/user-inputs.ts'
-import { runbook, type Scenario, scenario } from '../scenario.ts'
+import { type Scenario, scenario } from '../scenario/scenario.ts'
+import { incident, runbook } from '../scenario/steps.ts'
 import { readCatalogue } from './catalogue.ts'
 import { findUnmetNeed } from './needs.ts'
 import { judgesApplications } from './plan-applications.ts'
@@ -63,22 +64,6 @@ test.each(TARGETS)('each scenario of $name has a plan, with unique objectives', 
     expect(new Set(objectives.map(({ id }) => id)).size, name).toBe(objectives.length)
     expect(cluster.raftMultiplier, name).toBeGreaterThan(0)
   }
-})
-
-test.each<[string, Partial<Scenario>, string]>([
-  [
-    'its fault is over before the repair',
-    { fault: kill('all'), lastsMs: seconds(5), repair: runbook('start-nodes') },
-    'leave out one of them',
-  ],
-  [
-    'its fault is never injected',
-    { fault: kill('all'), body: runbook('start-nodes') },
-    'body replaces fault',
-  ],
-])('a scenario is refused when %s', (_, parts, says) => {
-  const mine = scenario('Mine', { objectives: [], ...parts })
-  expect(() => resolvePlan(mine, { ...options, name: 'mine' })).toThrow(says)
 })
 
 test.each([
@@ -242,10 +227,14 @@ test.each([
   ['five nodes', { cluster: { nodes: 5 } }, 'Kubernetes lacks: 5 nodes'],
   ['a database', { cluster: { database: true } }, 'Kubernetes lacks: database'],
   ['a declared need', { requires: ['regions'] }, 'Kubernetes lacks: regions'],
-  ['a fault of the load balancer', { fault: balancerKilled() }, 'Kubernetes lacks: balancer'],
+  [
+    'a fault of the load balancer',
+    { steps: [incident(balancerKilled())] },
+    'Kubernetes lacks: balancer',
+  ],
   [
     'a procedure with ssh',
-    { repair: runbook('restart-balancer') },
+    { steps: [runbook('restart-balancer')] },
     'the procedure restart-balancer',
   ],
 ] as const)('in Kubernetes a plan with %s is refused', (_, parts, says) => {

@@ -1,7 +1,9 @@
+import { basename } from 'node:path'
 import { computeElectionSlackMs, resolveSiteNames } from '../../cluster/cluster.ts'
 import { compareVersions, hasFeature, type Release } from '../../cluster/vault/products.ts'
 import { resolveImageVersion } from '../../lib/packages/recipe.ts'
-import { minutes, seconds } from '../../lib/time.ts'
+import { sum } from '../../lib/sum.ts'
+import { seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { disablesStandbyReads } from '../../project/user-config.ts'
@@ -12,6 +14,7 @@ import { FORMAT, validate } from '../../verdict/record/files.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { listDeletedFolders } from '../faults/deletion.ts'
+import { listEffects } from '../faults/effects.ts'
 import { checkSelector } from '../faults/fault.ts'
 import {
   CLIENTS_UNDER_LOAD,
@@ -20,13 +23,15 @@ import {
   USUAL_CLIENTS,
   WITH_STANDBY_CLIENTS,
 } from '../record/plan.ts'
-import type { Scenario } from '../scenario.ts'
+import { listFaults, type Scenario } from '../scenario/scenario.ts'
+import { listRepairSteps } from '../scenario/steps.ts'
+import { checkSteps } from './check-steps.ts'
 import { findRequiredProduct } from './needs.ts'
 import { checkApplications, chooseApplications } from './plan-applications.ts'
 import { computeMeasurementMs, planLoad } from './plan-load.ts'
 import {
+  checkAssumedTimes,
   checkLimits,
-  checkObjectives,
   findLimitName,
   needsRealTime,
   planObjectives,
@@ -99,7 +104,6 @@ export function resolvePlan(
 ): Plan {
   const { name, product } = variant
   const { project, runbook, target, overrides } = system
-  checkPhases(name, scenario)
   const skipReason = findSkipReason(name, scenario, system)
   if (skipReason !== undefined) throw new WrongInput(explainSkip([name], skipReason))
   const cluster = planCluster(name, scenario, system)
@@ -109,31 +113,36 @@ export function resolvePlan(
   const load = scenario.load && planLoad(name, scenario.load, objectives, system)
   readProcedures(scenario, runbook, target.operator, cluster.seal)
   const names = { ...resolveSiteNames(cluster), hosts: target.listNodeNames(product, cluster) }
-  for (const { selector } of [scenario.fault ?? []].flat()) checkSelector(selector, names)
-  for (const selector of scenario.selectors ?? []) checkSelector(selector, names)
+  for (const { selector } of listFaults(scenario)) checkSelector(selector, names)
   const replacements = [
     ...planReplacements(cluster, variant, system),
     ...checkApplications(clients.applications),
   ]
-  const deletedFolders = [...new Set(listDeletedFolders([scenario.fault ?? []].flat()))]
+  // k6 measures the baseline, and up to three periods of each step.
+  const loadMs = (1 + 3 * scenario.steps.length) * computeMeasurementMs(load)
+  const deletedFolders = [...new Set(listDeletedFolders(listFaults(scenario)))]
   const plan: Plan = {
     format: FORMAT,
     kind: 'drill',
     ...variant,
     title: scenario.title,
     source: scenario.source,
+    steps: scenario.steps.map(({ title, faults, procedures }) => ({
+      title,
+      affects: listEffects(faults),
+      procedures: procedures.map((each) => basename(each.name)),
+    })),
     objectives,
     clients: chooseClientRates(scenario),
     load,
     ...clients,
     ...(deletedFolders.length > 0 && { deletedFolders }),
     steadyMs: seconds(2),
-    holdMs: scenario.holdMs ?? seconds(3),
-    deadlineMs: computeDeadline(scenario, objectives, cluster) + computeMeasurementMs(load),
+    holdMs: scenario.holdMs,
+    deadlineMs: computeDeadline(scenario, objectives, cluster) + loadMs,
     cluster,
     ...planStandbyReads(variant, system),
     ...(overrides.attended && { attended: true as const }),
-    ...(scenario.isSequence && { isSequence: true as const }),
     runbook: planRunbook(runbook, Object.keys(collectProcedures(scenario))),
     sideEffects: project.runbook['side-effects'],
     setup: describeSetup(name, scenario, system, cluster),
@@ -144,17 +153,19 @@ export function resolvePlan(
   }
   // Node strips the types of a user's scenario without checking them.
   const valid = validate(plan, Plan, `scenario ${name}`)
-  // In an attended run, the time of manual steps is measured.
-  const repair = overrides.attended ? undefined : scenario.repair
-  const values = collectProcedures(scenario)[repair?.procedure ?? '']
-  const context = { runbook, values, operator: target.operator, seal: cluster.seal }
-  const procedure = repair?.procedure ? findProcedure(repair.procedure, context) : undefined
-  checkObjectives(valid, scenario, procedure)
+  checkSteps(scenario, valid, target)
+  for (const [i, step] of scenario.steps.entries()) {
+    const [first] = listRepairSteps(step)
+    // In an attended run, the time of manual steps is measured.
+    const [repair] = first?.type === 'procedure' && !overrides.attended ? first.procedures : []
+    const values = collectProcedures(scenario)[repair?.name ?? '']
+    const context = { runbook, values, operator: target.operator, seal: cluster.seal }
+    checkAssumedTimes(valid, i + 1, step, repair && findProcedure(repair.name, context))
+  }
   return valid
 }
 
-const changesCluster = ({ fault, repair, body }: Scenario): boolean =>
-  (fault ?? repair ?? body) !== undefined
+const changesCluster = ({ steps }: Scenario): boolean => steps.length > 0
 
 function chooseClientRates(scenario: Scenario): Plan['clients'] {
   if (scenario.requires?.includes('standbyReads')) return WITH_STANDBY_CLIENTS
@@ -171,17 +182,21 @@ function planStandbyReads(
   return { standbyReads: reachableMs === undefined ? {} : { reachableMs } }
 }
 
-/** Returns the scenario's timeout, extended by its longest time limit, transfers and elections. */
+/** Returns the scenario's timeout, extended by the waits and limits of its steps, transfers and elections. */
 function computeDeadline(scenario: Scenario, objectives: Objective[], cluster: ClusterOptions) {
   const { synthetic, bandwidth = Number.POSITIVE_INFINITY } = cluster
-  const waits = objectives.map((each) =>
-    'withinMs' in each && each.kind !== 'rpo' ? each.withinMs : 0,
-  )
+  const waits = scenario.steps.map((step, i) => {
+    const limits = objectives
+      .filter(({ step: number = i + 1 }) => number === i + 1)
+      .map((each) => ('withinMs' in each && each.kind !== 'rpo' ? each.withinMs : 0))
+    const fixed = [step, ...listRepairSteps(step)].map(({ lastsMs = 0 }) => lastsMs)
+    return sum(fixed) + Math.max(0, ...limits)
+  })
   const transferMs = (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth
   const extraMs = Math.round(
     8 * (estimateLoadMs(synthetic) + transferMs + computeElectionSlackMs(cluster)),
   )
-  return (scenario.deadlineMs ?? minutes(5)) + Math.max(0, ...waits) + extraMs
+  return scenario.timeoutMs + sum(waits) + extraMs
 }
 
 const planSite = ({ site }: Project): Plan['site'] => ({
@@ -189,20 +204,6 @@ const planSite = ({ site }: Project): Plan['site'] => ({
   commander: site['incident-commander'],
   operator: site.operator,
 })
-
-/** @throws {WrongInput} if the fault would end before its repair, or never be injected */
-function checkPhases(name: string, scenario: Scenario): void {
-  const { body, fault, lastsMs, aloneMs, repair } = scenario
-  const refuse = (why: string): never => {
-    throw new WrongInput(`${name}: ${why}`)
-  }
-  if (body && (fault ?? lastsMs ?? aloneMs ?? repair) !== undefined) {
-    refuse('body replaces fault and repair, so inject and repair inside body')
-  }
-  if (repair && lastsMs !== undefined) {
-    refuse('the fault is over after lastsMs, so repair has nothing to do: leave out one of them')
-  }
-}
 
 /** Merges the cluster options of a scenario into those of the system. */
 export function planCluster(name: string, scenario: Scenario, system: System): ClusterOptions {

@@ -4,7 +4,7 @@
  */
 
 import { hash } from 'node:crypto'
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import type { ServerFiles } from '../../cluster/target.ts'
 import { fingerprint } from '../../lib/code-version.ts'
@@ -27,7 +27,7 @@ import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES, type Setup } from '../../verdict/record/plan.ts'
 import { BUILT_IN_SCRIPTS } from '../load/k6.ts'
 import { hashScript } from '../load/script-files.ts'
-import type { Scenario } from '../scenario.ts'
+import type { Scenario } from '../scenario/scenario.ts'
 import { chooseApplications } from './plan-applications.ts'
 import { chooseScript } from './plan-load.ts'
 import { collectProcedures } from './procedures.ts'
@@ -112,7 +112,7 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
     ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
   ]
   const isBuiltIn = getProcedureOrigin(name, options.runbook) === 'built-in'
-  return { part: `procedure ${name}`, value: isBuiltIn ? 'built-in' : digest(read) }
+  return { part: `procedure ${basename(name)}`, value: isBuiltIn ? 'built-in' : digest(read) }
 }
 
 const toSetup = (parts: Readonly<Record<string, string | number | undefined>>): Setup =>

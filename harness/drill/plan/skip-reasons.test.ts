@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CHECKOUT } from '../../../tests/support/checkout.ts'
+import { slo } from '../../project/objective-factories.ts'
 import { DEFAULT_PROJECT, loadProject } from '../../project/project.ts'
 import { ProjectFile } from '../../project/schema.ts'
-import { type Scenario, scenario } from '../scenario.ts'
+import { type Scenario, scenario } from '../scenario/scenario.ts'
+import { runbook } from '../scenario/steps.ts'
 import { readCatalogue } from './catalogue.ts'
-import { checkScenario } from './check-scenario.ts'
 import { findSkipReason } from './skip-reasons.ts'
 import { resolveSystem } from './system.ts'
 
@@ -34,7 +35,7 @@ test.each<[Requirement, object, string]>([
 })
 
 test('a scenario cannot require both products', () => {
-  expect(() => checkScenario('', requiring('vault', 'openbao'))).toThrow('at most one product')
+  expect(() => requiring('vault', 'openbao')).toThrow('at most one product')
 })
 
 test('a scenario is not applicable only if the engine lacks a feature that it uses', () => {
@@ -43,7 +44,7 @@ test('a scenario is not applicable only if the engine lacks a feature that it us
   expect(findSkipReason('', requiring('freezer'), system, { lacks })?.why).toBe(
     'needs a container engine that can freeze a container',
   )
-  expect(findSkipReason('', requiring('hangingWrites'), system, { lacks })).toBeUndefined()
+  expect(findSkipReason('', requiring('memory'), system, { lacks })).toBeUndefined()
 })
 
 const loading = (perSecond: number, rest?: Partial<Scenario>) =>
@@ -52,7 +53,12 @@ const loading = (perSecond: number, rest?: Partial<Scenario>) =>
 test.each<[string, Scenario, number, string?]>([
   ['a load of 250 requests a second', loading(250), 2],
   ['a load of 251', loading(251), 3],
-  ['a load with a procedure', loading(90, { procedures: { backup: {} } }), 3],
+  ['a load with a procedure', loading(90, { steps: [runbook('backup')] }), 2],
+  [
+    'an SLO during a procedure',
+    loading(90, { steps: [runbook('backup', { objectives: [slo()] })] }),
+    3,
+  ],
   ['a load in Kubernetes', loading(90), 3, 'kubernetes'],
 ])('%s needs its cores', (_, tested, cores, on = 'docker') => {
   const system = resolveSystem(DEFAULT_PROJECT, { on })

@@ -16,7 +16,7 @@ import { TARGETS } from '../../sandbox/targets.ts'
 import { FEATURES, type MissingFeatures } from '../../sandbox/try-engine.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import { describeNotApplicable } from '../../verdict/record/run-header.ts'
-import type { Scenario } from '../scenario.ts'
+import { listFaults, listObjectives, type Scenario } from '../scenario/scenario.ts'
 import {
   countRequiredNodes,
   findRequiredProduct,
@@ -25,6 +25,7 @@ import {
 } from './needs.ts'
 import { chooseApplications, judgesApplications } from './plan-applications.ts'
 import { collectProcedures, listBuiltInProcedures } from './procedures.ts'
+import { judgesProcedureLatency } from './scope-objectives.ts'
 import { SEAL_TITLES, type SkipReason, type System } from './system.ts'
 
 /** What a run learns only from the container engine. */
@@ -85,8 +86,8 @@ function checkEngine(scenario: Scenario, { target }: System, lacks: MissingFeatu
 const REQUESTS_PER_CORE = 250
 
 /**
- * Returns the cores that a load test needs: for the idle cluster, the requests and its procedures.
- * Any other scenario needs none, because it tolerates a slow host.
+ * Returns the cores that a load test needs: for the idle cluster, the requests, and a procedure
+ * during which the SLO applies. Any other scenario needs none, because it tolerates a slow host.
  * @param rate the project's requests per second, if it sets them
  */
 export function countRequiredCores(scenario: Scenario, target: Target, rate?: number): number {
@@ -95,7 +96,7 @@ export function countRequiredCores(scenario: Scenario, target: Target, rate?: nu
   // A doubling load keeps its own rates, and only the first is judged.
   // The rate of a script is unknown, and counts as one core.
   const perSecond = (load.doublings || load.script ? undefined : rate) ?? load.perSecond ?? 1
-  const ofProcedures = Object.keys(collectProcedures(scenario)).length > 0 ? 1 : 0
+  const ofProcedures = judgesProcedureLatency(scenario) ? 1 : 0
   return target.cores + Math.ceil(perSecond / REQUESTS_PER_CORE) + ofProcedures
 }
 
@@ -192,17 +193,17 @@ function checkConfig({ cluster = {}, requires }: Scenario, system: System) {
 }
 
 function checkAlerts(name: string, scenario: Scenario, { project, cluster: { alerts } }: System) {
-  const { cluster, objectives, fault = [], metrics = [] } = scenario
+  const { cluster } = scenario
   if (alerts === undefined || cluster?.monitoring === undefined) return undefined
   const { withinMs, rules } = alerts
   if (cluster.alerts !== undefined) return 'tests alert rules of its own, not those of alerts.rules'
-  const unread = [fault]
-    .flat()
+  const unread = listFaults(scenario)
     .flatMap(({ kind, settings }) => kind.getMetric?.(settings) ?? [])
-    .concat(metrics)
     .find((metric) => !rules.includes(metric))
   if (unread !== undefined) return `changes the metric ${unread}, which none of your rules reads`
-  const wanted = objectives.flatMap((each) => (each.kind === 'alert' ? each.alert : []))
+  const wanted = listObjectives(scenario).flatMap((each) =>
+    each.kind === 'alert' ? each.alert : [],
+  )
   const hasEntry = Object.hasOwn(project.alerts?.scenarios ?? {}, name)
   if (hasEntry && new Set(wanted).size > 1) {
     return 'names several alerts itself; remove its entry from alerts.scenarios'

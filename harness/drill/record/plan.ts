@@ -79,6 +79,14 @@ export const LoadPlan = z.strictObject({
 })
 export type LoadPlan = z.infer<typeof LoadPlan>
 
+/** One step of the scenario. An incident is a step with faults. */
+const PlannedStep = z.strictObject({
+  title: z.string(),
+  /** What the faults of the step affect; see `EFFECTS` in `drill/faults/fault.ts`. */
+  affects: Texts,
+  procedures: Texts,
+})
+
 /**
  * The plan of a scenario and its objectives, as plain data. It is made once, from the scenario and the
  * options of the command line, and written to `plan.json` before anything starts.
@@ -89,6 +97,7 @@ export const Plan = AnyPlan.extend({
   upgradeTo: z.string().optional(),
   /** Decides every random choice of the run. */
   seed: z.string(),
+  steps: list(PlannedStep),
   clients: ClientsPlan,
   load: LoadPlan.optional(),
   /** How long clients are watched before the fault, and after service is back. */
@@ -105,11 +114,6 @@ export const Plan = AnyPlan.extend({
   standbyReads: z.strictObject({ reachableMs: Ms.optional() }).optional(),
   /** The run stops at each manual step, and asks who has done it. */
   attended: z.literal(true).optional(),
-  /**
-   * The scenario is an arbitrary sequence of steps. One fault may end another, and no procedure is
-   * required to restore service.
-   */
-  isSequence: z.literal(true).optional(),
   /** The folders of `secret/` that the faults delete. A client writes to each until then. */
   deletedFolders: list(z.string()).optional(),
   /** The applications that run during the scenario. */

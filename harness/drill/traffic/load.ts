@@ -116,7 +116,7 @@ function buildKeyValueEnvironment(load: LoadPlan, forMs: number) {
 }
 
 /** A running k6. */
-class Load {
+export class Load {
   readonly #generator: LoadGenerator
   readonly #cluster: Cluster
   readonly #plan: PlanWithLoad

@@ -61,6 +61,12 @@ export class Clients {
     )
   }
 
+  /** While clients are served: since when, on the run's clock. */
+  get servedSince(): number {
+    const lanes = this.status.lanes.filter(({ lane }) => lane === 'read' || lane === 'write')
+    return Math.max(...lanes.map(({ since }) => since))
+  }
+
   async waitUntilRunning(): Promise<void> {
     await this.#until('the clients are running', () => this.status, 30_000).catch((error) => {
       this.#child.process.kill('SIGKILL')

@@ -4,7 +4,6 @@ import { emptyBucket } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import type { Controls } from '../../cluster/controls.ts'
 import { getDataDisk } from '../../cluster/disks.ts'
-import { waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
 import { listRegions, nameRegion, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
 import { readHcl } from '../../lib/hcl.ts'
@@ -77,7 +76,7 @@ export class DockerCluster extends DockerStack {
   }
 
   /** Removes the operator's host and the backups. Returns false if the cluster is not reusable. */
-  override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
+  override async reset(): Promise<boolean> {
     const { dns, monitoring, options } = this.data
     // An alert, a DNS record or a database user of this scenario could affect the next one.
     const hasMoreState = dns !== undefined || monitoring !== undefined || options.database === true
@@ -88,18 +87,10 @@ export class DockerCluster extends DockerStack {
       for (const node of this.nodes) {
         if ((await this.server(node).memoryLimit()) !== undefined) return false
       }
-      if (restart) {
-        // Stop all servers first. One that starts while others stop may lose an election, and would
-        // carry that state into the next scenario.
-        await Promise.all(this.nodes.map((node) => this.server(node).stop()))
-        await Promise.all(this.nodes.map((node) => this.server(node).start()))
-        const wait = { withinMs: seconds(20) }
-        await Promise.all(this.nodes.map((node) => waitUntilNodeServes(this, node, wait)))
-      }
       await Promise.all(this.nodes.map((node) => this.server(node).resetFailed()))
       await this.container('operator').remove()
       await emptyBucket(this.data.awsUrl, this.names.bucket)
-      await this.waitUntilHealthy({ withinMs: seconds(restart ? 20 : 5) + this.electionSlackMs })
+      await this.waitUntilHealthy({ withinMs: seconds(5) + this.electionSlackMs })
       return (await this.findLeftovers()).length === 0
     } catch {
       return false // the caller starts a new cluster

@@ -1,12 +1,13 @@
 import { formatMs } from '../../lib/time.ts'
-import type { Objective } from '../record/objectives.ts'
+import type { Objective, Period } from '../record/objectives.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
 
 type Description = Pick<ObjectiveResult, 'label' | 'target' | 'limit'>
 
 /** Returns an objective's label and target for the table of results, such as `RTO` and `30 min`. */
 export function describeObjective(objective: Objective): Description {
-  const label = getObjectiveLabel(objective)
+  const { step } = objective
+  const label = `${getObjectiveLabel(objective)}${step === undefined ? '' : `, step ${step}`}`
   if (objective.kind === 'errors') {
     const limit = objective.atMost
     return { label, target: `${Number((100 * limit).toPrecision(6))} %`, limit }
@@ -27,6 +28,17 @@ export function describeObjective(objective: Objective): Description {
 /** Returns a text such as `RTO (target 30 min)`. */
 export const formatObjectiveName = ({ label, target }: Description): string =>
   target === undefined ? label : `${label} (target ${target})`
+
+/** Names a period, such as `baseline` or `repair of step 2`. */
+export const describePeriod = ({ kind, step }: Period): string =>
+  ({
+    baseline: 'baseline',
+    step: `step ${step}`,
+    fault: `fault of step ${step}`,
+    repair: `repair of step ${step}`,
+    hold: `end of step ${step}`,
+    after: `after step ${step}`,
+  })[kind]
 
 const MEASURES = {
   files: 'Backup files',

@@ -27,6 +27,7 @@ const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: strin
   'made-flapping': ['passed', 'clients were served for 1.9 s at the end, which is nearly the 2 s'],
   'made-harness-died': ['error', 'what the harness broke is no verdict on the cluster'],
   'made-load-slow-before': ['failed', 'the host was idle, and the SLO is enforced before a fault'],
+  'quorum-loss-disks-lost': ['failed', RUNS_AGAIN],
   'vault-leader-crash-overloaded': ['failed', RUNS_AGAIN],
   'vault-standby-loss-overloaded': ['failed', RUNS_AGAIN],
 }

@@ -19,6 +19,7 @@ export function buildTimeline(
   const from = findPhaseStart({ phases }, 'steady') ?? 0
   return {
     phases,
+    periods: listPeriods(events),
     watched: { from, to: requests.at(-1)?.at ?? phases.at(-1)?.to ?? from },
     faults: listInjectedFaults(events),
     leaders: listLeaderTerms(history),
@@ -54,6 +55,17 @@ function listPhases(events: readonly Event[]): Timeline['phases'] {
   const end = events.at(-1)?.at ?? 0
   const starts = ofType(events, 'phase')
   return starts.map(({ name, at }, i) => ({ name, from: at, to: starts[i + 1]?.at ?? end }))
+}
+
+function listPeriods(events: readonly Event[]): Timeline['periods'] {
+  const end = events.at(-1)?.at ?? 0
+  const starts = ofType(events, 'period')
+  return starts.map(({ kind, step, at }, i) => ({
+    kind,
+    step,
+    from: at,
+    to: starts[i + 1]?.at ?? end,
+  }))
 }
 
 export const findPhaseStart = (

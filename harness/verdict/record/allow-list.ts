@@ -140,7 +140,7 @@ const EVENTS: EventRules<CommonEvent> = {
   },
   wait: {},
   'last-pass': { run: 'name', changes: 'sentence' },
-  skipped: { step: 'name', why: 'sentence' },
+  period: names('kind'),
   unresponsive: { node: 'name', dump: 'omit' },
   snapshot: names('sha256'),
   restore: names('sha256'),
@@ -204,6 +204,7 @@ export const PLAN_RULES = {
   ...names('kind', 'name', 'title', 'source', 'product', 'version', 'changes'),
   objectives: {
     ...names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
+    periods: names('kind'),
     ...names('metric', 'expression'),
     threshold: names('filter'),
   },

@@ -3,6 +3,22 @@ import { z } from 'zod'
 /** A duration in milliseconds. */
 const Limit = z.number().nonnegative()
 
+/** A part of a drill. It ends where the next one begins. */
+export const Period = z.strictObject({
+  /**
+   * - `baseline`: before the first step
+   * - `step`: a procedure, a wait or code runs
+   * - `fault`: the faults of an incident are injected, and left alone
+   * - `repair`: the incident's repair runs
+   * - `hold`: the remaining faults are healed, clients are served, and all nodes return
+   * - `after`: the incident has ended
+   */
+  kind: z.enum(['baseline', 'step', 'fault', 'repair', 'hold', 'after']),
+  /** The position of the scenario's step, from 1. The baseline has 0. */
+  step: z.int().nonnegative(),
+})
+export type Period = z.infer<typeof Period>
+
 const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind, shape: Shape) =>
   z.strictObject({
     kind: z.literal(name),
@@ -10,6 +26,10 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
     source: z.string().optional(),
     /** An informational objective is measured and reported, but cannot fail a run. */
     isInformational: z.boolean().optional(),
+    /** The step of the scenario that the objective judges. If unset, it judges the whole run. */
+    step: z.int().positive().optional(),
+    /** For an objective of the load: the periods in which it applies. */
+    periods: z.array(Period).readonly().optional(),
     ...shape,
   })
 
@@ -108,3 +128,19 @@ export const Objective = z.discriminatedUnion('kind', [
 export type Objective = z.infer<typeof Objective>
 
 export type ObjectiveOf<Kind extends Objective['kind']> = Extract<Objective, { kind: Kind }>
+
+/** Whether an objective is judged from the requests of k6. */
+export const isOfLoad = (objective: Objective): objective is ObjectiveOf<'latency' | 'errors'> =>
+  objective.kind === 'latency' || objective.kind === 'errors'
+
+/** Whether an objective of the load applies in a period. */
+export const isEnforcedIn = ({ periods = [] }: Objective, { kind, step }: Period): boolean =>
+  periods.some((each) => each.kind === kind && each.step === step)
+
+/** Whether an objective judges the outages of a step. */
+export const coversOutages = ({ kind, step }: Objective, number: number): boolean =>
+  (kind === 'recovery' || kind === 'no-outage') && (step === undefined || step === number)
+
+/** Returns an ID without the suffix that makes it unique among the steps: `rto` for `rto@3`. */
+export const getObjectiveName = ({ id }: Pick<Objective, 'id'>): string =>
+  id.replace(/@\d+(-repair)?$/, '')

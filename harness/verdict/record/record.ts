@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { INSTANCE_FIELDS, SYMPTOMS } from './applications.ts'
 import { Format, list, Ms, PathBelow } from './files.ts'
+import { Period } from './objectives.ts'
 
 /**
  * A run of one scenario is a folder:
@@ -29,7 +30,6 @@ export const Phase = z.enum([
   'body',
   'heal',
   'hold',
-  'return',
   'applications',
   'read-back',
   'collect',
@@ -176,7 +176,6 @@ export const DOUBTS = [
    */
   'fault-ended',
   'input-changed',
-  'step-skipped',
   /** A snapshot test lacked something, such as a key. */
   'not-tested',
   /** The scenario declared itself inconclusive. */
@@ -198,6 +197,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
   /** The newest earlier run in which the scenario passed, and how this run's plan differs. */
   event('last-pass', { run: z.string(), changes: list(z.string()) }),
   event('phase', { name: Phase }),
+  /** A period of the scenario begins, and the previous one ends. */
+  event('period', Period.shape),
   /** The wall-clock time, which aligns server logs and k6 samples with the run's clock. */
   event('clock', { utc: z.iso.datetime() }),
   event('cluster', {
@@ -241,8 +242,6 @@ export const CommonEvent = z.discriminatedUnion('type', [
   }),
   /** A fixed sleep in a scenario or procedure. */
   event('wait', Span.shape),
-  /** A step of a fault sequence was not possible in the cluster's state. */
-  event('skipped', { step: z.string(), why: z.string() }),
   /**
    * A running server has not responded since `from`, and no fault explains that. `dump` is the path
    * of its goroutine dump in the scenario's folder, if it wrote one.

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { type Caveat, dedupeCaveats } from '../caveats.ts'
 import { INSTANCE_FIELDS } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
-import { Objective } from './objectives.ts'
+import { Objective, Period } from './objectives.ts'
 import { Product } from './plan.ts'
 import { DeliveredAlert, DOUBTS, InjectedFault, PerformedStep, Phase, Span } from './record.ts'
 
@@ -113,18 +113,6 @@ export const isUnjudged = ({
 }: Pick<StoredVerdict, 'result' | 'reasons'>): boolean =>
   result === 'error' && reasons.includes('judge-error')
 
-/** The SLO in one phase of a run. */
-const SloPhase = z.strictObject({
-  /** In the phase `procedure`, clients are served again while the procedure still runs. */
-  name: z.enum(['before', 'outage', 'procedure', 'after']),
-  /** If false, the value is only informational. */
-  isEnforced: z.boolean(),
-  requests: z.number(),
-  /** In the unit of the objective. Unset if too many requests failed to compute the percentile. */
-  value: z.number().optional(),
-})
-export type SloPhase = z.infer<typeof SloPhase>
-
 /** One objective or check, and what was measured. */
 const StoredObjective = z.strictObject({
   id: z.string(),
@@ -149,7 +137,6 @@ const StoredObjective = z.strictObject({
   hasEnded: z.boolean().optional(),
   /** The objective's limit: milliseconds, or a fraction for the error rate. */
   limit: z.number().optional(),
-  phases: list(SloPhase).optional(),
   reason: Reason.optional(),
 })
 
@@ -164,7 +151,7 @@ const ObjectiveResult = StoredObjective.extend({
   measured: z.string(),
   /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
   detail: z.string().optional(),
-  /** When the target was used up, if assumed time or a wait for an alert has moved that instant. */
+  /** When the target was used up, if assumed time, an alert or an earlier step may have moved that. */
   limitAt: Ms.optional(),
   /** The objective is a time that was missed on a busy host. */
   wasHostBusy: z.literal(true).optional(),
@@ -215,6 +202,8 @@ export type InstanceOnTimeline = z.infer<typeof InstanceOnTimeline>
  */
 const Timeline = z.strictObject({
   phases: list(Span.extend({ name: Phase })),
+  /** The periods of a drill's steps. Other kinds of run have none. */
+  periods: list(Period.extend(Span.shape)),
   /** The observed period: from the start of the steady phase to the last client request. */
   watched: Span,
   faults: list(FaultOnTimeline),
@@ -305,6 +294,19 @@ const Cause = z.strictObject({
 })
 export type Cause = z.infer<typeof Cause>
 
+/** The requests of one operation in one period. The percentiles leave out failed requests. */
+const LatencyRow = z.strictObject({
+  period: z.string(),
+  /** Whether an SLO applies in the period. */
+  isEnforced: z.boolean(),
+  operation: z.string(),
+  requests: z.number(),
+  failed: z.number(),
+  p50: Ms.optional(),
+  p99: Ms.optional(),
+})
+export type LatencyRow = z.infer<typeof LatencyRow>
+
 /** The result of a run, with its wording and timeline. It is derived from the record alone. */
 export const Verdict = StoredVerdict.extend({
   title: z.string(),
@@ -313,6 +315,8 @@ export const Verdict = StoredVerdict.extend({
   procedures: z.string().optional(),
   /** The version of k6, if it ran. */
   k6Version: z.string().optional(),
+  /** The requests of k6, by period and operation. */
+  latencies: list(LatencyRow).optional(),
   /** The sentence for the headline: why the run did not pass, or its main results. */
   because: z.string(),
   /** What explains `because`. Unset if the run passed. */

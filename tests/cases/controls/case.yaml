@@ -155,7 +155,7 @@ runs:
     edits:
       - - scenarios/kms-outage.scenario.ts
         - "fault: awsUnreachable('all'),"
-        - "fault: [awsUnreachable('all'), kill('all')],"
+        - "fault: [awsUnreachable('all'), kill('first,second,third')],"
     command: run kms-outage:refused --product vault
     result: failed
     fails-with:

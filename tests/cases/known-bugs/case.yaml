@@ -63,7 +63,8 @@ runs:
   - name: gives-up-lead
     command: run known-bug:gives-up-lead --project tests/scenarios --product vault --vault-version 2.0.1
     result: failed
-    fails-with: [{ check: step-down-time }]
+    alone: true
+    prints: [✗ Failover] # either step-down can be the slow one
   - name: keeps-lead
     command: run known-bug:keeps-lead --project tests/scenarios --product vault --vault-version 2.0.1
     alone: true

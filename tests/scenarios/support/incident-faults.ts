@@ -1,7 +1,9 @@
-import { aim, type Cluster, type Fault, type FaultKind, minutes, NotYet } from 'vault-drill'
+import { aim, type Fault, NotYet } from 'vault-drill'
+import type { Cluster } from '../../../harness/cluster/cluster.ts'
 import { waitUntilNodeServes } from '../../../harness/cluster/form-cluster.ts'
-import { startTools } from '../../../harness/drill/faults/fault.ts'
+import { type FaultKind, startTools } from '../../../harness/drill/faults/fault.ts'
 import { each } from '../../../harness/drill/faults/processes.ts'
+import { minutes } from '../../../harness/lib/time.ts'
 import { getNodeId } from '../../../harness/project/network.ts'
 import {
   findDenial,
@@ -11,6 +13,7 @@ import {
 
 const AUDIT_LOG_OF_ROOT: FaultKind = {
   name: 'audit-log-of-root',
+  affects: ['requests'],
   description: 'gives the audit log of each node to root, and makes the leader step down',
   selectors: ['all'],
   isRepairable: true,
@@ -35,6 +38,7 @@ const loopbackOf = ({ names }: Cluster): string => `127.0.0.1:${names.clusterPor
 
 const DEAD_VOTER: FaultKind = {
   name: 'dead-voter',
+  affects: ['requests'],
   description: 'restarts the cluster with a further Raft voter, whose host does not exist',
   selectors: ['all'],
   isRepairable: true,
@@ -52,6 +56,7 @@ const DEAD_VOTER: FaultKind = {
 
 const LOOPBACK_ADDRESS: FaultKind = {
   name: 'loopback-address',
+  affects: ['requests'],
   description:
     'restarts the cluster with the loopback address as the Raft address of the last node',
   selectors: ['all'],

@@ -40,7 +40,7 @@ test('docs/postconditions.md is up to date (vitest --update writes it)', async (
 
 <!-- Generated from harness/runbook/procedure-table.ts. -->
 
-A procedure that reaches its end must have done its job. vault-drill checks this in scenarios, in \`explore\` and in \`runbook run\`. It looks at the cluster and at AWS, not at the commands. So each row also applies to your procedure of that name. A missed condition ends the scenario as FAILED. In a verdict, its ID begins with \`postcondition:\`.
+A procedure that reaches its end must have done its job. vault-drill checks this in scenarios and in \`runbook run\`. It looks at the cluster and at AWS, not at the commands. So each row also applies to your procedure of that name. A missed condition ends the scenario as FAILED. In a verdict, its ID begins with \`postcondition:\`.
 
 A node is healthy if autopilot says so, and if it applies the leader's last Raft entry within 2 s. A node that gets one snapshot after the other does not.
 

@@ -80,9 +80,9 @@ export class LocalCluster extends KubernetesStack {
     return buildKubernetesCapabilities(this)
   }
 
-  override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
+  override async reset(): Promise<boolean> {
     if (this.origin === undefined || this.wasChanged) return false
-    return resetVault(this, this.origin.installed, restart).catch(() => false)
+    return resetVault(this, this.origin.installed).catch(() => false)
   }
 
   async rootShell(node: string): Promise<Shell> {

@@ -39,7 +39,7 @@ afterAll(async () => {
   await removeRun(engine.docker, run)
 })
 
-const reset = () => cluster.reset({ restart: false })
+const reset = () => cluster.reset()
 const restartsOf = async (node: string) =>
   (await cluster.pod(node))?.status.containerStatuses?.[0]?.restartCount
 
@@ -127,5 +127,5 @@ test('a reinstallation leaves nothing, and may have another seal', async () => {
   expect(paths.filter((path) => path.includes('/left'))).toEqual([])
   const status = await cluster.vault('vault-2').call('GET', 'sys/seal-status')
   expect(status).toMatchObject({ type: 'shamir', sealed: false })
-  expect(await cluster.reset({ restart: true })).toBe(true)
+  expect(await reset()).toBe(true)
 })

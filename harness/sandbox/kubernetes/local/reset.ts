@@ -20,14 +20,9 @@ const REPLACEABLE =
 /**
  * Keeps Vault with its data, and removes the operator's host, the backups, the events and the logs.
  * @param installed the objects after the installation
- * @param restart whether to replace all pods
  * @returns false if the scenario left other changes, so that Vault cannot be reused
  */
-export async function resetVault(
-  cluster: KubernetesStack,
-  installed: Inventory,
-  restart: boolean,
-): Promise<boolean> {
+export async function resetVault(cluster: KubernetesStack, installed: Inventory): Promise<boolean> {
   const { kubernetes, data } = cluster
   const changed = diffInventories(installed, await takeInventory(kubernetes))
   if (changed.some((path) => !REPLACEABLE.test(path))) return false
@@ -36,7 +31,7 @@ export async function resetVault(
     removeContainers(cluster, (name) => /^(aws$|transit)|-tools$/.test(name)),
     emptyBucket(data.awsUrl, cluster.names.bucket),
     areHostsClean(kubernetes),
-    ...cluster.nodes.map((node) => renewPod(cluster, node, restart)),
+    ...cluster.nodes.map((node) => renewPod(cluster, node)),
   ])
   if (!isClean) return false
   await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30) + cluster.electionSlackMs))
@@ -57,9 +52,9 @@ async function areAsInstalled(cluster: KubernetesStack): Promise<boolean> {
 }
 
 /** Replaces a pod that has restarted, because the kubelet would back off after its next crash. */
-async function renewPod(cluster: KubernetesStack, node: string, always: boolean): Promise<void> {
+async function renewPod(cluster: KubernetesStack, node: string): Promise<void> {
   const old = await cluster.pod(node)
-  if (!always && old?.status.containerStatuses?.[0]?.restartCount === 0) return
+  if (old?.status.containerStatuses?.[0]?.restartCount === 0) return
   // A grace period of 1 s cuts `preStop` short. With 0, two servers could share the disk.
   await cluster.deletePod(node, seconds(30), '?gracePeriodSeconds=1')
   await waitUntilNodeServes(cluster, node, { withinMs: seconds(60), everyMs: 100 })

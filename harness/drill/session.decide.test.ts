@@ -1,7 +1,7 @@
 import { testDecision } from '../../tests/support/test-decision.ts'
 import { Secret } from '../lib/secret.ts'
 import { ExecTimeoutError } from '../sandbox/engine/containers.ts'
-import * as decide from './drill.decide.ts'
+import * as decide from './session.decide.ts'
 
 const event = (expected: string, found: string, holds: boolean) => ({
   type: 'check',

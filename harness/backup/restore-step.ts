@@ -1,29 +1,35 @@
 import { createReadStream } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Drill } from 'vault-drill'
-import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
-import { isolateInContainers } from '../../harness/backup/isolation/containers.ts'
-import { judgeContents } from '../../harness/backup/judge/contents.ts'
-import { readContents } from '../../harness/backup/read-contents.ts'
-import { restore } from '../../harness/backup/restore.ts'
-import { resolveSealAccess } from '../../harness/backup/seal/seal.ts'
-import { CREDENTIALS, REGION } from '../../harness/cluster/aws/aws.ts'
-import { readSnapshot } from '../../harness/cluster/snapshot/snapshot.ts'
-import { inNewFolder, save, unpackSource } from '../../harness/cluster/snapshot/unpack.ts'
-import { buildTransitSettings } from '../../harness/cluster/vault/transit.ts'
-import { listBackups } from '../../harness/drill/checks/postconditions/backups.ts'
-import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
-import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
-import { resolveImages } from '../../harness/sandbox/images/images.ts'
+import { CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
+import { readSnapshot } from '../cluster/snapshot/snapshot.ts'
+import { inNewFolder, save, unpackSource } from '../cluster/snapshot/unpack.ts'
+import { buildTransitSettings } from '../cluster/vault/transit.ts'
+import { listBackups } from '../drill/checks/postconditions/backups.ts'
+import { type Action, step } from '../drill/scenario/steps.ts'
+import { type Session, withSession } from '../drill/session.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { removeRun } from '../sandbox/engine/sweep.ts'
+import { resolveImages } from '../sandbox/images/images.ts'
+import { startIsolatedServer } from './isolated-server.ts'
+import { isolateInContainers } from './isolation/containers.ts'
+import { judgeContents } from './judge/contents.ts'
+import { readContents } from './read-contents.ts'
+import { restore } from './restore.ts'
+import { resolveSealAccess } from './seal/seal.ts'
 
 /**
  * Restores the newest stored snapshot into an isolated server, and reads its secrets. The postcondition
  * of `backup` only inspects the file, because a restore takes 10 s.
+ * @example steps: [runbook('backup'), backupRestores()]
  */
-export const checkRestore = (drill: Drill): Promise<void> =>
+export const backupRestores = (): Action =>
+  step('an isolated server restores the newest backup', withSession(checkRestore))
+
+const checkRestore = (drill: Session): Promise<void> =>
   inNewFolder(async (folder) => {
     const found = await findNewest(drill.cluster, folder)
+    if ((await drill.backups()).length === 0) return drill.inconclusive('no backup is stored')
     // An encrypted backup cannot be restored here. The postcondition has already reported that.
     if (found === undefined) return
     const title = 'an isolated server restores the backup, and reads all its secrets'
@@ -32,7 +38,10 @@ export const checkRestore = (drill: Drill): Promise<void> =>
     )
   })
 
-async function findNewest(cluster: Drill['cluster'], folder: string): Promise<string | undefined> {
+async function findNewest(
+  cluster: Session['cluster'],
+  folder: string,
+): Promise<string | undefined> {
   for (const file of (await listBackups(cluster)).toReversed()) {
     for await (const { content } of unpackSource(file, folder)) {
       if (content !== undefined) return await save(content, folder)
@@ -42,7 +51,7 @@ async function findNewest(cluster: Drill['cluster'], folder: string): Promise<st
 }
 
 async function restoreAndRead(
-  { cluster, signal }: Drill,
+  { cluster, signal }: Session,
   path: string,
   folder: string,
 ): Promise<string> {
@@ -73,7 +82,7 @@ async function restoreAndRead(
 }
 
 /** Builds a `seal` block that works from this host. A CA file is written to `folder`. */
-async function buildHostSeal(cluster: Drill['cluster'], folder: string): Promise<object> {
+async function buildHostSeal(cluster: Session['cluster'], folder: string): Promise<object> {
   const { transit, awsUrl: endpoint } = cluster.data
   if (transit === undefined) {
     const { accessKeyId: access_key, secretAccessKey: secret_key } = CREDENTIALS

@@ -1,7 +1,10 @@
 import { Secret } from '../lib/secret.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
+import type { Values } from '../runbook/substitutions.ts'
 import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
 import { type CheckTitle, normalizeCheckTitle } from '../verdict/record/record.ts'
+import type { Fault } from './faults/fault.ts'
+import type { Step } from './scenario/steps.ts'
 
 /** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
 export function check(title: CheckTitle, expected: unknown, found: unknown) {
@@ -25,6 +28,28 @@ const asText = (value: unknown): string =>
 /** Formats an error as the result of a check. Rethrows harness bugs and Docker errors. */
 export function describeFailure(error: unknown): string {
   // A command that times out counts as a failed check, not as a Docker error.
+  if (error instanceof Undeclared) throw error
   if (isBug(error) || (isDockerError(error) && !(error instanceof ExecTimeoutError))) throw error
   return `failed: ${getErrorMessage(error)}`
+}
+
+/** The code of a step has used a fault or a procedure that the plan does not know. */
+export class Undeclared extends Error {
+  override readonly name = 'Undeclared'
+  constructor({ place, title }: Step, what: string) {
+    super(`${place ?? title}: the code uses ${what}; add it to the option "uses" of its step`)
+  }
+}
+
+/** @throws {Undeclared} for a kind of fault that the step does not list */
+export function requireDeclaredFaults(step: Step, faults: readonly Fault[]): void {
+  const unknown = faults.find(({ kind }) => step.faults.every((each) => each.kind !== kind))
+  if (unknown !== undefined) throw new Undeclared(step, `the fault "${unknown.kind.name}"`)
+}
+
+/** Returns the variables that a step sets for a procedure. @throws {Undeclared} */
+export function findDeclaredValues(step: Step, procedure: string): Values {
+  const declared = step.procedures.find(({ name }) => name === procedure)
+  if (declared === undefined) throw new Undeclared(step, `runbook('${procedure}')`)
+  return declared.values
 }

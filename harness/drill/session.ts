@@ -1,15 +1,17 @@
+import { addAbortListener } from 'node:events'
+import { listStored } from '../cluster/backup-store.ts'
+import { mayBeSnapshot } from '../cluster/backups.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { restartNode, waitUntilNodeServes } from '../cluster/form-cluster.ts'
 import { type Alert, findAlertProcedure } from '../cluster/monitoring.ts'
 import { choose } from '../lib/choose.ts'
-import { minutes, seconds } from '../lib/time.ts'
+import { type Duration, minutes, parseMs, seconds } from '../lib/time.ts'
 import { NotYet, pause, until } from '../lib/until.ts'
 import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
 import { describeSite } from '../runbook/prepare-host.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
 import { hasNeed, hasRole } from '../runbook/procedure-table.ts'
-import type { Values } from '../runbook/substitutions.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { listInjectedFaults, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
@@ -23,7 +25,6 @@ import { ProcedureChecks } from './checks/procedure-checks.ts'
 import { readInventory } from './checks/side-effects/inventory.ts'
 import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
 import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
-import * as decide from './drill.decide.ts'
 import { deriveValues } from './faults/deletion.ts'
 import {
   describeFault,
@@ -38,14 +39,19 @@ import {
   summarizeProbes,
   waitUntilFaultGone,
 } from './faults/fault.ts'
-import { freeze, stepDown } from './faults/processes.ts'
 import type { Plan } from './record/plan.ts'
+import type { Drill, RestoredObject } from './scenario/drill.ts'
+import { type Action, listRepairSteps, type Step as ScenarioStep } from './scenario/steps.ts'
+import * as decide from './session.decide.ts'
 import { getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import { DeletionClient } from './traffic/deletion-client.ts'
 import type { Clients } from './traffic/start-clients.ts'
 
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
 const AFTER_PROCEDURE_MS = seconds(20)
+
+/** After an abort, a step has this long to finish an injection or a command. */
+const ABANDON_AFTER_MS = seconds(30)
 
 type Parts = {
   readonly cluster: Cluster
@@ -57,37 +63,21 @@ type Parts = {
   readonly alerts: readonly Alert[]
   readonly plan: Plan
   readonly runbook?: UserRunbook | undefined
-  /** Variables for the procedures that the scenario's body runs. */
-  readonly procedures?: Readonly<Record<string, Values>> | undefined
-  /** Throws for a fault that the scenario may not inject. */
-  readonly checkFaults?: (faults: readonly Fault[]) => void
   readonly askWho?: ProcedureOptions['askWho']
   readonly signal: AbortSignal
-}
-
-type RestoredObject = {
-  readonly what: string
-  /** How the object was changed after the backup. */
-  readonly planted: string
-  /** What is wrong after the restore, if anything. */
-  readonly found?: string | undefined
-  /** What an operator should do about that. */
-  readonly advice: string
 }
 
 type Treatment = 'nothing' | 'a procedure failed' | 'a procedure ran'
 type HealOptions = { readonly only?: string; readonly signal?: AbortSignal }
 
 /**
- * What the `before`, `repair` and `body` of a scenario can do. Each call is recorded in the run.
- * Durations are in milliseconds.
- * @example
- * async body(drill: Drill) {
- *   await drill.inject(kill('standbys'))
- *   await drill.runProcedure('start-nodes')
- * }
+ * The faults and procedures of one run, and the checks around them. Each call is recorded. Steps see
+ * a session only as a {@link Drill}, which documents its public members.
  */
-export class Drill {
+export class Session implements Drill {
+  /** It is loaded before the first step with code, because that takes 0.1 s. */
+  vault!: Drill['vault']
+  targets: readonly string[] = []
   readonly cluster: Cluster
   readonly signal: AbortSignal
   readonly #parts: Parts
@@ -97,11 +87,15 @@ export class Drill {
   /** Nodes whose faults were healed, and that no procedure had to bring back. */
   readonly #healedNodes = new Set<string>()
   #operator: Promise<Operator> | undefined
-  /** @internal */
   readonly checks: ProcedureChecks
   readonly #endRestartWatch: () => void
+  /** The current step of the scenario, and the part of it that runs. Unset outside of a scenario. */
+  #step: number | undefined
+  #running: ScenarioStep | undefined
   readonly #deletions: DeletionClient
   #faults = 0
+  /** How many alerts were delivered before the current incident, unless it is the first. */
+  #earlierAlerts = 0
   #hasRunBackup = false
 
   constructor(parts: Parts) {
@@ -116,12 +110,44 @@ export class Drill {
     this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
       parts.events.add({ type: 'service-manager', node, decision }),
     )
+    // Steps destructure their argument.
+    const members = Object.getOwnPropertyDescriptors(Session.prototype)
+    for (const [name, { value }] of Object.entries(members)) {
+      if (typeof value === 'function') Object.assign(this, { [name]: value.bind(this) })
+    }
+  }
+
+  /** Makes a step of the scenario the current one. @param number its position, from 1 */
+  async beginStep(number: number, step: ScenarioStep): Promise<void> {
+    this.#step = number
+    this.#running = step
+    if (step.faults.length > 0 && this.#faults > 0) this.#earlierAlerts = this.alerts.length
+    if ([step, ...listRepairSteps(step)].some(({ type }) => type === 'code')) {
+      this.vault ??= await this.cluster.vault('balancer').verbs({ signal: this.signal })
+    }
+  }
+
+  /** Runs a step, or a part of a repair. Code that ignores `signal` cannot keep the run waiting. */
+  async act(action: Action): Promise<void> {
+    this.signal.throwIfAborted()
+    this.#running = action
+    const abandoned = Promise.withResolvers()
+    using _ = addAbortListener(this.signal, () => {
+      setTimeout(abandoned.reject, ABANDON_AFTER_MS, this.signal.reason).unref()
+    })
+    await Promise.race([action.run(this), abandoned.promise])
+  }
+
+  /** Ends an incident, so that later procedures do not count as its repair. */
+  forgetFaults(): void {
+    this.#activeFaults.clear()
+    this.targets = []
   }
 
   /** Injects faults at the same time, and returns when each one was witnessed. */
   async inject(...faults: readonly Fault[]): Promise<void> {
-    const { plan, clients, applications, events, checkFaults, signal } = this.#parts
-    checkFaults?.(faults)
+    const { plan, clients, applications, events, signal } = this.#parts
+    if (this.#running) decide.requireDeclaredFaults(this.#running, faults)
     await this.checkPostconditions()
     await this.startNewInstances()
     const { sideEffects } = this.checks
@@ -140,11 +166,11 @@ export class Drill {
       // Send a burst of writes, because a crash is most likely to lose the most recent ones.
       clients?.burst(true)
       await pause(1000, signal)
-      // Do not wait if that would shift a sequence's timing.
-      if (!plan.isSequence) await clients?.waitForWrites(0.65 * plan.clients.burst)
+      await clients?.waitForWrites(0.65 * plan.clients.burst)
       setTimeout(() => clients?.burst(false), 1500).unref()
     }
     for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
+    this.targets = [...new Set([...this.targets, ...planned.flatMap(({ on }) => on)])]
     await injectFaults(this.cluster, planned, events, signal)
     applications?.afterFault()
     await this.#deletions.watch(planned)
@@ -189,13 +215,11 @@ export class Drill {
   /**
    * Waits for the postconditions of repairs, which are checked while the scenario goes on.
    * @throws {PostconditionMissed}
-   * @internal
    */
   async checkPostconditions(): Promise<void> {
     await this.checks.settle()
   }
 
-  /** @internal */
   get hasMissedPostcondition(): boolean {
     return this.checks.failed.aborted
   }
@@ -206,7 +230,7 @@ export class Drill {
    * @param only heals only faults of this kind; a later procedure gets no credit for them
    */
   async heal({ only, signal = this.signal }: HealOptions = {}): Promise<readonly string[]> {
-    const { clients, events, plan } = this.#parts
+    const { clients, events } = this.#parts
     const entries = [...this.#activeFaults].filter(([{ kind }]) => {
       return kind.heal !== undefined && (only === undefined || kind.name === only)
     })
@@ -217,14 +241,13 @@ export class Drill {
       // If clients are not served, the judge sees that in the record.
       await clients?.waitUntilServed(events.clock.now(), 500, withinMs).catch(() => {})
     }
-    // Verify that untreated faults are still active. Sequences are exempt, because one of their
-    // faults may end another: killing a frozen server ends the freeze.
-    const alone = entries.filter(([, since]) => since === 'nothing' && !plan.isSequence)
+    // Verify that untreated faults are still active.
+    const alone = entries.filter(([, since]) => since === 'nothing')
     await Promise.all(alone.map(([fault]) => this.#checkStillActive(fault)))
     const faults = entries.map(([fault]) => fault)
     for (const fault of faults) this.#activeFaults.delete(fault)
     for (const [{ kind, on }, since] of entries) {
-      const hadProcedure = since !== 'nothing' && !plan.isSequence
+      const hadProcedure = since !== 'nothing'
       if (hadProcedure && kind.isRepairable) continue
       // A node that a procedure left sealed must not be unsealed as part of the healing.
       const sealed = hadProcedure ? await this.#listShamirSealedNodes() : []
@@ -244,7 +267,6 @@ export class Drill {
    * Stands in for the key holders of a Shamir seal: unseals the nodes that a fault or its healing
    * has restarted, except those that a procedure had to bring back. No manual time is recorded, so
    * call this only while no recovery is being measured.
-   * @internal
    */
   async unsealRestartedNodes(signal = this.signal): Promise<void> {
     const { cluster } = this
@@ -281,7 +303,6 @@ export class Drill {
   /**
    * Whether an active fault may keep a running server from responding, such as a partition.
    * Once a procedure repairs a fault, the fault no longer explains a hang.
-   * @internal
    */
   mayBeUnreachable = (node: string): boolean =>
     [...this.#activeFaults].some(([{ kind, on }, since]) => {
@@ -295,10 +316,11 @@ export class Drill {
    * @throws {PostconditionMissed} if the postcondition is missed; after a fault, a later call throws
    */
   async runProcedure(procedure: string, options: ProcedureOptions = {}): Promise<void> {
-    const { askWho, procedures, plan, events } = this.#parts
+    const { askWho, plan, events } = this.#parts
     const runbook = this.#runbook
+    const declared = this.#running && decide.findDeclaredValues(this.#running, procedure)
     const derived = deriveValues(procedure, [...this.#activeFaults.keys()])
-    const values = { ...derived, ...procedures?.[procedure], ...options.values }
+    const values = { ...derived, ...declared, ...options.values }
     this.signal.throwIfAborted()
     const operator = await this.operator()
     const faults = [...this.#activeFaults.keys()]
@@ -322,7 +344,8 @@ export class Drill {
       const mark = () => this.#deletions.mark(this.signal)
       if (isBackup && !isRepair) await mark()
       if (isBackup && !isRepair && !isPartial && this.#needsHistory()) {
-        const { objectives, signal } = this
+        const { objectives } = plan
+        const { signal } = this
         const isFirst = !this.#hasRunBackup
         await backUpWithHistory({ ...context, isFirst, objectives, mark, signal }, take)
       } else await take()
@@ -350,9 +373,10 @@ export class Drill {
 
   /** Whether the scenario restores a backup. */
   #needsHistory(): boolean {
-    const { plan, procedures = {} } = this.#parts
+    const { plan } = this.#parts
     const hasRpo = plan.objectives.some(({ kind }) => kind === 'rpo')
-    return hasRpo || Object.keys(procedures).some((name) => hasNeed(name, 'backup-history'))
+    const procedures = plan.steps.flatMap((step) => step.procedures)
+    return hasRpo || procedures.some((name) => hasNeed(name, 'backup-history'))
   }
 
   /**
@@ -402,25 +426,9 @@ export class Drill {
     }
   }
 
-  /**
-   * Makes one of three nodes the leader, within 1 min. Raft transfers leadership to the node with the
-   * longest log, and breaks a tie always the same way. So the third node is frozen until it lags.
-   * Sometimes the old leader wins anyway, and has to step down again.
-   * @throws {WaitTimeoutError} with the node that led instead
-   */
-  async letLead(node: string): Promise<void> {
-    const { cluster, signal } = this
-    const leader = await cluster.waitForLeader(signal)
-    if (leader === node) return
-    const third = cluster.nodes.filter((each) => each !== node && each !== leader)
-    await this.inject(freeze(third.join(',')))
-    await this.until(`${node} leads`, async () => {
-      const leads = await cluster.waitForLeader(signal)
-      if (leads === node) return
-      await this.inject(stepDown())
-      throw new NotYet(`${leads} led`)
-    })
-    await this.heal({ only: 'freeze' })
+  /** Lists the stored snapshots, the oldest first. */
+  async backups(): Promise<readonly { readonly path: string }[]> {
+    return (await listStored(this.cluster)).filter(mayBeSnapshot)
   }
 
   /** Variables of the procedure `upgrade`: the target release. */
@@ -441,9 +449,7 @@ export class Drill {
    * @param withinMs default: 2 min, or the tightest recovery objective if that is longer
    * @throws when the timeout expires
    */
-  async served(
-    withinMs = Math.max(minutes(2), getRecoveryWaitMs(this.#parts.plan)),
-  ): Promise<void> {
+  async served(withinMs = Math.max(minutes(2), getRecoveryWaitMs(this))): Promise<void> {
     const { clients, events } = this.#parts
     await clients?.waitUntilServed(events.clock.now(), seconds(5), withinMs, this.signal)
   }
@@ -456,7 +462,7 @@ export class Drill {
     this.note('no repair is attempted')
     const { clock } = this.#parts.events
     const from = clock.now()
-    await this.served(Math.max(withinMs, getFailoverWaitMs(this.#parts.plan))).catch(async () => {
+    await this.served(Math.max(withinMs, getFailoverWaitMs(this))).catch(async () => {
       this.#parts.events.add({ type: 'wait', from, to: clock.now() })
       await this.diagnose()
     })
@@ -465,7 +471,6 @@ export class Drill {
   /**
    * Records why clients may not be served now, where the cluster can tell. A verdict quotes it only
    * for an outage that missed its limit.
-   * @internal
    */
   async diagnose(): Promise<void> {
     const text = await this.cluster.diagnoseOutage()
@@ -473,22 +478,22 @@ export class Drill {
   }
 
   /** Waits for a fixed time, and records why. */
-  async wait(why: string, ms: number): Promise<void> {
+  async wait(duration: Duration, why = `wait ${duration}`): Promise<void> {
     this.note(why)
     const { events } = this.#parts
     const from = events.clock.now()
-    await pause(ms, this.signal)
+    await pause(parseMs(duration), this.signal)
     events.add({ type: 'wait', from, to: events.clock.now() })
   }
 
   /** Retries `check` until it returns. `check` throws {@link NotYet} with what it saw instead. */
-  async until<T>(what: string, check: () => T | Promise<T>, withinMs = 60_000): Promise<T> {
-    return until(what, check, { withinMs, signal: this.signal })
+  async until<T>(what: string, check: () => T | Promise<T>, within: Duration = '1min'): Promise<T> {
+    return until(what, check, { withinMs: parseMs(within), signal: this.signal })
   }
 
-  /** The objectives of this run, with the limits of the project and of the command line. */
+  /** The objectives of the current step, with the limits of the project and of the command line. */
   get objectives(): Plan['objectives'] {
-    return this.#parts.plan.objectives
+    return this.#parts.plan.objectives.filter(({ step = this.#step }) => step === this.#step)
   }
 
   /** All alerts that were delivered so far. */
@@ -512,9 +517,11 @@ export class Drill {
     const wasPending = (alert: Alert) =>
       alerts.some((each) => each.name === alert.name && each.status === 'pending')
     const find = () => {
-      const found = alerts.find(
-        (each) => each.status === status && (isAny ? !wasPending(each) : each.name === wanted),
-      )
+      const found = alerts
+        .slice(this.#earlierAlerts)
+        .find(
+          (each) => each.status === status && (isAny ? !wasPending(each) : each.name === wanted),
+        )
       if (found === undefined) {
         const states = new Set(alerts.map((each) => `${each.name} is ${each.status}`))
         throw new NotYet([...states].join(', ') || 'none')
@@ -524,19 +531,16 @@ export class Drill {
       return procedure ? { ...found, procedure } : found
     }
     const what = isAny ? 'an alert' : `the alert ${wanted}`
-    return this.until(`${what} is ${status}`, find, Math.max(minutes(3), ...limits))
+    const withinMs = Math.max(minutes(3), ...limits)
+    return until(`${what} is ${status}`, find, { withinMs, signal: this.signal })
   }
 
   /**
    * Records and returns whether the result of `find` equals `expected`. A mismatch fails the run,
    * but does not end the scenario.
    */
-  async check(
-    title: CheckTitle,
-    expected: unknown,
-    find: () => Promise<unknown>,
-  ): Promise<boolean> {
-    const found = await find().catch((error: unknown) => {
+  async check(title: CheckTitle, expected: unknown, find: () => unknown): Promise<boolean> {
+    const found = await Promise.try(find).catch((error: unknown) => {
       this.signal.throwIfAborted()
       return decide.describeFailure(error)
     })
@@ -557,17 +561,6 @@ export class Drill {
     this.#parts.events.add({ type: 'doubt', kind: 'doubt', text })
   }
 
-  /**
-   * Records that a step of a sequence was impossible. Unless it `maySkip`, the run cannot pass.
-   * @internal
-   */
-  skipped(step: string, why: string, maySkip: boolean): void {
-    const { events } = this.#parts
-    events.add({ type: 'skipped', step, why })
-    if (!maySkip)
-      events.add({ type: 'doubt', kind: 'step-skipped', text: `skipped "${step}": ${why}` })
-  }
-
   /** Adds a sentence to the record. It does not change the verdict. */
   note(text: string): void {
     this.#parts.events.add({ type: 'note', text })
@@ -584,3 +577,9 @@ export class Drill {
     await this.#deletions.close()
   }
 }
+
+/** Gives the code of a step the whole session. The public API does not export this. */
+export const withSession =
+  (run: (session: Session) => unknown) =>
+  (drill: Drill): unknown =>
+    run(drill as Session)

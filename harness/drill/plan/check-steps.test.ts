@@ -1,0 +1,200 @@
+import { describe, expect, test } from 'vitest'
+import * as api from '../../index.ts'
+import { applyProjectLimits } from '../../project/objectives.ts'
+import { DEFAULT_PROJECT } from '../../project/project.ts'
+import { describePeriod } from '../../verdict/judge/describe-objective.ts'
+import { FAULTS } from '../faults/catalogue.ts'
+import { listMeasures } from '../faults/effects.ts'
+import { listOrderWarnings } from './check-steps.ts'
+import { findFirstTarget } from './needs.ts'
+import { resolvePlan } from './resolve-plan.ts'
+import { resolveSystem } from './system.ts'
+
+const { failover, hostDestroyed, incident, k6, kill, latencyAdded, noOutage, rpo, rto } = api
+const { runbook, scenario, secretsDeleted, slo, step, wait } = api
+type Options = Parameters<typeof scenario>[1]
+
+function plan(options: Options) {
+  const mine = scenario('Mine', options)
+  const system = resolveSystem(DEFAULT_PROJECT, { on: findFirstTarget(mine).name })
+  return resolvePlan(mine, { name: 'mine', product: 'vault', version: '2.0.1', seed: '' }, system)
+}
+
+const backup = runbook('backup')
+const restore = incident(hostDestroyed('all'), { repair: runbook('restore-cluster') })
+const deletion = incident(secretsDeleted('secret/a'), { repair: runbook('recover-secrets') })
+const slow = latencyAdded('all', '20ms')
+
+test.each<[refusal: string, wrong: Options, correction: Options]>([
+  ['no objective covers it', { fault: kill('leader') }, { fault: kill('standby') }],
+  [
+    'noOutage() cannot be met',
+    { fault: kill('leader'), objectives: [noOutage()] },
+    { objectives: [noOutage({ ignoreBelow: '5s' })] },
+  ],
+  [
+    'failover() cannot be met',
+    { fault: kill('majority'), objectives: [failover()] },
+    { objectives: [rto()] },
+  ],
+  [
+    'failover() cannot see "kill standby"',
+    { fault: kill('standby'), objectives: [failover()] },
+    { fault: kill('leader') },
+  ],
+  [
+    'failover() has no fault',
+    { steps: [backup], objectives: [failover()] },
+    { objectives: [rto()] },
+  ],
+  [
+    'rto() has no fault',
+    { steps: [wait('1s')], objectives: [rto()] },
+    { objectives: [noOutage()] },
+  ],
+  [
+    'only a procedure can repair',
+    { fault: hostDestroyed('standby') },
+    { repair: runbook('replace-node') },
+  ],
+  [
+    'needs a backup',
+    { steps: [restore, backup], objectives: [rto()] },
+    { steps: [backup, restore] },
+  ],
+  [
+    'noLostWrites() cannot be met',
+    { steps: [backup, restore], objectives: [rto(), api.noLostWrites()] },
+    { steps: [backup, deletion] },
+  ],
+  [
+    'how long the deleted secrets are gone',
+    { steps: [backup, deletion], objectives: [noOutage(), rpo()] },
+    { objectives: [rto()] },
+  ],
+  [
+    'only to the baseline',
+    { load: k6(), steps: [backup], objectives: [slo({ p99: '1s' })] },
+    { steps: [backup, wait('5s')] },
+  ],
+  [
+    'to the incident that',
+    {
+      cluster: { monitoring: 'quick' },
+      steps: [incident(slow), incident(slow)],
+      objectives: [api.alertWithin('A', '1min')],
+    },
+    { steps: [incident(slow)] },
+  ],
+  [
+    'k6 uses',
+    {
+      load: k6(),
+      steps: [
+        backup,
+        incident(secretsDeleted('secret/tenants'), { repair: runbook('recover-secrets') }),
+      ],
+      objectives: [rto()],
+    },
+    { steps: [backup, deletion] },
+  ],
+  ['load: k6()', { objectives: [slo()] }, { load: k6() }],
+  ['needs Prometheus', { objectives: [api.noAlert()] }, { cluster: { monitoring: 'quick' } }],
+  [
+    'repairTime() needs a procedure',
+    { fault: kill('standby'), objectives: [api.repairTime()] },
+    { repair: runbook('start-nodes') },
+  ],
+  [
+    'two objectives are named "rto"',
+    { fault: slow, objectives: [rto('1s'), rto('2s')] },
+    { objectives: [rto('1s'), rto('2s', { id: 'other' })] },
+  ],
+  [
+    'no objective covers it',
+    { steps: [incident(kill('leader'), { objectives: [failover()] }), incident(kill('leader'))] },
+    { objectives: [rto()] },
+  ],
+])('the plan says "%s", and accepts the correction', (refusal, wrong, correction) => {
+  expect(() => plan(wrong)).toThrow(refusal)
+  expect(() => plan({ ...wrong, ...correction })).not.toThrow()
+})
+
+describe.each(FAULTS)('the fault $name', (kind) => {
+  test.each(['failover', 'rto', 'rpo', 'dnsFailover', 'noEmptyVault'] as const)(
+    'is refused as invisible to %s only if nothing that it affects is seen',
+    (measure) => {
+      const fault = api.aim(kind)
+      const objectives = [
+        measure === 'noEmptyVault' ? api.noEmptyVault() : { ...api }[measure]('1h'),
+      ]
+      const planning = expect(() => plan({ fault, repair: () => {}, objectives }))
+      if (listMeasures([fault]).includes(measure)) planning.not.toThrow('cannot see')
+      else planning.toThrow(`${measure}() cannot see "${kind.name} `)
+    },
+  )
+})
+
+test('each SLO gets its periods, and a unique ID', () => {
+  const { objectives } = plan({
+    load: k6(),
+    objectives: [slo()],
+    steps: [
+      backup,
+      incident(kill('standby'), {
+        repair: runbook('start-nodes', { objectives: [slo({ p99: '1s' })] }),
+      }),
+      incident(slow, { lasts: '20s', objectives: [slo({ p99: '200ms' })] }),
+      incident(slow),
+      wait('1s'),
+      step('code', () => {}, { objectives: [slo()] }),
+    ],
+  })
+  const rows = objectives
+    .filter((each) => each.kind === 'latency')
+    .map(
+      ({ id, withinMs, periods = [] }) =>
+        `${id} ${withinMs}: ${periods.map(describePeriod).join(', ')}`,
+    )
+  expect(rows).toEqual([
+    'p99 50: baseline, after step 2, after step 3, fault of step 4, after step 4, step 5',
+    'p99@2-repair 1000: repair of step 2',
+    'p99@3 200: fault of step 3, after step 3',
+    'p99@6 50: step 6',
+  ])
+})
+
+test('the plan warns of a failover only if it follows the loss of a node', () => {
+  const steps = [incident(kill('leader'), { objectives: [failover()] }), incident(kill('standby'))]
+  const warn = (options: Options) => listOrderWarnings(scenario('', options), plan(options))
+  expect(warn({ steps })).toEqual([])
+  expect(warn({ steps: steps.toReversed() })).toEqual([expect.stringContaining('leader first')])
+})
+
+test('an override changes the limit of each failover, but not how it is measured', () => {
+  const overrides = [{ scenarios: ['mine'], failover: { limit: 7000 } }]
+  const project = { ...DEFAULT_PROJECT, objectives: { ...DEFAULT_PROJECT.objectives, overrides } }
+  const listed = [
+    { ...failover(), step: 1 },
+    { ...api.plannedFailover(), step: 2 },
+  ]
+  expect(applyProjectLimits('mine', listed, project)).toMatchObject([
+    { step: 1, kind: 'recovery', withinMs: 7000 },
+    { step: 2, kind: 'no-outage', ignoreBelowMs: 7000 },
+  ])
+})
+
+test("a limit for reads does not replace the scenario's limit for all requests", () => {
+  const reads = api.latency(99, '1s', { operation: 'read' })
+  const { objectives } = plan({
+    load: k6(),
+    objectives: [slo()],
+    steps: [incident(slow, { objectives: [reads] })],
+  })
+  expect(objectives[0]?.periods).toContainEqual({ kind: 'fault', step: 1 })
+})
+
+test('the repair time ends with its incident', () => {
+  const steps = [incident(kill('standby'), { repair: runbook('start-nodes') }), backup]
+  expect(plan({ steps, objectives: [api.repairTime()] }).objectives).toMatchObject([{ step: 1 }])
+})

@@ -1,0 +1,38 @@
+import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+const HARNESS = join(import.meta.dirname, '../..')
+const BUILT_IN = join(HARNESS, '../scenarios')
+
+type Frame = { readonly path: string; readonly line: number }
+
+/** Lists the stack frames of vault-drill and of scenarios, the innermost first. */
+function listFrames({ stack = '' }: Error): readonly Frame[] {
+  return [...stack.matchAll(/^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm)]
+    .map(([, file = '', line]) => {
+      return { path: file.startsWith('file:') ? fileURLToPath(file) : file, line: Number(line) }
+    })
+    .filter(({ path }) => {
+      const isOurs = path.startsWith(HARNESS) || path.startsWith(BUILT_IN)
+      return isOurs || !path.includes('/node_modules/')
+    })
+}
+
+const isOfScenario = ({ path }: Frame): boolean => !path.startsWith(HARNESS)
+
+/** Returns the innermost stack frame outside the harness and libraries. */
+export const findScenarioFrame = (error: Error): Frame | undefined =>
+  listFrames(error).find(isOfScenario)
+
+/** Whether a scenario, or a library that it called, has created the error. */
+export const isThrownByScenario = (error: Error): boolean =>
+  listFrames(error).slice(0, 1).some(isOfScenario)
+
+/** Returns a text such as `shop.scenario.ts:12`. */
+export const formatFrame = ({ path, line }: Frame): string => `${relative('.', path)}:${line}`
+
+/** Returns the file and line of the scenario that is calling the harness, for error messages. */
+export function locateCaller(): string | undefined {
+  const frame = findScenarioFrame(new Error())
+  return frame && formatFrame(frame)
+}

@@ -1,0 +1,227 @@
+/** The steps of a scenario. They are data, so the plan can show them and derive what they need. */
+
+import { basename } from 'node:path'
+import { z } from 'zod'
+import { findAlertProcedure } from '../../cluster/monitoring.ts'
+import { checkOptions, checkShape } from '../../lib/check-shape.ts'
+import { type Duration, parseMs } from '../../lib/time.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import type { ScenarioObjective } from '../../project/objectives.ts'
+import type { Values } from '../../runbook/substitutions.ts'
+import { describeFault, type Fault } from '../faults/fault.ts'
+import type { Drill } from './drill.ts'
+import { locateCaller } from './place.ts'
+
+/**
+ * One entry of a scenario's `steps`. `incident()`, `runbook()`, `step()` and `wait()` create one.
+ * @example const prepare: Step[] = [runbook('backup'), wait('5s')]
+ */
+export type Step = Action | Incident
+
+/** A step that can also be a part of a repair. */
+export type Action = About & {
+  readonly type: 'procedure' | 'code' | 'wait'
+  readonly run: Code
+}
+
+export type Incident = About & {
+  readonly type: 'incident'
+  /** The faults with which the incident begins. */
+  readonly injects: readonly Fault[]
+  readonly repair: readonly Action[]
+}
+
+type About = {
+  readonly title: string
+  /** The file and line that define the step. */
+  readonly place: string | undefined
+  readonly objectives: readonly ScenarioObjective[]
+  /** All faults and procedures of the step, including those of its repair. */
+  readonly faults: readonly Fault[]
+  readonly procedures: readonly { readonly name: string; readonly values: Values }[]
+  /** The length of a wait, or of an incident's faults. */
+  readonly lastsMs?: number | undefined
+}
+
+type Code = (drill: Drill) => unknown
+type Uses = readonly (Fault | Action)[]
+type Judged = { readonly objectives?: readonly ScenarioObjective[] }
+
+/**
+ * The options of an incident.
+ * @example const options: IncidentOptions = { lasts: '20s', objectives: [failover()] }
+ */
+export type IncidentOptions = {
+  /**
+   * How long the faults are left alone. Without it, a repair begins at once. If the incident has no
+   * repair either, its faults last until clients are served for 5 s, and for at most 1 min. The
+   * faults always outlast a `failover()` limit that is not met yet.
+   * @example lasts: '20s'
+   */
+  readonly lasts?: Duration
+  /**
+   * What the operator does: a step, a list of steps, or a function.
+   * @example repair: [runbook('restore-cluster'), runbook('after-restore')]
+   */
+  readonly repair?: Action | readonly Action[] | Code
+  /**
+   * If `repair` is a function: the procedures that it runs, and the further faults that it injects.
+   * @example uses: [runbook('start-nodes'), kill('standby')]
+   */
+  readonly uses?: Uses
+  /**
+   * What must hold during this incident.
+   * @example objectives: [rto('10min'), rpo()]
+   */
+  readonly objectives?: readonly ScenarioObjective[]
+}
+
+const isCode = (value: unknown): value is Code => typeof value === 'function'
+const isFault = (value: unknown): value is Fault => isCode((value as Fault | null)?.kind?.inject)
+const isAction = (value: unknown): value is Action => isCode((value as Action | null)?.run)
+
+/** Whether a value from a scenario file is a step. Node strips types without checking them. */
+export const isStep = (value: unknown): value is Step =>
+  isAction(value) || (value as Step | null)?.type === 'incident'
+
+export const DurationShape = z.string({ error: "must be a duration such as '20s'" }).optional()
+const ObjectivesShape = z
+  .array(z.looseObject({ kind: z.string() }, { error: 'must be an objective, such as rto()' }))
+  .optional()
+const UsesShape = z
+  .array(
+    z.custom((value) => isFault(value) || (isAction(value) && value.objectives.length === 0), {
+      error: "must be a fault or a procedure without objectives, such as runbook('start-nodes')",
+    }),
+  )
+  .optional()
+const FaultsShape = z.custom(
+  (value) => [value].flat().length > 0 && [value].flat().every(isFault),
+  {
+    error: "must be a fault, such as kill('leader'), or a list of faults",
+  },
+)
+
+export const INCIDENT_FIELDS = {
+  lasts: DurationShape,
+  repair: z
+    .custom((value) => isCode(value) || [value].flat().every(isAction), {
+      error: "must be a step, such as runbook('start-nodes'), a list of steps, or a function",
+    })
+    .optional(),
+  uses: UsesShape,
+  objectives: ObjectivesShape,
+} satisfies Record<keyof IncidentOptions, z.ZodType>
+
+/**
+ * Injects faults into a healthy cluster, and runs their repair. vault-drill then heals what is
+ * left. The incident ends when all nodes are back, and clients were served for the hold time.
+ * Measure a failover first: stale Raft connections to a restarted node delay an election.
+ * @param fault one fault, or several that begin together
+ * @throws {WrongInput} for an unknown or invalid option
+ * @example incident(kill('leader'), { repair: runbook('start-nodes'), objectives: [failover()] })
+ * @example incident(latencyAdded('all', '20ms'), { lasts: '20s', objectives: [noOutage()] })
+ */
+export function incident(fault: Fault | readonly Fault[], options: IncidentOptions = {}): Incident {
+  checkShape(FaultsShape, fault, ['fault'])
+  checkOptions('incident()', INCIDENT_FIELDS, options)
+  const { lasts, repair: given = [], uses = [], objectives = [] } = options
+  if (uses.length > 0 && !isCode(given)) {
+    throw new WrongInput('"uses" describes a repair that is a function; move it into its step()')
+  }
+  const repair = isCode(given)
+    ? [step(uses.length > 0 ? 'a function' : 'a function that uses no procedure', given, { uses })]
+    : [given].flat()
+  const injects = [fault].flat()
+  return {
+    type: 'incident',
+    ...describe(injects.map(describeFault).join(' + '), [...injects, ...repair], objectives),
+    injects,
+    repair,
+    lastsMs: lasts === undefined ? undefined : parseMs(lasts),
+  }
+}
+
+/**
+ * Runs a procedure of your runbook, or else the built-in one of that name, and checks its effect.
+ * @param options `values` replaces shell variables of the procedure
+ * @throws {WrongInput} for an unknown or invalid option
+ * @example runbook('backup')
+ * @example runbook('undelete-secret', { values: { path: 'tenants/acme/api' } })
+ * @example runbook('rolling-restart', { objectives: [plannedFailover()] })
+ */
+export function runbook(name: string, options: Judged & { readonly values?: Values } = {}): Action {
+  checkShape(z.string(), name, ['procedure'])
+  const fields = { values: z.record(z.string(), z.string()).optional() }
+  checkOptions('runbook()', { ...fields, objectives: ObjectivesShape }, options)
+  const { values = {}, objectives = [] } = options
+  return {
+    type: 'procedure',
+    ...describe(`runbook ${basename(name)}`, [], objectives),
+    procedures: [{ name, values }],
+    run: (drill) => drill.runProcedure(name, { values }),
+  }
+}
+
+/**
+ * Runs your code, which gets a {@link Drill}. If the code throws, the scenario fails, so any
+ * assertion library works.
+ * @param options `uses` lists the procedures that the code runs, and the faults that it injects. A
+ * step with faults ends as an incident does.
+ * @throws {WrongInput} for an unknown or invalid option
+ * @example
+ * step('a tenant has a secret', ({ vault }) =>
+ *   vault.write('secret/data/tenants/acme/api', { data: { key: 'example' } }),
+ * )
+ */
+export function step(
+  title: string,
+  run: Code,
+  options: Judged & { readonly uses?: Uses } = {},
+): Action {
+  if (typeof title !== 'string' || !isCode(run)) {
+    throw new WrongInput("step() takes a title and a function: step('TITLE', ({ vault }) => …)")
+  }
+  checkOptions('step()', { uses: UsesShape, objectives: ObjectivesShape }, options)
+  return { type: 'code', ...describe(title, options.uses ?? [], options.objectives ?? []), run }
+}
+
+/**
+ * Lets time pass while the clients go on.
+ * @param why the title of the step
+ * @throws {WrongInput} for an invalid duration
+ * @example wait('30s', 'the on-call engineer responds')
+ */
+export function wait(duration: Duration, why = `wait ${duration}`): Action {
+  checkShape(z.string(), why, ['why'])
+  const run: Code = (drill) => drill.wait(duration, why)
+  return { type: 'wait', ...describe(why, [], []), lastsMs: parseMs(duration), run }
+}
+
+/**
+ * Waits until a built-in alert is delivered, and runs the procedure that it names. The scenario
+ * needs `cluster.monitoring`.
+ * @throws {WrongInput} if no built-in alert has this name
+ * @example procedureOfAlert('VaultSealedOrDown')
+ */
+export function procedureOfAlert(alert: string): Action {
+  const name = findAlertProcedure(alert)
+  if (name === '') {
+    const own = `[step('the alert arrives', ({ alert }) => alert('${alert}')), runbook('NAME')]`
+    throw new WrongInput(`no built-in alert is named "${alert}"; for your own alert, write ${own}`)
+  }
+  const run: Code = async (drill) => drill.runProcedure((await drill.alert(alert)).procedure)
+  return step(`the alert ${alert} names a procedure`, run, { uses: [runbook(name)] })
+}
+
+const describe = (title: string, uses: Uses, objectives: About['objectives']): About => ({
+  title,
+  place: locateCaller(),
+  objectives,
+  faults: uses.flatMap((each) => (isFault(each) ? each : each.faults)),
+  procedures: uses.flatMap((each) => (isFault(each) ? [] : each.procedures)),
+})
+
+/** Returns the steps of an incident's repair. Other steps have none. */
+export const listRepairSteps = (step: Step): readonly Action[] =>
+  step.type === 'incident' ? step.repair : []

@@ -1,0 +1,54 @@
+about: For each objective of the scenario bad-day, one sabotage misses that objective, and no other.
+files: checkout
+runs:
+  - name: failover
+    edits: [[vault-drill.yaml, "performance-multiplier: 1", "performance-multiplier: 7"]]
+    command: &command run bad-day --product vault
+    result: failed
+    only: true
+    fails-with: [{ objective: failover, reason: slow-recovery }]
+
+  - name: availability
+    title: the second kill costs the quorum
+    edits: [[&scenario scenarios/bad-day.scenario.ts, "kill('standby')", "kill('first,second')"]]
+    command: *command
+    result: failed
+    only: true
+    fails-with: [{ objective: no-outage, reason: outage }]
+
+  - name: p99-with-latency
+    edits: [[*scenario, "'20ms'", "'110ms'"]]
+    command: *command
+    result: failed
+    only: true
+    fails-with: [{ objective: p99@5, reason: slow-requests }]
+
+  - name: p99
+    title: a further incident slows the clients down, and has no limit of its own
+    edits:
+      [
+        [
+          *scenario,
+          "runbook('backup'),",
+          "runbook('backup'), incident(latencyAdded('balancer', '60ms')),",
+        ],
+      ]
+    command: *command
+    result: failed
+    only: true
+    fails-with: [{ objective: p99, reason: slow-requests }]
+
+  - name: rto
+    edits: [[runbook/recover-secrets.md, about 5 min, about 45 min]]
+    command: *command
+    result: failed
+    only: true
+    fails-with: [{ objective: rto, reason: slow-recovery }]
+
+  - name: rpo
+    title: the procedure selects the oldest backup
+    edits: [[runbook/bin/checks/backups.py, "print(keys[-1])", "print(keys[0])"]]
+    command: *command
+    result: failed
+    only: true
+    fails-with: [{ objective: rpo, reason: old-loss }]
