@@ -5,6 +5,7 @@ import { minutes, seconds } from '../lib/time.ts'
 import { pause } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import { coversOutages, isEnforcedIn, isOfLoad, type Period } from '../verdict/record/objectives.ts'
+import { isRepairTimed } from './plan/scope-objectives.ts'
 import type { Plan } from './record/plan.ts'
 import type { Action, Incident, Step } from './scenario/steps.ts'
 import type { Session } from './session.ts'
@@ -73,7 +74,9 @@ async function waitUntilMeasurable({ cluster, clients, session }: Run, step: Ste
 async function breakAndRepair(run: Run, step: number, incident: Incident): Promise<void> {
   const { session } = run
   const { injects, lastsMs, repair } = incident
-  await runPeriod(run, { kind: 'fault', step }, async () => {
+  // An extension of the period would count as a part of a repair that is timed.
+  const load = isRepairTimed(incident, step, run.plan) ? undefined : run.load
+  await runPeriod({ ...run, load }, { kind: 'fault', step }, async () => {
     await session.inject(...injects)
     await leaveFaultsAlone(session, incident)
   })

@@ -110,7 +110,7 @@ type SloLimits = { readonly [Name in 'p99' | 'read' | 'write' | 'list' | 'errors
  * The latency and the error rate of the scenario's `load`, with the limits of `objectives.latency`
  * in the project file. [Load tests](load.md#where-the-slo-applies) says where they apply.
  * @param options any of `p99`, `read`, `write` and `list` replaces all latency limits of the
- * project, and `errors` replaces its error rate
+ * project, and `errors` replaces its error rate. A step takes the rest from the scenario's `slo()`
  * @example slo()
  * @example slo({ p99: '200ms', errors: '1%' })
  */

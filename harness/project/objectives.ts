@@ -1,5 +1,5 @@
 import { minutes } from '../lib/time.ts'
-import type { Objective } from '../verdict/record/objectives.ts'
+import { isOfLoad, type Objective } from '../verdict/record/objectives.ts'
 import type { Project } from './project.ts'
 
 /** An objective of a scenario whose limit is in the project file. */
@@ -21,6 +21,10 @@ export type ProjectObjective = Pick<Objective, 'step' | 'periods'> & {
  */
 export type ScenarioObjective = Objective | ProjectObjective
 
+/** Whether an objective judges the requests of k6. */
+export const isSlo = (objective: ScenarioObjective): boolean =>
+  objective.kind === 'project' ? objective.name === 'latency' : isOfLoad(objective)
+
 type Entry = Project['objectives']['overrides'][number]
 type Name = Exclude<keyof Entry, 'scenarios' | 'target' | 'backup-every' | 'alert'>
 type Limit = { readonly limit: number } & About
@@ -40,7 +44,7 @@ export const TIMED = {
 
 /**
  * Resolves a scenario's objectives with the project's general limits. Entries of `overrides`
- * then replace objectives or add new ones.
+ * then replace objectives or add new ones. They leave a limit that a step states itself.
  * @param scenario the scenario's name, such as `region:failover`
  */
 export function applyProjectLimits(
@@ -77,14 +81,22 @@ export function applyProjectLimits(
     const timed = { id: name, ...TIMED[name], withinMs: limit, ...attribute(about, source) }
     return [{ ...timed, ...(backupEveryMs && { backupEveryMs }) }]
   }
-  const general = listed.flatMap((each) => {
-    if (each.kind !== 'project') return each
+  const resolveStated = ({ limits }: ProjectObjective) => {
+    const own = { latency: { source: 'the scenario', ...limits } }
+    return resolve('latency', own).filter(({ id }) => isStated(id, own))
+  }
+  const ofScenario = listed
+    .filter((each) => each.kind === 'project')
+    .filter(({ step, isInformational }) => step === undefined && !isInformational)
+    .flatMap(resolveStated)
+  const general = listed.flatMap((each): readonly Resolved[] => {
+    const isOfStep = each.step !== undefined
+    if (each.kind !== 'project') return [{ ...each, isFixed: isOfStep && each.kind !== 'alert' }]
     const about = each.isInformational && { isInformational: true }
-    const own = { latency: { source: 'the scenario', ...each.limits } }
-    const ofScenario = resolve('latency', own).filter(({ id }) => isStated(id, own))
+    const own = resolveStated(each).map((stated) => ({ ...stated, isFixed: isOfStep }))
+    const inherited = each.name === 'latency' && isOfStep ? ofScenario : []
     const ofProject = resolve(chooseLimitName(each), objectives, each.isPlanned)
-    const kept = ofProject.filter(({ kind }) => !ofScenario.some((other) => other.kind === kind))
-    const resolved = [...ofScenario, ...kept]
+    const resolved = [inherited, ofProject].reduce(addMissingKinds, own)
     return resolved.map((objective) => ({ ...objective, ...about, ...getScope(each) }))
   })
   const specific = entries.flatMap((entry) =>
@@ -100,8 +112,21 @@ export function applyProjectLimits(
   }
   const alerts = entries.flatMap(({ alert }) => general.flatMap((each) => forAlert(each, alert)))
   const limited = general.map((each) => forAlert(each, objectives.alert)[0] ?? each)
-  return [...specific, ...alerts].reduce(addObjective, limited)
+  return [...specific, ...alerts]
+    .reduce(addObjective, limited)
+    .map(({ isFixed: _, ...objective }: Resolved) => objective)
 }
+
+/** `isFixed` marks a limit that a step states itself. */
+type Resolved = Objective & { readonly isFixed?: boolean }
+
+const addMissingKinds = (
+  all: readonly Resolved[],
+  more: readonly Resolved[],
+): readonly Resolved[] => [
+  ...all,
+  ...more.filter(({ kind }) => !all.some((each) => each.kind === kind)),
+]
 
 /** The default limit for application recovery. It is short, since a drill may wait this long. */
 const USUAL_DELAY: Limit = { limit: minutes(2), source: 'default' }
@@ -129,8 +154,8 @@ export const isNamed = (scenario: string, name: string): boolean =>
   scenario === name || scenario.startsWith(`${name}:`)
 
 /** Adds an objective. An enforced one replaces each objective with the same ID, in its step. */
-function addObjective(all: readonly Objective[], added: Objective): readonly Objective[] {
-  const same = all.filter(({ id }) => id === added.id)
+function addObjective(all: readonly Resolved[], added: Objective): readonly Resolved[] {
+  const same = all.filter(({ id, isFixed }) => id === added.id && !isFixed)
   if (same.length === 0) return [...all, added]
   const inPlaceOf = (each: Objective): Objective => {
     if (each.kind !== 'no-outage' || added.kind !== 'recovery')

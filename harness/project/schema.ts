@@ -281,7 +281,7 @@ const Objectives = z
       .array(Override)
       .default([])
       .describe(
-        'Other limits for some scenarios, or for one target. The more specific entry wins: a scenario over its group, either over a target alone, and with a target over without. An informational limit for a scenario is added to the enforced one.',
+        'Other limits for some scenarios, or for one target. The more specific entry wins: a scenario over its group, either over a target alone, and with a target over without. An informational limit for a scenario is added to the enforced one. A limit that a step states itself stays, unless it is that of an alert.',
       ),
   })
 

@@ -7,11 +7,19 @@ import type { ChangeRule } from '../verdict/record/changes.ts'
  * - `backup`: stores the snapshot that a restore uses
  * - `restore`: restores a snapshot into new, empty nodes
  * - `restore-in-place`: restores a snapshot into the running cluster
+ * - `restore-secrets`: brings back single secrets, while the cluster serves
  * - `start`: brings back the nodes that do not serve
  * - `unseal`: does the same for sealed nodes, also after the loss of the KMS key
  * - `follow-up`: continues the repair that another procedure began
  */
-type Role = 'backup' | 'restore' | 'restore-in-place' | 'start' | 'unseal' | 'follow-up'
+type Role =
+  | 'backup'
+  | 'restore'
+  | 'restore-in-place'
+  | 'restore-secrets'
+  | 'start'
+  | 'unseal'
+  | 'follow-up'
 
 /**
  * - `peers`: a cluster with more than one node
@@ -99,6 +107,7 @@ const TABLE = {
   'out-of-memory': { postcondition: ['nodes-started'] },
   'raise-trailing-logs': { postcondition: ['all-nodes-vote'], changes: ['changes raft-peers'] },
   'recover-secrets': {
+    role: 'restore-secrets',
     needs: ['backup-history', 'deleted-folder'],
     postcondition: ['secrets-recovered'],
   },
@@ -136,7 +145,7 @@ const TABLE = {
   },
   'standby-behind': { postcondition: ['writes-succeed', 'no-standby-behind'] },
   'two-clusters': { postcondition: SERVES },
-  'undelete-secret': { postcondition: ['secret-undeleted'] },
+  'undelete-secret': { role: 'restore-secrets', postcondition: ['secret-undeleted'] },
   'undo-upgrade': { postcondition: ['downgraded', 'all-nodes-vote'] },
   'unlock-data-file': { postcondition: ['nodes-started', 'disks-kept'] },
   'unseal-transit': { postcondition: ['seal-token-accepted', 'nodes-started'] },
@@ -162,7 +171,9 @@ export const hasNeed = (procedure: string, need: Need): boolean =>
   PROCEDURES.get(procedure)?.needs?.includes(need) ?? false
 
 /** Returns the name of the procedure with a role that only one has. */
-export function getProcedureByRole(role: Exclude<Role, 'start' | 'follow-up'>): string {
+export function getProcedureByRole(
+  role: Exclude<Role, 'restore-secrets' | 'start' | 'follow-up'>,
+): string {
   const name = PROCEDURES.keys().find((each) => hasRole(each, role))
   if (name === undefined) throw new Error(`no procedure has the role ${role}`)
   return name

@@ -132,8 +132,7 @@ const slowStart: Spoil = (run) => {
 }
 
 const source = 'selftest'
-const recovery = (withinMs: number) =>
-  withObjectives(objectives.failover(`${withinMs}ms`, { source }))
+const recovery = (withinMs: number) => withObjectives(objectives.rto(`${withinMs}ms`, { source }))
 const lossWindow = (withinMs: number, backupEveryMs?: number) =>
   withObjectives({
     ...objectives.rpo(`${withinMs}ms`, { source }),

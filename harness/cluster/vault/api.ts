@@ -71,8 +71,10 @@ export class VaultApi {
         ...(typeof json === 'object' && { body: json }),
       }),
     })
+    const { host, port, ca } = this.http.endpoint
     return createClient({
-      endpoint: 'http://unused',
+      // A step may pass this address on to another program.
+      endpoint: `${ca === undefined ? 'http' : 'https'}://${host}:${port}`,
       'request-promise': { defaults: () => send },
       debug: () => {}, // the default prints bodies
     } as never)

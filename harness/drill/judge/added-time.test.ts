@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { smallFacts, step } from '../../../tests/records/small-run.ts'
+import { period, smallFacts, step } from '../../../tests/records/small-run.ts'
 import { findAddedTime } from './added-time.ts'
 
 const HOLDERS = {
@@ -22,4 +22,16 @@ test.each([
 test('each outage needs its own preparation', () => {
   const facts = smallFacts({ events: [step(1000, 1000, HOLDERS), step(5000, 5000, HOLDERS)] })
   expect(findAddedTime(facts, { from: 4000, to: 6000 })).toMatchObject({ manualMs: 20 })
+})
+
+test.each([
+  ['the same incident', 1, 40],
+  ['the next incident', 2, 20],
+])('an outage is followed by a manual step of %s', (_, number, manualMs) => {
+  const manual = { ...HOLDERS, number: 1 }
+  const events = [
+    ...[period(0, 'repair'), step(1000, 2000, manual)],
+    ...[period(4000, 'repair', number), step(5000, 6000, manual)],
+  ]
+  expect(findAddedTime(smallFacts({ events }), { from: 0, to: 3000 })).toMatchObject({ manualMs })
 })

@@ -4,6 +4,7 @@ import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
+import { findPeriod } from './periods.ts'
 
 type Steps = Timeline['steps']
 
@@ -20,7 +21,7 @@ export type AddedTime = {
 
 /** Adds up the manual steps and the provisioning that belong to an outage. */
 export function findAddedTime({ plan, events, timeline }: Facts, { from, to }: Span): AddedTime {
-  const steps = removeRepeatedPreparations(listCountedSteps(timeline.steps, { from, to }))
+  const steps = removeRepeatedPreparations(listCountedSteps(timeline, { from, to }))
   const end = Math.max(to, steps.findLast(({ manualMs, by }) => manualMs > 0 || by)?.to ?? to)
   const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= end)
   const manualMs = steps.reduce((sum, step) => sum + step.manualMs, 0)
@@ -33,10 +34,14 @@ export function findAddedTime({ plan, events, timeline }: Facts, { from, to }: S
  * clients do not wait for a closing step such as a DNS change, but real clients do. A step that is
  * declared to follow the recovery counts only if a later command began during the outage.
  */
-function listCountedSteps(steps: Steps, { from, to }: Span): Steps {
+function listCountedSteps(timeline: Timeline, { from, to }: Span): Steps {
+  const { steps } = timeline
   const during = steps.filter((step) => step.to >= from && step.from <= to)
   const counted = during.filter((step) => step.from >= from)
-  const later = steps.filter((step) => step.from > to)
+  const incident = findPeriod(timeline, to)?.step
+  const later = steps.filter(
+    (step) => step.from > to && findPeriod(timeline, step.from)?.step === incident,
+  )
   // The numbers start again when the procedure runs again. Each new shell repeats step 0.
   let { procedure, number: reached = 0 } = during.at(-1) ?? {}
   for (const step of later) {

@@ -53,6 +53,13 @@ describe('a fault from 10 s, a repair from 20 s, and the time after it from 30 s
     ['only an outage is slow', 11, [[10_000, 12_000]], 'nodes', 'met'],
     ['the time before an outage is slow', 11, [[13_000, 14_000]], 'nodes', 'slow-requests'],
     ['the outage lasts until the repair', 11, [[10_000, 21_000]], 'nodes', 'met'],
+    [
+      'few requests are sent before an outage, and are slow',
+      11,
+      [[13_000, 21_000]],
+      'nodes',
+      'slow-requests',
+    ],
     ['added latency makes requests time out', 11, [[10_000, 21_000]], 'latency', 'slow-requests'],
   ])('%s', (_, slowSecond, outages, effect, outcome) => {
     const load = Array.from({ length: 8000 }, (_, i) => {

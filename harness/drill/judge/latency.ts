@@ -62,7 +62,7 @@ export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
 /**
  * Judges the requests of one period, except those of an outage, which has its own objective. Under
  * a fault that adds latency, a timeout is a slow request, so all requests count.
- * @returns `undefined` if an outage has left too few requests until the end of the period
+ * @returns `undefined` if an outage has left too few requests for a verdict
  */
 function judgePeriod(objective: LoadObjective, facts: Facts, period: Timeline['periods'][number]) {
   const { plan, load, recoveries } = facts
@@ -80,8 +80,11 @@ function judgePeriod(objective: LoadObjective, facts: Facts, period: Timeline['p
   const part = sliceLoad(served, { from, to: period.to })
   const healings = facts.timeline.faults.flatMap(({ healed = 0 }) => (healed > from ? healed : []))
   const end = findMin([period.to, ...healings])
-  if (isInOutage(end, end) && hasTooFewRequests(objective, part)) return undefined
-  return judgePart(objective, facts, part)
+  if (!isInOutage(end, end) || !hasTooFewRequests(objective, part)) {
+    return judgePart(objective, facts, part)
+  }
+  const cut = { ...part, isCutShort: true }
+  return hasTooFewRequests(objective, cut) ? undefined : judgePart(objective, facts, cut)
 }
 
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
@@ -131,7 +134,11 @@ function judgeGrowth(
 }
 
 /** What k6 sent in one period. */
-type LoadPart = { readonly lines: readonly LoadLine[] }
+type LoadPart = {
+  readonly lines: readonly LoadLine[]
+  /** An outage lasted until the end of the period, so the run could not wait for more requests. */
+  readonly isCutShort?: boolean
+}
 
 const sliceLoad = (load: readonly LoadLine[], span: Span): LoadPart => ({
   lines: load.filter(({ at }) => isInside(span, at)),
@@ -192,8 +199,17 @@ function judgeRequests(objective: LoadObjective, part: LoadPart): Judgement {
   return { ...judged, because: `the threshold ${objective.id} was missed: ${judged.measured}` }
 }
 
-const hasTooFewRequests = (objective: LoadObjective, part: LoadPart): boolean =>
-  buildLoadSample(objective, part).times.length < Math.ceil(countNeeded(objective))
+/** A sample that was cut short suffices if it has more bad requests than a full one may have. */
+function hasTooFewRequests(objective: LoadObjective, part: LoadPart): boolean {
+  const { times, failed } = buildLoadSample(objective, part)
+  const needed = Math.ceil(countNeeded(objective))
+  if (times.length >= needed) return false
+  if (!part.isCutShort) return true
+  if (objective.kind === 'errors') return isWithinLimit(objective, failed / needed)
+  if (objective.isMean) return isWithinLimit(objective, sum(times) / needed)
+  const slow = times.filter((ms) => !isWithinLimit(objective, ms)).length
+  return slow <= (needed * (100 - objective.percentile)) / 100
+}
 
 /** Returns how many requests an objective needs for a verdict. */
 export const countNeeded = (objective: LoadObjective): number =>

@@ -44,7 +44,10 @@ export function judgeRecovery(
       ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
       ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
     }
-    if (judgement.result === 'met') return requireStepDurations(judgement, added.all)
+    if (judgement.result === 'met') {
+      if (isFailover) return requireNoHelp(judgement, recovery, timeline)
+      return requireStepDurations(judgement, added.all)
+    }
     if (judgement.because === undefined) return judgement
     const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
     return { ...judgement, because: judgement.because + hints + nameLateSteps(recovery, added.all) }
@@ -58,6 +61,16 @@ function lacksFault(step: number | undefined, { plan, timeline }: Facts): boolea
   const needsFault =
     timeline.steps.length === 0 || planned.some(({ affects }) => affects.length > 0)
   return needsFault && timeline.faults.length === 0
+}
+
+/** A failover is automatic, so an outage that a healing or a procedure may have ended proves none. */
+function requireNoHelp(met: Judgement, recovery: Recovery, { faults, steps }: Timeline): Judgement {
+  const { cause, from, outages } = recovery
+  const starts = [...faults.flatMap(({ healed }) => healed ?? []), ...steps.map(({ from }) => from)]
+  const isHelped = starts.some((at) => at > from && at < (outages[0]?.lastBad ?? from))
+  if (cause === undefined || !isHelped) return met
+  const because = `a healing or a procedure began during the outage after ${cause}, so the run does not show an automatic failover`
+  return { ...met, result: 'inconclusive', reason: 'not-repaired', because }
 }
 
 const toRecovery = ({ path, from, effective, lastBad, to }: Deletion): Recovery => ({

@@ -13,6 +13,7 @@ const REQUEST = {
   expected_response: 'true',
   group: '',
   method: 'GET',
+  scenario: '',
   status: 200,
   url: 'https://balancer/v1/a',
   extra_tags: '',
@@ -54,6 +55,7 @@ test.for<[string, Row, object]>([
     { operation: '[secret]' },
   ],
   ['is in a group that is named like setup()', { group: '::setup tenant' }, { ok: true }],
+  ["is in the script's own group setup", { group: '::setup', scenario: 'default' }, { ok: true }],
 ])('a request that %s', async ([, row, sample]) => {
   expect(await read(toCsv(row))).toMatchObject([sample])
 })

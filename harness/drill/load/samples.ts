@@ -41,7 +41,7 @@ export async function* readSamples(csv: Readable, context: Context): AsyncGenera
     }
     if (row.metric_name === 'dropped_iterations') {
       yield { at: onRunClock(end), dropped: value }
-    } else if (!/^::(setup|teardown)(::|$)/.test(row.group ?? '')) {
+    } else if (!isOfSetup(row)) {
       const filters = matchFilters(row)
       yield {
         at: onRunClock(sent),
@@ -54,6 +54,10 @@ export async function* readSamples(csv: Readable, context: Context): AsyncGenera
     }
   }
 }
+
+/** A script can give a group of its load the same name, but those requests belong to a scenario. */
+const isOfSetup = ({ group = '', scenario }: Row): boolean =>
+  !scenario && /^::(setup|teardown)(::|$)/.test(group)
 
 const FIELD = /,(?:"((?:[^"]|"")*)"|([^,]*))/g
 

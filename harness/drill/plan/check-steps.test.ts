@@ -23,6 +23,8 @@ function plan(options: Options) {
 const backup = runbook('backup')
 const restore = incident(hostDestroyed('all'), { repair: runbook('restore-cluster') })
 const deletion = incident(secretsDeleted('secret/a'), { repair: runbook('recover-secrets') })
+const deleteFor = (lasts: string) =>
+  incident(secretsDeleted('secret/a'), { lasts, repair: runbook('recover-secrets') })
 const slow = latencyAdded('all', '20ms')
 
 test.each<[refusal: string, wrong: Options, correction: Options]>([
@@ -97,6 +99,24 @@ test.each<[refusal: string, wrong: Options, correction: Options]>([
       objectives: [rto()],
     },
     { steps: [backup, deletion] },
+  ],
+  [
+    'with incident(secretsDeleted(',
+    { steps: [backup, runbook('recover-secrets')], objectives: [rto(), rpo()] },
+    { steps: [backup, deletion] },
+  ],
+  [
+    'with incident(secretsDeleted(',
+    { steps: [incident(kill('leader')), runbook('undelete-secret')], objectives: [rto()] },
+    {
+      steps: [incident(kill('leader'), { objectives: [rto()] }), runbook('undelete-secret')],
+      objectives: [],
+    },
+  ],
+  [
+    'more samples would delay the repair',
+    { load: k6(), steps: [backup, deleteFor('14s')], objectives: [rto(), slo({ p99: '1s' })] },
+    { steps: [backup, deleteFor('15s')] },
   ],
   ['load: k6()', { objectives: [slo()] }, { load: k6() }],
   ['needs Prometheus', { objectives: [api.noAlert()] }, { cluster: { monitoring: 'quick' } }],
@@ -197,4 +217,37 @@ test("a limit for reads does not replace the scenario's limit for all requests",
 test('the repair time ends with its incident', () => {
   const steps = [incident(kill('standby'), { repair: runbook('start-nodes') }), backup]
   expect(plan({ steps, objectives: [api.repairTime()] }).objectives).toMatchObject([{ step: 1 }])
+})
+
+test('a part of a repair can have an SLO, and no other objective', () => {
+  const repair = (objective: api.ScenarioObjective) => () =>
+    incident(slow, { repair: runbook('rolling-restart', { objectives: [objective] }) })
+  expect(repair(api.plannedFailover())).toThrow('move it to the objectives of the incident')
+  expect(repair(slo())).not.toThrow()
+})
+
+test('an override leaves the limits that a step states itself', () => {
+  const overrides = [{ scenarios: ['mine'], rto: { limit: 7000 }, latency: { p99: 60 } }]
+  const project = { ...DEFAULT_PROJECT, objectives: { ...DEFAULT_PROJECT.objectives, overrides } }
+  const ofSteps = [rto('1s'), rto(), slo({ p99: '200ms' })].map((each, i) => ({
+    ...each,
+    step: i + 1,
+  }))
+  const limits = applyProjectLimits('mine', [slo({ p99: '10ms' }), ...ofSteps], project)
+  expect(limits.flatMap((each) => ('withinMs' in each ? each.withinMs : []))).toEqual([
+    60, 1000, 7000, 200,
+  ])
+})
+
+test.each([
+  [{ errors: '10%' }, ['p99 10', 'errors 0.05', 'errors@1 0.1']],
+  [{ p99: '200ms' }, ['p99 10', 'errors 0.05', 'p99@1 200']],
+])("an incident's slo(%j) keeps the other limits of the scenario", (own, expected) => {
+  const { objectives } = plan({
+    load: k6(),
+    objectives: [slo({ p99: '10ms', errors: '5%' })],
+    steps: [incident(slow, { objectives: [slo(own)] })],
+  })
+  const getLimit = (each: object) => Reflect.get(each, 'withinMs') ?? Reflect.get(each, 'atMost')
+  expect(objectives.map((each) => `${each.id} ${getLimit(each)}`)).toEqual(expected)
 })

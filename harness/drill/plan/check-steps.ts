@@ -1,9 +1,15 @@
 /** Refuses a scenario that cannot pass, or whose pass would prove nothing. */
 
 import type { Target } from '../../cluster/target.ts'
+import { formatMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasNeed, hasRole, PROCEDURES } from '../../runbook/procedure-table.ts'
-import { coversOutages, isOfLoad, type Objective } from '../../verdict/record/objectives.ts'
+import {
+  coversOutages,
+  isEnforcedIn,
+  isOfLoad,
+  type Objective,
+} from '../../verdict/record/objectives.ts'
 import {
   canSee,
   causesOutage,
@@ -16,6 +22,7 @@ import { describeFault, type Fault } from '../faults/fault.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 import type { Step } from '../scenario/steps.ts'
+import { isRepairTimed } from './scope-objectives.ts'
 
 /** @throws {WrongInput} with the file, the line and the way out */
 export function checkSteps(scenario: Scenario, plan: Plan, target: Target): void {
@@ -36,6 +43,8 @@ export function checkSteps(scenario: Scenario, plan: Plan, target: Target): void
     refuse(whyUnrepaired(step, target), step)
     refuse(whyOutageFails(step, covering), step)
     refuse(whyRestoreFails(step, steps.slice(0, i + 1), plan), step)
+    refuse(whyDeletionIsUnseen(step, i + 1, plan), step)
+    refuse(whySamplesDelayRepair(step, i + 1, plan), step)
   }
 }
 
@@ -154,6 +163,31 @@ function whyRestoreFails(step: Step, sofar: readonly Step[], { objectives }: Pla
     return `${rollback} loses the writes since the backup, so noLostWrites() cannot be met; use rpo()`
   }
   return undefined
+}
+
+/** Clients read a folder only if a fault deletes it. Otherwise its RTO would be "no outage". */
+function whyDeletionIsUnseen({ faults, procedures }: Step, number: number, { objectives }: Plan) {
+  const restorer = procedures.find(({ name }) => hasRole(name, 'restore-secrets'))
+  if (restorer === undefined || listEffects(faults).includes('secrets')) return undefined
+  const measure = objectives
+    .filter(({ step = number, isInformational }) => step === number && !isInformational)
+    .map(findMeasure)
+    .find((each) => each === 'rto' || each === 'rpo')
+  return (
+    measure &&
+    `${measure}() cannot see the secrets that ${restorer.name} brings back; delete them with incident(secretsDeleted('secret/FOLDER'), { repair: … })`
+  )
+}
+
+function whySamplesDelayRepair(step: Step, number: number, plan: Plan): string | undefined {
+  const { lengthMs = 0 } = plan.load ?? {}
+  const hasSlo = plan.objectives.some(
+    (each) => !each.isInformational && isEnforcedIn(each, { kind: 'fault', step: number }),
+  )
+  if (!hasSlo || !isRepairTimed(step, number, plan) || (step.lastsMs ?? 0) >= lengthMs) {
+    return undefined
+  }
+  return `the SLO applies while the fault lasts, and waiting for more samples would delay the repair; set "lasts" to at least ${formatMs(lengthMs)}, or remove it`
 }
 
 /** Warns of each failover that follows the loss of a node. `measuresFailover` has the reason. */

@@ -1,13 +1,15 @@
 /** Decides where each objective of a scenario applies, so that the judge only has to read that. */
 
-import type { ScenarioObjective } from '../../project/objectives.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { isSlo } from '../../project/objectives.ts'
 import {
   isEnforcedIn,
   isOfLoad,
   type Objective,
   type Period,
 } from '../../verdict/record/objectives.ts'
-import { canSee } from '../faults/effects.ts'
+import { canSee, listEffects } from '../faults/effects.ts'
+import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 import { listRepairSteps, type Step } from '../scenario/steps.ts'
 
@@ -25,7 +27,7 @@ const OF_WHOLE_RUN: readonly Objective['kind'][] = [
  */
 export function scopeObjectives(listed: readonly Objective[], { steps }: Scenario): Objective[] {
   const placed = listed.flatMap((objective) => place(objective, steps))
-  const distinct = removeDuplicates(placed)
+  const distinct = removeDuplicates(placed).filter((each) => !isRepeated(each, placed))
   return distinct.map((objective, i) => {
     const { id, step, periods } = objective
     if (step === undefined) return fitToSteps(objective, distinct)
@@ -45,6 +47,16 @@ function place(objective: Objective, steps: readonly Step[]): readonly Objective
   return hasLaterSteps && numbers.length > 0
     ? numbers.map((each) => ({ ...bare, step: each }))
     : [bare]
+}
+
+/** Whether the scenario already has the same SLO limit in all periods of a step's objective. */
+function isRepeated(objective: Objective, all: readonly Objective[]): boolean {
+  const { step, periods, ...limit } = objective
+  if (step === undefined || periods === undefined) return false
+  return all.some((general) => {
+    const { periods: _, ...other } = general
+    return isDeepStrictEqual(other, limit) && periods.every((each) => isEnforcedIn(general, each))
+  })
 }
 
 /** Whether an objective of the scenario measures from the first fault of this step. */
@@ -101,12 +113,19 @@ const removeDuplicates = <T>(all: readonly T[]): T[] => [
   ...new Map(all.map((each) => [JSON.stringify(each), each])).values(),
 ]
 
+/** Whether a delay before the repair of a step counts for an objective, although clients are served. */
+export const isRepairTimed = (
+  step: Step,
+  number: number,
+  { objectives }: Pick<Plan, 'objectives'>,
+): boolean =>
+  listRepairSteps(step).length > 0 &&
+  (listEffects(step.faults).includes('secrets') ||
+    objectives.some((each) => each.kind === 'repair' && (each.step ?? number) === number))
+
 /** Whether an SLO applies while a procedure runs, which then competes with the servers for CPU. */
 export const judgesProcedureLatency = ({ steps }: Scenario): boolean =>
   steps.some((step) => {
     const parts = step.type === 'incident' ? step.repair : [step]
     return step.procedures.length > 0 && parts.some(({ objectives }) => objectives.some(isSlo))
   })
-
-const isSlo = (objective: ScenarioObjective): boolean =>
-  objective.kind === 'project' ? objective.name === 'latency' : isOfLoad(objective)

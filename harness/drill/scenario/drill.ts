@@ -16,8 +16,9 @@ import type { Cluster } from './cluster.ts'
  */
 export type Drill = {
   /**
-   * A node-vault client with the root token. Its requests go through the load balancer. `secret/`
-   * is a KV mount of version 2. A response with an error throws, with the code in `status`.
+   * A node-vault client with the root token. Its requests go through the load balancer, whose
+   * address is `vault.endpoint`. `secret/` is a KV mount of version 2. A response with an error
+   * throws, with the code in `status`.
    * @example const { data } = await drill.vault.read('secret/data/tenants/acme/api')
    */
   readonly vault: nodeVault.client

@@ -6,7 +6,7 @@ import { findAlertProcedure } from '../../cluster/monitoring.ts'
 import { checkOptions, checkShape } from '../../lib/check-shape.ts'
 import { type Duration, parseMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import type { ScenarioObjective } from '../../project/objectives.ts'
+import { isSlo, type ScenarioObjective } from '../../project/objectives.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 import { describeFault, type Fault } from '../faults/fault.ts'
 import type { Drill } from './drill.ts'
@@ -132,6 +132,12 @@ export function incident(fault: Fault | readonly Fault[], options: IncidentOptio
   const repair = isCode(given)
     ? [step(uses.length > 0 ? 'a function' : 'a function that uses no procedure', given, { uses })]
     : [given].flat()
+  const judged = repair.find((part) => !part.objectives.every(isSlo))
+  if (judged !== undefined) {
+    throw new WrongInput(
+      `"${judged.title}" is a part of a repair, and has an objective other than an SLO; move it to the objectives of the incident, or make the part a step of its own`,
+    )
+  }
   const injects = [fault].flat()
   return {
     type: 'incident',
