@@ -52,7 +52,7 @@ const WITH_AFTER_RESTORE = {
 } satisfies ScenarioOptions
 
 export default {
-  repaired: scenario('after-restore brings back example clients that a restore has broken', {
+  repaired: scenario('A restore locks out example applications, and the runbook recovers them', {
     ...WITH_AFTER_RESTORE,
     applications: [
       inCompose('agent-token-file'),
@@ -62,7 +62,7 @@ export default {
     ],
   }),
   'after-restore': scenario(
-    'Your applications work after a restore and after-restore',
+    'Your applications recover from a snapshot restore',
     WITH_AFTER_RESTORE,
   ),
 }

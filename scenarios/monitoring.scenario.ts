@@ -80,22 +80,25 @@ export default {
   ),
 
   // Heartbeats need no disk, so the standby stays in contact.
-  'standby-behind': scenario('The disk of a standby hangs: it stays in contact, and falls behind', {
-    keywords: ['replication lag'],
-    suites,
-    cluster,
-    objectives: [fires('VaultStandbyBehind', 1, 32), noLostWrites(), noOutage()],
-    fault: diskHangs('standby'),
-    repair: [
-      step('the alert is delivered', ({ alert }) => alert('VaultStandbyBehind')),
-      step('the standby is still in contact', checkContact),
-      procedureOfAlert('VaultStandbyBehind'),
-      step('the standby is replaced', replaceStandby, { uses: [runbook('replace-node')] }),
-    ],
-  }),
+  'standby-behind': scenario(
+    'The disk of a standby hangs: the standby responds, but falls behind',
+    {
+      keywords: ['replication lag'],
+      suites,
+      cluster,
+      objectives: [fires('VaultStandbyBehind', 1, 32), noLostWrites(), noOutage()],
+      fault: diskHangs('standby'),
+      repair: [
+        step('the alert is delivered', ({ alert }) => alert('VaultStandbyBehind')),
+        step('the standby is still in contact', checkContact),
+        procedureOfAlert('VaultStandbyBehind'),
+        step('the standby is replaced', replaceStandby, { uses: [runbook('replace-node')] }),
+      ],
+    },
+  ),
 
   // The operator's host has no crontab, as after a rebuild.
-  'backup-job-dead': scenario('The backup job is dead, and is repaired before the RPO is broken', {
+  'backup-job-dead': scenario('The backup job stops, and is repaired before the RPO is missed', {
     suites,
     cluster,
     objectives: [fires('VaultBackupTooOld', 1), rpo({ informational: true }), noOutage()],

@@ -41,13 +41,13 @@ export default {
   ),
   'leader-without-peers': nightly(
     lasting(
-      'Partition that risks a split brain: clients reach the leader, its peers do not',
+      'Partition that risks a split brain: clients reach the leader, but the standbys do not',
       partition('leader'),
       failover(),
     ),
   ),
   'leader-without-clients': lasting(
-    'Network partition: its peers reach the leader, clients do not',
+    'Network partition: the standbys reach the leader, but clients do not',
     clientsCut('leader'),
     rto(),
   ),

@@ -20,7 +20,7 @@ import { stops } from './support/failed-step.ts'
 const cluster = { seal: 'transit' } as const
 
 export default {
-  down: scenario('The unsealing server is down: the cluster serves, and a node cannot restart', {
+  down: scenario('The unsealing server is down: the cluster serves, but no node can unseal', {
     suites: ['weekly'],
     cluster,
     objectives: [noOutage(), noLostWrites()],

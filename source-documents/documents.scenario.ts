@@ -117,7 +117,7 @@ const rulesIn = (folder: string): string =>
   readFileSync(join(import.meta.dirname, '..', folder, 'alerts.yml'), 'utf8')
 
 export default {
-  healthy: scenario('What the documents say of a healthy cluster is still wrong', {
+  healthy: scenario('The mistakes of RB and HLD about a healthy cluster can be reproduced', {
     requires: ['logins'],
     source: 'RB 3, 4.2, 5, 6; HLD',
     suites,
@@ -144,7 +144,7 @@ export default {
     ],
   }),
 
-  'lost-cluster': scenario('The restore of the documents still fails as it did', {
+  'lost-cluster': scenario('The mistakes of the restore in RB can be reproduced', {
     requires: ['logins'],
     source: 'RB 4.1',
     suites,
@@ -157,7 +157,7 @@ export default {
     timeout: '8min',
   }),
 
-  kubernetes: scenario('The design is still wrong about Kubernetes, and applications log in', {
+  kubernetes: scenario('The mistakes of HLD about Kubernetes can be reproduced', {
     source: 'HLD, production environment and authentication methods',
     suites,
     requires: ['pods', 'vault', 'threeNodesOrMore'], // the procedure names its pods

@@ -14,9 +14,9 @@ test('an ordinary user runs a load test with k6 from the package', async () => {
     vault-drill run load-slo:small --limit p99=5s`,
   )
   const { scenarios } = await readRun(join(user.project, 'reports/latest'), KINDS)
-  const measured = expect.stringMatching(/ in \d{4} requests/)
+  const detail = expect.stringMatching(/^\d,\d{3} requests/)
   expect(scenarios[0]?.verdict.objectives).toContainEqual(
-    expect.objectContaining({ result: 'met', measured }),
+    expect.objectContaining({ result: 'met', detail }),
   )
   const k6 = await findLocalImage(await connectEngine(), 'k6')
   expect(scenarios[0]?.verdict.k6Version).toBe(k6?.version ?? 'no image')

@@ -48,7 +48,7 @@ test.for([
     'an objective',
     "sed -i 's/rto: 30min/rto: 601s/' vault-drill.yaml",
     'quorum-loss:disks-kept',
-    ['the target is 10 min 1 s', 'RTO target: 30 min → 10 min 1 s'],
+    ['RTO missed: ', '(limit 10 min 1 s)', 'RTO limit: 30 min → 10 min 1 s'],
   ],
   [
     'an application',
@@ -64,7 +64,9 @@ test.for([
   ],
   ['a starved host', NEIGHBOUR, 'standby-loss', ['The host was busy: it stalled']],
 ] as const)('a red night names %s', async ([cause, plant, scenario, texts]) => {
-  const script = `git reset -q --hard green\n${plant}\n${COMMIT}; ${RUN} ${scenario}`
+  // The neighbour waits for an event, which only --verbose prints.
+  const options = plant === NEIGHBOUR ? ' --verbose' : ''
+  const script = `git reset -q --hard green\n${plant}\n${COMMIT}; ${RUN} ${scenario}${options}`
   const { status, printed } = await runShell(script, folder)
   writeFileSync(join(folder, `${cause}.log`), printed)
   expect(status, printed).toBe(plant === NEIGHBOUR ? 2 : 1)

@@ -9,6 +9,7 @@ import { renderPages } from '../evidence/verify.ts'
 import { readRun } from '../report/read-run.ts'
 import type { Caveat, CaveatCode } from '../verdict/caveats.ts'
 import { KINDS } from './kinds.ts'
+import { describeSummary } from './print-summary.ts'
 import { describeVerdict } from './print-verdict.ts'
 
 type Example<Code extends CaveatCode> = readonly [data: Omit<Caveat<Code>, 'code'>, shows: string]
@@ -27,12 +28,13 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'ssh-not-throttled': [{}, 'not to ssh or scp'],
   'policies-unused': [{ names: ['app'] }, 'the servers accept app'],
   'built-in-config': [{ multiplier: 1, autopilotMs: 500 }, '= 1 (the default is 5)'],
-  'built-in-telemetry': [{}, 'host names are assumed'],
-  'built-in-generate-root': [{}, 'without a token is assumed'],
+  'built-in-telemetry': [{}, 'offer metrics without a token'],
+  'built-in-generate-root': [{}, 'allow generate-root without a token'],
   chart: [{ chart: 'vault-0.31.0' }, 'installed vault-0.31.0'],
   'postcondition-not-checked': [{ procedure: 'a', title: 'b', why: 'c' }, 'checked that b: c'],
   'no-provisioning-time': [{}, 'does not include the provisioning'],
   'rpo-assumed': [{}, 'assumes the backup schedule'],
+  'little-data': [{}, 'restored Vault was nearly empty'],
   'application-not-proven': [{ name: 'shop' }, 'each instance of shop'],
   'application-not-run': [{ name: 'shop', why: 'no image' }, 'did not run: no image'],
   'no-application-after-backup': [{}, 'application started after the backup'],
@@ -98,8 +100,14 @@ async function renderOutputs(names: readonly string[]): Promise<Record<string, s
     ...each,
     verdict: { ...each.verdict, caveats },
   }))
-  const terminal = scenarios.flatMap(({ verdict }) => describeVerdict('a', verdict)).join('\n')
-  return { terminal, ...(await renderPages({ ...run, scenarios })) }
+  const terminal = describeSummary({ ...run, scenarios }).join('\n')
+  // The other kinds of run print one verdict.
+  const ofVerdict = scenarios.flatMap(({ verdict }) => describeVerdict('a', verdict)).join('\n')
+  return {
+    terminal,
+    'terminal of a verdict': ofVerdict,
+    ...(await renderPages({ ...run, scenarios })),
+  }
 }
 
 const removeEscapes = (text: string): string =>
@@ -111,25 +119,33 @@ const removeEscapes = (text: string): string =>
 const removeFolded = (text: string): string =>
   text.replaceAll(/(<details(?![^>]* open>).*?<\/summary>).*?<\/details>/gs, '$1')
 
-// With more than three scenarios, the HTML report closes those that passed.
+// With several scenarios, the HTML report closes those that passed.
 describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
   const outputs = await renderOutputs(names)
 
-  describe.each(['terminal', 'report.html', 'report.md', 'junit.xml'])('%s', (format) => {
-    const output = outputs[format] ?? ''
-    const [whole, visible] = [removeEscapes(output), removeEscapes(removeFolded(output))]
+  test.each(all.filter(({ code, isRoutine }) => !isRoutine && !code.startsWith('replacement')))(
+    'the terminal shows $code once',
+    ({ shows }) => expect(outputs.terminal?.split(shows)).toHaveLength(2),
+  )
 
-    test.each(all.filter(({ isRoutine }) => !isRoutine))('always shows $code', ({ shows }) => {
-      expect(visible.includes(shows)).toBe(true)
-    })
+  describe.each(['terminal', 'terminal of a verdict', 'report.html', 'report.md', 'junit.xml'])(
+    '%s',
+    (format) => {
+      const output = outputs[format] ?? ''
+      const [whole, visible] = [removeEscapes(output), removeEscapes(removeFolded(output))]
 
-    // JUnit cannot fold text, and the terminal refers to the report.
-    test.each(all.filter(({ isRoutine }) => isRoutine))('counts $code', ({ shows }) => {
-      expect(visible.includes('4 routine caveats')).toBe(true)
-      expect(visible.includes(shows)).toBe(format === 'junit.xml')
-      expect(whole.includes(shows)).toBe(format !== 'terminal')
-    })
-  })
+      test.each(all.filter(({ isRoutine }) => !isRoutine))('always shows $code', ({ shows }) => {
+        expect(visible.includes(shows)).toBe(true)
+      })
+
+      // JUnit cannot fold text, and the terminal refers to the report.
+      test.each(all.filter(({ isRoutine }) => isRoutine))('counts $code', ({ shows }) => {
+        expect(visible.includes('4 routine caveats')).toBe(true)
+        expect(visible.includes(shows)).toBe(format === 'junit.xml')
+        expect(whole.includes(shows)).toBe(!format.startsWith('terminal'))
+      })
+    },
+  )
 })
 
 test('the reason for a result is not counted as a caveat that the reader cannot find', async () => {

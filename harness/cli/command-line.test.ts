@@ -46,8 +46,8 @@ test.each<[line: string, status: number, output: RegExp]>([
   ['run unseal --dry-run', 64, /manual-unseal/],
   ['run leader-crash --dry-run', 0, /incident: kill leader/],
   ['run full-restore --rto 10min', 64, /objectives\.rto .*"--limit rto=10min"/],
-  ['run full-restore --limit rto=10min --dry-run', 0, /RTO +target 10 min/],
-  ['run full-restore --limit rpo=45min --dry-run', 0, /RPO +target 45 min/],
+  ['run full-restore --limit rto=10min --dry-run', 0, /RTO +limit 10 min/],
+  ['run full-restore --limit rpo=45min --dry-run', 0, /RPO +limit 45 min/],
   ['list snapshot', 0, /^ {2}full-restore /m],
   ['restore', 64, /"vault-drill snapshot test" or "vault-drill run full-restore"/],
 ])('the guess "%s" works, or names the right command', async (line, status, output) => {
@@ -71,6 +71,7 @@ test.each([
   ['report --to all', 'Did you mean "--out"?'],
   ['down --everything', 'unknown option --everything. See vault-drill down --help'],
   ['inject kill', 'name a target: vault-drill inject kill leader'],
+  ['run --on staging', 'vault-drill watch CLUSTER'],
   ['list zebra', 'no scenario matches "zebra"'],
 ])('"%s" is refused with the way out', async (line, advice) => {
   expect(await drill(line)).toEqual({

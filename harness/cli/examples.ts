@@ -7,10 +7,9 @@ type Example = readonly [commandLine: string, purpose?: string]
 /** The examples in the help, keyed by command. */
 const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   '': [
-    ['init', 'describe your cluster, runbook and objectives'],
-    ['run leader-crash', 'failover test'],
+    ['init', 'describe your cluster'],
     ['run full-restore', 'measure RTO and RPO'],
-    ['snapshot test s3://my-backups/', 'can the latest snapshot be restored?'],
+    ['snapshot test s3://my-backups/', 'restore your latest backup'],
     ['report --open'],
   ],
   init: [
@@ -27,11 +26,11 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   ],
   list: [
     ['list snapshot', 'scenarios about snapshots'],
+    ['list nightly', 'the scenarios of a suite'],
     ['list --faults', 'what "inject" takes'],
   ],
   run: [
     ['run', 'the smoke suite'],
-    ['run leader-crash', 'failover test'],
     ['run full-restore --dry-run', 'show the plan'],
     ['run full-restore --limit rto=10min'],
     ['run --suite nightly --shard 1/2'],

@@ -118,7 +118,7 @@ describe.each([
     const { stdout, status } = await callDrill(['report', folder])
     expect(status).toBe(0)
     for (const text of [stdout, read('report.md'), read('report.html')]) {
-      expect(text).toContain(`1 ${result}`)
+      expect(text).toContain(text === stdout ? result.toUpperCase() : `1 ${result}`)
       expect(text.replaceAll(/&nbsp;|\s/g, ' ')).toMatch(numbers)
     }
     expect(read('junit.xml')).toMatch(/failures="0" errors="0" skipped="0" flakes="1"/)

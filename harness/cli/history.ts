@@ -1,5 +1,6 @@
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
+import { align } from '../lib/columns.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -10,13 +11,16 @@ import {
   readHistory,
   type Trend,
 } from '../report/history.ts'
+import { RESULT_MARKS } from '../report/overview.ts'
+import type { ScenarioResult } from '../verdict/record/run-file.ts'
 import { print } from './print.ts'
+import { COLORS } from './print-verdict.ts'
 
 export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
 
 export const historyCommand = (): Command =>
   new Command('history')
-    .description('show recovery times across runs, regressions and flaky scenarios')
+    .description('show trends, regressions and flaky scenarios')
     .argument('[scenario]', 'only this scenario, with its distribution and latest results')
     .addOption(FROM)
     .action(history)
@@ -28,7 +32,7 @@ function history(scenario: string | undefined, { from }: { readonly from: string
     throw new WrongInput(`${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`)
   }
   const lines = [
-    ...trends.map(summarizeTrend),
+    ...align([HEADING.map((text) => chalk.dim(text)), ...trends.map(summarizeTrend)]),
     ...(scenario === undefined ? [] : trends.flatMap(describeDistribution)),
     '',
     ...trends.flatMap(listTrendWarnings),
@@ -36,16 +40,11 @@ function history(scenario: string | undefined, { from }: { readonly from: string
   print(lines.join('\n').trimEnd())
 }
 
-const MARKS = {
-  passed: chalk.green('✓'),
-  flaky: chalk.yellow('~'),
-  noisy: chalk.yellow('≈'),
-  failed: chalk.red('✗'),
-  inconclusive: chalk.yellow('?'),
-  error: chalk.magenta('!'),
-}
+const formatMark = (result: ScenarioResult): string => COLORS[result](RESULT_MARKS[result])
 
-function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): string {
+const HEADING = ['Scenario', 'Product', 'Results', 'Recovery time: median (range)', 'Newest last']
+
+function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): readonly string[] {
   const countOf = (wanted: string) => results.filter(({ result }) => result === wanted).length
   const counts = [
     `${countOf('passed')}/${results.length} passed`,
@@ -57,9 +56,8 @@ function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): st
       ? ''
       : `${formatMs(median)} (${formatMs(fastest)} to ${formatMs(slowest)})`
   const setting = results[0]?.setting === undefined ? '' : chalk.dim(`  ${results[0].setting}`)
-  const marks = results.slice(-COMPARED).map(({ result }) => MARKS[result])
-  const name = `${chalk.cyan(scenario.padEnd(26))} ${product.padEnd(8)}`
-  return `${name} ${counts.join(', ').padEnd(16)} ${times.padEnd(28)} ${marks.join('')}${setting}`
+  const marks = results.slice(-COMPARED).map(({ result }) => formatMark(result))
+  return [chalk.cyan(scenario), product, counts.join(', '), times, `${marks.join('')}${setting}`]
 }
 
 const BAR = 40
@@ -77,7 +75,7 @@ function describeDistribution({ results, recoveriesMs }: Trend): readonly string
     '',
     ...results.slice(-NEWEST).map(({ run, version, result, recoveryMs, because }) => {
       const time = recoveryMs === undefined ? '' : formatMs(recoveryMs)
-      return `${MARKS[result]} ${result.padEnd(13)} ${time.padEnd(12)} ${version.padEnd(9)} ${run}${because ? `  ${because}` : ''}`
+      return `${formatMark(result)} ${result.padEnd(13)} ${time.padEnd(12)} ${version.padEnd(9)} ${run}${because ? `  ${because}` : ''}`
     }),
   ]
 }

@@ -61,7 +61,7 @@ test('the reports and the exit code show the error beside the other results', as
   const run = writeRun(newFolder(), [breakJudge(checkRecord('one')), checkRecord('two')])
   const { stdout, stderr, status } = await callDrill(['report', run])
   expect([stderr, status]).toEqual(['', 10])
-  expect(stdout).toMatch(/^ERROR {2}one {2}.*1 passed, 1 error/s)
+  expect(stdout).toMatch(/^ERROR one\n.*1 passed, 1 error/ms)
   const read = (name: string) => readFileSync(join(run, name), 'utf8')
   for (const text of [stdout, ...['report.html', 'report.md', 'junit.xml'].map(read)]) {
     expect(text).toMatch(BECAUSE)

@@ -6,17 +6,18 @@ import { findSkipReason } from '../drill/plan/skip-reasons.ts'
 import { resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario/scenario.ts'
 import { align, wrap } from '../lib/columns.ts'
+import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
-import { print } from './print.ts'
+import { print, printText } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
 export const listCommand = (): Command =>
   new Command('list')
     .description('list scenarios and suites, or faults')
-    .argument('[text...]', 'only entries with these words in their name, title or keywords')
+    .argument('[text...]', 'show the titles of a suite, or of the entries with these words')
     .option('--faults', 'list faults, with their targets and settings')
     .addOption(ON)
     .addOption(PROJECT)
@@ -31,7 +32,7 @@ type Options = {
   readonly project?: string
 }
 
-const COLUMNS = 100
+const getWidth = (): number => process.stdout.columns || 100
 
 /** The headings of the list, each with its scenario files. */
 const GROUPS = {
@@ -40,21 +41,21 @@ const GROUPS = {
     'leader-crash leader-hangs step-down standby-loss balancer-lost host-lost pod-deleted drain',
   'Node and quorum loss': 'node-replacement quorum-loss disk-full out-of-memory service-manager',
   'Operator mistakes': 'second-init data-file-locked node-id-changed incident',
-  'Snapshots and restore':
+  'Snapshot restore':
     'full-restore namespace-lost kubernetes-lost old-backup damaged-backup deleted-secrets',
   'Much data': 'large',
   Applications: 'applications',
   'Region failover': 'region',
-  'Network partitions and degradation': 'network',
-  'Reads at standbys (OpenBao)': 'standby-reads',
-  'Seal, KMS and certificates': 'kms-outage manual-unseal seal transit certificate',
+  Network: 'network',
+  'Reads at standbys': 'standby-reads',
+  'Seal, KMS and TLS': 'kms-outage manual-unseal seal transit certificate',
   'Audit devices': 'audit-blocked',
   Upgrades: 'upgrade',
-  'Runbook procedures': 'runbook',
+  'Routine procedures': 'runbook',
   'Load and SLO': 'load-slo',
   Alerts: 'monitoring',
 }
-const [OTHER, PROJECT_GROUP] = ['Other', 'Scenarios of this project']
+const [OTHER, PROJECT_GROUP] = ['Other', 'This project']
 const HEADINGS = [...Object.keys(GROUPS), OTHER, PROJECT_GROUP]
 
 async function listScenarios(text: string, options: Options): Promise<void> {
@@ -62,21 +63,70 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   const catalogue = await readCatalogue([], system.project, system.target)
   const { scenarios, suites, broken } = catalogue
   for (const { file, why } of broken) say(`${chalk.yellow('not readable')} ${file}: ${why}`)
-  const found = search(text, scenarios)
-  const rows = [...scenarios.keys()]
+  const found = suites.get(text)?.scenarios ?? search(text, scenarios)
+  const all = [...scenarios.keys()]
     .filter((name) => found.includes(name))
     .map((name) => buildScenarioRow(name, catalogue, system))
-  if (rows.length === 0)
+  if (all.length === 0)
     throw new WrongInput(`no scenario matches "${text}"; vault-drill list shows all`)
-  for (const heading of HEADINGS) {
-    const group = rows.filter((row) => row.group === heading)
-    if (group.length > 0) print(chalk.bold(heading), ...describeGroup(group), '')
+  const rows = all.filter(({ notApplicable }) => notApplicable === undefined)
+  const hidden = all.filter((row) => !rows.includes(row))
+  const groups = HEADINGS.map((heading) => ({
+    heading,
+    rows: rows.filter((row) => row.group === heading),
+  }))
+  const shown = groups.filter((group) => group.rows.length > 0)
+  if (text === '')
+    print(
+      ...describeTopics(shown),
+      '',
+      ...describeSuites(suites, rows),
+      '',
+      ...describeSearch(hidden),
+    )
+  else if (rows.length === 0) printText(...hidden.map(explainHidden))
+  else {
+    print(...shown.flatMap(({ heading, rows }) => [chalk.bold(heading), ...describeGroup(rows)]))
+    if (hidden.length > 0)
+      printText('', chalk.dim(`Not applicable here: ${hidden.map(({ name }) => name).join(', ')}`))
   }
-  if (text !== '') return
-  const about = [...suites].map(([name, { description, scenarios }]) => {
-    return [`  ${chalk.cyan(name)}`, String(scenarios.length).padStart(3), description]
+}
+
+type Row = ReturnType<typeof buildScenarioRow>
+
+/** Lists the names below each heading. A file with several scenarios is named once, with their number. */
+function describeTopics(groups: readonly { heading: string; rows: readonly Row[] }[]) {
+  const indent = Math.max(...groups.map(({ heading }) => heading.length)) + 2
+  return groups.flatMap(({ heading, rows }) => {
+    const byFile = Map.groupBy(rows, ({ name }) => name.split(':')[0])
+    const names = [...byFile].map(([file, own]) =>
+      own.length > 1 ? `${file}(${own.length})` : own[0]?.name,
+    )
+    return wrap(names.join('  '), Math.max(20, getWidth() - indent)).map(
+      (line, i) =>
+        `${chalk.bold((i === 0 ? heading : '').padEnd(indent))}${chalk.cyan(line.trimEnd())}`,
+    )
   })
-  print(chalk.bold('Suites, with their number of scenarios'), ...align(about))
+}
+
+function describeSuites(suites: Catalogue['suites'], rows: readonly Row[]): readonly string[] {
+  const lines = [...suites].map(([suite, { description, scenarios }]) => {
+    const { length } = rows.filter(({ name }) => scenarios.includes(name))
+    return [`  ${chalk.cyan(suite)}`, String(length).padStart(3), description]
+  })
+  return [chalk.bold('Suites, with their number of scenarios'), ...align(lines)]
+}
+
+const describeSearch = ({ length }: readonly Row[]): readonly string[] => [
+  'For titles and durations, name a topic or a suite: vault-drill list network',
+  ...(length > 0
+    ? [chalk.dim(`Hidden: ${count(length, 'scenario')} for another target or project`)]
+    : []),
+]
+
+function explainHidden({ name, notApplicable }: Row): string {
+  const { why, hint } = notApplicable ?? {}
+  return `${chalk.cyan(name)} is not applicable: it ${why}${hint ? `. ${hint}` : ''}`
 }
 
 function buildScenarioRow(name: string, catalogue: Catalogue, system: System) {
@@ -96,15 +146,12 @@ function buildScenarioRow(name: string, catalogue: Catalogue, system: System) {
   }
 }
 
-function describeGroup(rows: readonly ReturnType<typeof buildScenarioRow>[]): readonly string[] {
+function describeGroup(rows: readonly Row[]): readonly string[] {
   const nameWidth = Math.max(...rows.map(({ name }) => name.length))
-  return rows.flatMap(({ name, title, takesMs, notApplicable }) => {
+  return rows.flatMap(({ name, title, takesMs }) => {
     const duration = (takesMs === undefined ? '' : formatRoughly(takesMs)).padStart(6)
     const indent = `  ${name.padEnd(nameWidth)}  ${duration}  `.length
-    const width = Math.max(COLUMNS - indent, 20)
-    const { why, hint } = notApplicable ?? {}
-    const needs = why ? wrap(`Not applicable: ${why}${hint ? `. ${hint}` : ''}`, width) : []
-    const [first, ...rest] = [...wrap(title, width), ...needs.map((line) => chalk.yellow(line))]
+    const [first, ...rest] = wrap(title, Math.max(getWidth() - indent, 20))
     return [
       `  ${chalk.cyan(name.padEnd(nameWidth))}  ${chalk.dim(duration)}  ${first}`,
       ...rest.map((line) => `${' '.repeat(indent)}${line}`),
@@ -129,7 +176,7 @@ function listFaults(text: string) {
           `--set ${key}=${value}  ${description}${choices ? `: ${choices.join(', ')}` : ''}`,
       ),
     ]
-    const lines = details.flatMap((each) => wrap(each, COLUMNS - 4)).map((line) => `    ${line}`)
+    const lines = details.flatMap((each) => wrap(each, getWidth() - 4)).map((line) => `    ${line}`)
     print(`${chalk.cyan(name)} ${selectors.join(' | ')}`, ...lines)
   }
 }

@@ -169,7 +169,7 @@ function keepRunnable(engine: Engine, system: System, { chosen }: Selection) {
   for (const [obstacle, entries] of byObstacle) {
     if (obstacle === undefined) continue
     if (runnable.size === 0) throw new EngineMissing(obstacle)
-    print(`Left out: ${entries.map(([name]) => name).join(', ')}. Why: ${obstacle}`)
+    say(`Left out: ${entries.map(([name]) => name).join(', ')}. Why: ${obstacle}`)
   }
   return runnable
 }
@@ -203,7 +203,16 @@ function printUncheckedProcedures({ runbook }: System, { scenarios, all }: Selec
 }
 
 /** Options that may be given with --resume, because they change no result. */
-const WITH_RESUME = ['resume', 'parallel', 'offline', 'operator', 'keep', 'notify', 'json']
+const WITH_RESUME = [
+  'resume',
+  'parallel',
+  'offline',
+  'operator',
+  'keep',
+  'notify',
+  'json',
+  'verbose',
+]
 
 /**
  * Reopens an interrupted run. Everything that affects a result comes from the run's folder.

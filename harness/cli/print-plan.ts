@@ -126,5 +126,5 @@ function formatObjectiveCells(objective: Objective): readonly string[] {
     isInformational && 'informational',
     source && chalk.dim(`[${source}]`),
   ]
-  return [label, target === undefined ? '' : `target ${target}`, notes.filter(Boolean).join('  ')]
+  return [label, target === undefined ? '' : `limit ${target}`, notes.filter(Boolean).join('  ')]
 }

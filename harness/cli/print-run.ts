@@ -2,41 +2,59 @@ import chalk from 'chalk'
 import { listInputCaveats } from '../drill/judge/user-inputs.ts'
 import { listOrderWarnings } from '../drill/plan/check-steps.ts'
 import type { Job } from '../drill/run.ts'
-import { listFailureSections } from '../report/failure.ts'
+import { isLive, showLive } from '../lib/live.ts'
+import { listObjectiveSections } from '../report/content.ts'
+import { findMainFigures } from '../report/figures.ts'
 import { toMoment } from '../report/moments.ts'
+import { describePass } from '../report/passes.ts'
 import type { RunKind } from '../report/run-kind.ts'
+import { renderTerminal } from '../report/section.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
+import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import type { Event, EventOf } from '../verdict/record/record.ts'
+import { getScenarioResult } from '../verdict/record/run-file.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
-import { print } from './print.ts'
-import { describeVerdict } from './print-verdict.ts'
-import { StatusLine } from './status-line.ts'
+import { printText } from './print.ts'
+import { formatResultWord } from './print-verdict.ts'
+import { RunStatus } from './run-status.ts'
 
-/** Prints what happens in a run: a line for each event, and each verdict. */
-export class RunScreen {
-  readonly #status: StatusLine
+/**
+ * Shows a run while it lasts. A terminal gets only a live area. A log gets one line when a scenario
+ * starts, and one when it ends. With `isVerbose`, both also get each event and each check.
+ */
+export class RunScreen implements Disposable {
+  readonly #status: RunStatus
+  readonly #live: Disposable | undefined
+  readonly #isVerbose: boolean
+  /** Whether lines are printed, which stay. */
+  readonly #isLogged: boolean
   readonly #nameWidth: number
   readonly #isAlone: boolean
   readonly #from = performance.now()
   readonly #alerts = new Map<string, string>()
 
-  /** @param hasStatus whether a status line shows what each scenario is doing */
-  constructor(jobs: readonly Job[], hasStatus: boolean) {
-    printUserInputs(jobs)
-    this.#status = new StatusLine(jobs, hasStatus)
+  /** @param options a person who attends a run needs its events, and types where the live area would be */
+  constructor(jobs: readonly Job[], options: { isVerbose: boolean; isAttended: boolean }) {
+    this.#status = new RunStatus(jobs)
+    this.#live = options.isAttended ? undefined : showLive(() => this.#status.describe())
+    this.#isVerbose = options.isVerbose || options.isAttended
+    this.#isLogged = this.#isVerbose || !isLive()
     this.#isAlone = jobs.length <= 1
     this.#nameWidth = this.#isAlone ? 0 : Math.max(...jobs.map(({ label }) => label.length))
   }
 
   event = (job: Job, event: Event): void => {
     this.#status.follow(job, event)
-    if (['note', 'diagnosis'].includes(event.type)) return
+    if (this.#isLogged && event.type === 'phase' && event.name === 'start') {
+      printText(`${chalk.cyan.bold('STARTED')} ${chalk.bold(job.label)}`)
+    }
+    if (!this.#isVerbose || ['note', 'diagnosis'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
     const text = event.type === 'period' ? announceStep(job, event) : describeEvent(event)
     if (text === undefined) return
     const time = formatElapsedPrefix(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
-    this.above(() => print(`${time}  ${name}${text}`))
+    printText(`${time}  ${name}${text}`)
   }
 
   /** Detects duplicates, which occur because every receiver gets the same alert. */
@@ -47,28 +65,33 @@ export class RunScreen {
   }
 
   verdict = (job: Job, verdict: Verdict, isFinal: boolean, first?: StoredVerdict): void => {
-    this.#status.finish(job, isFinal ? verdict.result : undefined)
-    if (!isFinal) {
-      const title = `${chalk.yellow.bold('AGAIN')} ${chalk.bold(job.plan.name)}`
-      const next = 'The host was busy, so the scenario runs again, alone and on a new cluster.'
-      this.above(() => print(title, `  ${verdict.because}`, `  ${next}`))
-      return
-    }
-    // The totals explain each failure. After an only scenario, they follow at once.
-    const failure = this.#isAlone ? [] : listFailureSections(verdict)
-    // Print only the common sections. The drill-specific ones repeat events already printed.
-    this.above(() => print(...describeVerdict(job.plan.name, verdict, { failure, first })))
-  }
+    const line = isFinal ? describeResult(job, verdict, first) : describeRepetition(job, verdict)
+    this.#status.finish(job, line, isFinal ? verdict.result : undefined)
+    // The summary follows an only scenario at once.
+    if (!this.#isLogged || (isFinal && this.#isAlone)) return
+    const checks = this.#isVerbose && isFinal ? renderTerminal(listObjectiveSections(verdict)) : []
+    printText(line, ...checks.map((each) => `  ${each}`))
+  };
 
-  /** Runs `write`, which prints whole lines above the status line. */
-  above<Result>(write: () => Result): Result {
-    return this.#status.above(write)
-  }
-
-  close(): void {
-    this.#status.close()
+  [Symbol.dispose](): void {
+    this.#live?.[Symbol.dispose]()
+    if (this.#isLogged) printText('')
   }
 }
+
+/** Returns one line: the result, and the main numbers or the reason. */
+function describeResult({ label, plan }: Job, verdict: Verdict, first?: StoredVerdict): string {
+  const { measures, other } = findMainFigures({ plan, verdict })
+  const numbers = (other ? [[other.label, other] as const] : Object.entries(measures)).map(
+    ([name, { value, limit }]) => `${name} ${value}${chalk.dim(formatLimit(limit))}`,
+  )
+  const why = verdict.result === 'passed' ? describePass(verdict, first) : verdict.because
+  const word = formatResultWord(getScenarioResult(verdict, first))
+  return `${word} ${chalk.bold(label)}  ${why ?? numbers.join(', ')}`.trimEnd()
+}
+
+const describeRepetition = ({ label }: Job, { because }: Verdict): string =>
+  `${chalk.yellow.bold('AGAIN')} ${chalk.bold(label)}  ${because} The host was busy, so the scenario runs again, alone and on a new cluster.`
 
 /** Returns the line that begins a step, if the scenario has several. */
 function announceStep({ plan: { steps } }: Job, { kind, step }: EventOf<'period'>) {
@@ -76,11 +99,15 @@ function announceStep({ plan: { steps } }: Job, { kind, step }: EventOf<'period'
   return chalk.bold(`step ${step} of ${steps.length}: ${steps[step - 1]?.title}`)
 }
 
-/** Prints the caveats and warnings about the user's files, once for all scenarios. */
-export function printUserInputs(jobs: readonly Job[]): void {
-  print(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
+/** Prints the caveats about the user's files, once for all scenarios. */
+export function printInputCaveats(jobs: readonly Job[]): void {
+  printText(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
+}
+
+/** Prints the warnings about the order of steps. */
+export function printOrderWarnings(jobs: readonly Job[]): void {
   const warnings = new Set(jobs.flatMap(({ scenario, plan }) => listOrderWarnings(scenario, plan)))
-  for (const text of warnings) print(`${chalk.yellow('warning')} ${text}`)
+  for (const text of warnings) printText(`${chalk.yellow('warning')} ${text}`)
 }
 
 /** Formats the time since the start of a run, as the prefix of a line. */

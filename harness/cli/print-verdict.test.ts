@@ -1,15 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
-import { writeRun } from '../../tests/support/write-run.ts'
-import { readRun } from '../report/read-run.ts'
 import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
-import { KINDS } from './kinds.ts'
-import { describeTotals, describeVerdict } from './print-verdict.ts'
+import { describeVerdict } from './print-verdict.ts'
 
 const RTO: ObjectiveResult = {
   id: 'rto',
@@ -43,10 +37,10 @@ test('a verdict is an aligned table, whatever the titles of its checks', () => {
   ]
   expect(linesOf({ objectives })).toEqual([
     'PASSED one (OpenBao 2.6.2)',
-    '  ✓ RTO          2 min 33 s  target 5 min  33 s measured  [DR policy 4.2]',
+    '  ✓ RTO          2 min 33 s  limit 5 min  33 s measured  [DR policy 4.2]',
     '  ✓ Lost writes  0 of 916 acknowledged writes',
     `  ✓ ${title}: yes`,
-    '  · Failover     3 s         target 5 min  informational, missed  [DR policy 4.2]',
+    '  · Failover     3 s         limit 5 min  informational, missed  [DR policy 4.2]',
   ])
 })
 
@@ -59,21 +53,5 @@ test('a verdict that did not pass has its reason, and so has each "?", once', ()
     expect.stringMatching(/^ {2}\? RTO /),
     expect.stringMatching(/^ {2}\? RTO /),
     '      too few requests',
-  ])
-})
-
-test('totals name what did not pass, and count each result', async () => {
-  const out = mkdtempSync(join(tmpdir(), 'totals-'))
-  onTestFinished(() => rmSync(out, { recursive: true }))
-  const records = ['a', 'b', 'c'].map((name) => checkRecord(name, { holds: name !== 'b' }))
-  expect(
-    describeTotals(await readRun(writeRun(out, records), KINDS)).map(stripVTControlCharacters),
-  ).toEqual([
-    expect.stringMatching(/^FAILED {2}b {2}\S/),
-    expect.stringMatching(/^ {2}Next: .* --keep failed/),
-    '  Reproduce:',
-    '    vault-drill run b --product openbao --seed a',
-    '',
-    expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),
   ])
 })

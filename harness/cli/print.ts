@@ -1,9 +1,14 @@
+import { fitToWidth } from '../lib/columns.ts'
 import { escapeForTerminal } from '../lib/escape.ts'
 
 /** Writes each line to standard output. Control characters are escaped. */
 export function print(...lines: readonly string[]): void {
   process.stdout.write(lines.map((line) => `${escapeForTerminal(line)}\n`).join(''))
 }
+
+/** Prints text for people. In a terminal, no line is wider than the terminal. */
+export const printText = (...lines: readonly string[]): void =>
+  print(...lines.flatMap((line) => fitToWidth(escapeForTerminal(line), process.stdout.columns)))
 
 /** Writes the output of `--json`. */
 export const printJson = (value: unknown): void => print(JSON.stringify(value, null, 2))

@@ -157,7 +157,7 @@ test('report names what a killed run did not do, and ends with 2', async () => {
   )
   expect(await drill('report', run)).toMatchObject({
     status: 2,
-    stdout: expect.stringContaining('no result for standby-loss'),
+    stdout: expect.stringContaining('No result: standby-loss'),
   })
 })
 

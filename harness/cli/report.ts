@@ -13,8 +13,8 @@ import { publishMetrics, renderMetrics } from '../report/metrics.ts'
 import { writeReport } from '../report/report.ts'
 import { mergeRuns } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
-import { print } from './print.ts'
-import { describeTotals } from './print-verdict.ts'
+import { printText } from './print.ts'
+import { describeSummary } from './print-summary.ts'
 
 type Options = {
   readonly open?: true
@@ -25,6 +25,7 @@ type Options = {
 
 export const reportCommand = (): Command =>
   new Command('report')
+    .summary('judge a run again, and write or open its reports')
     .description('judge a run again, and write its HTML, Markdown and JUnit reports')
     .argument('[folder...]', 'a run, or several shards with --out', ['reports/latest'])
     .option('--open', 'open the HTML report in your browser')
@@ -44,7 +45,8 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   const { run, notCompared } = verified
   if (metrics === undefined) {
     const path = await provideReport(verified, options)
-    print(...describeTotals(run), ...notCompared.map(describeOtherWriter), `report ${path}`)
+    const summary = describeSummary(run, { columns: process.stdout.columns })
+    printText(...summary, ...notCompared.map(describeOtherWriter), `report ${path}`)
     if (open) await openInBrowser(path)
   } else await publishMetrics(metrics, renderMetrics(run))
   await announce(run, address)

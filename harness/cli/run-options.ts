@@ -14,6 +14,7 @@ export type Options = Overrides & {
   readonly out: string
   readonly dryRun?: true
   readonly json?: true
+  readonly verbose?: true
   readonly offline?: boolean
   readonly operator?: string
   readonly keep?: 'failed'
@@ -34,7 +35,7 @@ export function parseVersion(text: string): string {
 
 const VERSION = new Option(
   '--vault-version <version>',
-  'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
+  'a release such as 2.0.1, or "previous"',
 ).argParser(parseVersion)
 
 export const ON = new Option(
@@ -42,10 +43,7 @@ export const ON = new Option(
   `where the clusters run; default: ${TARGETS[0].name}`,
 ).choices(TARGETS.map(({ name }) => name))
 
-export const PROJECT = new Option(
-  '--project <file>',
-  'the project file (default: the nearest vault-drill.yaml)',
-)
+export const PROJECT = new Option('--project <file>', 'instead of the nearest vault-drill.yaml')
 
 /** Builds an option whose value is a duration. `usual` is its default, such as `8h`. */
 export const buildDurationOption = (flag: string, description: string, usual: string): Option =>
@@ -59,25 +57,15 @@ export const buildProductOption = (description: string, ...others: readonly stri
 export const buildRunCommand = (): Command =>
   new Command('run')
     .description('inject a failure, run the runbook, and check the objectives')
-    .argument(
-      '[scenario...]',
-      'names from "vault-drill list", or files such as ./my.scenario.ts (default: the smoke suite)',
-    )
+    .argument('[scenario...]', 'names, or files such as ./my.scenario.ts')
     .addOption(PROJECT)
-    .option(
-      '--suite <suite>',
-      `all scenarios of a suite: ${Object.keys(suites).join(', ')}, or one of the project`,
-    )
+    .option('--suite <suite>', `${Object.keys(suites).join(', ')}, or one of yours`)
     .addOption(
-      buildProductOption(
-        'auto: server.product, or else Vault where it is available, or else OpenBao',
-        'both',
-        'auto',
-      ).default('auto'),
+      buildProductOption('auto prefers server.product, then Vault', 'both', 'auto').default('auto'),
     )
     .addOption(VERSION)
     .option('--upgrade-to <version>', 'the target release of upgrade scenarios', parseVersion)
-    .option('--parallel <n>', 'concurrent scenarios (default: by cores and memory)', parseCount(32))
+    .option('--parallel <n>', 'concurrent scenarios; default: one for each core', parseCount(32))
     .addOption(
       buildPairsOption(
         '--limit <objective=value>',
@@ -85,23 +73,19 @@ export const buildRunCommand = (): Command =>
         'rto=10min',
       ),
     )
-    .option(
-      '--data <amounts>',
-      'override the project\'s "data", such as bytes=500MB,secrets=100000,leases=2000,entities=50',
-      parseAmountsOption,
-    )
+    .option('--data <amounts>', 'override "data": bytes=500MB,secrets=100000', parseAmountsOption)
     .option('--bandwidth <rate>', 'override backups.bandwidth: 100Mbit/s', parseBandwidth)
     .option('--seed <text>', 'repeat the random choices of a run')
     .option('--repeat <n>', 'how many times each scenario runs', parseCount(1000), 1)
-    .option('--out <folder>', 'where to create the folder of the run', 'reports')
+    .option('--out <folder>', 'where to save the run', 'reports')
     .addOption(
-      new Option('--shard <i/n>', 'run only this shard, for several CI runners')
+      new Option('--shard <i/n>', 'run only this shard')
         .argParser(parseShardOption)
         .default([1, 1], '1/1'),
     )
-    .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
+    .option('--resume <folder>', 'continue an interrupted run')
     .option('--offline', 'pull nothing from a container registry')
-    .option('--operator <person>', 'the responsible person: "Ada Lovelace <ada@example.com>"')
+    .option('--operator <person>', 'who is responsible: "Ada <ada@example.com>"')
     .option('--attended', 'stop at each manual step, and ask who did it')
     .addOption(ON)
     .addOption(
@@ -109,9 +93,10 @@ export const buildRunCommand = (): Command =>
         'failed',
       ]),
     )
-    .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
+    .option('--notify', 'send the result to the webhook in $DRILL_NOTIFY')
     .option('--dry-run', 'show the plan and start nothing')
-    .option('--json', 'print the result as JSON, and progress on standard error')
+    .option('--verbose', 'show each step and each check')
+    .option('--json', 'print the result as JSON')
 
 /** Returns the flag of the first option that the user has typed and whose key matches. */
 export const findGivenOption = (command: Command, matches: (key: string) => boolean) =>

@@ -18,10 +18,10 @@ import { printWeaknesses, readSystem } from './check-system.ts'
 import { KINDS } from './kinds.ts'
 import { NotApplicableError, type NotApplicableOutput } from './not-applicable.ts'
 import { planDry, prepareRun, reopenRun } from './prepare-run.ts'
-import { print, printJson, printResultAsJson } from './print.ts'
+import { print, printJson, printResultAsJson, printText } from './print.ts'
 import { describePlans } from './print-plan.ts'
-import { printUserInputs, RunScreen } from './print-run.ts'
-import { describeTotals } from './print-verdict.ts'
+import { printInputCaveats, printOrderWarnings, RunScreen } from './print-run.ts'
+import { describeSummary } from './print-summary.ts'
 import { buildRunCommand, type Options } from './run-options.ts'
 import { keepCluster } from './sandbox.ts'
 import { stayAwake } from './stay-awake.ts'
@@ -58,7 +58,8 @@ async function showPlans(project: Project, names: readonly string[], options: Op
   const system = await readSystem(project, options)
   const jobs = await planDry(system, names, options)
   await printWeaknesses(system)
-  printUserInputs(jobs)
+  printInputCaveats(jobs)
+  printOrderWarnings(jobs)
   print(...describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
   print(...describePlans(system, jobs))
   return jobs.map(({ plan }) => filterPlan(plan, DRILL))
@@ -81,9 +82,8 @@ async function runInSandbox(
   const run = await readRun(path, KINDS)
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeReport(run)
-  const isPlain = exitCode === 0 && scenarios.every(({ result }) => result === 'passed')
-  const hasTotals = !isPlain || asked.length > 1 || run.file.notApplicable !== undefined
-  print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
+  const layout = { columns: process.stdout.columns, isVerbose: options.verbose }
+  printText(...describeSummary(run, layout), `report ${report}`)
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
   if (signal.aborted || scenarios.length < asked.length) {
@@ -104,22 +104,22 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const open = work.jobs.filter(({ plan }) => work.folder.getState(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
-  // The status line would overwrite the user's input.
-  const screen = new RunScreen(open, process.stdout.isTTY && !isAttended)
-  return runAll({
+  printOrderWarnings(open)
+  using screen = new RunScreen(open, { isVerbose: options.verbose ?? false, isAttended })
+  return await runAll({
     ...work,
-    keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
+    keep: options.keep && keepFailed,
     // One person can attend only one scenario at a time.
     parallel: isAttended ? 1 : (options.parallel ?? chooseParallelism(work.engine, target)),
     ...(isAttended && { askWho: askWho(signal) }),
     signal,
     onEvent: screen.event,
     onVerdict: screen.verdict,
-  }).finally(() => screen.close())
+  })
 }
 
 function keepFailed(cluster: Cluster): boolean {
   if (!keepCluster(cluster)) return false
-  print('The cluster stays: vault-drill status, vault-drill shell, vault-drill down')
+  printText('The cluster stays: vault-drill status, vault-drill shell, vault-drill down')
   return true
 }

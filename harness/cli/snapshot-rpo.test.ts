@@ -387,7 +387,7 @@ test('the terminal, the report and the metrics show a gap', async () => {
   job.remove(range(5, 8))
   const metrics = join(job.root, 'rpo.prom')
   const { stdout } = await job.call('--metrics', metrics)
-  expect(stdout).toMatch(/✗ Longest gap +2 h +target 1 h 15 min .* from the archive/)
+  expect(stdout).toMatch(/✗ Longest gap +2 h +limit 1 h 15 min .* from the archive/)
   expect(stdout).toMatch(/^ {4}█+_+█+$/m)
   expect(readFileSync(join(job.out, 'latest/report.html'), 'utf8')).toContain('class="slot-gap"')
   expect(readFileSync(metrics, 'utf8')).toMatch(

@@ -8,7 +8,7 @@ import { publishMetrics, renderMetrics } from '../report/metrics.ts'
 import { readEvents } from '../report/read-run.ts'
 import { reportSingleRun } from './kinds.ts'
 import { getLocation, type LocationFlags, readAccess } from './location-options.ts'
-import { print, printJson } from './print.ts'
+import { printJson, printText } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { PROJECT } from './run-options.ts'
 import { createStopSignal } from './stop-signal.ts'
@@ -48,6 +48,6 @@ async function measure(named: string | undefined, options: Options): Promise<voi
     printJson({ location, result, because, reasons, objectives, caveats, downloads, report })
   } else {
     const sections = await readSections(scenario)
-    print(...describeVerdict(location, verdict, { sections }), '', `report ${report}`)
+    printText(...describeVerdict(location, verdict, sections), '', `report ${report}`)
   }
 }

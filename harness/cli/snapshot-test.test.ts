@@ -219,5 +219,5 @@ test('a snapshot test leaves a record that can be signed, verified, and found ag
   expect(verified.status).toBe(0)
   expect(readFileSync(join(run, 'report.html'), 'utf8')).toContain('The backup cannot be restored')
   const { stdout } = await call('history', 'snapshot-test', '--from', join(folder, 'reports'))
-  expect(stdout).toMatch(/^snapshot-test +\S+ +0\/1 passed/)
+  expect(stdout).toMatch(/^snapshot-test +\S+ +0\/1 passed/m)
 })

@@ -24,7 +24,7 @@ import type { Event } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { reportSingleRun } from './kinds.ts'
 import { getLocation, type LocationFlags, PLACE, readAccess } from './location-options.ts'
-import { print } from './print.ts'
+import { print, printText } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { buildProductOption, PROJECT, parseVersion } from './run-options.ts'
@@ -155,7 +155,7 @@ async function runTest(named: string | undefined, options: Options) {
     const explained = { ...scenario, verdict: explain() }
     const sections = await readSections(explained)
     const title = formatSnapshotTitle(backup.name, verdict)
-    print(...describeVerdict(title, explained.verdict, { sections }), '', `report ${report}`)
+    printText(...describeVerdict(title, explained.verdict, sections), '', `report ${report}`)
     return run
   })
 }

@@ -21,9 +21,7 @@ import { snapshotTestCommand } from './snapshot-test.ts'
 
 export const snapshotCommand = (): Command =>
   new Command('snapshot')
-    .description(
-      'restore your Raft snapshots in an isolated server, measure their RPO, or inspect them',
-    )
+    .description('restore, measure or inspect your Raft snapshots')
     .hook('preAction', (_, command) => {
       const options = Object.entries(command.opts())
       hideFromChildren(options.filter(([name]) => name.endsWith('Fd')).map(([, fd]) => fd))

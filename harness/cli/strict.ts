@@ -33,10 +33,13 @@ function refuseRepeatedOptions(command: Command): void {
 function explain(command: Command, { code, message }: CommanderError): string {
   const { args } = command // the operands, then everything from the first unknown option on
   if (code === 'commander.unknownCommand') return explainCommand(command, args[0] ?? '')
+  if (/^error: option '--on /.test(message)) return `${message} ${ON_OWN_CLUSTER}`
   if (code !== 'commander.unknownOption') return message
   const [flag = ''] = args.find((arg) => /^-./.test(arg))?.split('=') ?? []
   return explainOption(command, flag)
 }
+
+const ON_OWN_CLUSTER = 'To measure a drill on your own cluster: vault-drill watch CLUSTER'
 
 /** Words that users may try as commands, and the real commands to suggest. */
 const COMMAND_SYNONYMS: readonly (readonly [words: string, ...commands: string[]])[] = [

@@ -3,9 +3,10 @@ import { CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { prepareSandbox, type StartOptions, startSandbox } from '../drill/library/start.ts'
 import { align } from '../lib/columns.ts'
+import { withProgress } from '../lib/progress.ts'
 import { getProcedureByRole } from '../runbook/procedure-table.ts'
 import { SANDBOX } from '../sandbox/engine/sweep.ts'
-import { print } from './print.ts'
+import { print, printText } from './print.ts'
 import { buildProductOption, ON, PROJECT } from './run-options.ts'
 import { FOLDER, findSandbox, keepCluster } from './sandbox.ts'
 import { createStopSignal } from './stop-signal.ts'
@@ -27,15 +28,17 @@ async function up(given: StartOptions): Promise<void> {
     print('A sandbox is already up. For a new one: vault-drill down, then vault-drill up')
     return printAccess(present)
   }
-  const prepared = await prepareSandbox(options, print)
-  const sandbox = await startSandbox(prepared, `up-${Date.now().toString(36)}`, () => FOLDER)
-  keepCluster(sandbox.cluster)
-  const operator = await sandbox.openOperator()
-  if (sandbox.cluster.can.logins) {
-    print('saving a snapshot')
-    await operator.run(getProcedureByRole('backup'))
-  }
-  await operator.close()
+  const prepared = await prepareSandbox(options, printText)
+  const sandbox = await withProgress('Sandbox', async (progress) => {
+    progress(() => 'starting the cluster')
+    const started = await startSandbox(prepared, `up-${Date.now().toString(36)}`, () => FOLDER)
+    keepCluster(started.cluster)
+    const operator = await started.openOperator()
+    progress(() => 'saving a snapshot')
+    if (started.cluster.can.logins) await operator.run(getProcedureByRole('backup'))
+    await operator.close()
+    return started
+  })
   printAccess(sandbox)
 }
 

@@ -14,7 +14,7 @@ import type { WatchPlan } from '../watch/record/plan.ts'
 import { watch } from '../watch/watch.ts'
 import type { WatchStatus } from '../watch/watcher.ts'
 import { reportSingleRun } from './kinds.ts'
-import { print } from './print.ts'
+import { print, printText } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { buildDurationOption, PROJECT, parseCount } from './run-options.ts'
@@ -31,6 +31,7 @@ type Options = {
 
 export const watchCommand = (): Command =>
   new Command('watch')
+    .summary('measure a drill that people run on your own cluster')
     .description('measure a drill that people run on your own cluster; needs no Docker')
     .argument('<cluster>', 'a name below "clusters" in the project file')
     .addOption(
@@ -88,7 +89,7 @@ async function run(name: string, options: Options): Promise<void> {
     screen.end()
   })
   const { verdict, report } = await reportSingleRun(path)
-  print(...describeVerdict(name, verdict), '', `report ${report}`)
+  printText(...describeVerdict(name, verdict), '', `report ${report}`)
 }
 
 /** Prints each change. In a terminal, the prompt for notes shows the nodes and the running outage. */

@@ -177,7 +177,7 @@ test('a broken file in scenarios/ is named, and all others can be listed and run
   writeFileSync(join(checkout, 'scenarios/bad.scenario.ts'), 'export default {')
   const cli = join(checkout, 'harness/cli.ts')
   const list = call(process.execPath, [cli, 'list', ...project({})])
-  expect(list.stdout).toMatch(/^ {2}leader-crash /m)
+  expect(list.stdout).toContain(' leader-crash ')
   expect(list.stderr).toMatch(/^not readable .*bad\.scenario\.ts: /m)
   const run = call(process.execPath, [cli, 'run', '--dry-run', 'leader-crash', ...project({})])
   expect(run.stdout).toMatch(/^leader-crash /m)

@@ -94,8 +94,8 @@ function listStepSections({ plan, verdict }: ScenarioRun<Plan>): Section[] {
     return [`${i + 1}. ${title}`, ...times]
   })
   const latencies = (verdict.latencies ?? []).map((row) => {
-    const { period, isEnforced, operation, requests, failed, p50, p99 } = row
-    const times = [p50, p99].map((ms) => (ms === undefined ? '–' : formatMs(ms)))
+    const { period, isEnforced, operation, requests, failed, p50, p95, p99 } = row
+    const times = [p50, p95, p99].map((ms) => (ms === undefined ? '–' : formatMs(ms)))
     return [period, operation, `${requests}`, `${failed}`, ...times, isEnforced ? 'applies' : '']
   })
   return [
@@ -106,9 +106,9 @@ function listStepSections({ plan, verdict }: ScenarioRun<Plan>): Section[] {
     },
     {
       title: 'Latency of successful requests',
-      columns: ['Period', 'Operation', 'Requests', 'Failed', 'p50', 'p99', 'SLO'],
+      columns: ['Period', 'Operation', 'Requests', 'Failed', 'p50', 'p95', 'p99', 'SLO'],
       rows: latencies,
-      isFolded: plan.steps.length > 1,
+      style: 'latencies',
     },
   ]
 }

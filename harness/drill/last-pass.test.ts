@@ -57,7 +57,7 @@ test.each<[string, Night, Night, unknown[]]>([
     [...Array(3).fill(expect.any(String)), '+ 2 more lines'],
   ],
   ['no secret', { config: 'token = "one"' }, { config: 'token = "two"' }, []],
-  ['a new target', {}, failover(500), [expect.stringMatching(/ target: none → 500 ms$/)]],
+  ['a new limit', {}, failover(500), [expect.stringMatching(/ limit: none → 500 ms$/)]],
   [
     'another release to upgrade to',
     { header: { settings: { upgradeTo: '2.0.1' } } },

@@ -97,7 +97,7 @@ const listDifferentKeys = (a: Facts, b: Facts): readonly string[] =>
 function listFacts({ product, version, objectives, setup = [], run }: BegunPlan): Facts {
   const limits = objectives.filter((each) => !each.isInformational).map(describeObjective)
   return {
-    ...Object.fromEntries(limits.map(({ label, target }) => [`${label} target`, target])),
+    ...Object.fromEntries(limits.map(({ label, target }) => [`${label} limit`, target])),
     ...Object.fromEntries(setup.map(({ part, value }) => [part, value])),
     '--data': run.settings.data,
     '--bandwidth': run.settings.bandwidth,

@@ -117,7 +117,7 @@ const renderPart = (title: string, ...[columns, rows]: Parameters<typeof renderT
   rows.length > 0 && html`<h2>${title}</h2>${renderTable(columns, rows)}`
 
 const tabulateRow = ({ title, demand, status, sentences, evidence }: Row, link: Link) => [
-  html`<b>${title}</b><small>${[demand?.target && `Target: ${demand.target}`, demand?.source?.replace(/^\S*\/(?=\S+\.ya?ml$)/, '')].filter(Boolean).join(' · ')}</small>`,
+  html`<b>${title}</b><small>${[demand?.target && `Limit: ${demand.target}`, demand?.source?.replace(/^\S*\/(?=\S+\.ya?ml$)/, '')].filter(Boolean).join(' · ')}</small>`,
   html`<b class="${status === 'met' ? 'met' : 'missed'}">${status}</b>`,
   sentences.map((text) => html`<div>${text}</div>`),
   demand && describeDuty(demand, evidence[0]),

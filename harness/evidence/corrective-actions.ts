@@ -4,7 +4,7 @@ import { compareVersions } from '../cluster/vault/products.ts'
 import { buildTrends, type PastResult, toPastResult } from '../report/history.ts'
 import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
-import { formatObjectiveName } from '../verdict/judge/describe-objective.ts'
+import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import { isPass } from '../verdict/record/run-file.ts'
 
 /** One row of the table in a review. */
@@ -53,11 +53,11 @@ const listMissedObjectives = ({ verdict }: ScenarioRun) =>
 
 function describeFailure(scenario: ScenarioRun): string {
   const { name, because } = scenario.verdict
-  // For an objective without a target, give the reason: "Data: 32 secrets" explains nothing.
+  // For an objective without a limit, give the reason: "Data: 32 secrets" explains nothing.
   const missed = listMissedObjectives(scenario).map(
     (each) =>
       (each.target === undefined && each.because) ||
-      `${formatObjectiveName(each)}: ${each.measured}`,
+      `${each.label}: ${each.measured}${formatLimit(each.target)}`,
   )
   return `${name}: ${missed.join('; ') || because}`
 }

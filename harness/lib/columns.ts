@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util'
+import { wrapAnsi } from 'fast-wrap-ansi'
 
 /**
  * Pads the cells of each row to form columns. Colour codes and empty columns take no space, and the
@@ -22,3 +23,22 @@ export function align(rows: readonly (readonly string[])[], widest = 36): readon
 /** Breaks a text at spaces into lines of at most `width` characters. A longer word stays whole. */
 export const wrap = (text: string, width: number): readonly string[] =>
   text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S+`, 'g')) ?? ['']
+
+/**
+ * Breaks the lines of a text that are wider than a terminal. They continue with a deeper indentation,
+ * and a command continues after a backslash, so that it can be copied. A longer word stays whole.
+ * @param columns unset for a log, whose lines stay whole
+ */
+export function fitToWidth(text: string, columns: number | undefined): readonly string[] {
+  return text.split('\n').flatMap((line) => {
+    if (!columns || stripVTControlCharacters(line).length <= columns) return line
+    const rest = line.trimStart()
+    const indent = line.slice(0, -rest.length)
+    const end = /^vault-drill .*[^.]$/.test(rest) && indent ? ' \\' : ''
+    const width = Math.max(20, columns - indent.length - 2 - end.length)
+    const parts = wrapAnsi(rest, width).split('\n')
+    return parts.map(
+      (part, i) => `${indent}${i > 0 ? '  ' : ''}${part}${i < parts.length - 1 ? end : ''}`,
+    )
+  })
+}

@@ -13,7 +13,7 @@ test('long work prints its state in whole lines, and nothing after it has failed
   const work = withProgress(
     'Restore',
     async (progress) => {
-      await waitFor(/^Restore: still running \(.+\)$/)
+      await waitFor(/^Restore: running \(.+\)$/)
       progress(() => 'half')
       await waitFor(/^Restore: half \(.+\)$/)
       throw new Error('refused')

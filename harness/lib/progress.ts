@@ -1,3 +1,4 @@
+import { isLive, showLive } from './live.ts'
 import { say } from './say.ts'
 import { formatMs, seconds } from './time.ts'
 
@@ -5,8 +6,8 @@ import { formatMs, seconds } from './time.ts'
 export type Progress = (describe: () => string) => void
 
 /**
- * Runs `work`, and prints a line at each interval until it ends, so short work prints nothing.
- * Lines are whole and never redrawn: a CI log shows them as a terminal does.
+ * Runs `work`, and shows its state in the live area of a terminal. A log gets a line at each interval
+ * instead, so short work prints nothing.
  */
 export async function withProgress<T>(
   title: string,
@@ -14,16 +15,19 @@ export async function withProgress<T>(
   { everyMs = seconds(10), print = say } = {},
 ): Promise<T> {
   const from = performance.now()
-  let state: (() => string) | undefined
-  const timer = setInterval(() => {
-    const elapsed = formatMs(Math.round((performance.now() - from) / 1000) * 1000)
-    print(`${title}: ${state?.() ?? 'still running'} (${elapsed})`)
-  }, everyMs)
+  let state = () => 'running'
+  const describe = () => `${title}: ${state()} (${formatElapsed(from)})`
+  using _ = showLive(() => [describe()])
+  const timer = isLive() ? undefined : setInterval(() => print(describe()), everyMs)
   try {
-    return await work((describe) => {
-      state = describe
+    return await work((describeState) => {
+      state = describeState
     })
   } finally {
     clearInterval(timer)
   }
 }
+
+/** Formats the time since an instant of `performance.now()`, in whole seconds and as at least 1 s. */
+export const formatElapsed = (from: number): string =>
+  formatMs(seconds(Math.max(1, Math.round((performance.now() - from) / 1000))))

@@ -20,7 +20,7 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['limit-inside', 'short-watch'],
-    cause: 'The result is too close to the target, or the run ended too early.',
+    cause: 'The result is too close to the limit, or the run ended too early.',
     action: 'Run it again with --repeat 5.',
   },
   {
@@ -44,8 +44,8 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['too-few-requests'],
-    cause: 'The target is shorter than the time between two requests.',
-    action: 'Choose a longer target, such as 1 s.',
+    cause: 'The limit is shorter than the time between two requests.',
+    action: 'Choose a longer limit, such as 1 s.',
   },
   {
     reasons: ['few-writes', 'few-responses'],

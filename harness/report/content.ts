@@ -14,6 +14,7 @@ import {
 } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { isUnjudged, type ObjectiveResult, type Verdict } from '../verdict/record/verdict.ts'
+import { groupObjectives, isSentence, toFigure } from './figures.ts'
 import { type Run, readEvents } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import type { Cell, Section } from './section.ts'
@@ -37,16 +38,18 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
 }
 
 /** Lists the objectives, conditions and caveats of a verdict. */
-export function listVerdictSections(verdict: Verdict): readonly Section[] {
-  const { objectives, data, k6Version, clusterUsedBy, procedures, caveats } = verdict
-  const isBrokenOff = verdict.result === 'failed' && verdict.cause?.hasEndedRun
-  const { consequences = [], enforced = [] } = Object.groupBy(
-    objectives.filter(({ isInformational }) => !isInformational),
-    ({ result }) => (isBrokenOff && result === 'inconclusive' ? 'consequences' : 'enforced'),
-  )
-  const informational = objectives.filter(({ isInformational }) => isInformational)
+export const listVerdictSections = (verdict: Verdict): readonly Section[] => [
+  ...listObjectiveSections(verdict),
+  ...listCaveatSections(listFurtherCaveats(verdict)),
+]
+
+/** Lists all objectives and checks of a verdict, and the conditions under which they were measured. */
+export function listObjectiveSections(verdict: Verdict): readonly Section[] {
+  const { data, k6Version, clusterUsedBy, procedures, caveats } = verdict
+  const { main, checks, consequences, informational } = groupObjectives(verdict)
   const tabulate = (some: readonly ObjectiveResult[]) => ({
-    columns: ['Objective', 'Measured', 'Target', 'Result', 'Source'],
+    style: 'objectives',
+    columns: ['Objective', 'Measured', 'Limit', 'Result', 'Source'],
     rows: some.map((objective) => tabulateObjective(objective, verdict)),
     lines: alignObjectives(some, verdict),
   })
@@ -57,24 +60,67 @@ export function listVerdictSections(verdict: Verdict): readonly Section[] {
     procedures !== undefined && `Procedures: ${procedures || 'none'}`,
   ]
   return [
-    { style: 'objectives', ...tabulate(enforced) },
+    tabulate(main),
+    { ...tabulate(checks), title: countPassedChecks(checks), isFolded: true },
     {
       ...tabulate(consequences),
-      title: `${count(consequences.length, 'objective')} left unmeasured by this failure`,
+      title: countUnmeasured(consequences),
       isFolded: true,
-      style: 'objectives',
       lines: undefined,
     },
     {
+      ...tabulate(informational),
       title: `${count(informational.length, 'informational objective')}, not enforced`,
       // Expand this section if the headline mentions skipped checks, because it has the details.
       isFolded: listHeadlinePhrases(caveats).length === 0,
       style: 'objectives informational',
-      ...tabulate(informational),
     },
-    { paragraphs: conditions.filter((line) => typeof line === 'string') },
-    ...listCaveatSections(listFurtherCaveats(verdict)),
+    { style: 'conditions', paragraphs: conditions.filter((line) => typeof line === 'string') },
   ]
+}
+
+const countPassedChecks = ({ length }: readonly unknown[]): string =>
+  `${count(length, 'check')} passed`
+
+const countUnmeasured = ({ length }: readonly unknown[]): string =>
+  `${count(length, 'objective')} left unmeasured by this failure`
+
+/** Returns terminal lines with each main number beside its limit. The passed checks share one line. */
+export function listBriefObjectives(verdict: Verdict): readonly string[] {
+  const { main, checks, consequences } = groupObjectives(verdict)
+  const numbers = main
+    .filter((each) => !isSentence(each))
+    .map((each) => {
+      const { label, value, limit, note = '' } = toFigure(each)
+      return [`${chooseMark(each)} ${label}`, value, limit ? `limit ${limit}` : '', chalk.dim(note)]
+    })
+  const reasons = main
+    .filter(({ result }) => result !== 'met')
+    .flatMap((each) =>
+      isSentence(each) ? formatSentence(each) : explainObjective(each, verdict).map(toSentence),
+    )
+  return [
+    ...align(numbers, Number.POSITIVE_INFINITY),
+    ...(checks.length > 0 ? [`${MARKS.met} ${countPassedChecks(checks)}`] : []),
+    ...(consequences.length > 0 ? [`${MARKS.inconclusive} ${countUnmeasured(consequences)}`] : []),
+    ...reasons,
+  ]
+}
+
+/** Lists each caveat of a run once. One that only some scenarios have begins with their names. */
+export function listRunCaveatSections(scenarios: readonly ScenarioRun[]): readonly Section[] {
+  const all = scenarios.flatMap(({ entry, verdict }) =>
+    listFurtherCaveats(verdict).map((caveat) => ({ caveat, name: entry.name })),
+  )
+  const byText = Map.groupBy(all, ({ caveat }) => describeCaveat(caveat))
+  const nameScenarios = (caveat: Caveat) => {
+    const same = byText.get(describeCaveat(caveat)) ?? []
+    if (same.length >= scenarios.length) return ''
+    const names = [...new Set(same.map(({ name }) => name))]
+    return `in ${names.length > 2 ? count(names.length, 'scenario') : names.join(' and ')}: `
+  }
+  const distinct = [...byText.values()].flatMap(([first]) => first?.caveat ?? [])
+  return listCaveatSections(distinct, nameScenarios)
 }
 
 /** Lists the caveats, except one that is already shown as the reason for the result. */
@@ -82,13 +128,16 @@ export const listFurtherCaveats = ({ caveats, because }: Verdict): readonly Cave
   caveats.filter((each) => toSentence(describeCaveat(each)) !== because)
 
 /** Lists the caveats that can change the meaning of a verdict, and folds the routine ones. */
-export function listCaveatSections(caveats: readonly Caveat[]): readonly Section[] {
+export function listCaveatSections(
+  caveats: readonly Caveat[],
+  nameScenarios = (_: Caveat) => '',
+): readonly Section[] {
   const routine = caveats.filter(isRoutine)
   const important = caveats.filter((caveat) => !isRoutine(caveat))
   const listSentences = (some: readonly Caveat[]) =>
     some
       .filter(({ code }) => code !== 'substitution' && code !== 'replacement')
-      .map((caveat) => toSentence(describeCaveat(caveat)))
+      .map((caveat) => toSentence(`${nameScenarios(caveat)}${describeCaveat(caveat)}`))
   const tabulateReplacements = (some: readonly Caveat[]) => ({
     style: 'replacements',
     columns: ['Setting', 'Your file → sandbox', 'Reason'],
@@ -127,13 +176,13 @@ const explainObjective = (
 function alignObjectives(shown: readonly ObjectiveResult[], verdict: Verdict): readonly string[] {
   const { objectives } = verdict
   // The title of a check is a sentence, which would make the first column too wide.
-  const checks = objectives.filter(({ kind }) => kind === 'check' || kind === 'fault-repaired')
+  const checks = objectives.filter(isSentence)
   const instances = objectives.filter(({ kind }) => kind === 'application')
   const others = objectives.filter((each) => !checks.includes(each) && !instances.includes(each))
   const lines = [
     ...align(others.map(formatObjective)),
     ...align(instances.map(formatObjective), Infinity),
-    ...checks.map((check) => `${chooseMark(check)} ${check.label}: ${check.measured}`),
+    ...checks.map(formatSentence),
   ]
   // If the restore failed, the verdict says so. Do not repeat that reason in every row.
   const lacksRestore = objectives.some(({ kind, result }) => kind === 'restore' && result !== 'met')
@@ -146,6 +195,9 @@ function alignObjectives(shown: readonly ObjectiveResult[], verdict: Verdict): r
   })
 }
 
+const formatSentence = (check: ObjectiveResult): string =>
+  `${chooseMark(check)} ${check.label}: ${check.measured}`
+
 function formatObjective(objective: ObjectiveResult): readonly string[] {
   const { label, measured, target, detail, source, isInformational, result } = objective
   const notes = [
@@ -156,7 +208,7 @@ function formatObjective(objective: ObjectiveResult): readonly string[] {
   return [
     `${chooseMark(objective)} ${label}`,
     measured,
-    target === undefined ? '' : `target ${target}`,
+    target === undefined ? '' : `limit ${target}`,
     notes.filter((note) => note !== undefined).join('  '),
   ]
 }

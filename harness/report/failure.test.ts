@@ -6,9 +6,10 @@ import { readExampleRun } from '../../tests/support/example-run.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
-import { describeTotals } from '../cli/print-verdict.ts'
+import { describeSummary } from '../cli/print-summary.ts'
 import { listVerdictSections } from './content.ts'
 import { listFailureSections } from './failure.ts'
+import { listTileFigures } from './figures.ts'
 import { buildOverview } from './overview.ts'
 import { renderReports } from './report.ts'
 import { renderTerminal } from './section.ts'
@@ -19,7 +20,7 @@ afterAll(() => rmSync(root, { recursive: true }))
 const record = readKeptRun('step-failed-after-edit')
 const named = (name: string) => ({ ...record, plan: { ...record.plan, name } })
 const run = await readExampleRun(writeRun(root, [named('a'), named('b')]))
-const outputs = { ...(await renderReports(run)), terminal: describeTotals(run).join('\n') }
+const outputs = { ...(await renderReports(run)), terminal: describeSummary(run).join('\n') }
 
 test.each(Object.entries(outputs))('%s explains a failed step in order', (_, text) => {
   const parts = [
@@ -67,9 +68,14 @@ test.each([
   ['lost-write', false],
   ['mixed-data', false],
   ['false-alert', false],
-] as const)('a miss for the reason %s suggests another target: %s', (reason, isSuggested) => {
+] as const)('a miss for the reason %s suggests another limit: %s', (reason, isSuggested) => {
   const verdict = judgeRun(readKeptRun('made-inconsistent-cut'))
   const objectives = verdict.objectives.map((each) => ({ ...each, reason: each.reason && reason }))
   const sections = listFailureSections({ ...verdict, objectives, reasons: [reason] })
-  expect(renderTerminal(sections).join().includes('review the target')).toBe(isSuggested)
+  expect(renderTerminal(sections).join().includes('review the limit')).toBe(isSuggested)
+})
+
+test('the tiles of a scenario with a failed step are not all green', () => {
+  const results = listTileFigures(judgeRun(record)).map(({ result }) => result)
+  expect(results).toEqual(['missed', 'met', 'met'])
 })

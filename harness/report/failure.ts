@@ -43,7 +43,7 @@ const ABOVE_LIMIT: readonly (Reason | undefined)[] = [
   'slow-schedule',
 ]
 
-/** Another target can help only where a measurement has ended, and was too slow. */
+/** Another limit can help only where a measurement has ended, and was too slow. */
 function describeLimitSource({ objectives, reasons: [first] }: Verdict): string | undefined {
   if (!ABOVE_LIMIT.includes(first)) return undefined
   const missed = objectives.find(
@@ -51,5 +51,5 @@ function describeLimitSource({ objectives, reasons: [first] }: Verdict): string 
   )
   if (!missed?.target || !missed.source || missed.limit === undefined) return undefined
   if (missed.hasEnded === false || missed.kind === 'application') return undefined
-  return `Correct the system, or review the target of ${missed.target} (source: ${missed.source}).`
+  return `Correct the system, or review the limit of ${missed.target} (source: ${missed.source}).`
 }

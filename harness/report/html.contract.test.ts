@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AxeResults } from 'axe-core'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { openPage, startBrowser } from '../../tests/support/browser.ts'
 import { readExampleRun, writeExampleRun } from '../../tests/support/example-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
@@ -20,7 +20,7 @@ beforeAll(async () => {
   browser = await startBrowser()
   const run = writeExampleRun(folder, [
     { name: 'leader-crash', recoveryMs: 7310 },
-    { name: 'full-restore', story: 'restore', recoveryMs: 24_800 },
+    { name: 'full-restore', story: 'restore', result: 'inconclusive', recoveryMs: 24_800 },
     { name: 'load', story: 'load', result: 'inconclusive' },
   ])
   report = await writeReport(await readExampleRun(run))
@@ -40,18 +40,22 @@ async function openReport({ width = 1280, isDark = false, path = report } = {}):
   return page
 }
 
+async function listViolations(page: Page) {
+  await page.evaluate(axe)
+  // Axe takes 10 s for hundreds of log lines that are all alike.
+  const { violations } = await page.evaluate<AxeResults>(
+    'axe.run({ exclude: [".lines div:nth-child(n+9)"] })',
+  )
+  return violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])
+}
+
 for (const [name, options] of [
   ['wide and light', { width: 1280 }],
   ['narrow and dark', { width: 390, isDark: true }],
 ] as const) {
   test(`a ${name} page is accessible and needs no horizontal scrolling`, async () => {
     const page = await openReport(options)
-    await page.evaluate(axe)
-    // Axe takes 10 s for hundreds of log lines that are all alike.
-    const { violations } = await page.evaluate<AxeResults>(
-      'axe.run({ exclude: [".lines div:nth-child(n+9)"] })',
-    )
-    expect(violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])).toEqual([])
+    expect(await listViolations(page)).toEqual([])
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(options.width)
   })
 }
@@ -111,7 +115,7 @@ test('a filter above more than ten rows leaves those with all its words', async 
   })
   await page.getByRole('button', { name: /^Failed/ }).click()
   await page.locator('.filter').fill('CRASH-1')
-  expect(await page.locator('.groups li:visible a').allTextContents()).toEqual(['crash-10'])
+  expect(await page.locator('.overview tr:visible a').allTextContents()).toEqual(['crash-10'])
   expect(await page.locator('.scenario:visible').count()).toBe(1)
 })
 
@@ -120,14 +124,47 @@ test('a printed report has the results that the screen has folded', async () => 
   const run = writeExampleRun(join(folder, 'printed'), scenarios)
   const page = await openPage(browser, await writeReport(await readExampleRun(run)))
   const countShown = (selector: string) => page.locator(`${selector}:visible`).count()
-  const shown = () =>
-    Promise.all(['.overview', '.objectives:not(.informational)', '.timeline'].map(countShown))
-  expect(await shown()).toEqual([0, 0, 0])
+  const shown = () => Promise.all(['.overview', 'section.objectives', '.timeline'].map(countShown))
+  expect(await shown()).toEqual([1, 0, 0])
   await page.emulateMedia({ media: 'print' })
   expect(await shown()).toEqual([1, 11, 0])
 })
 
-test('a target far behind the chart does not widen the page, which would shrink its print', async () => {
-  const line = await (await openReport()).locator('#full-restore .limit').boundingBox()
-  expect(line?.x).toBeLessThan(1280)
+describe.each([1280, 390])('at a width of %d px', (width) => {
+  const open = async (name: string) => {
+    const run = writeRun(mkdtempSync(join(folder, 'one-')), [readKeptRun(name)])
+    const viewport = { width, height: 800 }
+    const page = await openPage(browser, await writeReport(await readExampleRun(run)), { viewport })
+    await page.locator('.bar span:not(:empty)').first().waitFor()
+    return page
+  }
+
+  test.for(['full-restore', 'region-failover', 'applications-repaired', 'deleted-tenant'])(
+    'no label of %s is cut off or overprinted, and the page is accessible',
+    async (name) => {
+      const page = await open(name)
+      expect(await page.evaluate(FIND_BAD_LABELS)).toEqual([])
+      expect(await listViolations(page)).toEqual([])
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width)
+    },
+  )
+
+  test('the first screen of one scenario has its tiles and its timeline, and no overview', async () => {
+    const page = await open('full-restore')
+    const tiles = (await page.locator('.tiles').innerText()).replaceAll(/\s+/g, ' ')
+    expect(tiles).toMatch(/RTO \d+ min \d+ s limit 15 min 4 min of it assumed/)
+    expect((await page.locator('.timeline').boundingBox())?.y).toBeLessThan(600)
+    expect(await page.locator('.overview').count()).toBe(0)
+  })
 })
+
+/** Returns the labels that leave their row, or that overlap another bar or label. */
+const FIND_BAD_LABELS = `[...document.querySelectorAll('.bar span:not(:empty)')].filter((label) => {
+  const [own, track] = [label.getBoundingClientRect(), label.closest('.track')]
+  const { left, right } = track.getBoundingClientRect()
+  const others = [...track.querySelectorAll('.bar, .bar span:not(:empty)')]
+    .filter((each) => !each.contains(label))
+    .map((each) => each.getBoundingClientRect())
+  const overlaps = others.some((each) => each.left < own.right - 3 && each.right > own.left + 3)
+  return overlaps || own.left < left - 1 || own.right > right + 1
+}).map((label) => label.textContent)`

@@ -1,9 +1,11 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
+import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import { isPass } from '../verdict/record/run-file.ts'
 import { listCaveatSections, listRunSections, readSections } from './content.ts'
+import { type Figure, MEASURES } from './figures.ts'
 import { findTimeOrigin, formatOffset, listMoments } from './moments.ts'
 import { drawSparkline } from './news.ts'
-import { buildOverview, type Figure, type OverviewRow } from './overview.ts'
+import { buildOverview, type OverviewRow } from './overview.ts'
 import { type Run, readEvents } from './read-run.ts'
 import { renderMarkdown, renderMarkdownTable, type Section } from './section.ts'
 
@@ -13,7 +15,7 @@ const MAX_DETAILED = 50
 /** Renders the summary of a CI job. Only scenarios that did not pass have a list of events. */
 export async function renderMarkdownReport(run: Run): Promise<string> {
   const { result, title, sentence, counts, about, rows, failures } = buildOverview(run)
-  const columns = ['Scenario', 'Recovery time (RTO)', 'Data loss (RPO)', 'Reproduce']
+  const columns = ['Scenario', ...MEASURES, 'Trend', 'Reproduce']
   const blocks = [
     `## ${MARKS[result]} ${escaped(title)}`,
     ...renderMarkdown([{ paragraphs: [sentence, counts, about] }]),
@@ -58,23 +60,23 @@ const MARKS = {
 }
 
 function formatOverviewRow({ result, name, because, news, ...row }: OverviewRow): string[] {
-  const { recovery, lostWrites, command, server = '' } = row
+  const { figures, command, server = '' } = row
   const labels = [
     ...(isPass(result) && result !== 'passed' ? [result] : []),
     news.text ?? [],
   ].flat()
   const what = labels.length === 0 ? '' : `**${escaped(labels.join(', '))}:** `
-  const title = `${MARKS[result]} **${escaped(name)}** ${escaped(server)}<br>${what}${escaped(because)}`
-  const recoveries = `${formatFigure(recovery)} ${drawSparkline(news.recoveriesMs)}`
-  return [title, recoveries, formatFigure(lostWrites), formatCode(command)]
+  const other = figures.other
+    ? `<br>${escaped(figures.other.label)}: ${formatFigure(figures.other)}`
+    : ''
+  const title = `${MARKS[result]} **${escaped(name)}** ${escaped(server)}<br>${what}${escaped(because)}${other}`
+  const trend = drawSparkline(news.recent.flatMap(({ recoveryMs }) => recoveryMs ?? []))
+  const cells = MEASURES.map((measure) => formatFigure(figures.measures[measure]))
+  return [title, ...cells, trend, formatCode(command)]
 }
 
-const formatFigure = (value: Figure | undefined): string =>
-  value === undefined
-    ? 'not measured'
-    : [value.measured, value.target, value.data]
-        .flatMap((text) => (text ? escaped(text) : []))
-        .join('<br>')
+const formatFigure = (figure: Figure | undefined): string =>
+  figure === undefined ? '' : escaped(`${figure.value}${formatLimit(figure.limit)}`)
 
 /** Formats code. A backtick would end a code span, and a pipe the table cell, so these need HTML. */
 const formatCode = (text: string): string =>

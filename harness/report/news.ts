@@ -24,8 +24,8 @@ export type News = {
   readonly text: string | undefined
   /** When the scenario last passed, such as `yesterday`. Set only for the first failure in 7 days. */
   readonly newSince: string | undefined
-  /** The recent recovery times, ending with this run's. */
-  readonly recoveriesMs: readonly number[]
+  /** The recent results, ending with this run's. */
+  readonly recent: readonly PastResult[]
 }
 
 export function compareWithEarlier(latest: ScenarioRun, all: readonly PastResult[]): News {
@@ -54,7 +54,7 @@ export function compareWithEarlier(latest: ScenarioRun, all: readonly PastResult
   return {
     text: texts.join(', ') || undefined,
     newSince,
-    recoveriesMs: [...before, now].flatMap(({ recoveryMs }) => recoveryMs ?? []).slice(-14),
+    recent: [...before, now].slice(-14),
   }
 }
 

@@ -9,9 +9,9 @@ import {
   listHeadlinePhrases,
 } from '../verdict/caveats.ts'
 import { isPass, type RunFile, type ScenarioResult } from '../verdict/record/run-file.ts'
-import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { listFurtherCaveats } from './content.ts'
 import { listFailureSections } from './failure.ts'
+import { findMainFigures, type MainFigures } from './figures.ts'
 import { compareWithEarlier, type News } from './news.ts'
 import { describePass } from './passes.ts'
 import { collectCaveats, type Run } from './read-run.ts'
@@ -25,6 +25,8 @@ type Headline = {
   readonly isPartial: boolean
   /** `Passed`, `Passed (2 manual steps skipped)`, `Passed (3 scenarios not run)`. */
   readonly title: string
+  /** The title without its parentheses. */
+  readonly word: string
   /** Says that all objectives were met, or explains the newest or worst failure. */
   readonly sentence: string
   /** Sentences that count the results, retries and omissions. */
@@ -40,23 +42,12 @@ export type OverviewRow = {
   /** The reason for the result, or the title of a scenario with a plain pass. */
   readonly because: string
   readonly news: News
-  readonly recovery: Figure | undefined
-  readonly lostWrites: Figure | undefined
+  readonly figures: MainFigures
   /** The command that repeats the scenario. */
   readonly command: string
   /** What explains the result, unless the scenario passed. */
   readonly failure: readonly Section[]
   readonly tookMs: number
-}
-
-/** A measured value and its target, as text. */
-export type Figure = {
-  readonly measured: string
-  /** The limit as text, such as `RTO target 30 min`. */
-  readonly target: string | undefined
-  readonly result: ObjectiveResult['result']
-  /** The amount of data with which a time was measured. */
-  readonly data?: string | undefined
 }
 
 /** A run is `unfinished` if it is in progress, was killed, or has a problem. */
@@ -70,6 +61,17 @@ export const resultNames: Readonly<Record<Result, string>> = {
   flaky: 'Flaky',
   noisy: 'Noisy',
   passed: 'Passed',
+}
+
+/** Each result has a mark, so that it does not depend on its colour. */
+export const RESULT_MARKS: Readonly<Record<Result, string>> = {
+  failed: '✗',
+  error: '!',
+  inconclusive: '?',
+  unfinished: '?',
+  flaky: '~',
+  noisy: '≈',
+  passed: '✓',
 }
 
 /**
@@ -138,7 +140,7 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
     ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
     ...listHeadlinePhrases(caveats),
-  ].join(', ')
+  ].join('; ')
   const again = rows.filter((row) => row.result !== 'flaky' && row.scenario.earlier[0]).length
   const result = worst === undefined || (worst === 'passed' && missing > 0) ? 'unfinished' : worst
   const each = [...results].map(
@@ -159,6 +161,7 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   const headline = {
     result,
     isPartial,
+    word: resultNames[result],
     title: `${resultNames[result]}${isPartial ? ` (${omissions})` : ''}`,
     sentence: summarizeRows(rows, all),
     counts: counts.filter((text) => text !== false).join(' '),
@@ -167,7 +170,14 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   const why = `The run does not count: ${problems.map(({ text }) => text).join('; ')}.`
   if (result !== 'passed') return { ...headline, counts: `${headline.counts} ${why}`.trim() }
   const title = problems.some(({ kind }) => kind === 'invalid') ? 'Invalid' : 'Incomplete'
-  return { ...headline, result: 'unfinished', isPartial: false, title, sentence: why }
+  return {
+    ...headline,
+    result: 'unfinished',
+    isPartial: false,
+    word: title,
+    title,
+    sentence: why,
+  }
 }
 
 function summarizeRows(rows: readonly OverviewRow[], all: number): string {
@@ -206,7 +216,7 @@ function describeRunContext({ file }: Run): string {
 }
 
 /** Names each release that ran: `HashiCorp Vault 2.0.1`. */
-const nameReleases = (file: RunFile): readonly string[] =>
+export const nameReleases = (file: RunFile): readonly string[] =>
   file.products.map(({ product, version }) => `${products[product].title} ${version}`)
 
 /** Formats the start of a run: `18 January 2026 at 02:00 UTC`. */
@@ -214,12 +224,11 @@ export const formatRunDate = ({ started }: RunFile): string =>
   `${formatDate(started, { dateStyle: 'long', timeStyle: 'short' })} UTC`
 
 function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
-  const { entry, kind, verdict, recovery, noOutage, lostWrites } = scenario
+  const { entry, kind, verdict } = scenario
   const { name, result } = entry
-  const outage = recovery ?? noOutage
-  const loss = lostWrites ?? verdict.objectives.find(isBackupGap)
-  // A passed row shows the scenario's title, because its summary would repeat the row's figures.
-  const summary = result === 'passed' && (outage || lostWrites) ? verdict.title : verdict.because
+  const figures = findMainFigures(scenario)
+  // A passed drill shows its title, because its summary would repeat the row's figures.
+  const summary = result === 'passed' && !kind.describeSubject ? verdict.title : verdict.because
   const because = describePass(verdict, scenario.first) ?? summary
   const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
   const more = [
@@ -236,25 +245,9 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
     server: verdict.version ? `${verdict.product} ${verdict.version}` : undefined,
     news: compareWithEarlier(scenario, before),
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
-    recovery: outage && buildFigure(outage, result, verdict.data?.text),
-    lostWrites: loss && buildFigure(loss, result),
+    figures,
     command,
     failure: listFailureSections(verdict, { command, generalAdvice: kind.generalAdvice }),
     tookMs: verdict.timeline.phases.at(-1)?.to ?? 0,
-  }
-}
-
-const isBackupGap = ({ kind, id }: ObjectiveResult): boolean => kind === 'location' && id === 'gap'
-
-function buildFigure(objective: ObjectiveResult, of: Result, data?: string): Figure {
-  const { kind, label, measured, target, limit, result } = objective
-  const withoutLimit = kind === 'restore' ? 'restore of one server; not an RTO' : undefined
-  // Where the harness failed, "no outage" says nothing about the cluster.
-  const isMeasured = of !== 'error'
-  return {
-    measured: isMeasured ? measured : 'not measured',
-    target: limit === undefined ? withoutLimit : `${label} target ${target}`,
-    result: isMeasured ? result : 'inconclusive',
-    ...(isMeasured && data !== undefined && { data: `Data: ${data}` }),
   }
 }

@@ -1,8 +1,7 @@
 // Runs in the page of a report. All times are seconds since the first fault.
 
 const AXIS = 30
-/** The height of a chart with its legend and gap. Keep it equal to `.row.tall` in page.css. */
-const BAND = 116
+/** The height of a chart's legend. */
 const LEGEND = 36
 const GAP = 4
 const PRINTED_WIDTH = 680
@@ -11,7 +10,6 @@ const NULL_MODES = [
   [1, 1, 1],
   [1, 2, 2],
   [1, 1, 1],
-  [1, 1],
 ]
 
 const filter = document.querySelector('.filter')
@@ -30,7 +28,7 @@ function filterScenarios() {
   const words = filter.value.toLowerCase().split(/\s+/)
   const result = document.querySelector('[aria-pressed=true]')?.value
   const shown = [...document.querySelectorAll('.overview tbody tr')]
-    .filter((row) => words.every((word) => row.textContent.toLowerCase().includes(word)))
+    .filter((row) => words.every((word) => row.dataset.words.toLowerCase().includes(word)))
     .filter((row) => result === undefined || row.dataset.result === result)
     .map((row) => row.dataset.folder)
   for (const each of document.querySelectorAll('[data-folder]')) {
@@ -38,7 +36,13 @@ function filterScenarios() {
   }
 }
 
-for (const scenario of document.querySelectorAll('.scenario')) {
+document.querySelector('.to-caveats')?.addEventListener('click', (event) => {
+  event.preventDefault()
+  document.querySelector('.caveats, .substitutions, .replacements').scrollIntoView()
+})
+
+for (const scenario of document.querySelectorAll('article.scenario')) void start(scenario)
+for (const scenario of document.querySelectorAll('details.scenario')) {
   scenario.ontoggle = () => {
     if (!scenario.open) return
     scenario.ontoggle = null
@@ -58,12 +62,15 @@ async function start(scenario) {
   const figure = scenario.querySelector('.timeline')
   const moments = [...scenario.querySelectorAll('.moments button')]
   let lines = []
-  const choose = (at) => {
-    figure?.style.setProperty('--chosen', at)
+  const show = (at) => {
     const nearest = closest(moments, at)
     for (const moment of moments) moment.ariaCurrent = moment === nearest ? 'true' : null
     const visible = lines.filter((line) => !line.hidden)
     scrollTo(closest(visible, at))
+  }
+  const choose = (at) => {
+    figure?.style.setProperty('--chosen', at)
+    show(at)
   }
   for (const moment of moments) moment.onclick = () => choose(Number(moment.dataset.at))
   for (const bar of scenario.querySelectorAll('[data-step]')) {
@@ -78,7 +85,7 @@ async function start(scenario) {
   if (figure !== null) drawTimeline(figure, choose)
   lines = await showLogs(scenario)
   const first = scenario.querySelector('.fault button') ?? scenario.querySelector('.bad button')
-  choose(Number(first?.dataset.at ?? 0))
+  show(Number(first?.dataset.at ?? 0))
 }
 
 function closest(elements, at) {
@@ -139,7 +146,7 @@ const inSeconds = (at, digits) => `${at < 0 ? '−' : '+'}${Math.abs(at).toFixed
  * a scale that keeps it inside its own band.
  */
 function drawTimeline(figure, choose) {
-  const { from, to, responses, latency, latencyLimit, host } = JSON.parse(figure.dataset.series)
+  const { from, to, responses, latency, limits, host } = JSON.parse(figure.dataset.series)
   const holder = figure.querySelector('.plot')
   const bars = figure.querySelector('.chosen-at')
   const [hint, reset] = figure.nextElementSibling.children
@@ -149,15 +156,16 @@ function drawTimeline(figure, choose) {
     return getComputedStyle(holder).color
   }
   const responseAxis = buildResponseAxis(responses)
-  const latencyAxis = buildLatencyAxis(latency, latencyLimit)
+  const latencyAxis = buildLatencyAxis(latency, limits)
   const percents = [0, 50, 100].map((value) => ({ value, label: `${value} %` }))
   const hostAxis = { scale: 'cpu', place: 2, ticks: percents }
   const axes = [responseAxis, latencyAxis, ...(host.length > 0 ? [hostAxis] : [])]
+  const charts = [...figure.querySelectorAll('.row.tall')].reverse()
   const band = ({ place, ticks }) => ({
     range: () => {
       const [low, high] = [ticks[0].value, ticks.at(-1).value]
-      const perPixel = (high - low) / (BAND - LEGEND - GAP)
-      const below = place * BAND + GAP
+      const perPixel = (high - low) / (charts[place].offsetHeight - LEGEND - GAP)
+      const below = charts.slice(0, place).reduce((sum, chart) => sum + chart.offsetHeight, GAP)
       return [low - below * perPixel, low + (figure.clientHeight - AXIS - below) * perPixel]
     },
   })
@@ -189,7 +197,7 @@ function drawTimeline(figure, choose) {
         x: { time: false, min: from, max: to },
         responses: band(responseAxis),
         ms: band(latencyAxis),
-        cpu: band(hostAxis),
+        cpu: host.length > 0 ? band(hostAxis) : {},
       },
       axes: [
         {
@@ -210,10 +218,10 @@ function drawTimeline(figure, choose) {
         line('ms', '--accent'),
         area('cpu', '--line'),
         area('cpu', '--foreign'),
-        { ...line('ms', '--bad'), dash: [6, 4], points: { show: false } },
       ],
       hooks: {
         drawAxes: [(plot) => drawTicks(plot, axes, colour)],
+        draw: [(plot) => drawLimits(plot, limits, colour('--bad')()), () => fitLabels(figure)],
         setScale: [
           ({ scales: { x } }, key) => {
             if (key !== 'x') return
@@ -239,7 +247,6 @@ function drawTimeline(figure, choose) {
           column(latency, 2).map(log10),
         ],
         [0, 1, 2].map((i) => column(host, i)),
-        [[from, to], [from, to].map(() => log10(latencyLimit ?? null))],
       ],
       NULL_MODES,
     ),
@@ -272,9 +279,9 @@ function buildResponseAxis(responses) {
 }
 
 /** Builds a logarithmic latency axis, because an election takes 1,000 times as long as a read. */
-function buildLatencyAxis(latency, limit) {
+function buildLatencyAxis(latency, limits) {
   const values = latency.flatMap(([, p50, p99]) => (p99 === null ? [] : [log10(p50), log10(p99)]))
-  if (limit !== undefined) values.push(log10(limit))
+  values.push(...limits.map(([, , ms]) => log10(ms)))
   const low = Math.floor(Math.min(1, ...values))
   const high = Math.ceil(Math.max(low + 1, ...values))
   const ticks = Array.from({ length: high - low + 1 }, (_, i) => {
@@ -306,6 +313,54 @@ function drawTicks(plot, axes, colour) {
     }
   }
   ctx.restore()
+}
+
+/** Draws the p99 limit in each period in which it applies. */
+function drawLimits(plot, limits, colour) {
+  const { ctx, bbox } = plot
+  const ratio = uPlot.pxRatio
+  const toX = (at) =>
+    Math.min(bbox.left + bbox.width, Math.max(bbox.left, plot.valToPos(at, 'x', true)))
+  ctx.save()
+  ctx.strokeStyle = colour
+  ctx.lineWidth = 1.5 * ratio
+  ctx.setLineDash([6 * ratio, 4 * ratio])
+  ctx.beginPath()
+  for (const [from, to, ms] of limits) {
+    const y = plot.valToPos(log10(ms), 'ms', true)
+    ctx.moveTo(toX(from), y)
+    ctx.lineTo(toX(to), y)
+  }
+  ctx.stroke()
+  ctx.restore()
+}
+
+/**
+ * Gives each bar the longest label that fits inside it, or else beside it. A bar without room for any
+ * has only its tooltip. The steps of a procedure are too close together for labels beside them.
+ */
+function fitLabels(figure) {
+  for (const track of figure.querySelectorAll('.track')) {
+    const { left, right } = track.getBoundingClientRect()
+    const boxes = [...track.children].map((bar) => bar.getBoundingClientRect())
+    let freeFrom = left
+    for (const [i, bar] of [...track.children].entries()) {
+      const [label, box] = [bar.firstElementChild, boxes[i]]
+      const isInView = box.left < right - 1 && box.right > left
+      const rooms = { inside: isInView ? box.width : 0 }
+      if (isInView && !bar.matches('.step')) {
+        rooms.after = Math.min(right, boxes[i + 1]?.left ?? right) - box.right
+        rooms.before = box.left - freeFrom
+      }
+      const fits = JSON.parse(bar.dataset.texts).some((text) => {
+        label.textContent = text
+        label.className = Object.keys(rooms).find((side) => label.offsetWidth <= rooms[side]) ?? ''
+        return label.className !== ''
+      })
+      if (!fits) label.textContent = ''
+      freeFrom = Math.max(box.right, label.getBoundingClientRect().right)
+    }
+  }
 }
 
 const shortTime = (seconds) => `${Number(seconds.toFixed(2))} s`

@@ -85,9 +85,8 @@ export type ScenarioRun<Planned = AnyPlan> = {
   readonly earlier: readonly { readonly folder: string; readonly outcome: Verdict }[]
   /** The verdict of the first attempt, if `verdict` is that of the second. */
   readonly first: Verdict | undefined
-  /** The objectives that reports show first, if the scenario has them. */
+  /** The objectives that the metrics report, if the scenario has them. */
   readonly recovery: ObjectiveResult | undefined
-  readonly noOutage: ObjectiveResult | undefined
   readonly lostWrites: ObjectiveResult | undefined
 }
 

@@ -44,7 +44,13 @@ export const renderTerminal = (sections: readonly Section[]): readonly string[] 
     if (isFolded) return `${title}: see the report`
     const table = align(rows.map((row) => row.map(formatCell)))
     const code = section.code?.split('\n') ?? []
-    const body = [...paragraphs, ...items, ...code, ...(figure?.lines ?? []), ...table]
+    const body = [
+      ...paragraphs,
+      ...items.map((item) => `- ${item}`),
+      ...code,
+      ...(figure?.lines ?? []),
+      ...table,
+    ]
     return title === undefined ? body : [`${title}:`, ...body.map((line) => `  ${line}`)]
   })
 

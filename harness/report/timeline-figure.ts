@@ -3,15 +3,27 @@ import { formatMs } from '../lib/time.ts'
 import { formatFaultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
-import { HostSample, LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
-import type { FaultOnTimeline, InstanceOnTimeline, Timeline } from '../verdict/record/verdict.ts'
+import { isEnforcedIn } from '../verdict/record/objectives.ts'
+import {
+  HostSample,
+  LoadLine,
+  type LoadSample,
+  Operation,
+  type Span,
+} from '../verdict/record/record.ts'
+import type {
+  FaultOnTimeline,
+  InstanceOnTimeline,
+  Timeline,
+  Verdict,
+} from '../verdict/record/verdict.ts'
 import { findTimeOrigin, INSTANCE_NAMES, joinOutages } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
 /**
- * Renders faults, steps, leaders, outages, the host's load, latency and throughput on one time
- * axis, for `page.js`.
+ * Renders incidents, faults, steps, leaders, outages, latency and throughput on one time axis, for
+ * `page.js`. The host's load is shown only if it may explain the result.
  * @returns `undefined` when no client sent a request
  */
 export async function renderTimeline(scenario: ScenarioRun): Promise<Html | undefined> {
@@ -23,18 +35,19 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
   if (service.length + seconds.length === 0) return undefined
   const inSeconds = (at: number) => Math.round(at - zero) / 1000
   const end = Math.max(watched.to, ...steps.map(({ to }) => to), samples.at(-1)?.at ?? 0)
-  const draw = ({ from, to, text, tone, step }: Bar): Html =>
-    html`<span class="bar ${tone}"${step !== undefined && html` data-step="${step}" title="${text}"`} style="--from:${inSeconds(from)};--to:${inSeconds(to)}"><span>${text}</span></span>`
+  const place = ({ from, to }: Span) => `--from:${inSeconds(from)};--to:${inSeconds(to)}`
+  const draw = ({ texts, tone, step, ...span }: Bar): Html =>
+    html`<span class="bar ${tone}"${step !== undefined && html` data-step="${step}"`} title="${texts[0]}" data-texts="${JSON.stringify(texts)}" style="${place(span)}"><span></span></span>`
   const responses = sender === 'k6' || service.length === 0 ? seconds : service
-  const host = await Array.fromAsync(readLines(join(scenario.folder, 'host.jsonl'), HostSample))
-  const slo = scenario.verdict.objectives.find(({ id }) => id === 'p99')
+  const host = scenario.entry.result === 'passed' ? [] : await readHost(scenario.folder)
+  const limits = listLatencyLimits(scenario)
   const inPercent = (share: number) => Math.round(100 * share)
   const data = {
     from: inSeconds(watched.from),
     to: inSeconds(end),
     responses: responses.map(({ at, good, bad }) => [inSeconds(at), good, bad]),
     latency: seconds.map(({ at, p50, p99 }) => [inSeconds(at), p50, p99]),
-    latencyLimit: slo?.limit,
+    limits: limits.map(({ from, to, ms }) => [inSeconds(from), inSeconds(to), ms]),
     host: host.map(({ at, from = at - 1000, idle, steal = 0, foreign = 0 }) => [
       inSeconds(from),
       inPercent(1 - idle),
@@ -43,28 +56,64 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
   }
   const stalls = host
     .filter(({ delayMs }) => delayMs >= STALL_MS)
-    .map(({ at, delayMs }) => bar(at - delayMs, at, formatMs(delayMs), 'stall'))
-  const rows = { ...buildBars(timeline, end), 'Host stalls': stalls }
-  const { limit: limitMs, limitAt } = (faults.length > 0 && scenario.recovery) || {}
-  const isShortened = limitAt !== undefined && limitAt < zero + (limitMs ?? 0)
-  const limit =
-    limitMs !== undefined &&
-    html`<span class="limit" style="--at:${inSeconds(limitAt ?? zero + limitMs)}">target ${formatMs(limitMs)}${isShortened && ', less the assumed time'}</span>`
-  return html`<figure class="timeline${timeline.instances ? ' with-instances' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
-  <div class="plot"></div><div class="chosen-at">${limit}</div>
+    .map(({ at, delayMs }) => bar(at - delayMs, at, 'stall', formatMs(delayMs)))
+  const rows = {
+    ...buildBars(timeline, end),
+    Limit: buildLimitBars(scenario.verdict, zero, end),
+    'Host stalls': stalls,
+  }
+  const style = `${timeline.instances ? ' with-instances' : ''}${sender === 'k6' ? ' with-load' : ''}`
+  return html`<figure class="timeline${style}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
+  <div class="incidents">${listIncidents(timeline).map((span) => html`<span style="${place(span)}"></span>`)}</div>
+  <div class="plot"></div><div class="chosen-at"></div>
   <div class="rows">${Object.entries(rows).map(([name, bars]) =>
     stackBars(bars).map(
       (line, i) =>
-        html`<div class="row"><span title="${name}">${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
+        html`<div class="row"><span>${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
     ),
   )}
-    ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>in use <i class="foreign"></i>by other programs and the hypervisor</span></div>`}
-    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${slo && html`<i class="target"></i>p99 target ${slo.target} `}· successful requests of ${sender}, log scale</span></div>
-    <div class="row tall"><span>Responses/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed · requests of ${sender}</span></div>
-    <div class="row axis"><span>Since the ${faults.length > 0 ? 'fault' : 'start'}</span></div>
+    ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>in use <i class="foreign"></i>by other programs</span></div>`}
+    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${limits.length > 0 && html`<i class="target"></i>p99 limit `}<em>· each second's successful requests of ${sender}</em></span></div>
+    <div class="row tall"><span>Requests/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed</span></div>
+    <div class="row axis"><span>Since ${faults.length > 0 ? 'the fault' : 'the start'}</span></div>
   </div>
 </figure>
 <p class="hint"><span>Drag to zoom. Click a step for its commands, or a moment for its logs.</span> <button hidden>Reset zoom</button></p>`
+}
+
+const readHost = (folder: string) =>
+  Array.fromAsync(readLines(join(folder, 'host.jsonl'), HostSample))
+
+/** Returns the time of each step that injects faults, until its nodes and clients are back. */
+function listIncidents({ periods }: Timeline): readonly Span[] {
+  const active = periods.filter(({ kind }) => kind !== 'baseline' && kind !== 'after')
+  return [...Map.groupBy(active, ({ step }) => step).values()]
+    .filter((own) => own.some(({ kind }) => kind === 'fault' || kind === 'hold'))
+    .map((own) => ({ from: own[0]?.from ?? 0, to: own.at(-1)?.to ?? 0 }))
+}
+
+/** Returns the tightest p99 limit for all requests in each period that has one. */
+function listLatencyLimits({ plan, verdict }: ScenarioRun) {
+  return verdict.timeline.periods.flatMap((period) => {
+    const limits = plan.objectives.flatMap((each) => {
+      const isOfAll = each.kind === 'latency' && each.percentile === 99 && !each.operation
+      return isOfAll && !each.isInformational && isEnforcedIn(each, period) ? each.withinMs : []
+    })
+    return limits.length === 0 ? [] : { ...period, ms: Math.min(...limits) }
+  })
+}
+
+/** Returns a bar for the time that each recovery was allowed, if the timeline reaches its end. */
+function buildLimitBars({ objectives, timeline }: Verdict, zero: number, end: number) {
+  const hasOneStep = timeline.periods.every(({ step }) => step <= 1)
+  return objectives.flatMap((each): Bar[] => {
+    const { kind, label, limit = 0, assumedMs = 0, target, isInformational } = each
+    const to = each.limitAt ?? (hasOneStep ? zero + limit : end)
+    const isShown = kind === 'recovery' && !isInformational && timeline.faults.length > 0
+    if (!isShown || to >= end || assumedMs >= limit) return []
+    const text = `${target}${assumedMs > 0 ? ', less the assumed time' : ''}`
+    return [bar(to - limit + assumedMs, to, 'limit', `${label}: ${text}`, text)]
+  })
 }
 
 /** The sampler ends a sample at a stall of this length, so that the time of the stall is known. */
@@ -112,7 +161,13 @@ function aggregateBySecond(samples: readonly Sample[], zero: number) {
   })
 }
 
-const bar = (from: number, to: number, text: string, tone: string) => ({ from, to, text, tone })
+/** @param texts the label, and then shorter forms of it; `page.js` shows the longest that fits */
+const bar = (from: number, to: number, tone: string, ...texts: readonly string[]) => ({
+  from,
+  to,
+  tone,
+  texts,
+})
 type Bar = ReturnType<typeof bar> & { readonly step?: number }
 
 /** Returns the bars of the timeline, keyed by the name of their row. */
@@ -126,30 +181,32 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
   }
   const listOutages = (lane: string): readonly Bar[] =>
     joinOutages(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
-      bar(from, to, formatMs(to - from), 'bad'),
+      bar(from, to, 'bad', formatMs(to - from)),
     )
   const nodes = [...new Set(leaders.map(({ node }) => node))]
   return {
     Faults: faults.map((fault) =>
-      bar(fault.issued, findEnd(fault), formatFaultName(fault), 'fault'),
+      bar(fault.issued, findEnd(fault), 'fault', ...nameFault(fault, timeline)),
     ),
-    Runbook: steps.map(({ number, title, from, to, outcome }, step) => ({
-      ...bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
+    Runbook: buildProcedureBars(steps),
+    'Its steps': steps.map(({ number, title, from, to, outcome }, step) => ({
+      ...bar(from, to, outcome === 'failed' ? 'bad' : 'step', `${number} ${title}`, `${number}`),
       step,
     })),
-    Notes: remarks.map(({ at, text }, i) => bar(at, remarks[i + 1]?.at ?? end, text, 'step')),
+    Notes: remarks.map(({ at, text }, i) => bar(at, remarks[i + 1]?.at ?? end, 'step', text)),
     Leader: leaders.map(({ node, from, to }) =>
-      bar(from, to, node, `node-${nodes.indexOf(node) % 3}`),
+      bar(from, to, `node-${nodes.indexOf(node) % 3}`, node),
     ),
     Region: regions.map(({ text, from, to }) =>
-      bar(from, to, text, text === regions[0]?.text ? 'node-0' : 'node-1'),
+      bar(from, to, text === regions[0]?.text ? 'node-0' : 'node-1', text),
     ),
     'Writes fail': listOutages('write'),
     'Reads fail': listOutages('read'),
     'Connects fail': listOutages('fresh'),
-    'Secrets gone': deletions.map(({ path, from, to, isOpen }) =>
-      bar(from, to, `${path}: ${isOpen ? 'not recovered' : formatMs(to - from)}`, 'bad'),
-    ),
+    'Secrets gone': deletions.map(({ path, from, to, isOpen }) => {
+      const length = isOpen ? 'not recovered' : formatMs(to - from)
+      return bar(from, to, 'bad', `${path}: ${length}`, length)
+    }),
     ...Object.fromEntries(
       instances.map((each) => [
         `${each.application}, ${INSTANCE_NAMES[each.instance]}`,
@@ -159,13 +216,32 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
   }
 }
 
+/** Names a fault, from the longest form to the shortest. In a scenario with several steps, it has its step. */
+function nameFault(fault: FaultOnTimeline, { periods }: Timeline): readonly string[] {
+  const names = [formatFaultName(fault), fault.kind]
+  const step = periods.findLast(({ from }) => from <= fault.issued)?.step
+  if (periods.every((each) => each.step <= 1)) return names
+  return [...names.map((name) => `Step ${step}: ${name}`), `${step}: ${fault.kind}`, `${step}`]
+}
+
+/** Joins the steps of each run of a procedure. The numbers start again when it runs again. */
+function buildProcedureBars(steps: Timeline['steps']): readonly Bar[] {
+  const bars: Bar[] = []
+  for (const [i, { procedure, number, from, to }] of steps.entries()) {
+    const before = steps[i - 1]
+    const continues = before?.procedure === procedure && before.number <= number
+    bars.push(bar((continues ? bars.pop()?.from : from) ?? from, to, 'node-0', procedure))
+  }
+  return bars
+}
+
 /** Divides the lifetime of an application instance into healthy and unhealthy periods. */
 function buildInstanceBars({ from, to, downtimes }: InstanceOnTimeline): readonly Bar[] {
   const down = downtimes.map((each) =>
-    bar(each.from, each.to, each.isOpen ? 'still down' : formatMs(each.to - each.from), 'bad'),
+    bar(each.from, each.to, 'bad', each.isOpen ? 'still down' : formatMs(each.to - each.from)),
   )
   const up = [from, ...down.map((each) => each.to)]
-    .map((start, i) => bar(start, down[i]?.from ?? to, 'healthy', 'node-0'))
+    .map((start, i) => bar(start, down[i]?.from ?? to, 'node-0', 'healthy'))
     .filter((each) => each.to - each.from > 100)
   return [...down, ...up]
 }

@@ -73,8 +73,14 @@ const CAVEATS = {
     ({ multiplier, autopilotMs }) =>
       `the servers have the built-in configuration, with performance_multiplier = ${multiplier} (the default${multiplier === 5 ? '' : ' is 5'})${autopilotMs ? ` and autopilot intervals of ${formatMs(autopilotMs)}` : ''}. To test yours, set server.config or targets.kubernetes.values`,
   ),
-  'built-in-telemetry': gap(() => 'metrics without a token or host names are assumed'),
-  'built-in-generate-root': gap(() => 'access to generate-root without a token is assumed'),
+  'built-in-telemetry': gap(
+    () => 'telemetry settings assumed',
+    () => 'the servers are assumed to offer metrics without a token, and without host names',
+  ),
+  'built-in-generate-root': gap(
+    () => 'access to generate-root assumed',
+    () => 'the servers are assumed to allow generate-root without a token',
+  ),
   chart: routine<{ chart: string }>(({ chart }) => `your chart: the drill installed ${chart}`),
   'postcondition-not-checked': important<{ procedure: string; title: string; why: string }>(
     ({ procedure, title, why }) =>
@@ -82,11 +88,14 @@ const CAVEATS = {
   ),
   'no-provisioning-time': important(
     () =>
-      'the RTO does not include the provisioning of hosts, because containers take seconds; set site.provisioning-time in the project file',
+      'the RTO does not include the provisioning of hosts. To add it, set site.provisioning-time',
   ),
   'rpo-assumed': important(
     () =>
       'the RPO assumes the backup schedule of the project file; "vault-drill snapshot rpo" measures the real one',
+  ),
+  'little-data': important(
+    () => 'the restored Vault was nearly empty. To test your size, set "data"',
   ),
 
   // Caveats about applications
@@ -186,8 +195,13 @@ export const isRoutine = (caveat: Caveat): boolean => getRule(caveat).isRoutine?
 /** Returns the phrases that are shown next to the result: `40 of 42 secrets not read`. */
 export function listHeadlinePhrases(caveats: readonly Caveat[]): readonly string[] {
   const phrases = caveats.flatMap((caveat) => getRule(caveat).headline?.(caveat) ?? [])
+  return [...phrases, ...listUntested(caveats)]
+}
+
+/** Returns a phrase such as `not tested: mutual TLS`, if a replacement has removed such a feature. */
+export function listUntested(caveats: readonly Caveat[]): readonly string[] {
   const names = new Set(findCaveats(caveats, 'replacement').flatMap((each) => each.untested ?? []))
-  return names.size === 0 ? phrases : [...phrases, `not tested: ${[...names].join(', ')}`]
+  return names.size === 0 ? [] : [`not tested: ${[...names].join(', ')}`]
 }
 
 export const findCaveats = <Code extends CaveatCode>(caveats: readonly Caveat[], code: Code) =>

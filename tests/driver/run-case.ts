@@ -77,9 +77,12 @@ async function runCommand(run: CaseRun, options: ShellOptions = {}) {
   const copy = copyFiles(run)
   for (const [file, text] of applyEdits(run)) writeFileSync(join(copy, file), text)
   if (run.setup) await shell(run.setup, copy)
+  // `prints` may name any step or check of a drill.
+  const command =
+    run.prints.length > 0 ? run.command.replace(/^run /, 'run --verbose ') : run.command
   const ended = await (editsSource(run)
-    ? runShell(`exec node harness/cli.ts ${run.command}`, copy, options)
-    : runShell(`exec vault-drill ${run.command}`, copy, { ...options, env: WITH_PRIVATE_IMPORTS }))
+    ? runShell(`exec node harness/cli.ts ${command}`, copy, options)
+    : runShell(`exec vault-drill ${command}`, copy, { ...options, env: WITH_PRIVATE_IMPORTS }))
   const context = `${run.title ?? run.about}\n${copy}: vault-drill ${run.command}\n${ended.printed}`
   return { ...ended, report: join(copy, 'reports/latest'), context }
 }

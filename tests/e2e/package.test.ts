@@ -2,6 +2,7 @@ import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
+import { formatMs } from '../../harness/lib/time.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import type { ScenarioRun } from '../../harness/report/run-kind.ts'
 import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
@@ -39,8 +40,8 @@ test('an ordinary user runs a drill, whose report opens in a browser and can be 
   await using browser = await startBrowser()
   const page = await openPage(browser, join(user.project, 'reports/latest/report.html'))
   await page.locator(`[id="${entry.folder}"] canvas`).first().waitFor()
-  const row = page.locator(`[id="${entry.folder}"] tr`, { hasText: 'Failover' }).first()
-  expect((await row.textContent())?.replaceAll(/\s+/g, ' ')).toContain(failover?.measured)
+  const tile = await page.locator('.tiles li', { hasText: 'Failover' }).first().textContent()
+  expect(tile?.replaceAll(/\s+/g, ' ')).toContain(`${formatMs(failover?.value ?? 0)} limit 30 s`)
 
   const verify = 'vault-drill evidence verify reports/latest --signers signers'
   await user.shell(

@@ -17,15 +17,17 @@ if (leak !== undefined) throw new Error(`${leak} has text that looks like a cred
 const { kind } = readPlan(folder, KINDS)
 const record = await readRecord(folder, kind)
 const { result, because } = kind.judge(record)
+const { host, code, seed, options } = record.plan.run ?? {}
 const kept = {
   ...record,
   folder: undefined,
-  // No judge reads the description of the host, or what a successful step has printed.
+  // No judge reads the header of the run, or what a successful step has printed.
   plan: { ...record.plan, run: undefined },
   events: record.events.map((event) =>
     event.type === 'step' && event.outcome !== 'failed' ? { ...event, output: undefined } : event,
   ),
   verdict: { result, because },
+  header: { host, code, seed, options },
 }
 const places = [resolve(folder, '../../..'), process.cwd(), homedir(), tmpdir()]
 const text = JSON.stringify(kept)

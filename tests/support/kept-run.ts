@@ -4,6 +4,7 @@ import { gunzipSync } from 'node:zlib'
 import type { Plan } from '../../harness/drill/record/plan.ts'
 import type { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { RunHeader } from '../../harness/verdict/record/run-header.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
 
 const FOLDER = join(import.meta.dirname, '../../fixtures/runs')
@@ -11,6 +12,8 @@ const FOLDER = join(import.meta.dirname, '../../fixtures/runs')
 /** The record of a real run, or of an invented one (`made-`), and the verdict that it once got. */
 type KeptRun<Planned> = RunRecord<Planned> & {
   readonly verdict: { readonly result: Verdict['result']; readonly because: string }
+  /** Where and how the run was made, for the footer of its report. Older kept runs lack it. */
+  readonly header?: Partial<RunHeader>
 }
 
 export const keptRuns = (): readonly string[] =>

@@ -48,7 +48,7 @@ export function writeRun(
   run.plans.forEach((plan, i) => {
     for (const attempt of attempts[i] ?? []) {
       const record = { ...attempt, plan }
-      writeRecord(run.begin(plan, HOST), record)
+      writeRecord(run.begin(plan, header.host ?? HOST), record)
       run.end(plan, judgeRecord(findKind(plan), record))
     }
   })

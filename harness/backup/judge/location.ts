@@ -143,8 +143,7 @@ function judgeAge({ limitMs }: Objective, points: Points): Judgement {
   if (newest !== undefined && measureAge(newest) <= limitMs)
     return { result: 'met', ...about(newest) }
   if (measureAge(last) <= limitMs) return notTested(describeUnsure(points))
-  const because = `the newest snapshot is ${formatMs(measureAge(last))} old, and the RPO is ${formatMs(limitMs)}: check the backup job`
-  return { ...about(last), ...missed('job-stopped', because) }
+  return { ...about(last), ...missed('job-stopped', 'check the backup job') }
 }
 
 function judgeGap(objective: Objective, points: Points): Judgement {
@@ -164,7 +163,7 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   )
   if (certain === undefined) return notTested('there is no valid snapshot')
   if (measureSpan(certain) > limitMs) {
-    const span = `for ${formatMs(measureSpan(certain))} after ${formatUtcMinute(certain.from)}, and the RPO is ${formatMs(limitMs)}`
+    const span = `during the gap that began at ${formatUtcMinute(certain.from)}`
     const late = possible.find(({ time }) => time > certain.from && time <= certain.from + limitMs)
     const because = late
       ? `no snapshot arrived ${span}: ${late.file.name} was last written ${formatMs(late.arrival - late.time)} after it was saved. Upload each snapshot at once, and only once`
@@ -223,7 +222,7 @@ function judgeInterval({ limitMs, periodMs }: Objective, points: Points): Judgem
   ) {
     return notTested(describeUnsure(points))
   }
-  const because = `the location has a snapshot every ${formatMs(possible)}, but drills assume one every ${formatMs(limitMs)}: correct backups.every, or the schedule of the job`
+  const because = `drills assume more snapshots than the location has: correct backups.every, or the schedule of the job`
   return { ...duration(possible), ...missed('slow-schedule', because) }
 }
 
@@ -264,7 +263,7 @@ function judgeCopy(
     const next = copy.listing.files.find((each) => each.listedAt >= listedAt)
     const lagMs = (arrivals.get(name) ?? next?.listedAt ?? 0) - listedAt
     if (lagMs <= limitMs || predatesLocation(point, copy.listing)) continue
-    const because = `the data of ${name} reached the copy ${location} after ${formatMs(lagMs)}: check the replication`
+    const because = `the data of ${name} reached the copy ${location} late: check the replication`
     return { ...citeSnapshot(lagMs, point), ...missed('stalled-copy', because) }
   }
   const about = (point: Dated) =>
@@ -272,7 +271,7 @@ function judgeCopy(
   if (copy.newest && measureLag(copy.newest) <= limitMs)
     return { result: 'met', ...about(copy.newest) }
   if (measureLag(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
-  const because = `the copy ${location} is ${formatMs(measureLag(last))} behind: check the replication`
+  const because = `the copy ${location} is behind: check the replication`
   return { ...about(last), ...missed('stalled-copy', because) }
 }
 
@@ -294,6 +293,6 @@ function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judg
   if (isKept(possible) || all.some(({ status }) => status === 'undated')) {
     return notTested(describeUnsure(points))
   }
-  const because = `the snapshots reach back ${about(possible).measured}, and the retention is ${formatMs(limitMs)}: check what deletes them`
+  const because = 'the snapshots do not reach back far enough: check what deletes them'
   return { ...about(possible), ...missed('short-retention', because) }
 }

@@ -32,7 +32,7 @@ export function judgeSnapshotAge(
   }
   if (maxAgeMs === undefined || ageMs <= maxAgeMs) return { result: 'met', ...about }
   const isNewest = choice?.kind === 'newest'
-  const because = `the ${isNewest ? 'newest ' : ''}snapshot is ${about.measured} old, and the limit is ${formatMs(maxAgeMs)} (${source})${isNewest ? '; check the backup job' : ''}`
+  const because = `snapshot age missed: ${about.measured} (limit ${formatMs(maxAgeMs)}, from ${source})${isNewest ? '; this is the newest snapshot, so check the backup job' : ''}`
   return { result: 'missed', reason: 'old-snapshot', ...about, because }
 }
 

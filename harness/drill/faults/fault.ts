@@ -386,7 +386,7 @@ const rank = ({ kind }: PlannedFault): number => (kind.isRepairable ? 1 : 0)
 
 /** Summarizes the results of several probes in one sentence. */
 export const summarizeProbes = ([first = '', ...more]: readonly string[]): string =>
-  more.length === 0 ? first : `${first}; ${more.length} more like this`
+  more.length === 0 ? first : `${first} (the first of ${more.length + 1} such observations)`
 
 /** Formats a fault for messages, such as `"kill vault-1, vault-2"`. */
 export const formatPlannedFault = ({ kind, on }: PlannedFault): string =>

@@ -2,7 +2,7 @@ import { formatMs } from '../../lib/time.ts'
 import type { Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Span } from '../../verdict/record/record.ts'
-import type { Timeline } from '../../verdict/record/verdict.ts'
+import type { Timeline, TimePart } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
 import { findPeriod } from './periods.ts'
 
@@ -85,3 +85,24 @@ export const describeSum = (measuredMs: number, { manualMs, assumedMs }: AddedTi
     ...(manualMs > 0 ? [`${formatMs(manualMs)} assumed for manual steps`] : []),
     ...(assumedMs > manualMs ? [`${formatMs(assumedMs - manualMs)} assumed for provisioning`] : []),
   ].join(' + ')
+
+/** Splits a recovery time that begins at `from` into parts, which add up to its upper bound. */
+export function listTimeParts(from: number, added: AddedTime): readonly TimePart[] {
+  const { steps, end, manualMs, assumedMs } = added
+  const starts = [...steps.map((step) => Math.min(step.from, end)), end]
+  const lastEnd = Math.min(end, steps.at(-1)?.to ?? end)
+  const ofSteps = steps.flatMap(({ procedure, number, title, manualMs }, i): TimePart[] => {
+    const to = i === steps.length - 1 ? lastEnd : (starts[i + 1] ?? end)
+    const about = { title, procedure, number }
+    return [
+      { ...about, ms: to - (starts[i] ?? to), isAssumed: false },
+      { ...about, ms: manualMs, isAssumed: true },
+    ]
+  })
+  return [
+    { title: 'Before the repair', ms: (starts[0] ?? end) - from, isAssumed: false },
+    { title: 'Provisioning of hosts', ms: assumedMs - manualMs, isAssumed: true },
+    ...ofSteps,
+    { title: 'Until clients were served', ms: end - lastEnd, isAssumed: false },
+  ].filter(({ ms }) => ms > 0)
+}

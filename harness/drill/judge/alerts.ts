@@ -1,6 +1,5 @@
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
 import { count } from '../../lib/count.ts'
-import { formatMs } from '../../lib/time.ts'
 import {
   duration,
   type Judgement,
@@ -34,8 +33,9 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
   const afterMs = (first?.at ?? Math.min(facts.scope.to, phases.at(-1)?.to ?? 0)) - fault.issued
   const about = first === undefined ? unended(afterMs) : duration(afterMs)
   if (first !== undefined && afterMs <= withinMs) return { result: 'met', ...about }
-  const took = `${first ? 'was delivered only' : 'was not delivered within'} ${formatMs(afterMs)}`
-  const because = `the alert ${alert} ${took} after the fault; the target is ${formatMs(withinMs)}${first ? '' : explainSilence(facts.plan)}`
+  const because = first
+    ? 'the time runs from the fault until the alert was delivered'
+    : `${alert} was not delivered${explainSilence(facts.plan)}`
   if (afterMs <= withinMs) {
     return { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }

@@ -228,7 +228,8 @@ function judgeDowntime(
       : { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }
   const detail = added.assumedMs > 0 ? `${lag}; ${describeSum(measuredMs, added)}` : lag
-  const about = { ...duration(total), detail }
+  const { assumedMs } = added
+  const about = { ...duration(total), detail, ...(assumedMs > 0 && { assumedMs }) }
   if (overMs <= 0) {
     const met: Judgement = { result: 'met', ...about }
     return rto === undefined ? met : requireStepDurations(met, added)
@@ -237,7 +238,7 @@ function judgeDowntime(
   const vaultMs = forVault.end - from + forVault.assumedMs
   const isVaultLate = to - since <= delayMs && vaultMs > (rto?.withinMs ?? Infinity)
   const why = isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)
-  const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${why}`
+  const because = `recovered too late: in ${formatMs(total)}, which is ${lag}; ${limit}; ${why}`
   return weigh({ result: 'missed', reason: 'slow-recovery', ...about, because })
 }
 

@@ -1,4 +1,3 @@
-import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, pickWorst } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
 import { isService, ofType } from '../../verdict/judge/timeline.ts'
@@ -18,7 +17,7 @@ export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, facts: Facts): Judgem
     const about = duration(took)
     const isOver = asked.length > 0 && asked.at(-1) !== old
     if (isOver && took <= withinMs) return { result: 'met', ...about }
-    const because = `clients still went to ${old?.region ?? 'nowhere'} ${formatMs(took)} after DNS had named ${region}`
+    const because = `clients still went to ${old?.region ?? 'nowhere'} after DNS had named ${region}`
     if (took <= withinMs)
       return { result: 'inconclusive', reason: 'short-watch', because, ...about }
     const missed: Judgement = { result: 'missed', reason: 'slow-dns', because, ...about }

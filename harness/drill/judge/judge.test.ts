@@ -75,7 +75,7 @@ test.each<[string, Parts, string]>([
     { events: [{ ...CHECK, title: 'the load', outcome: 'not-checked', saw: 'no Python' }] },
     'the load not checked',
   ],
-  ['new containers', { events: PROVISIONED }, 'containers take seconds'],
+  ['new containers', { events: PROVISIONED }, 'provisioning of hosts'],
   [
     'a caveat, and no stated provisioning',
     {

@@ -155,6 +155,7 @@ function listDrillCaveats({ plan, events, deletions }: Facts): readonly Caveat[]
     (each) => each.kind === 'rpo' && each.backupEveryMs !== undefined,
   )
   if (usesBackup && hasSchedule) caveats.push({ code: 'rpo-assumed' })
+  if (usesBackup && !plan.cluster.synthetic) caveats.push({ code: 'little-data' })
   return caveats
 }
 

@@ -18,9 +18,11 @@ export function tabulateLatencies({ plan, load, timeline }: Facts): readonly Lat
       .toSorted(([a], [b]) => a.localeCompare(b))
       .map(([operation, all]) => {
         const times = all.flatMap(({ ok, ms }) => (ok ? ms : [])).sort((a, b) => a - b)
-        const [p50, p99] = [0.5, 0.99].map((share) => times[Math.ceil(share * times.length) - 1])
+        const [p50, p95, p99] = [0.5, 0.95, 0.99].map(
+          (share) => times[Math.ceil(share * times.length) - 1],
+        )
         const counts = { requests: all.length, failed: all.length - times.length }
-        return { period: describePeriod(period), isEnforced, operation, ...counts, p50, p99 }
+        return { period: describePeriod(period), isEnforced, operation, ...counts, p50, p95, p99 }
       })
   })
 }

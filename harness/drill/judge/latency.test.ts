@@ -82,7 +82,7 @@ describe('a load that doubles every 10 s', () => {
   test.each<[string, (second: number) => number, string, string]>([
     ['holds to the end', () => 4, 'met', 'at 200 requests a second; holds at 800 too'],
     ['breaks', (at) => (at >= 20 ? 60 : 4), 'met', 'breaks at 800: 60 ms'],
-    ['breaks at once', () => 60, 'missed', 'requests at 200 requests a second'],
+    ['breaks at once', () => 60, 'missed', '60 ms at 200 requests a second'],
   ])('%s', (_, msAt, result, measured) => {
     const judged = judge(30, msAt, load)
     expect(judged).toMatchObject({ result, measured: expect.stringContaining(measured) })
@@ -116,7 +116,7 @@ describe('on a shared host', () => {
       value: 90,
       undisturbed: 4,
       detail: expect.stringMatching(
-        /^4 ms in \d+ requests without the disturbed 12 % of the time$/,
+        /^11,400 requests; 4 ms without the disturbed 12 % of the time$/,
       ),
     })
   })

@@ -1,8 +1,18 @@
+import { count } from '../../lib/count.ts'
 import { findMin } from '../../lib/extremes.ts'
 import { sum } from '../../lib/sum.ts'
-import { formatMs } from '../../lib/time.ts'
-import { describePeriod } from '../../verdict/judge/describe-objective.ts'
-import { formatShare, type Judgement, notTested, pickWorst } from '../../verdict/judge/judgement.ts'
+import {
+  describeObjective,
+  describePeriod,
+  formatLimit,
+} from '../../verdict/judge/describe-objective.ts'
+import {
+  duration,
+  formatShare,
+  type Judgement,
+  notTested,
+  pickWorst,
+} from '../../verdict/judge/judgement.ts'
 import {
   blameDisturbance,
   findDisturbances,
@@ -49,7 +59,7 @@ export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
     return [
       {
         ...judgement,
-        because: because && `${name}: ${because}`,
+        because: because && `${because} (${name})`,
         detail: [where, detail].flat().join('; '),
       },
     ]
@@ -178,7 +188,7 @@ function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPart): J
     (line) => 'dropped' in line || (line.ok && objective.kind === 'latency'),
   )
   const quiet = kept.result === 'met' ? kept : judgeWithout(() => true)
-  const detail = `${quiet.measured} without the disturbed ${share}`
+  const detail = `${all.detail ?? all.measured}; ${quiet.measured} without the disturbed ${share}`
   if (kept.result === 'met') {
     const { reason: _, because: __, ...measurement } = all
     return { ...measurement, result: 'met', undisturbed: kept.value, detail }
@@ -190,13 +200,12 @@ function judgeRequests(objective: LoadObjective, part: LoadPart): Judgement {
   const sample = buildLoadSample(objective, part)
   const { length } = sample.times
   if (hasTooFewRequests(objective, part)) {
-    const because = `k6 completed only ${length} requests, and ${Math.ceil(countNeeded(objective))} are needed`
+    const because = `k6 completed ${count(length, 'request')}, and the SLO needs ${Math.ceil(countNeeded(objective))}`
     return { ...FEW_SAMPLES, measured: `${length} requests`, because }
   }
-  const judged =
-    objective.kind === 'errors' ? judgeErrors(objective, sample) : judgeLatency(objective, sample)
-  if (objective.threshold === undefined || judged.result !== 'missed') return judged
-  return { ...judged, because: `the threshold ${objective.id} was missed: ${judged.measured}` }
+  return objective.kind === 'errors'
+    ? judgeErrors(objective, sample)
+    : judgeLatency(objective, sample)
 }
 
 /** A sample that was cut short suffices if it has more bad requests than a full one may have. */
@@ -246,10 +255,10 @@ function isWithinLimit(objective: LoadObjective, value: number): boolean {
 function judgeErrors(objective: ObjectiveOf<'errors'>, sample: Sample): Judgement {
   const { times, failed, dropped } = sample
   const value = failed / times.length
-  const measured = `${formatShare(value)} of ${times.length} requests`
-  const about = { measured, unit: 'share', value } as const
+  const detail = count(times.length, 'request')
+  const about = { measured: formatShare(value), detail, unit: 'share', value } as const
   if (!isWithinLimit(objective, value)) {
-    const because = `${measured} failed; the target is ${formatShare(objective.atMost)}`
+    const because = `${failed} of ${detail} failed`
     return { result: 'missed', reason: 'failed-requests', ...about, because }
   }
   if (isWithinLimit(objective, (failed + dropped) / (times.length + dropped))) {
@@ -263,19 +272,19 @@ function judgeLatency(
   objective: ObjectiveOf<'latency'>,
   { times, failed, dropped }: Sample,
 ): Judgement {
-  const { percentile, withinMs, operation, isMean } = objective
-  const measureAmong = (count: number) => {
-    if (isMean && count === times.length) return sum(times) / count
-    return times[Math.ceil((percentile / 100) * count) - 1] ?? Number.POSITIVE_INFINITY
+  const { percentile, isMean } = objective
+  const measureAmong = (size: number) => {
+    if (isMean && size === times.length) return sum(times) / size
+    return times[Math.ceil((percentile / 100) * size) - 1] ?? Number.POSITIVE_INFINITY
   }
   const value = measureAmong(times.length)
   if (value === Number.POSITIVE_INFINITY) {
     const measured = `${failed} of ${times.length} requests failed`
-    const because = `${measured}, and the p${percentile} target is ${formatMs(withinMs)}`
+    const { label, target } = describeObjective(objective)
+    const because = `${label} missed: ${measured}${formatLimit(target)}; a failed request counts as too slow`
     return { result: 'missed', reason: 'failed-requests', measured, because }
   }
-  const measured = `${formatMs(value)} in ${times.length} requests`
-  const about = { measured, unit: 'ms', value } as const
+  const about = { ...duration(value), detail: count(times.length, 'request') }
   // Dropped requests count as the slowest.
   if (isWithinLimit(objective, measureAmong(times.length + dropped))) {
     return { result: 'met', ...about }
@@ -284,6 +293,7 @@ function judgeLatency(
     const because = `${describeDropped(dropped)}, and they might have been the slowest`
     return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
   }
-  const because = `the p${percentile} ${operation ? `${operation} ` : ''}latency was ${formatMs(value)}; the target is ${formatMs(withinMs)}`
+  const slow = times.filter((ms) => !isWithinLimit(objective, ms)).length
+  const because = `${slow} of ${about.detail} were too slow`
   return { result: 'missed', reason: 'slow-requests', ...about, because }
 }

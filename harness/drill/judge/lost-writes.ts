@@ -39,8 +39,7 @@ export function judgeWrites(
   }
   const mayLose = objective.kind === 'rpo' && facts.dataLosses.length > 0
   if (!mayLose && lost[0] !== undefined) {
-    const count = `${lost.length} of ${acknowledged.length} writes`
-    const because = `${count} had been acknowledged and are lost, such as ${lost[0].key}`
+    const because = `${lost.length} of ${acknowledged.length} acknowledged writes are lost, such as ${lost[0].key}`
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
   const kept: Judgement = { result: 'met', ...about }
@@ -150,7 +149,11 @@ function judgeDeletions(objective: ObjectiveOf<'rpo'>, facts: Facts): readonly J
       }
       const savedBy = recoveryPoint.firstLost?.at ?? from
       const lost = duration(effective - recoveryPoint.lastKept.from, from - savedBy)
-      const measured: Judgement = { result: 'met', ...lost, detail: `below ${path}` }
+      const measured: Judgement = {
+        result: 'met',
+        ...lost,
+        detail: `for the secrets below ${path}`,
+      }
       const everyMs = objective.backupEveryMs ?? 0
       const olderMs = sumAging(facts, savedBy, from)
       return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
@@ -172,24 +175,23 @@ function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule):
   const { low = 0, value = 0 } = measured.unit === 'ms' ? measured : {}
   const assumedMs = everyMs + olderMs
   const [least, most] = [low + assumedMs, value + assumedMs]
-  const compare = (loss: string) => {
-    const because = `${loss}; the target is ${formatMs(withinMs)}`
-    return compareWithLimit([least, most], withinMs, { reason: 'old-loss', because })
-  }
-  const lost = `writes of the last ${formatMs(value)} before the fault are lost`
-  if (assumedMs === 0) return { ...measured, ...compare(lost) }
-  const assumptions = [
-    olderMs > 0 && `after restoring a backup at least ${formatMs(olderMs)} older than the newest`,
-    everyMs > 0 && `with a backup every ${formatMs(everyMs)}`,
+  const compare = (because: string) =>
+    compareWithLimit([least, most], withinMs, { reason: 'old-loss', because })
+  if (assumedMs === 0)
+    return { ...measured, ...compare('the lost writes reach that far back from the fault') }
+  const sum = [
+    `${formatMs(value)} measured`,
+    olderMs > 0 && `${formatMs(olderMs)} assumed because the restored backup is not the newest`,
+    everyMs > 0 && `${formatMs(everyMs)} assumed for the backup interval`,
   ]
-  const assumed = assumptions.filter(Boolean).join(', and ')
-  const loses = `loses ${olderMs > 0 ? 'at least' : 'up to'} ${formatMs(most)}`
+    .filter(Boolean)
+    .join(' + ')
   return {
     ...duration(most, least),
     assumedMs,
-    measured: `${formatMs(most)} assumed`,
-    detail: `${assumed}; ${describeMeasuredLoss(measured)}`,
-    ...compare(`${assumed}, a disaster just before the next one ${loses}`),
+    measured: formatMs(most),
+    detail: [sum, measured.detail ?? []].flat().join('; '),
+    ...compare(sum),
   }
 }
 
@@ -233,7 +235,7 @@ function measureLoss(
   }
   const low = Math.max(0, findMin([from, ...faults.map(({ issued }) => issued)]) - firstLost)
   const high = Math.max(0, effective - lastKept)
-  return { result: 'met', ...duration(high, low), detail: `${count} lost` }
+  return { result: 'met', ...duration(high, low), detail: `${count} rolled back` }
 }
 
 /**

@@ -45,11 +45,8 @@ export function judgeUncoveredOutages(facts: Facts): readonly ObjectiveResult[] 
     const outages = timeline.outages.filter(({ from, isHole }) => !isHole && isInside(period, from))
     const detail = describePeriod(period)
     return judgeOutages(outages, 0, facts).map((each) => {
-      return {
-        ...each,
-        detail,
-        because: `no objective covers an outage (${detail}): ${each.because}`,
-      }
+      const because = `no objective covers ${each.measured} (${detail}); ${each.because}`
+      return { ...each, detail, because }
     })
   })
   const worst = pickWorst(judged)
@@ -64,6 +61,8 @@ const UNCOVERED = {
   isInformational: false,
 } as const
 
+const REQUESTS = { write: 'writes', read: 'reads', fresh: 'new connections' }
+
 function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: Facts) {
   const { timeline } = facts
   return joinFlapping(outages).map((outage): Judgement => {
@@ -75,11 +74,11 @@ function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: 
     const low = (outage.lastBad ?? outage.from) - outage.from
     const about = { ...duration(high, low), measured: `an outage of ${formatMs(high)}` }
     if (outage.isOpen && low < ignoreBelowMs) {
-      const because = `the record ends during an outage that began ${describeStart(outage)} (${outage.lane})`
+      const because = `the record ends during an outage of ${REQUESTS[outage.lane]}, which began ${describeStart(outage)}`
       return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
     }
     if (high < ignoreBelowMs) return { result: 'met', ...about }
-    const because = `clients were not served for ${formatMs(high)}, ${describeStart(outage)} (${outage.lane})`
+    const because = `it began ${describeStart(outage)}, and affected ${REQUESTS[outage.lane]}`
     if (low < ignoreBelowMs)
       return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }

@@ -1,5 +1,5 @@
 import { findMax } from '../../lib/extremes.ts'
-import { formatMs } from '../../lib/time.ts'
+import { formatInterval, formatMs } from '../../lib/time.ts'
 import {
   compareWithLimit,
   duration,
@@ -12,7 +12,13 @@ import { weighMiss } from '../../verdict/judge/noise.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
-import { type AddedTime, describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
+import {
+  type AddedTime,
+  describeSum,
+  findAddedTime,
+  listTimeParts,
+  requireStepDurations,
+} from './added-time.ts'
 import type { Deletion } from './deletions.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
@@ -42,6 +48,7 @@ export function judgeRecovery(
     const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
     const judgement = {
       ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
+      ...(added.all.steps.length > 0 && { parts: listTimeParts(counted.from, added.all) }),
       ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
     }
     if (judgement.result === 'met') {
@@ -176,7 +183,7 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
     reason: 'limit-inside',
     ...duration(blindMs, 0),
     measured: `not observed for ${length}`,
-    because: `no client sent a ${longest.lane} request for ${length}, ${formatMs(longest.from)} after the start of the run`,
+    because: `the clients' ${longest.lane} requests paused ${formatMs(longest.from)} after the start of the run`,
   }
 }
 
@@ -188,18 +195,20 @@ function judgeOne(
   const measuredMs = recovery.high + (all.end - recovery.to)
   const low = recovery.low + (certain.end - recovery.certainTo) + certain.assumedMs
   const high = measuredMs + all.assumedMs
-  const after = cause === undefined ? 'after the first failed request' : `after ${cause}`
-  const limit = `the target is ${formatMs(withinMs)}`
+  const start = cause ?? 'the first failed request'
   if (!isOver) {
-    const because = `clients were still not served reliably ${formatMs(low)} ${after}; ${limit}`
-    const unclear = `the record ends too early to show when clients were served again ${after}`
+    const because = `clients were still not served reliably after ${start}`
+    const unclear = `the record ends before clients were served again after ${start}`
     const miss = { reason: 'no-recovery', because } as const
     return { ...unended(low), ...compareWithLimit([low, undefined], withinMs, miss, unclear) }
   }
-  const sum = { measured: formatMs(high), detail: describeSum(measuredMs, all) }
-  const about = { ...duration(high, low), ...(all.assumedMs > 0 && sum) }
-  const because = `the service was back only ${formatMs(high)} ${after}; ${limit}`
-  const unclear = `clients were served again between ${formatMs(low)} and ${formatMs(high)} ${after}; ${limit}`
+  const { assumedMs } = all
+  const sum = { measured: formatMs(high), assumedMs, detail: describeSum(measuredMs, all) }
+  const about = { ...duration(high, low), ...(assumedMs > 0 && sum) }
+  const end = recovery.outages.length > 0 ? 'clients were served again' : 'the secrets were back'
+  const assumed = assumedMs > 0 ? `, and includes ${formatMs(assumedMs)} of assumed time` : ''
+  const because = `the time runs from ${start} until ${end}${assumed}`
+  const unclear = `the limit lies inside the measured interval, ${formatInterval(low, high)} after ${start}`
   const miss = { reason: 'slow-recovery', because } as const
   return { ...about, ...compareWithLimit([low, high], withinMs, miss, unclear) }
 }

@@ -138,7 +138,9 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   if (from === undefined || last === undefined) return NO_FAULT
   const added = findAddedTime(facts, { from, to: last.to })
   const value = last.to - from + added.assumedMs
-  const about = { ...duration(value), detail: describeSum(last.to - from, added) }
+  const { assumedMs } = added
+  const detail = describeSum(last.to - from, added)
+  const about = { ...duration(value), detail, ...(assumedMs > 0 && { assumedMs }) }
   if (value <= withinMs && !findChecks(events, 'repair').some(({ at }) => isInside(scope, at))) {
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
@@ -147,7 +149,7 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
     return { result: 'met', measured: 'by the platform', isInformational: true }
   }
   if (value <= withinMs) return requireStepDurations({ result: 'met', ...about }, added)
-  const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
+  const because = `the time runs from the fault until ${last.procedure} ended`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   if (added.assumedMs >= withinMs) return missed
   return weighMiss(missed, facts.host, { from, to: last.to }, value - withinMs)

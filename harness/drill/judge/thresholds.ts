@@ -18,6 +18,6 @@ export function judgeThreshold(
   }
   const measured = String(Number(found.value.toPrecision(6)))
   if (found.isMet) return { result: 'met', measured }
-  const because = `the threshold ${id} was missed: k6 measured ${measured} over the whole run`
+  const because = `threshold ${id} missed: k6 measured ${measured} over the whole run`
   return { result: 'missed', reason: 'threshold', measured, because }
 }

@@ -43,7 +43,10 @@ export function describeData({ plan: { cluster }, events }: DrillRecord): Verdic
   const { synthetic, bandwidth } = cluster
   const entries = findChecks(events, 'replicas').at(-1)?.entries
   const own = entries === undefined ? 'few entries' : count(entries, 'entry', 'entries')
-  const texts = [...(synthetic ? [] : [`only the drill's own ${own}`]), ...describeSize(cluster)]
+  const texts = [
+    ...(synthetic ? [] : [`a nearly empty Vault (${own} in storage)`]),
+    ...describeSize(cluster),
+  ]
   const settings = [synthetic && formatAmounts(synthetic), bandwidth && `bandwidth=${bandwidth}`]
   return { text: texts.join('; '), setting: settings.filter(Boolean).join() || undefined }
 }

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process'
 import { hash, randomUUID } from 'node:crypto'
 import { chmod, cp, mkdir, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { createInterface } from 'node:readline'
 import { allOrNone } from '../../lib/all-or-none.ts'
+import { formatBytes } from '../../lib/bytes.ts'
 import { lockBuild } from '../../lib/packages/build-lock.ts'
 import { collect } from '../../lib/packages/packages.ts'
 import {
@@ -12,9 +13,11 @@ import {
   findBaseImage,
   type ImageName,
 } from '../../lib/packages/recipe.ts'
-import { say } from '../../lib/say.ts'
+import { type Progress, withProgress } from '../../lib/progress.ts'
+import { say, sayInLog } from '../../lib/say.ts'
 import { STATE } from '../../lib/state-folder.ts'
-import { formatMs } from '../../lib/time.ts'
+import { sum } from '../../lib/sum.ts'
+import { formatMs, minutes } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { type Container, createContainer, ignore } from '../engine/containers.ts'
@@ -22,6 +25,9 @@ import type { Engine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
 
 const BUILDS = join(STATE, 'build')
+
+/** A log gets few lines about an image, because several are built at once. */
+export const IMAGE_PROGRESS = { everyMs: minutes(2) }
 
 /** The label that names the image from which a program was copied, with its digests. */
 export const SOURCE_LABEL = 'vault-drill.source'
@@ -61,25 +67,30 @@ export async function assemble(
   try {
     if (await docker.getImage(tag).inspect().catch(ignore(404))) return tag
     const from = source?.reference ?? 'packages; this can take some minutes'
-    say(`${name}: assembling ${version} from ${from}`)
+    sayInLog(`${name}: assembling ${version} from ${from}`)
     const startMs = performance.now()
-    // A killed build leaves its files, and maybe a compiler that still writes to them.
-    await rm(folder, { recursive: true, force: true })
-    const scratch = join(folder, String(process.pid))
-    const context = join(scratch, 'context')
-    await cp(join(composeFolder, name), context, { recursive: true })
-    const [base] = await allOrNone(signal, [
-      async (stop) => {
-        const below = findBaseImage(name)
-        return below && (await getBase(below, stop)).reference
-      },
-      async (stop) =>
-        source
-          ? copyProgram(docker, source, context)
-          : collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
-    ])
-    await build(docker, context, { name, tag, base, signal })
-    say(`${name}: assembled in ${formatMs(performance.now() - startMs)}`)
+    const work = async (progress: Progress) => {
+      progress(() => (source ? 'copying the program' : 'collecting packages'))
+      // A killed build leaves its files, and maybe a compiler that still writes to them.
+      await rm(folder, { recursive: true, force: true })
+      const scratch = join(folder, String(process.pid))
+      const context = join(scratch, 'context')
+      await cp(join(composeFolder, name), context, { recursive: true })
+      const [base] = await allOrNone(signal, [
+        async (stop) => {
+          const below = findBaseImage(name)
+          return below && (await getBase(below, stop)).reference
+        },
+        async (stop) => {
+          if (source) await copyProgram(docker, source, context)
+          else await collect[name]?.({ name, version, arch, context, scratch, signal: stop })
+          progress(() => 'waiting for its base image')
+        },
+      ])
+      await build(docker, context, { name, tag, base, signal }, progress)
+    }
+    await withProgress(`Image ${name} ${version}`, work, IMAGE_PROGRESS)
+    sayInLog(`${name}: assembled in ${formatMs(performance.now() - startMs)}`)
     return tag
   } finally {
     await rm(folder, { recursive: true, force: true })
@@ -137,13 +148,15 @@ export async function addTools<Image extends { readonly reference: string; reado
   const list = packages.toSorted().join(' ')
   const tag = `${buildImageTag('operator')}-tools-${hash('sha256', image.id + list).slice(0, 12)}`
   if (!(await docker.getImage(tag).inspect().catch(ignore(404)))) {
-    say(`operator: adding ${list}; later runs reuse this image`)
+    sayInLog(`operator: adding ${list}; later runs reuse this image`)
     const context = join(BUILDS, `tools-${process.pid}`)
     const install = `apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ${list}`
     try {
       await mkdir(context, { recursive: true })
       await writeFile(join(context, 'Dockerfile'), `ARG BASE\nFROM $BASE\nRUN ${install}\n`)
-      await build(docker, context, { name: 'operator', tag, base: image.reference, signal })
+      const what = { name: 'operator', tag, base: image.reference, signal } as const
+      const work = (progress: Progress) => build(docker, context, what, progress)
+      await withProgress(`Image operator with ${list}`, work, IMAGE_PROGRESS)
     } catch (cause) {
       signal.throwIfAborted()
       const what = `the packages of runbook.tools and the scenario (${list})`
@@ -162,6 +175,7 @@ async function build(
   docker: Engine['docker'],
   context: string,
   { name, tag, base, signal }: Build,
+  progress: Progress,
 ) {
   const { SecurityOptions = [] } = await docker.info()
   // dockerode would take longer to pack the files than the build takes. On macOS, tar must omit
@@ -169,7 +183,7 @@ async function build(
   const env = { ...process.env, COPYFILE_DISABLE: '1' }
   const plain = process.platform === 'darwin' ? ['--no-xattrs'] : []
   const files = spawn('tar', [...plain, '-C', context, '-c', '.'], { env }).stdout
-  const progress = await docker.buildImage(files, {
+  const messages = await docker.buildImage(files, {
     t: tag,
     labels: { 'vault-drill.component': name },
     buildargs: { ...readProxySettings(), ...(base !== undefined && { BASE: base }) },
@@ -181,7 +195,7 @@ async function build(
     forcerm: true,
     abortSignal: signal,
   })
-  await waitForProgressEnd(progress)
+  await waitForProgressEnd(messages, progress)
 }
 
 /** Returns proxy settings. Docker passes them to each build step and stores them in no image. */
@@ -203,11 +217,39 @@ function readProxySettings(): Readonly<Record<string, string>> {
  * Waits for the end of a pull, push or build. Docker reports errors inside the stream.
  * @throws {Error} with the last lines of output
  */
-export async function waitForProgressEnd(progress: NodeJS.ReadableStream): Promise<void> {
-  const lines = (await text(progress)).split('\n').filter((line) => line.trim() !== '')
-  const messages = lines.map((line) => JSON.parse(line) as { error?: string; stream?: string })
+export async function waitForProgressEnd(
+  input: NodeJS.ReadableStream,
+  progress?: Progress,
+): Promise<void> {
+  const messages: Message[] = []
+  progress?.(() => describeMessages(messages))
+  for await (const line of createInterface({ input })) {
+    if (line.trim() !== '') messages.push(JSON.parse(line))
+  }
   const error = messages.find((message) => message.error !== undefined)?.error
   if (error === undefined) return
   const printed = messages.map(({ stream = '' }) => stream).join('')
   throw new Error([error, ...printed.trim().split('\n').slice(-5)].join('\n    ').trimEnd())
+}
+
+/** A line of Docker's progress stream. A build has `stream`, and a pull has a status for each layer. */
+type Message = {
+  readonly error?: string
+  readonly stream?: string
+  readonly id?: string
+  readonly status?: string
+  readonly progressDetail?: { readonly current?: number }
+}
+
+/** Returns a phrase such as `building, step 2 of 5` or `41 MB downloaded`. */
+function describeMessages(messages: readonly Message[]): string {
+  const step = messages
+    .flatMap(({ stream = '' }) => [...stream.matchAll(/^Step (\d+)\/(\d+)/g)])
+    .at(-1)
+  if (step) return `building, step ${step[1]} of ${step[2]}`
+  const downloads = messages.filter(({ status }) => status === 'Downloading')
+  const layers = new Map(
+    downloads.map(({ id, progressDetail }) => [id, progressDetail?.current ?? 0]),
+  )
+  return layers.size > 0 ? `${formatBytes(sum([...layers.values()]))} downloaded` : 'starting'
 }

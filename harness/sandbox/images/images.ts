@@ -11,12 +11,13 @@ import {
   resolveImageVersion,
   resolvePackagedVersion,
 } from '../../lib/packages/recipe.ts'
-import { say } from '../../lib/say.ts'
+import { type Progress, withProgress } from '../../lib/progress.ts'
+import { say, sayInLog } from '../../lib/say.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { ignore } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
-import { assemble, waitForProgressEnd } from './assemble.ts'
+import { assemble, IMAGE_PROGRESS, waitForProgressEnd } from './assemble.ts'
 
 export type { ImageName } from '../../lib/packages/recipe.ts'
 
@@ -303,12 +304,14 @@ export function findRegistry(reference: string): string {
 }
 
 async function pull({ docker }: Engine, reference: string, signal: AbortSignal): Promise<void> {
-  say(`pulling ${reference}`)
+  sayInLog(`pulling ${reference}`)
   // Imported lazily, because that takes 0.4 s. getAuthConfig reads what "docker login" stored.
   const { getAuthConfig } = await import('testcontainers/build/container-runtime/index.js')
   // The lookup fails if Docker Desktop's credential helper was removed. Most images need no login.
   const authconfig = await getAuthConfig(findRegistry(reference)).catch(() => undefined)
-  await waitForProgressEnd(await docker.pull(reference, { authconfig, abortSignal: signal }))
+  const work = async (progress: Progress) =>
+    waitForProgressEnd(await docker.pull(reference, { authconfig, abortSignal: signal }), progress)
+  await withProgress(`Image ${reference}`, work, IMAGE_PROGRESS)
 }
 
 export class ImageMissing extends Error {

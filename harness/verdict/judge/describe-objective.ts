@@ -4,10 +4,10 @@ import type { ObjectiveResult } from '../record/verdict.ts'
 
 type Description = Pick<ObjectiveResult, 'label' | 'target' | 'limit'>
 
-/** Returns an objective's label and target for the table of results, such as `RTO` and `30 min`. */
+/** Returns an objective's label and limit for the table of results, such as `RTO` and `30 min`. */
 export function describeObjective(objective: Objective): Description {
   const { step } = objective
-  const label = `${getObjectiveLabel(objective)}${step === undefined ? '' : `, step ${step}`}`
+  const label = `${getObjectiveLabel(objective)}${step === undefined ? '' : ` (step ${step})`}`
   if (objective.kind === 'errors') {
     const limit = objective.atMost
     return { label, target: `${Number((100 * limit).toPrecision(6))} %`, limit }
@@ -25,9 +25,9 @@ export function describeObjective(objective: Objective): Description {
   return { label, target: formatMs(objective.withinMs), limit: objective.withinMs }
 }
 
-/** Returns a text such as `RTO (target 30 min)`. */
-export const formatObjectiveName = ({ label, target }: Description): string =>
-  target === undefined ? label : `${label} (target ${target})`
+/** Returns the text that follows a measurement, such as ` (limit 30 min)`. It is empty without a limit. */
+export const formatLimit = (target: string | undefined): string =>
+  target === undefined ? '' : ` (limit ${target})`
 
 /** Names a period, such as `baseline` or `repair of step 2`. */
 export const describePeriod = ({ kind, step }: Period): string =>
@@ -57,7 +57,7 @@ const LABELS = {
   consistency: 'Consistency',
   'shared-writes': 'Lost updates',
   'same-data': 'Replicas',
-  'no-empty-vault': 'Answers of an empty Vault',
+  'no-empty-vault': 'Responses from an empty Vault',
   dns: 'DNS failover',
   errors: 'Error rate',
   'no-alert': 'False alerts',

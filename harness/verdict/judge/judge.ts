@@ -7,7 +7,7 @@ import type { RecordKind, RunRecord } from '../record/read-record.ts'
 import { isAboutData, type ObjectiveResult, type Verdict } from '../record/verdict.ts'
 import { findCause } from './cause.ts'
 import { listCheckCaveats } from './checks.ts'
-import { describeObjective } from './describe-objective.ts'
+import { describeObjective, formatLimit } from './describe-objective.ts'
 import type { Doubt } from './doubts.ts'
 import type { Ending } from './ending.ts'
 import { describeMeasurement, type Judgement, type Objection } from './judgement.ts'
@@ -123,7 +123,18 @@ export function judgeObjective<Input>(
   const { id, kind, source, isInformational = false } = objective
   const judged = judges[kind]?.(objective as never, input)
   if (judged === undefined) throw new RangeError(`this kind of run has no "${kind}" objective`)
-  return { id, kind, ...describeObjective(objective), source, isInformational, ...judged }
+  const result = { id, kind, ...describeObjective(objective), source, isInformational, ...judged }
+  return leadWithNumber(result)
+}
+
+/** Begins the reason of a time or a rate that was not met: `RTO missed: 6 min (limit 1 min); …`. */
+function leadWithNumber(objective: ObjectiveResult): ObjectiveResult {
+  const { label, result, measured, target, unit, reason, because } = objective
+  // Lost or damaged data misses an objective whatever its number is.
+  const isOfNumber = (unit === 'ms' || unit === 'share') && !(reason && isAboutData(reason))
+  if (result === 'met' || !isOfNumber) return objective
+  const number = `${label} ${result}: ${measured}${formatLimit(target)}`
+  return { ...objective, because: because ? `${number}; ${because}` : number }
 }
 
 /** Describes the first enforced objectives for a headline. Without any, it counts the checks. */
@@ -138,7 +149,7 @@ export function summarizeResults(objectives: readonly ObjectiveResult[], atMost 
 function describeResult(objective: ObjectiveResult): string {
   const { label, measured, target, undisturbed } = objective
   const isComplete = target && undisturbed === undefined
-  return `${label}: ${isComplete ? measured : describeMeasurement(objective)}${target ? `, target ${target}` : ''}`
+  return `${label}: ${isComplete ? measured : describeMeasurement(objective)}${formatLimit(target)}`
 }
 
 /**

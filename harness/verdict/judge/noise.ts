@@ -90,9 +90,9 @@ export function weighMiss<Judged extends Miss>(
 
 /** Makes a miss inconclusive. @param amount a phrase such as `3 s of that time` */
 export function blameDisturbance<Judged extends Miss>(judged: Judged, amount: string): Judged {
-  const clause = `; the hypervisor or other programs disturbed ${amount}`
+  const clause = `the hypervisor or other programs disturbed ${amount}`
   // A verdict quotes only the first line.
-  const because = judged.because?.replace(/\.?$/m, clause)
+  const because = judged.because?.replace(/\.?$/m, `; ${clause}`) ?? clause
   return { ...judged, result: 'inconclusive', reason: 'disturbed', because }
 }
 

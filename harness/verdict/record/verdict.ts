@@ -140,6 +140,16 @@ const StoredObjective = z.strictObject({
   reason: Reason.optional(),
 })
 
+/** A part of a recovery time. `procedure` and `number` are set if it is a step of a procedure. */
+const TimePart = z.strictObject({
+  title: z.string(),
+  procedure: z.string().optional(),
+  number: z.number().optional(),
+  ms: Ms,
+  isAssumed: z.boolean(),
+})
+export type TimePart = z.infer<typeof TimePart>
+
 /** A stored objective, plus the texts that reports display. */
 const ObjectiveResult = StoredObjective.extend({
   /** `RTO`, `p99 latency`, or the title of a check. */
@@ -151,7 +161,9 @@ const ObjectiveResult = StoredObjective.extend({
   measured: z.string(),
   /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
   detail: z.string().optional(),
-  /** When the target was used up, if assumed time, an alert or an earlier step may have moved that. */
+  /** What an RTO consists of, in order. Set only if a procedure ran during the outage. */
+  parts: list(TimePart).optional(),
+  /** When the limit was used up, if assumed time, an alert or an earlier step may have moved that. */
   limitAt: Ms.optional(),
   /** The objective is a time that was missed on a busy host. */
   wasHostBusy: z.literal(true).optional(),
@@ -303,6 +315,7 @@ const LatencyRow = z.strictObject({
   requests: z.number(),
   failed: z.number(),
   p50: Ms.optional(),
+  p95: Ms.optional(),
   p99: Ms.optional(),
 })
 export type LatencyRow = z.infer<typeof LatencyRow>

@@ -126,11 +126,10 @@ function judgeRollback(
   const keptAt = lastKept?.call ?? canary?.writtenAt
   const takenBy = (lastKept ? undefined : canary?.nextBy) ?? Infinity
   const low = lastLost - Math.min(getEndTime(first), takenBy)
-  const target = `the target is ${formatMs(withinMs)}`
   const missed = {
     result: 'missed',
     reason: 'old-loss',
-    because: `the restore has lost the writes of at least ${formatMs(low)}; ${target}`,
+    because: `the restore has lost the writes of at least ${formatMs(low)}`,
   } as const
   if (keptAt === undefined) {
     const about = { ...unended(low), measured: `at least ${formatMs(low)}`, detail }
@@ -140,7 +139,7 @@ function judgeRollback(
   }
   const source = lastKept ? '' : '; older than the watch, dated by the canary'
   const about = { ...duration(stoppedAt - keptAt, low), detail: `${detail}${source}` }
-  const because = `the restore has lost the writes of ${about.measured}; ${target}`
+  const because = 'the limit lies inside the measured interval'
   return { ...about, ...compareWithLimit([low, about.value], withinMs, missed, because) }
 }
 

@@ -152,11 +152,10 @@ function judgeIncident(
   const [{ from, failed }, { to, isOpen }] = [parts[0], parts.at(-1)] as [Gap, Gap]
   const high = to - from
   const when = `${formatMs(failed[0]?.call ?? from)} after the start of the watch`
-  const target = `the target is ${formatMs(withinMs)}`
   if (failed.length === 0) {
     const about = { ...duration(high, low), measured: `no outage longer than ${formatMs(high)}` }
     if (high <= withinMs) return { result: 'met', ...about }
-    const because = `no probe was completed for ${formatMs(high)}, ${when}; ${target}`
+    const because = `no probe was completed for ${formatMs(high)}, ${when}`
     return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
   }
   const [begun = from, ended = to] = [failed[0]?.call, parts.at(-1)?.failed.at(-1)?.call]
@@ -168,10 +167,10 @@ function judgeIncident(
   }
   const miss = {
     reason: isOpen ? 'no-recovery' : 'slow-recovery',
-    because: `clients were not served for ${about.measured}, ${when}; ${target}; ${errors}`,
+    because: `the outage began ${when}; ${errors}`,
   } as const
   const span = isOpen ? 'until its end' : `for up to ${formatMs(high)}`
-  const because = `from ${when}, and ${span}, ${errors}. The confirmed downtime is ${formatMs(low)}; ${target}`
+  const because = `from ${when}, and ${span}, ${errors}. The confirmed downtime is ${formatMs(low)}`
   return {
     ...about,
     ...compareWithLimit([low, isOpen ? undefined : high], withinMs, miss, because),

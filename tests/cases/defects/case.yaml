@@ -19,7 +19,7 @@ runs:
     command: run twins:hangs-once --project tests/scenarios --product vault
     alone: true
     result: passed
-    prints: [FLAKY twins:hangs-once, in the first attempt, 1 flaky]
+    prints: [FLAKY twins:hangs-once, in the first attempt]
   - name: failover
     command: run twins:failover --project tests/scenarios --product vault
     result: failed

@@ -4,7 +4,7 @@ runs:
     command: run full-restore
     result: failed
     fails-with: &old [{ objective: rpo, reason: old-loss }]
-    prints: [older than the newest]
+    prints: [the restored backup is not the newest]
   - name: newest
     edits: [[restore-cluster.md, head -1, tail -1]]
     command: run full-restore
@@ -16,7 +16,7 @@ runs:
       - [vault-drill.yaml, 30min, 10min]
     command: run full-restore
     result: passed
-    prints: [10 min older than the newest]
+    prints: [10 min assumed because the restored backup is not the newest]
   - name: encrypted
     title: the backups are encrypted, named by their date, and have checksum files
     edits:

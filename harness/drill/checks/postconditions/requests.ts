@@ -9,7 +9,7 @@ import * as decide from './requests.decide.ts'
  */
 export const noWriteRefused = (rules: decide.RefusalRules): Condition => ({
   id: 'no-write-refused',
-  title: 'no write stays refused',
+  title: 'each refused write succeeded later',
   prepare({ cluster, events }) {
     const begun = events.clock.now()
     const offsetMs = cluster.now() - begun

@@ -48,7 +48,11 @@ const nodesServe = (id: string, title: string, includesLostHosts: boolean): Cond
     }),
 })
 
-export const NODES_STARTED = nodesServe('nodes-started', 'the node of each host serves', false)
+export const NODES_STARTED = nodesServe(
+  'nodes-started',
+  'Vault is unsealed on every host that exists',
+  false,
+)
 export const ALL_NODES_VOTE = nodesServe('all-nodes-vote', 'all nodes are healthy voters', true)
 
 /** Stopped standbys are ignored, because the procedure `replace-node` repairs them. */

@@ -1,0 +1,80 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { afterAll, expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import type { DrillRecord } from '../drill/record/plan.ts'
+import { fitToWidth } from '../lib/columns.ts'
+import { readRun } from '../report/read-run.ts'
+import type { RunRecord } from '../verdict/record/read-record.ts'
+import { KINDS } from './kinds.ts'
+import { describeSummary } from './print-summary.ts'
+
+const out = mkdtempSync(join(tmpdir(), 'summary-'))
+afterAll(() => rmSync(out, { recursive: true }))
+
+async function show(
+  records: readonly RunRecord[],
+  options: Parameters<typeof describeSummary>[1] = {},
+) {
+  const run = await readRun(writeRun(out, records), KINDS)
+  const text = stripVTControlCharacters(describeSummary(run, options).join('\n'))
+  return fitToWidth(text, options.columns)
+}
+
+const SMOKE = [
+  'leader-crash-2',
+  'standby-loss-2',
+  'full-restore',
+  'service-manager-restart',
+  'load-slo-small',
+]
+
+/** The kept runs are of different days, but the scenarios of one run share their settings. */
+function withSameServers(record: DrillRecord): DrillRecord {
+  const cluster = { ...record.plan.cluster, raftMultiplier: 1, autopilotMs: 500 }
+  return { ...record, plan: { ...record.plan, cluster } }
+}
+
+test.for([80, 120])('five green scenarios take at most 19 lines of %d columns', async (columns) => {
+  const lines = await show(
+    SMOKE.map((name) => withSameServers(readKeptRun(name))),
+    { columns },
+  )
+  expect(lines.length, lines.join('\n')).toBeLessThan(20)
+  expect(lines.filter(({ length }) => length > columns)).toEqual([])
+  expect(lines.filter((line) => line.startsWith('✓ '))).toHaveLength(5)
+  expect(lines.join('\n')).toMatch(
+    columns > 80 ? /full-restore .* \/ 15 min .* \/ 1 h/ : /full-restore .* min/,
+  )
+})
+
+test('one scenario has its numbers beside their limits, and says its result once', async () => {
+  const text = (await show([readKeptRun('deleted-tenant')])).join('\n')
+  expect(text).toMatch(/^✗ RTO +5 min 35 s +limit 5 s +5 min of it assumed$/m)
+  expect(text).toMatch(/^✓ 6 checks passed$/m)
+  expect(text).toMatch(/^FAILED tenant .*\n {2}RTO missed: 5 min 35 s \(limit 5 s\); /m)
+  expect(text.match(/FAILED|\d failed/g)).toHaveLength(1)
+})
+
+test('only --verbose names the checks that have passed', async () => {
+  const records = [readKeptRun('full-restore')]
+  expect((await show(records)).join()).not.toContain('Replicas')
+  expect((await show(records, { isVerbose: true })).join()).toContain('✓ Replicas')
+})
+
+test('a failure is last in the output, before the totals', async () => {
+  const records = ['a', 'b', 'c'].map((name) => checkRecord(name, { holds: name !== 'b' }))
+  expect((await show(records)).slice(-7)).toEqual([
+    'FAILED b',
+    expect.stringMatching(/^ {2}\S/),
+    expect.stringMatching(/^ {2}Next: .* --keep failed/),
+    '  Reproduce:',
+    '    vault-drill run b --product openbao --seed a',
+    '',
+    expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),
+  ])
+})

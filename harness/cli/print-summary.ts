@@ -1,0 +1,145 @@
+/** What a run of drills leaves in the terminal: its numbers, its caveats, each failure, and the result. */
+
+import { stripVTControlCharacters } from 'node:util'
+import chalk from 'chalk'
+import { align } from '../lib/columns.ts'
+import { count } from '../lib/count.ts'
+import { formatMs } from '../lib/time.ts'
+import {
+  listBriefObjectives,
+  listObjectiveSections,
+  listRunCaveatSections,
+} from '../report/content.ts'
+import { type Figure, MEASURES } from '../report/figures.ts'
+import {
+  buildOverview,
+  type Failure,
+  nameReleases,
+  type OverviewRow,
+  RESULT_MARKS,
+} from '../report/overview.ts'
+import { describePass } from '../report/passes.ts'
+import { collectCaveats, listMissingScenarios, type Run } from '../report/read-run.ts'
+import { renderTerminal } from '../report/section.ts'
+import { countSubstitutions, findCaveats, listUntested } from '../verdict/caveats.ts'
+import { COLORS, formatResultWord } from './print-verdict.ts'
+
+type Options = {
+  /** The width of the terminal. A table that would be wider has no limits in its cells. */
+  readonly columns?: number | undefined
+  /** Shows every check of a run with one scenario. */
+  readonly isVerbose?: boolean | undefined
+}
+
+/** Returns the end of a run's output. The worst failure is last, where a CI log opens. */
+export function describeSummary(run: Run, { columns, isVerbose }: Options = {}): readonly string[] {
+  const { rows, failures, qualified } = buildOverview(run)
+  const only = run.file.asked.length === 1 ? rows[0] : undefined
+  const caveats = renderTerminal(listRunCaveatSections(run.scenarios))
+  const skipped = listSkipped(run)
+  if (only !== undefined) {
+    const { verdict } = only.scenario
+    const numbers = isVerbose
+      ? renderTerminal(listObjectiveSections(verdict))
+      : listBriefObjectives(verdict)
+    return joinBlocks([numbers, [...caveats, ...skipped], describeOnlyResult(only, run)])
+  }
+  return joinBlocks([
+    tabulate(rows, columns),
+    [...caveats, ...skipped],
+    qualified.map(({ result, name, because }) => `${formatResultWord(result)} ${name}: ${because}`),
+    ...failures.toReversed().map(describeFailure),
+    describeTotals(run, failures),
+  ])
+}
+
+const joinBlocks = (blocks: readonly (readonly string[])[]): readonly string[] =>
+  blocks.filter(({ length }) => length > 0).flatMap((lines, i) => (i > 0 ? ['', ...lines] : lines))
+
+const indent = (lines: readonly string[]) => lines.map((line) => `  ${line}`)
+
+/** Names the scenarios that did not run. The report has the reason for each. */
+function listSkipped({ file: { notApplicable = [], leftOut = [] } }: Run): readonly string[] {
+  const lists = {
+    'Not applicable': notApplicable.flatMap(({ scenarios }) => scenarios),
+    'Too large for this host': leftOut,
+  }
+  return Object.entries(lists).flatMap(([title, names]) =>
+    names.length > 0 ? `${title}: ${names.join(', ')}` : [],
+  )
+}
+
+function describeOnlyResult({ scenario, name, failure }: OverviewRow, run: Run): readonly string[] {
+  const { entry, verdict, first } = scenario
+  const because = verdict.result === 'passed' ? describePass(verdict, first) : verdict.because
+  return [
+    `${formatResultWord(entry.result)} ${chalk.bold(name)}${describeConditions(run)}${describeGaps(run)}`,
+    ...indent([...(because ? [because] : []), ...renderTerminal(failure)]),
+  ]
+}
+
+const describeFailure = ({ scenario, names, because, failure }: Failure): readonly string[] => [
+  `${formatResultWord(scenario.verdict.result)} ${chalk.bold(names)}`,
+  ...indent([because, ...renderTerminal(failure)]),
+]
+
+/** Returns a text such as ` in 3 min 5 s (HashiCorp Vault 2.0.1)`. */
+function describeConditions({ file }: Run): string {
+  const { started, ended } = file
+  const time = ended === undefined ? '' : ` in ${formatMs(Date.parse(ended) - Date.parse(started))}`
+  const releases = nameReleases(file).join(', ')
+  return `${time}${releases && ` (${releases})`}`
+}
+
+/** Returns a text such as `; 2 substitutions; not tested: mutual TLS`, which qualifies a result. */
+function describeGaps({ scenarios }: Run): string {
+  const caveats = collectCaveats(scenarios)
+  const gaps = [countSubstitutions(findCaveats(caveats, 'substitution')), ...listUntested(caveats)]
+  return gaps.map((text) => text && `; ${text}`).join('')
+}
+
+function describeTotals(run: Run, failures: readonly Failure[]): readonly string[] {
+  const { scenarios } = run.file
+  const missing = listMissingScenarios(run)
+  const counts = Object.entries(COLORS).flatMap(([result, color]) => {
+    const { length } = scenarios.filter((entry) => entry.result === result)
+    return length === 0 ? [] : color.bold(`${length} ${result}`)
+  })
+  if (missing.length > 0) counts.push(chalk.yellow(`${missing.length} without a result`))
+  const total = count(scenarios.length + missing.length, 'scenario')
+  return [
+    ...(failures.length > 1
+      ? [`Not passed: ${failures.map(({ names }) => names).join(', ')}`]
+      : []),
+    ...(missing.length > 0 ? [`No result: ${missing.join(', ')}`] : []),
+    `${total}${describeConditions(run)}: ${counts.join(', ')}${describeGaps(run)}`,
+  ]
+}
+
+/** Lays out one line for each scenario. A measure that no scenario has gets no column. */
+function tabulate(rows: readonly OverviewRow[], columns = Number.POSITIVE_INFINITY) {
+  const measures = MEASURES.filter((each) => rows.some((row) => row.figures.measures[each]))
+  const hasSeveralProducts = new Set(rows.map(({ scenario }) => scenario.verdict.product)).size > 1
+  const layOut = (hasLimits: boolean) => {
+    const format = (figure: Figure | undefined) => (figure ? formatCell(figure, hasLimits) : '')
+    const lines = rows.map(({ scenario: { entry, verdict }, name, figures }) => [
+      `${COLORS[entry.result](RESULT_MARKS[entry.result])} ${name}${hasSeveralProducts ? ` ${verdict.product}` : ''}`,
+      ...(figures.other
+        ? [`${figures.other.label}: ${format(figures.other)}`]
+        : measures.map((each) => format(figures.measures[each]))),
+    ])
+    const heading = [
+      '  Scenario',
+      ...measures.map((each) => (hasLimits ? `${each} / limit` : each)),
+    ]
+    return align([heading.map((text) => chalk.dim(text)), ...lines], Number.POSITIVE_INFINITY)
+  }
+  const full = rows.length > 0 ? layOut(true) : []
+  const fits = full.every((line) => stripVTControlCharacters(line).length <= columns)
+  return fits ? full : layOut(false)
+}
+
+const PAINT = { met: String, missed: chalk.red, inconclusive: chalk.yellow }
+
+const formatCell = ({ value, limit, result }: Figure, hasLimit: boolean): string =>
+  `${PAINT[result](value)}${hasLimit && limit ? chalk.dim(` / ${limit}`) : ''}`

@@ -1,0 +1,91 @@
+import chalk from 'chalk'
+import { UNKNOWN_MS } from '../drill/durations.ts'
+import type { Job } from '../drill/run.ts'
+import { align } from '../lib/columns.ts'
+import { formatElapsed } from '../lib/progress.ts'
+import type { Event, Phase } from '../verdict/record/record.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
+
+const PHASE_LABELS: Readonly<Record<Phase, string>> = {
+  start: 'starting the cluster',
+  steady: 'waiting for steady state',
+  body: 'measuring the baseline',
+  heal: 'healing the fault',
+  hold: 'watching the service',
+  applications: 'waiting for the applications',
+  'read-back': 'reading all secrets back',
+  collect: 'collecting logs',
+  end: 'judging',
+}
+
+/** How many of the newest passes stay in view. All other results stay until the run ends. */
+const SHOWN_PASSES = 5
+
+const sumUsualMs = (jobs: readonly Job[]): number =>
+  jobs.reduce((sum, { scenario }) => sum + (scenario.takesMs ?? UNKNOWN_MS), 0)
+
+/** The live area of a run: the newest results, what each running scenario does, and the time left. */
+export class RunStatus {
+  readonly #jobs: readonly Job[]
+  readonly #from = performance.now()
+  readonly #running = new Map<Job, { readonly doing: string; readonly from: number }>()
+  readonly #results = new Map<Job, { readonly line: string; readonly isPassed: boolean }>()
+  readonly #done: Job[] = []
+  /** The estimated end of the run, from the pace of the finished scenarios. */
+  #end: number | undefined
+
+  constructor(jobs: readonly Job[]) {
+    this.#jobs = jobs
+  }
+
+  follow(job: Job, event: Event): void {
+    const doing = describeActivity(job, event)
+    if (doing !== undefined) this.#running.set(job, { doing, from: performance.now() })
+  }
+
+  /** Shows `line` in place of a job's activity. `result` is unset if the job will run again. */
+  finish(job: Job, line: string, result: Verdict['result'] | undefined): void {
+    this.#running.delete(job)
+    this.#results.set(job, { line, isPassed: result === 'passed' })
+    if (result === undefined) return
+    this.#done.push(job)
+    // On average, the other running scenarios are half done.
+    const doneMs = sumUsualMs(this.#done) + sumUsualMs([...this.#running.keys()]) / 2
+    const usedMs = performance.now() - this.#from
+    // A load runs alone and for a fixed time, whatever the pace.
+    const loadsMs = sumUsualMs(
+      this.#jobs.filter((each) => each.scenario.load && !this.#done.includes(each)),
+    )
+    this.#end = this.#from + (usedMs * (sumUsualMs(this.#jobs) - loadsMs)) / doneMs + loadsMs
+  }
+
+  describe(): readonly string[] {
+    const results = [...this.#results.values()]
+    const passes = results.filter(({ isPassed }) => isPassed).slice(-SHOWN_PASSES)
+    const shown = results.filter((each) => !each.isPassed || passes.includes(each))
+    const running = [...this.#running].map(([{ label }, { doing, from }]) => [
+      `${chalk.cyan.bold('RUNNING')} ${chalk.bold(label)}`,
+      `${doing} ${chalk.dim(`(${formatElapsed(from)})`)}`,
+    ])
+    const leftMinutes =
+      this.#end && Math.max(1, Math.round((this.#end - performance.now()) / 60_000))
+    const left = leftMinutes ? `, about ${leftMinutes} min left` : ''
+    const total = `${this.#done.length} of ${this.#jobs.length} done in ${formatElapsed(this.#from)}${left}`
+    return [...shown.map(({ line }) => line), ...align(running, Infinity), chalk.dim(total)]
+  }
+}
+
+function describeActivity({ plan: { steps } }: Job, event: Event): string | undefined {
+  if (event.type === 'phase') return PHASE_LABELS[event.name]
+  if (event.type !== 'period' || event.step === 0) return undefined
+  const { title, procedures = [] } = steps[event.step - 1] ?? {}
+  const doing = {
+    baseline: PHASE_LABELS.body,
+    step: title,
+    fault: title,
+    repair: `repairing${procedures.length > 0 ? ` with ${procedures.join(', ')}` : ''}`,
+    hold: PHASE_LABELS.hold,
+    after: 'measuring after the incident',
+  }[event.kind]
+  return steps.length > 1 ? `step ${event.step} of ${steps.length}: ${doing}` : doing
+}
