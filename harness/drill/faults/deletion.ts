@@ -1,4 +1,5 @@
 import { encodePath, ignoreStatus } from '../../cluster/vault/api.ts'
+import { minutes } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasNeed } from '../../runbook/procedure-table.ts'
@@ -43,7 +44,9 @@ export const SECRETS_DELETED: FaultKind = {
   },
   async inject(cluster, { found }) {
     for (const secret of Object.keys(found)) {
-      await cluster.vault('balancer').call('DELETE', `secret/metadata/${encodePath(secret)}`)
+      // Vault removes each version with a write of its own, and the marker has up to 500.
+      const url = `secret/metadata/${encodePath(secret)}`
+      await cluster.vault('balancer').call('DELETE', url, { withinMs: minutes(1) })
     }
   },
   witness: (cluster, { found, settings: { path } }) => [
