@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
+import { error } from '../../tests/records/small-run.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
@@ -77,4 +78,15 @@ test('a failure is last in the output, before the totals', async () => {
     '',
     expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),
   ])
+})
+
+test('an error that has ended the run is named beside the miss that decides the result', async () => {
+  const record = readKeptRun('made-acknowledged-write-lost')
+  const events = record.events.toSpliced(
+    -1,
+    0,
+    error(record.events.at(-1)?.at ?? 0, 'cluster', 'timeout'),
+  )
+  const text = (await show([{ ...record, events }])).join('\n')
+  expect(text).toMatch(/The run ended early: cluster: timeout.*acknowledged writes are lost/s)
 })

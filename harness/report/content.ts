@@ -96,9 +96,11 @@ export function listBriefObjectives(verdict: Verdict): readonly string[] {
     })
   const reasons = main
     .filter(({ result }) => result !== 'met')
-    .flatMap((each) =>
-      isSentence(each) ? formatSentence(each) : explainObjective(each, verdict).map(toSentence),
-    )
+    .flatMap((each) => {
+      if (isSentence(each)) return formatSentence(each)
+      const name = (why: string) => (why.startsWith(each.label) ? why : `${each.label}: ${why}`)
+      return explainObjective(each, verdict).map(name)
+    })
   return [
     ...align(numbers, Number.POSITIVE_INFINITY),
     ...(checks.length > 0 ? [`${MARKS.met} ${countPassedChecks(checks)}`] : []),

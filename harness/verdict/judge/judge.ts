@@ -99,12 +99,19 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
       requests: history.filter(({ lane }) => lane !== 'read-back').length,
       ...(staleReads && { staleReads }),
     },
-    caveats,
+    caveats: [...caveats, ...listEndingCaveats(assessment.ending, conclusion.because)],
     wasInterrupted:
       conclusion.result !== 'failed' &&
       conclusion.reasons.some((reason) => reason === 'stopped' || reason === 'no-end'),
     runAgainAlone: false,
   }
+}
+
+/** An error that has ended the run must be named, even if another reason has decided the result. */
+function listEndingCaveats(ending: Ending | undefined, because: string): readonly Caveat[] {
+  if (ending === undefined || toSentence(ending.because) === because) return []
+  const [text] = ending.because.split('\n')
+  return [{ code: 'doubt', reason: ending.reason, text: `the run ended early: ${text}` }]
 }
 
 export const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
