@@ -34,6 +34,7 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'postcondition-not-checked': [{ procedure: 'a', title: 'b', why: 'c' }, 'checked that b: c'],
   'no-provisioning-time': [{}, 'does not include the provisioning'],
   'rpo-assumed': [{}, 'assumes the backup schedule'],
+  'no-credit': [{}, 'would have repaired a fault by itself'],
   'little-data': [{}, 'restored Vault was nearly empty'],
   'application-not-proven': [{ name: 'shop' }, 'each instance of shop'],
   'application-not-run': [{ name: 'shop', why: 'no image' }, 'did not run: no image'],

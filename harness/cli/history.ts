@@ -13,7 +13,7 @@ import {
 } from '../report/history.ts'
 import { RESULT_MARKS } from '../report/overview.ts'
 import type { ScenarioResult } from '../verdict/record/run-file.ts'
-import { print } from './print.ts'
+import { printText } from './print.ts'
 import { COLORS } from './print-verdict.ts'
 
 export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
@@ -37,7 +37,7 @@ function history(scenario: string | undefined, { from }: { readonly from: string
     '',
     ...trends.flatMap(listTrendWarnings),
   ]
-  print(lines.join('\n').trimEnd())
+  printText(lines.join('\n').trimEnd())
 }
 
 const formatMark = (result: ScenarioResult): string => COLORS[result](RESULT_MARKS[result])

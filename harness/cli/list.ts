@@ -65,8 +65,8 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   for (const { file, why } of broken) say(`${chalk.yellow('not readable')} ${file}: ${why}`)
   const found = suites.get(text)?.scenarios ?? search(text, scenarios)
   const all = [...scenarios.keys()]
-    .filter((name) => found.includes(name))
     .map((name) => buildScenarioRow(name, catalogue, system))
+    .filter(({ name, group }) => found.includes(name) || group.toLowerCase() === text.toLowerCase())
   if (all.length === 0)
     throw new WrongInput(`no scenario matches "${text}"; vault-drill list shows all`)
   const rows = all.filter(({ notApplicable }) => notApplicable === undefined)
@@ -77,7 +77,7 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   }))
   const shown = groups.filter((group) => group.rows.length > 0)
   if (text === '')
-    print(
+    printText(
       ...describeTopics(shown),
       '',
       ...describeSuites(suites, rows),
@@ -118,7 +118,7 @@ function describeSuites(suites: Catalogue['suites'], rows: readonly Row[]): read
 }
 
 const describeSearch = ({ length }: readonly Row[]): readonly string[] => [
-  'For titles and durations, name a topic or a suite: vault-drill list network',
+  'NAME(n) has n scenarios. For titles, name a topic or a suite: list network',
   ...(length > 0
     ? [chalk.dim(`Hidden: ${count(length, 'scenario')} for another target or project`)]
     : []),

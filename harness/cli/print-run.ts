@@ -4,13 +4,12 @@ import { listOrderWarnings } from '../drill/plan/check-steps.ts'
 import type { Job } from '../drill/run.ts'
 import { isLive, showLive } from '../lib/live.ts'
 import { listObjectiveSections } from '../report/content.ts'
-import { findMainFigures } from '../report/figures.ts'
+import { describeFigure, findMainFigures } from '../report/figures.ts'
 import { toMoment } from '../report/moments.ts'
 import { describePass } from '../report/passes.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { renderTerminal } from '../report/section.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
-import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import type { Event, EventOf } from '../verdict/record/record.ts'
 import { getScenarioResult } from '../verdict/record/run-file.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
@@ -34,13 +33,16 @@ export class RunScreen implements Disposable {
   readonly #alerts = new Map<string, string>()
 
   /** @param options a person who attends a run needs its events, and types where the live area would be */
-  constructor(jobs: readonly Job[], options: { isVerbose: boolean; isAttended: boolean }) {
+  constructor(
+    jobs: readonly Job[],
+    options: Record<'isVerbose' | 'isAttended' | 'isAlone', boolean>,
+  ) {
     this.#status = new RunStatus(jobs)
     this.#live = options.isAttended ? undefined : showLive(() => this.#status.describe())
     this.#isVerbose = options.isVerbose || options.isAttended
     this.#isLogged = this.#isVerbose || !isLive()
-    this.#isAlone = jobs.length <= 1
-    this.#nameWidth = this.#isAlone ? 0 : Math.max(...jobs.map(({ label }) => label.length))
+    this.#isAlone = options.isAlone
+    this.#nameWidth = this.#isAlone ? 0 : Math.max(0, ...jobs.map(({ label }) => label.length))
   }
 
   event = (job: Job, event: Event): void => {
@@ -83,7 +85,7 @@ export class RunScreen implements Disposable {
 function describeResult({ label, plan }: Job, verdict: Verdict, first?: StoredVerdict): string {
   const { measures, other } = findMainFigures({ plan, verdict })
   const numbers = (other ? [[other.label, other] as const] : Object.entries(measures)).map(
-    ([name, { value, limit }]) => `${name} ${value}${chalk.dim(formatLimit(limit))}`,
+    ([name, figure]) => `${name} ${describeFigure(figure)}`,
   )
   const why = verdict.result === 'passed' ? describePass(verdict, first) : verdict.because
   const word = formatResultWord(getScenarioResult(verdict, first))

@@ -88,5 +88,17 @@ test('an error that has ended the run is named beside the miss that decides the 
     error(record.events.at(-1)?.at ?? 0, 'cluster', 'timeout'),
   )
   const text = (await show([{ ...record, events }])).join('\n')
-  expect(text).toMatch(/The run ended early: cluster: timeout.*acknowledged writes are lost/s)
+  expect(text).toMatch(/did not end normally: cluster: timeout.*have different data/s)
+})
+
+test('a run of several scenarios names each miss of a failure', async () => {
+  const text = (await show([readKeptRun('made-load-slow-before'), checkRecord('a')])).join('\n')
+  expect(text).toMatch(/p99 latency missed: .*✗ Error rate missed: /s)
+})
+
+test('an SLO without an enforced limit still shows its number', async () => {
+  const record = readKeptRun('load-slo-small')
+  const objectives = record.plan.objectives.map((each) => ({ ...each, isInformational: true }))
+  const text = (await show([{ ...record, plan: { ...record.plan, objectives } }])).join('\n')
+  expect(text).toMatch(/^· p99 latency +\d+ ms .* informational, met$/m)
 })

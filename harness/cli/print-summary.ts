@@ -7,10 +7,11 @@ import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import {
   listBriefObjectives,
+  listFurtherProblems,
   listObjectiveSections,
   listRunCaveatSections,
 } from '../report/content.ts'
-import { type Figure, MEASURES } from '../report/figures.ts'
+import { type Figure, listFootnotes, MEASURES, markValue } from '../report/figures.ts'
 import {
   buildOverview,
   type Failure,
@@ -80,7 +81,7 @@ function describeOnlyResult({ scenario, name, failure }: OverviewRow, run: Run):
 
 const describeFailure = ({ scenario, names, because, failure }: Failure): readonly string[] => [
   `${formatResultWord(scenario.verdict.result)} ${chalk.bold(names)}`,
-  ...indent([because, ...renderTerminal(failure)]),
+  ...indent([because, ...listFurtherProblems(scenario.verdict), ...renderTerminal(failure)]),
 ]
 
 /** Returns a text such as ` in 3 min 5 s (HashiCorp Vault 2.0.1)`. */
@@ -136,10 +137,14 @@ function tabulate(rows: readonly OverviewRow[], columns = Number.POSITIVE_INFINI
   }
   const full = rows.length > 0 ? layOut(true) : []
   const fits = full.every((line) => stripVTControlCharacters(line).length <= columns)
-  return fits ? full : layOut(false)
+  const footnotes = listFootnotes(rows.map(({ figures }) => figures)).map((text) => chalk.dim(text))
+  return [...(fits ? full : layOut(false)), ...footnotes]
 }
 
-const PAINT = { met: String, missed: chalk.red, inconclusive: chalk.yellow }
+const PAINT = { met: String, missed: chalk.red, inconclusive: chalk.yellow, informational: String }
 
-const formatCell = ({ value, limit, result }: Figure, hasLimit: boolean): string =>
-  `${PAINT[result](value)}${hasLimit && limit ? chalk.dim(` / ${limit}`) : ''}`
+function formatCell(figure: Figure, hasLimit: boolean): string {
+  const { limit, result } = figure
+  const isShown = hasLimit && limit && result !== 'informational'
+  return `${PAINT[result](markValue(figure))}${isShown ? chalk.dim(` / ${limit}`) : ''}`
+}

@@ -87,7 +87,7 @@ async function runInSandbox(
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
   if (signal.aborted || scenarios.length < asked.length) {
-    print(`to continue: vault-drill run --resume ${path}`)
+    printText('To continue:', `  vault-drill run --resume ${path}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
   const results = run.scenarios.map(({ entry, verdict, first }) => {
@@ -105,7 +105,11 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const isAttended = open.some(({ plan }) => plan.attended)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
   printOrderWarnings(open)
-  using screen = new RunScreen(open, { isVerbose: options.verbose ?? false, isAttended })
+  using screen = new RunScreen(open, {
+    isVerbose: options.verbose ?? false,
+    isAttended,
+    isAlone: work.jobs.length === 1,
+  })
   return await runAll({
     ...work,
     keep: options.keep && keepFailed,

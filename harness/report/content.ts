@@ -14,7 +14,7 @@ import {
 } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { isUnjudged, type ObjectiveResult, type Verdict } from '../verdict/record/verdict.ts'
-import { groupObjectives, isSentence, toFigure } from './figures.ts'
+import { groupObjectives, isSentence, listNumbers, toFigure } from './figures.ts'
 import { type Run, readEvents } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import type { Cell, Section } from './section.ts'
@@ -87,27 +87,28 @@ const countUnmeasured = ({ length }: readonly unknown[]): string =>
 
 /** Returns terminal lines with each main number beside its limit. The passed checks share one line. */
 export function listBriefObjectives(verdict: Verdict): readonly string[] {
-  const { main, checks, consequences } = groupObjectives(verdict)
-  const numbers = main
-    .filter((each) => !isSentence(each))
-    .map((each) => {
-      const { label, value, limit, note = '' } = toFigure(each)
-      return [`${chooseMark(each)} ${label}`, value, limit ? `limit ${limit}` : '', chalk.dim(note)]
-    })
-  const reasons = main
-    .filter(({ result }) => result !== 'met')
-    .flatMap((each) => {
-      if (isSentence(each)) return formatSentence(each)
-      const name = (why: string) => (why.startsWith(each.label) ? why : `${each.label}: ${why}`)
-      return explainObjective(each, verdict).map(name)
-    })
+  const { checks, consequences } = groupObjectives(verdict)
+  const numbers = listNumbers(verdict).map((each) => {
+    const { label, value, limit, note = '' } = toFigure(each)
+    return [`${chooseMark(each)} ${label}`, value, limit ? `limit ${limit}` : '', chalk.dim(note)]
+  })
   return [
     ...align(numbers, Number.POSITIVE_INFINITY),
     ...(checks.length > 0 ? [`${MARKS.met} ${countPassedChecks(checks)}`] : []),
     ...(consequences.length > 0 ? [`${MARKS.inconclusive} ${countUnmeasured(consequences)}`] : []),
-    ...reasons,
+    ...listFurtherProblems(verdict),
   ]
 }
+
+/** Returns terminal lines for each objective that was not met, except the verdict's own reason. */
+export const listFurtherProblems = (verdict: Verdict): readonly string[] =>
+  groupObjectives(verdict)
+    .main.filter(({ result }) => result !== 'met')
+    .flatMap((each) => {
+      const name = (why: string) =>
+        isSentence(each) || why.startsWith(each.label) ? why : `${each.label}: ${why}`
+      return explainObjective(each, verdict).map((why) => `${chooseMark(each)} ${name(why)}`)
+    })
 
 /** Lists each caveat of a run once. One that only some scenarios have begins with their names. */
 export function listRunCaveatSections(scenarios: readonly ScenarioRun[]): readonly Section[] {
@@ -145,7 +146,9 @@ export function listCaveatSections(
     columns: ['Setting', 'Your file → sandbox', 'Reason'],
     rows: findCaveats(some, 'replacement').map(tabulateReplacement),
   })
-  const substitutions = findCaveats(caveats, 'substitution').map(describeCaveat)
+  const substitutions = findCaveats(caveats, 'substitution').map(
+    (each) => `${nameScenarios(each)}${describeCaveat(each)}`,
+  )
   return [
     { title: 'Caveats', style: 'caveats', items: listSentences(important) },
     { title: 'Substitutions', style: 'substitutions', items: substitutions },

@@ -1,7 +1,7 @@
 /** The parts of the HTML report that show results at a glance: tiles, and one line for each scenario. */
 
 import { formatDate, formatMs } from '../lib/time.ts'
-import { type Figure, MEASURES, pickWorstFigure } from './figures.ts'
+import { type Figure, listFootnotes, MEASURES, markValue, pickWorstFigure } from './figures.ts'
 import type { News } from './news.ts'
 import { type OverviewRow, RESULT_MARKS, type Result, resultNames } from './overview.ts'
 import { type Html, html } from './template.ts'
@@ -13,7 +13,7 @@ const FEW = 10
 export const renderResult = (result: Result, text = resultNames[result]): Html =>
   html`<span class="result ${result}">${text}</span>`
 
-const FIGURE_MARKS = { met: '✓', missed: '✗', inconclusive: '?' }
+const FIGURE_MARKS = { met: '✓', missed: '✗', inconclusive: '?', informational: '·' }
 
 /** Renders a tile for each figure: the number, its limit, and how much of the limit it has used. */
 export const renderTiles = (figures: readonly Figure[]): Html | false =>
@@ -22,7 +22,7 @@ export const renderTiles = (figures: readonly Figure[]): Html | false =>
 
 function renderTile({ label, result, value, limit, used, note }: Figure): Html {
   const gauge = used !== undefined && Math.min(100, Math.ceil(100 * used))
-  return html`<li class="${result}"><span><span role="img" aria-label="${result}">${FIGURE_MARKS[result]}</span> <b>${label}</b></span>
+  return html`<li class="${result}"><span><span role="img" aria-label="${result}">${FIGURE_MARKS[result]}</span> <b>${label.replace('(step ', '(step\u00a0')}</b></span>
     <strong class="${value.length > 12 ? 'wordy' : ''}">${value}</strong>
     ${limit && html`<small>limit ${limit}</small>`}${note && html`<small>${note}</small>`}
     ${gauge !== false && html`<i class="gauge" style="--used:${gauge}%"></i>`}</li>`
@@ -34,11 +34,14 @@ export function renderWorstTiles(rows: readonly OverviewRow[]): Html | false {
     const all = rows.flatMap(({ name, figures }) => {
       const figure = figures.measures[measure]
       if (figure === undefined) return []
-      return { ...figure, label: `${measure}, worst case`, note: `in ${name}` }
+      return { ...figure, label: `${measure}: ${name}` }
     })
     return pickWorstFigure(all) ?? []
   })
-  return renderTiles(worst)
+  return (
+    worst.length > 0 &&
+    html`<p class="about">The results that are closest to their limits, or beyond them:</p>${renderTiles(worst)}`
+  )
 }
 
 /** Renders one line for each scenario. The column of trends needs earlier runs. */
@@ -60,7 +63,7 @@ export function renderOverview(rows: readonly OverviewRow[]): Html {
   return html`${rows.length > FEW && renderFilter(rows)}<table class="overview">
   <thead><tr>${[...columns, ...(hasTrends ? ['Earlier runs'] : [])].map((name) => html`<th>${name}</th>`)}</tr></thead>
   <tbody>${rows.map(renderRow)}</tbody>
-</table>`
+</table><p class="footnote">${listFootnotes(rows.map(({ figures }) => figures))}</p>`
 }
 
 function renderFilter(rows: readonly OverviewRow[]): Html {
@@ -81,8 +84,11 @@ function renderFigureCells({ measures, other }: OverviewRow['figures']): readonl
   })
 }
 
-const renderFigure = ({ result, value, limit, note }: Figure): Html =>
-  html`<strong class="${result}" title="${note}">${value}</strong>${limit && html` <small>/ ${limit}</small>`}`
+function renderFigure(figure: Figure): Html {
+  const { result, limit, note } = figure
+  const isShown = limit !== undefined && result !== 'informational'
+  return html`<strong class="${result}" title="${note}">${markValue(figure)}</strong>${isShown && html` <small>/ ${limit}</small>`}`
+}
 
 /** Renders a bar for each recent run. Its colour is the result, and its height the recovery time. */
 function renderTrend({ recent }: News): Html | false {

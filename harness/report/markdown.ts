@@ -1,8 +1,7 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
-import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import { isPass } from '../verdict/record/run-file.ts'
 import { listCaveatSections, listRunSections, readSections } from './content.ts'
-import { type Figure, MEASURES } from './figures.ts'
+import { describeFigure, type Figure, MEASURES } from './figures.ts'
 import { findTimeOrigin, formatOffset, listMoments } from './moments.ts'
 import { drawSparkline } from './news.ts'
 import { buildOverview, type OverviewRow } from './overview.ts'
@@ -76,7 +75,7 @@ function formatOverviewRow({ result, name, because, news, ...row }: OverviewRow)
 }
 
 const formatFigure = (figure: Figure | undefined): string =>
-  figure === undefined ? '' : escaped(`${figure.value}${formatLimit(figure.limit)}`)
+  figure === undefined ? '' : escaped(describeFigure(figure))
 
 /** Formats code. A backtick would end a code span, and a pipe the table cell, so these need HTML. */
 const formatCode = (text: string): string =>

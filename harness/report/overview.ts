@@ -21,8 +21,6 @@ import type { Section } from './section.ts'
 /** What the first screen of every report says. */
 type Headline = {
   readonly result: Result
-  /** The run passed, but scenarios, manual steps or checks were skipped. */
-  readonly isPartial: boolean
   /** `Passed`, `Passed (2 manual steps skipped)`, `Passed (3 scenarios not run)`. */
   readonly title: string
   /** The title without its parentheses. */
@@ -160,7 +158,6 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   const isPartial = result === 'passed' && omissions !== ''
   const headline = {
     result,
-    isPartial,
     word: resultNames[result],
     title: `${resultNames[result]}${isPartial ? ` (${omissions})` : ''}`,
     sentence: summarizeRows(rows, all),
@@ -173,7 +170,6 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   return {
     ...headline,
     result: 'unfinished',
-    isPartial: false,
     word: title,
     title,
     sentence: why,

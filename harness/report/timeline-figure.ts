@@ -73,7 +73,7 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
     ),
   )}
     ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>in use <i class="foreign"></i>by other programs</span></div>`}
-    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${limits.length > 0 && html`<i class="target"></i>p99 limit `}<em>· each second's successful requests of ${sender}</em></span></div>
+    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${limits.length > 0 && html`<i class="target"></i>p99 limit `}<em>· successful requests of ${sender} in each second, log scale${limits.length > 0 && '; the limit judges a whole period'}</em></span></div>
     <div class="row tall"><span>Requests/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed</span></div>
     <div class="row axis"><span>Since ${faults.length > 0 ? 'the fault' : 'the start'}</span></div>
   </div>
@@ -217,8 +217,12 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
 }
 
 /** Names a fault, from the longest form to the shortest. In a scenario with several steps, it has its step. */
-function nameFault(fault: FaultOnTimeline, { periods }: Timeline): readonly string[] {
-  const names = [formatFaultName(fault), fault.kind]
+function nameFault(
+  fault: FaultOnTimeline,
+  { periods, deletions = [] }: Timeline,
+): readonly string[] {
+  const path = deletions.find((each) => each.fault === fault.fault)?.path
+  const names = [path ? `${fault.kind} ${path}` : formatFaultName(fault), fault.kind]
   const step = periods.findLast(({ from }) => from <= fault.issued)?.step
   if (periods.every((each) => each.step <= 1)) return names
   return [...names.map((name) => `Step ${step}: ${name}`), `${step}: ${fault.kind}`, `${step}`]

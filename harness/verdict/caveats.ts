@@ -94,9 +94,11 @@ const CAVEATS = {
     () =>
       'the RPO assumes the backup schedule of the project file; "vault-drill snapshot rpo" measures the real one',
   ),
-  'little-data': important(
-    () => 'the restored Vault was nearly empty. To test your size, set "data"',
+  'no-credit': important(
+    () =>
+      'the platform would have repaired a fault by itself, so the run does not prove that the procedure does',
   ),
+  'little-data': important(() => 'the restored Vault was nearly empty; "data" sets its size'),
 
   // Caveats about applications
   'application-not-proven': gap<{ name: string }>(

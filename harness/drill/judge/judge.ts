@@ -65,6 +65,7 @@ function assessDrill(facts: Facts): Assessment {
     summary: summarizeDrill(objectives),
     caveats: [
       ...listDrillCaveats(facts),
+      ...(objectives.some(isByPlatform) ? [{ code: 'no-credit' } as const] : []),
       ...listApplicationCaveats(facts, objectives),
       ...(plan.replacements ?? []).map((each): Caveat => ({ code: 'replacement', ...each })),
     ],
@@ -77,6 +78,10 @@ function assessDrill(facts: Facts): Assessment {
     },
   }
 }
+
+/** A check or a repair that was met becomes informational only if it did not need its procedure. */
+const isByPlatform = ({ kind, result, isInformational }: ObjectiveResult): boolean =>
+  isInformational && result === 'met' && (kind === 'check' || kind === 'fault-repaired')
 
 /** Judges an objective on the facts of its step, or else on those of the whole run. */
 function judgeInScope(objective: Objective, facts: Facts): ObjectiveResult {

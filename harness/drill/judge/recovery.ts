@@ -48,7 +48,8 @@ export function judgeRecovery(
     const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
     const judgement = {
       ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
-      ...(added.all.steps.length > 0 && { parts: listTimeParts(counted.from, added.all) }),
+      ...(recovery.isOver &&
+        added.all.steps.length > 0 && { parts: listTimeParts(counted.from, added.all) }),
       ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
     }
     if (judgement.result === 'met') {

@@ -51,7 +51,7 @@ export type Drill = {
   inject(...faults: readonly Fault[]): Promise<void>
   /**
    * Heals the faults of one kind, or else all, before the incident ends. No procedure gets the
-   * credit for that.
+   * credit for that. `only` is a name from `vault-drill list --faults`, such as `aws-unreachable`.
    * @example await drill.heal({ only: 'kill' })
    */
   heal(options?: { readonly only?: string }): Promise<unknown>

@@ -69,7 +69,7 @@ test('a load runs with the pinned release of k6, which is there before the first
   // The limits are wide, because this test is not about the speed of the host.
   const limits = '--limit p99=1s --limit errors=5%'
   const printed = await shell(
-    `${overrides} ${DRILL} run balancer-lost load-slo:small ${limits} --product vault --offline --parallel 1`,
+    `${overrides} ${DRILL} run balancer-lost load-slo:small ${limits} --product vault --offline --parallel 1 --verbose`,
     folder,
   )
   expect(printed).toMatch(/k6: assembled in.*PASSED balancer-lost.*PASSED load-slo:small/s)

@@ -111,7 +111,7 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
 function listEndingCaveats(ending: Ending | undefined, because: string): readonly Caveat[] {
   if (ending === undefined || toSentence(ending.because) === because) return []
   const [text] = ending.because.split('\n')
-  return [{ code: 'doubt', reason: ending.reason, text: `the run ended early: ${text}` }]
+  return [{ code: 'doubt', reason: ending.reason, text: `the run did not end normally: ${text}` }]
 }
 
 export const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
