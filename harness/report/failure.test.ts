@@ -48,7 +48,7 @@ test.each(['step-failed', 'postcondition'] as const)(
       event.type === 'error' ? { ...event, kind } : event,
     )
     const lines = renderTerminal(listVerdictSections(judgeRun({ ...record, events })))
-    expect(lines).toContain('2 objectives left unmeasured by this failure: see the report')
+    expect(lines).toContain('3 objectives left unmeasured by this failure: see the report')
     expect(lines.join()).not.toContain('RTO of shop')
   },
 )
@@ -75,7 +75,7 @@ test.each([
   expect(renderTerminal(sections).join().includes('review the limit')).toBe(isSuggested)
 })
 
-test('the tiles of a scenario with a failed step are not all green', () => {
+test('the tiles of a scenario with a failed step show that, and no RTO', () => {
   const results = listTileFigures(judgeRun(record)).map(({ result }) => result)
-  expect(results).toEqual(['missed', 'met', 'met'])
+  expect(results).toEqual(['missed', 'met'])
 })

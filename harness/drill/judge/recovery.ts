@@ -5,6 +5,7 @@ import {
   duration,
   type Judgement,
   NO_FAULT,
+  notTested,
   pickWorst,
   unended,
 } from '../../verdict/judge/judgement.ts'
@@ -53,6 +54,7 @@ export function judgeRecovery(
       ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
     }
     if (judgement.result === 'met') {
+      if (isEndedByCleanUp(recovery, facts)) return notTested(BY_CLEAN_UP, 'not measured')
       if (isFailover) return requireNoHelp(judgement, recovery, timeline)
       return requireStepDurations(judgement, added.all)
     }
@@ -69,6 +71,17 @@ function lacksFault(step: number | undefined, { plan, timeline }: Facts): boolea
   const needsFault =
     timeline.steps.length === 0 || planned.some(({ affects }) => affects.length > 0)
   return needsFault && timeline.faults.length === 0
+}
+
+const BY_CLEAN_UP =
+  'clients were served only after vault-drill had healed the fault of a run that failed'
+
+/** After an error, vault-drill heals the faults itself. That time says nothing about the runbook. */
+function isEndedByCleanUp({ from, to }: Recovery, { events, timeline }: Facts): boolean {
+  const failedAt = ofType(events, 'error')[0]?.at ?? Number.POSITIVE_INFINITY
+  return timeline.faults.some(
+    ({ healed = 0 }) => from < failedAt && failedAt <= healed && healed < to,
+  )
 }
 
 /** A failover is automatic, so an outage that a healing or a procedure may have ended proves none. */
