@@ -2,7 +2,7 @@ site_name: vault-drill
 theme:
   name: material
   font: false
-  features: [navigation.sections]
+  features: [navigation.sections, content.code.copy]
 use_directory_urls: false
 hooks: [scripts/site-hooks.py]
 extra_css: [site.css]
@@ -13,6 +13,7 @@ nav:
   - Overview: README.md
   - concepts.md
   - report.md
+  - A sample report: sample/report.html
   - Tutorials: [tutorials/backup.md, tutorials/disaster.md, tutorials/nightly.md, tutorials/evidence.md, tutorials/scenario.md]
   - How-to guides:
       - Backups: [snapshots.md, scheduled-tests.md, rpo.md, locations.md, seals.md, keys.md]

@@ -2,6 +2,14 @@
 import posixpath
 import re
 
+from mkdocs.structure.files import File
+
+
+def on_files(files, config):
+    """Adds the sample report, which build-site has rendered."""
+    files.append(File.generated(config, "sample/report.html", abs_src_path=".drill/sample/report.html"))
+    return files
+
 
 def on_page_markdown(markdown, page, **_):
     markdown = replace_outer_links(markdown, posixpath.dirname(page.file.src_uri))

@@ -119,7 +119,8 @@ const filesWith = (pattern: RegExp) =>
 test('it has nothing of the project of the checkout', () => {
   const ofProject = /source-documents|vault-drill\.yaml$/
   expect(packedFiles().filter((path) => ofProject.test(path))).toEqual([])
-  expect(filesWith(/\b(RB|HLD)\b|[aA]lpha.?[pP]ulse|source.documents/)).toEqual([])
+  const naming = filesWith(/\b(RB|HLD)\b|[aA]lpha.?[pP]ulse|source.documents/)
+  expect(naming).toEqual([join(installed, 'README.md')]) // it links to the findings
 })
 
 test('it has the same README, and only that names the launcher of the checkout', () => {

@@ -139,7 +139,7 @@ describe.each([1280, 390])('at a width of %d px', (width) => {
     return page
   }
 
-  test.for(['full-restore', 'region-failover', 'applications-repaired', 'deleted-tenant'])(
+  test.for(['full-restore', 'region-failover', 'applications-repaired', 'bad-day'])(
     'no label of %s is cut off or overprinted, and the page is accessible',
     async (name) => {
       const page = await open(name)

@@ -36,8 +36,7 @@ function filterScenarios() {
   }
 }
 
-document.querySelector('.to-caveats')?.addEventListener('click', (event) => {
-  event.preventDefault()
+document.querySelector('.to-caveats')?.addEventListener('click', () => {
   document.querySelector('.caveats, .substitutions, .replacements').scrollIntoView()
 })
 

@@ -1,0 +1,34 @@
+/**
+ * Renders the sample report from a kept record: `node scripts/build-sample.ts FOLDER`. With
+ * `--pictures`, it also writes the committed `docs/report.png` and `reports/sample.pdf`.
+ */
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
+import { writeReport } from '../harness/report/report.ts'
+import { CHECKOUT } from '../tests/support/checkout.ts'
+import { writeSampleRun } from '../tests/support/sample-run.ts'
+
+const [folder, option] = process.argv.slice(2)
+if (!folder) throw new Error('usage: node scripts/build-sample.ts FOLDER [--pictures]')
+const report = await inNewFolder(async (reports) =>
+  writeReport(await writeSampleRun(reports), folder),
+)
+// The files of the record are not published, so the page has no links to them.
+const page = readFileSync(report, 'utf8')
+writeFileSync(report, page.replaceAll(/<p class="files">[^<]*<a .*?<\/p>/gs, ''))
+if (option === '--pictures') await takePictures(report)
+
+async function takePictures(path: string): Promise<void> {
+  const { startBrowser } = await import('../tests/support/browser.ts')
+  await using browser = await startBrowser()
+  const tab = await browser.newPage({ viewport: { width: 1280, height: 800 } })
+  await tab.goto(pathToFileURL(path).href)
+  await tab.locator('.bar span:not(:empty)').first().waitFor()
+  const { y = 0, height = 0 } = (await tab.locator('.timeline').boundingBox()) ?? {}
+  const clip = { x: 0, y: 0, width: 1280, height: y + height + 8 }
+  await tab.screenshot({ path: join(CHECKOUT, 'docs/report.png'), clip, fullPage: true })
+  await tab.pdf({ path: join(CHECKOUT, 'reports/sample.pdf'), format: 'A4' })
+}
