@@ -66,7 +66,8 @@ test.for([
 ] as const)('a red night names %s', async ([cause, plant, scenario, texts]) => {
   // The neighbour waits for an event, which only --verbose prints.
   const options = plant === NEIGHBOUR ? ' --verbose' : ''
-  const script = `git reset -q --hard green\n${plant}\n${COMMIT}; ${RUN} ${scenario}${options}`
+  // Without `exit`, Bash would become the run, whose own load would then include the neighbour.
+  const script = `git reset -q --hard green\n${plant}\n${COMMIT}; ${RUN} ${scenario}${options}; exit`
   const { status, printed } = await runShell(script, folder)
   writeFileSync(join(folder, `${cause}.log`), printed)
   expect(status, printed).toBe(plant === NEIGHBOUR ? 2 : 1)
