@@ -79,9 +79,9 @@ function assessDrill(facts: Facts): Assessment {
   }
 }
 
-/** A check or a repair that was met becomes informational only if it did not need its procedure. */
+/** A postcondition that was met becomes informational only if it did not need its procedure. */
 const isByPlatform = ({ kind, result, isInformational }: ObjectiveResult): boolean =>
-  isInformational && result === 'met' && (kind === 'check' || kind === 'fault-repaired')
+  isInformational && result === 'met' && kind === 'check'
 
 /** Judges an objective on the facts of its step, or else on those of the whole run. */
 function judgeInScope(objective: Objective, facts: Facts): ObjectiveResult {

@@ -59,12 +59,13 @@ function judge(
   const periods = [period(0, 'fault'), ...record.events]
   const plan = { ...record.plan, cluster: { ...record.plan.cluster, ...(seal && { seal }) } }
   const time = { id: 'repair-time', kind: 'repair', withinMs: 60_000, source: '' } as const
-  const { objectives } = judgeRun({
+  const { objectives, caveats } = judgeRun({
     ...record,
     events: periods,
     plan: { ...plan, objectives: [time] },
   })
   return ids.map((id) => {
+    if (id === 'caveat') return String(caveats.some(({ code }) => code === 'no-credit'))
     const found = objectives.find((each) => each.id === id)
     expect(formatValue(found)).toMatchSnapshot(id)
     return found?.isInformational ? 'no credit' : String(found?.result)
@@ -115,4 +116,11 @@ test.each<[string, Case, string]>([
   ['the platform replaces most hosts', destroyed('a', 'b'), 'met'],
 ])('the repair time counts only for a repair by the procedure when %s', (_, given, result) => {
   expect(judge(given, ['repair-time'])).toEqual([result])
+})
+
+test.each<[string, Case, boolean]>([
+  ['the platform restarts the server', {}, true],
+  ['the restarted server needs key shares', { seal: 'shamir' }, false],
+])('a caveat says whether the procedure was needless when %s', (_, given, isNeedless) => {
+  expect(judge(given, ['caveat'])).toEqual([String(isNeedless)])
 })
