@@ -9,10 +9,10 @@ function createTerminal(columns = 40, rows = 10) {
     rows,
     shown: '',
     write(chunk: string | Uint8Array) {
-      // biome-ignore lint/suspicious/noControlCharactersInRegex: the sequence begins with the escape character
-      const [, up = 0, text] = /^(?:\r\u001b\[(\d+)A\u001b\[J)?(.*)$/s.exec(String(chunk)) ?? []
+      const parts = String(chunk).split('\r\u001b[A\u001b[2K')
+      const [up, text] = [parts.length - 1, parts.at(-1)]
       const lines = terminal.shown.split('\n')
-      const kept = up === 0 ? lines : [...lines.slice(0, -1 - Number(up)), '']
+      const kept = up === 0 ? lines : [...lines.slice(0, -1 - up), '']
       terminal.shown = kept.join('\n') + text
       return true
     },

@@ -6,6 +6,8 @@ import { escapeForTerminal } from './escape.ts'
 import { maskCredentials } from './secret.ts'
 
 const REDRAW_MS = 500
+/** Lines are erased one by one. If one sequence erases the whole screen, tmux saves it in the scrollback. */
+const ERASE_LINE_ABOVE = '\r\u001b[A\u001b[2K'
 
 /** Whether a person watches a terminal. Otherwise the output is a log, which gets only whole lines. */
 export const isLive = (): boolean =>
@@ -90,8 +92,7 @@ export class LiveArea {
   }
 
   #replace(lines: readonly string[]): void {
-    // The cursor goes up to the first line of the area, and all below it is erased.
-    const erase = this.#drawnLines > 0 ? `\r\u001b[${this.#drawnLines}A\u001b[J` : ''
+    const erase = ERASE_LINE_ABOVE.repeat(this.#drawnLines)
     const text = erase + lines.map((line) => `${line}\n`).join('')
     if (text !== '') this.#write(text)
     this.#drawnLines = lines.length
