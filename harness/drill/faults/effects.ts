@@ -1,7 +1,8 @@
 /** What faults affect, and therefore which objectives can see them. */
 
 import type { Objective } from '../../verdict/record/objectives.ts'
-import { type Effect, type Fault, splitSelector } from './fault.ts'
+import type { NetworkNames } from '../../verdict/record/plan.ts'
+import { type Effect, type Fault, selectHosts, splitSelector } from './fault.ts'
 
 const OUTAGES = ['nodes', 'requests', 'latency'] as const
 
@@ -41,12 +42,33 @@ export const listEffects = (faults: readonly Fault[]): readonly Effect[] => [
   ...new Set(faults.flatMap(({ kind }) => kind.affects)),
 ]
 
-/** Whether a fault leaves too few nodes for an election. */
-export const costsQuorum = ({ kind, selector }: Fault): boolean =>
-  kind.affects.includes('nodes') &&
-  splitSelector(selector).some((part) => ['standbys', 'majority', 'all'].includes(part))
+/**
+ * Finds what faults that begin together cost a healthy cluster, whichever node is the leader.
+ * @param names `hosts` has all nodes
+ * @returns `quorum` if too few nodes are left for an election, and `leader` if clients see at least
+ *   a failover. It is `undefined` if an outage is not certain.
+ */
+export function findCertainLoss(
+  faults: readonly Fault[],
+  names: NetworkNames,
+): 'quorum' | 'leader' | undefined {
+  const nodes = names.hosts
+  const losses = nodes.map((leader) => {
+    const lost = new Set(faults.flatMap((fault) => listLostNodes(fault, names, leader)))
+    return { quorum: lost.size > nodes.length / 2, leader: lost.has(leader) }
+  })
+  if (losses.every(({ quorum }) => quorum)) return 'quorum'
+  return losses.every(({ quorum, leader }) => quorum || leader) ? 'leader' : undefined
+}
 
-/** Whether clients are certain to see an outage. */
-export const causesOutage = (fault: Fault): boolean =>
-  costsQuorum(fault) ||
-  (fault.kind.affects.includes('nodes') && splitSelector(fault.selector).includes('leader'))
+function listLostNodes({ kind, selector }: Fault, names: NetworkNames, leader: string) {
+  if (!kind.affects.includes('nodes')) return []
+  const nodes = names.hosts
+  const standbys = nodes.filter((node) => node !== leader)
+  const selected = splitSelector(selector).flatMap((part) =>
+    part === 'leader' ? leader : selectHosts(part, names, standbys),
+  )
+  const hit = nodes.filter((node) => selected.includes(node))
+  const keepsQuorum = kind.splitsCluster && hit.length > nodes.length / 2
+  return keepsQuorum ? nodes.filter((node) => !hit.includes(node)) : hit
+}

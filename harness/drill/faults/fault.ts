@@ -89,7 +89,7 @@ type Found = Readonly<Record<string, string | number>>
  */
 export type OwnFault = Omit<
   FaultKind<never, PublicCluster>,
-  'isBetweenNodes' | 'getMetric' | 'changes'
+  'splitsCluster' | 'isBetweenNodes' | 'getMetric' | 'changes'
 >
 
 /** Defines a fault: how to inject it, how to prove that it is active, and how to heal it. */
@@ -109,6 +109,8 @@ export type FaultKind<C extends Capability = never, On = ClusterWith<C>> = Needs
   readonly endsWithRestart?: true
   /** The fault cannot lose acknowledged writes, so clients send no burst of writes before it. */
   readonly keepsWrites?: true
+  /** The selected nodes still reach each other and the clients, so the larger side keeps serving. */
+  readonly splitsCluster?: true
   /** Whether the fault acts between nodes, and so does not apply to a single-node cluster. */
   isBetweenNodes?(fault: Pick<Fault, 'selector' | 'settings'>): boolean
   /** Returns the affected metric, for a fault that only an alert on that metric can detect. */
@@ -237,7 +239,8 @@ export function checkSelector(selector: string, names: NetworkNames): void {
   throw new WrongInput(`unknown selector "${unknown}"; ${hint} one of: ${known.join(', ')}`)
 }
 
-const PEER_SELECTORS: readonly string[] = ['standby', 'standbys', 'majority', 'second', 'third']
+const BY_STANDBYS: readonly string[] = ['standby', 'standbys', 'majority']
+const PEER_SELECTORS: readonly string[] = [...BY_STANDBYS, 'second', 'third']
 
 /** Whether a fault needs a cluster of several nodes. */
 export const needsPeers = (fault: Fault): boolean =>
@@ -410,20 +413,31 @@ async function resolveSelector(cluster: Cluster, selector: string): Promise<Plan
   const names = { ...cluster.names, hosts: cluster.nodes }
   checkSelector(selector, names)
   const parts = splitSelector(selector).map(async (part): Promise<readonly string[]> => {
-    if (part === 'all') return cluster.nodes
     if (part === 'leader') return [await cluster.waitForLeader()]
-    if (part === 'standbys') return cluster.standbys()
-    if (part === 'standby') return (await cluster.standbys()).slice(0, 1)
-    if (part === 'majority') {
-      const left = (await cluster.standbys()).slice(0, (cluster.nodes.length - 1) / 2)
-      return cluster.nodes.filter((node) => !left.includes(node))
-    }
-    const position = (ORDER as readonly string[]).indexOf(part)
-    return [cluster.nodes[position] ?? findNode(part, names) ?? part]
+    // The other selectors must also work in a cluster that has no leader.
+    const standbys = BY_STANDBYS.includes(part) ? await cluster.standbys() : []
+    return selectHosts(part, names, standbys)
   })
   const [first, ...more] = new Set((await Promise.all(parts)).flat())
   if (first === undefined) throw new WrongInput(`no running node matches "${selector}"`)
   return [first, ...more]
+}
+
+/** Returns the hosts for one part of a selector, other than `leader`. */
+export function selectHosts(
+  part: string,
+  names: NetworkNames,
+  standbys: readonly string[],
+): readonly string[] {
+  const nodes = names.hosts
+  if (part === 'all') return nodes
+  if (part === 'standbys') return standbys
+  if (part === 'standby') return standbys.slice(0, 1)
+  if (part === 'majority') {
+    const left = standbys.slice(0, (nodes.length - 1) / 2)
+    return nodes.filter((node) => !left.includes(node))
+  }
+  return [nodes[(ORDER as readonly string[]).indexOf(part)] ?? findNode(part, names) ?? part]
 }
 
 /** Formats a fault as `inject` reads it, such as `latency leader ms=500`. */

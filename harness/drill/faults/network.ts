@@ -89,6 +89,7 @@ function definePartition({ scope, sides, ...facts }: PartitionSpec): FaultKind {
   }
   return {
     ...facts,
+    ...(scope === 'peers' && { splitsCluster: true }),
     isBetweenNodes: () => true,
     async prepare(cluster, fault) {
       const sources = new Set(listCutPairs(cluster, fault).map(([from]) => from))

@@ -40,6 +40,31 @@ test.each<[refusal: string, wrong: Options, correction: Options]>([
     { objectives: [rto()] },
   ],
   [
+    '"kill leader,standby" leaves no quorum',
+    { fault: kill('leader,standby'), objectives: [failover()] },
+    { cluster: { nodes: 5 } },
+  ],
+  [
+    '"kill leader" with "freeze standby" leaves no quorum',
+    { fault: [kill('leader'), api.freeze('standby')], objectives: [failover()] },
+    { fault: [kill('leader'), latencyAdded('standby', '20ms')] },
+  ],
+  [
+    '"kill first,vault-2" causes an outage',
+    { fault: kill('first,vault-2'), objectives: [noOutage()] },
+    { fault: kill('first,vault-1') },
+  ],
+  [
+    '"kill standbys" leaves no quorum',
+    { fault: kill('standbys'), objectives: [failover()] },
+    { fault: api.partition('standbys') },
+  ],
+  [
+    '"partition standbys" causes an outage',
+    { fault: api.partition('standbys'), objectives: [noOutage()] },
+    { fault: api.partition('majority') },
+  ],
+  [
     'failover() cannot see "kill standby"',
     { fault: kill('standby'), objectives: [failover()] },
     { fault: kill('leader') },

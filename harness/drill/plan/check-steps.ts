@@ -1,9 +1,10 @@
 /** Refuses a scenario that cannot pass, or whose pass would prove nothing. */
 
-import type { Target } from '../../cluster/target.ts'
+import { resolveSiteNames } from '../../cluster/cluster.ts'
 import { formatMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasNeed, hasRole, PROCEDURES } from '../../runbook/procedure-table.ts'
+import { getTarget } from '../../sandbox/targets.ts'
 import {
   coversOutages,
   isEnforcedIn,
@@ -12,8 +13,7 @@ import {
 } from '../../verdict/record/objectives.ts'
 import {
   canSee,
-  causesOutage,
-  costsQuorum,
+  findCertainLoss,
   findMeasure,
   listEffects,
   listMeasures,
@@ -25,7 +25,7 @@ import type { Step } from '../scenario/steps.ts'
 import { isRepairTimed } from './scope-objectives.ts'
 
 /** @throws {WrongInput} with the file, the line and the way out */
-export function checkSteps(scenario: Scenario, plan: Plan, target: Target): void {
+export function checkSteps(scenario: Scenario, plan: Plan): void {
   const { steps } = scenario
   const refuse = (why: string | undefined, { place }: Scenario | Step) => {
     if (why !== undefined) throw new WrongInput(`${place ?? plan.name}: ${why}`)
@@ -40,8 +40,8 @@ export function checkSteps(scenario: Scenario, plan: Plan, target: Target): void
   }
   for (const [i, step] of steps.entries()) {
     const covering = plan.objectives.filter((each) => coversOutages(each, i + 1))
-    refuse(whyUnrepaired(step, target), step)
-    refuse(whyOutageFails(step, covering), step)
+    refuse(whyUnrepaired(step, plan), step)
+    refuse(whyOutageFails(step, covering, plan), step)
     refuse(whyRestoreFails(step, steps.slice(0, i + 1), plan), step)
     refuse(whyDeletionIsUnseen(step, i + 1, plan), step)
     refuse(whySamplesDelayRepair(step, i + 1, plan), step)
@@ -110,37 +110,54 @@ const repairsFault = ({ faults, procedures }: Step): boolean =>
   procedures.length > 0 && faults.some(({ kind }) => kind.isRepairable)
 
 /** An incident ends only when all nodes are back, and vault-drill cannot bring lost data back. */
-function whyUnrepaired(step: Step, target: Target): string | undefined {
+function whyUnrepaired(step: Step, plan: Plan): string | undefined {
   if (step.type !== 'incident' || step.repair.length > 0) return undefined
-  const lasting = step.faults.find((fault) => {
-    const { affects } = fault.kind
-    const isReplaced = target.offers.includes('pods') && !costsQuorum(fault)
-    return affects.includes('secrets') || (affects.includes('disks') && !isReplaced)
-  })
+  const ofDisks = step.faults.filter(({ kind }) => kind.affects.includes('disks'))
+  const isReplaced =
+    getTarget(plan.cluster.target).offers.includes('pods') && findLoss(ofDisks, plan) !== 'quorum'
+  const lasting = step.faults.find(
+    (fault) => fault.kind.affects.includes('secrets') || (ofDisks.includes(fault) && !isReplaced),
+  )
   return (
     lasting &&
     `only a procedure can repair ${quote(lasting)}; add repair: runbook('NAME'), with a name from "vault-drill runbook list"`
   )
 }
 
-function whyOutageFails(step: Step, covering: readonly Objective[]): string | undefined {
+const findLoss = (faults: readonly Fault[], { cluster, product }: Plan) =>
+  findCertainLoss(faults, {
+    ...resolveSiteNames(cluster),
+    hosts: getTarget(cluster.target).listNodeNames(product, cluster),
+  })
+
+/** Finds the worst outage that a step is certain to cause. Code may inject its faults one by one. */
+function findOutage(step: Step, plan: Plan) {
+  const together = step.type === 'incident' ? step.injects : []
+  const outages = [...step.faults.map((fault) => [fault]), together].map((faults) => ({
+    cause: faults.map(quote).join(' with '),
+    loss: findLoss(faults, plan),
+  }))
+  return outages.find(({ loss }) => loss === 'quorum') ?? outages.find(({ loss }) => loss)
+}
+
+function whyOutageFails(step: Step, covering: readonly Objective[], plan: Plan) {
   const { faults } = step
   const enforced = covering.filter(({ isInformational }) => !isInformational)
   const hasRto = covering.some((each) => findMeasure(each) === 'rto')
   if (listEffects(faults).includes('secrets') && !hasRto) {
     return 'no objective limits how long the deleted secrets are gone; add rto()'
   }
-  const cause = faults.find(costsQuorum) ?? faults.find(causesOutage)
-  if (cause === undefined) return undefined
-  const fitting = costsQuorum(cause) ? 'rto()' : 'failover() or rto()'
+  const { cause, loss } = findOutage(step, plan) ?? {}
+  if (loss === undefined) return undefined
+  const fitting = loss === 'quorum' ? 'rto()' : 'failover() or rto()'
   if (covering.length === 0) {
-    return `${quote(cause)} causes an outage, and no objective covers it; add ${fitting}`
+    return `${cause} causes an outage, and no objective covers it; add ${fitting}`
   }
   if (enforced.some((each) => each.kind === 'no-outage' && each.ignoreBelowMs === 0)) {
-    return `${quote(cause)} causes an outage, so noOutage() cannot be met; use ${fitting} for this step`
+    return `${cause} causes an outage, so noOutage() cannot be met; use ${fitting} for this step`
   }
-  if (costsQuorum(cause) && enforced.some((each) => findMeasure(each) === 'failover')) {
-    return `${quote(cause)} leaves no quorum, so failover() cannot be met; use rto() for this step`
+  if (loss === 'quorum' && enforced.some((each) => findMeasure(each) === 'failover')) {
+    return `${cause} leaves no quorum, so failover() cannot be met; use rto() for this step`
   }
   return undefined
 }
@@ -193,11 +210,11 @@ function whySamplesDelayRepair(step: Step, number: number, plan: Plan): string |
 /** Warns of each failover that follows the loss of a node. `measuresFailover` has the reason. */
 export function listOrderWarnings({ steps }: Scenario, plan: Plan): readonly string[] {
   const first = steps.findIndex(({ faults }) => listEffects(faults).includes('nodes'))
-  return steps.flatMap(({ place = plan.name, faults }, i) => {
+  return steps.flatMap((step, i) => {
     const isTimed = plan.objectives.some(
       (each) => findMeasure(each) === 'failover' && coversOutages(each, i + 1),
     )
-    if (i <= first || !isTimed || !faults.some(causesOutage)) return []
-    return `${place}: this failover may be slow, because stale Raft connections to a node of step ${first + 1} delay an election. Put the loss of the leader first.`
+    if (i <= first || !isTimed || !findOutage(step, plan)) return []
+    return `${step.place ?? plan.name}: this failover may be slow, because stale Raft connections to a node of step ${first + 1} delay an election. Put the loss of the leader first.`
   })
 }

@@ -153,7 +153,7 @@ export function resolvePlan(
   }
   // Node strips the types of a user's scenario without checking them.
   const valid = validate(plan, Plan, `scenario ${name}`)
-  checkSteps(scenario, valid, target)
+  checkSteps(scenario, valid)
   for (const [i, step] of scenario.steps.entries()) {
     const [first] = listRepairSteps(step)
     // In an attended run, the time of manual steps is measured.

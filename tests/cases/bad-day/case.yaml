@@ -9,8 +9,8 @@ runs:
     fails-with: [{ objective: failover, reason: slow-recovery }]
 
   - name: availability
-    title: the second kill costs the quorum
-    edits: [[&scenario scenarios/bad-day.scenario.ts, "kill('standby')", "kill('first,second')"]]
+    title: the second kill costs the quorum, which the plan cannot foresee
+    edits: [[&scenario scenarios/bad-day.scenario.ts, "kill('standby')", "kill('standby,second')"]]
     command: *command
     result: failed
     only: true

@@ -63,6 +63,8 @@ runs:
   - name: three-voters
     edits:
       - [scenarios/node-replacement.scenario.ts, "nodes: 5", "nodes: 3"]
+      # The plan refuses a certain loss of the quorum. It does not know that the first node leads.
+      - [scenarios/node-replacement.scenario.ts, "leader,standby", "leader,third"]
     command: run node-replacement:two-of-five --product vault
     result: failed
     fails-with:
