@@ -34,7 +34,10 @@ export function fitToWidth(text: string, columns: number | undefined): readonly 
     if (!columns || stripVTControlCharacters(line).length <= columns) return line
     const rest = line.trimStart()
     const indent = line.slice(0, -rest.length)
-    const end = /^vault-drill .*[^.]$/.test(rest) && indent ? ' \\' : ''
+    const isCommand = indent !== '' && /^vault-drill .*([^.]|[ /.]\.)$/.test(rest)
+    // A break inside quotes would change an argument.
+    if (isCommand && /['"]/.test(rest)) return line
+    const end = isCommand ? ' \\' : ''
     const width = Math.max(20, columns - indent.length - 2 - end.length)
     const parts = wrapAnsi(rest, width).split('\n')
     return parts.map(

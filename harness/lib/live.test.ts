@@ -60,6 +60,16 @@ test.each([
     '  vault-drill run leader-crash --seed 1',
     ['  vault-drill run \\', '    leader-crash --seed 1'],
   ],
+  [
+    'is a command that ends with a folder',
+    '  vault-drill run leader-crash --project ..',
+    ['  vault-drill run \\', '    leader-crash --project ..'],
+  ],
+  [
+    'is a command with quotes',
+    "  vault-drill run --project 'DR drills of the shop'",
+    ["  vault-drill run --project 'DR drills of the shop'"],
+  ],
 ])('a line that %s is fitted to a terminal, and stays whole in a log', (_, line, fitted) => {
   expect(fitToWidth(line, 32)).toEqual(fitted)
   expect(fitToWidth(line, undefined)).toEqual([line])
