@@ -29,7 +29,9 @@ function history(scenario: string | undefined, { from }: { readonly from: string
   const past = readHistory(from).filter((each) => (scenario ?? each.scenario) === each.scenario)
   const trends = buildTrends(past)
   if (trends.length === 0) {
-    throw new WrongInput(`${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`)
+    throw new WrongInput(
+      `The folder ${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`,
+    )
   }
   const lines = [
     ...align([HEADING.map((text) => chalk.dim(text)), ...trends.map(summarizeTrend)]),
@@ -42,7 +44,13 @@ function history(scenario: string | undefined, { from }: { readonly from: string
 
 const formatMark = (result: ScenarioResult): string => COLORS[result](RESULT_MARKS[result])
 
-const HEADING = ['Scenario', 'Product', 'Results', 'Recovery time: median (range)', 'Newest last']
+const HEADING = [
+  'Scenario',
+  'Product',
+  'Results',
+  'Measured recovery: median (range)',
+  'Newest last',
+]
 
 function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): readonly string[] {
   const countOf = (wanted: string) => results.filter(({ result }) => result === wanted).length

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { buildHistogram, buildTrends, type PastResult } from './history.ts'
+import { judgeRun } from '../../tests/support/judge-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { buildHistogram, buildTrends, type PastResult, toPastResult } from './history.ts'
 
 const past = (recoveriesMs: readonly number[], results = ''): readonly PastResult[] =>
   recoveriesMs.map((recoveryMs, i) => ({
@@ -53,4 +55,16 @@ test('a histogram counts each value once, in bins of a round width', () => {
     { from: 2800, to: 3000, count: 0 },
     { from: 3000, to: 3200, count: 1 },
   ])
+})
+
+test.each([
+  ['leaves out assumed time', { value: 340_000, assumedMs: 300_000 }, 40_000],
+  ['has no time for an outage that did not end', { value: 1850, hasEnded: false }, undefined],
+])('a trend %s', (_, measured, expected) => {
+  const rto = { id: 'rto', kind: 'recovery', isInformational: false, result: 'met' } as const
+  const verdict = {
+    ...judgeRun(readKeptRun('leader-crash')),
+    objectives: [{ ...rto, ...measured }],
+  }
+  expect(toPastResult('', '', { verdict, first: undefined }).recoveryMs).toBe(expected)
 })

@@ -49,7 +49,9 @@ export function compareWithEarlier(latest: ScenarioRun, all: readonly PastResult
     isPassed && last !== undefined && !isPass(last.result) && 'passes again',
     changes !== undefined && 'unstable',
     oftenFlaky !== undefined && 'often flaky',
-    isPassed && slower && `slower than usual, which is ${formatMs(slower.usualMs)}`,
+    isPassed &&
+      slower &&
+      `slower than usual: ${formatMs(slower.newestMs)} measured (median ${formatMs(slower.usualMs)})`,
   ].filter((text) => typeof text === 'string')
   return {
     text: texts.join(', ') || undefined,
