@@ -20,20 +20,23 @@ import { stops } from './support/failed-step.ts'
 const cluster = { seal: 'transit' } as const
 
 export default {
-  down: scenario('The unsealing server is down: the cluster serves, but no node can unseal', {
-    suites: ['weekly'],
-    cluster,
-    objectives: [noOutage(), noLostWrites()],
-    fault: transitDown(),
-    uses: [kill('standby')],
-    async repair(drill) {
-      const [node = ''] = await drill.cluster.standbys()
-      await drill.inject(kill(node))
-      await drill.cluster.server(node).start()
-      await drill.until(`${node} gives up`, () => hasGivenUp(drill, node), '1min')
-      await drill.heal()
+  down: scenario(
+    'The transit auto-unseal server is down: the cluster serves, but no node can unseal',
+    {
+      suites: ['weekly'],
+      cluster,
+      objectives: [noOutage(), noLostWrites()],
+      fault: transitDown(),
+      uses: [kill('standby')],
+      async repair(drill) {
+        const [node = ''] = await drill.cluster.standbys()
+        await drill.inject(kill(node))
+        await drill.cluster.server(node).start()
+        await drill.until(`${node} gives up`, () => hasGivenUp(drill, node), '1min')
+        await drill.heal()
+      },
     },
-  }),
+  ),
 
   sealed: scenario('All servers restart while the unsealing server is sealed', {
     suites: ['weekly'],

@@ -78,21 +78,24 @@ export default {
     ],
   }),
 
-  'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
-    ...common,
-    objectives: [rto(), rpo()],
-    steps: [
-      backup,
-      step('the nodes are upgraded, destroyed and restored', upgradeAndRestore, {
-        uses: [
-          runbook('upgrade'),
-          runbook('undo-upgrade'),
-          hostDestroyed('all'),
-          runbook('restore-cluster'),
-        ],
-      }),
-    ],
-  }),
+  'rolled-back': scenario(
+    'An upgraded node has become the leader, so the rollback needs a snapshot restore',
+    {
+      ...common,
+      objectives: [rto(), rpo()],
+      steps: [
+        backup,
+        step('the nodes are upgraded, destroyed and restored', upgradeAndRestore, {
+          uses: [
+            runbook('upgrade'),
+            runbook('undo-upgrade'),
+            hostDestroyed('all'),
+            runbook('restore-cluster'),
+          ],
+        }),
+      ],
+    },
+  ),
 }
 
 async function upgradeAndRestore(drill: Drill): Promise<void> {

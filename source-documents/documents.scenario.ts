@@ -190,7 +190,7 @@ export default {
   }),
 
   // Word for word, with the telemetry of the design: metrics vanish after 30 s.
-  alerts: scenario('The alerts of the documents run beside ours, and one of six fires', {
+  alerts: scenario('Only one of the six alerts in RB and HLD fires', {
     source: 'RB 7',
     suites,
     cluster: {

@@ -7,7 +7,7 @@ import { newTenant, oldTenant, tenantAccess } from './tenants.ts'
 
 export default {
   tenants: restored(
-    'Tenants come and go after a backup, and stay isolated after its restore',
+    'Tenants stay isolated after an outdated snapshot is restored',
     'restore-cluster',
     hostDestroyed('all'),
     [databaseLogins, oldTenant, newTenant, tenantAccess],

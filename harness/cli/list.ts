@@ -43,7 +43,7 @@ const GROUPS = {
   'Operator mistakes': 'second-init data-file-locked node-id-changed incident',
   'Snapshot restore':
     'full-restore namespace-lost kubernetes-lost old-backup damaged-backup deleted-secrets',
-  'Much data': 'large',
+  'Large data sets': 'large',
   Applications: 'applications',
   'Region failover': 'region',
   Network: 'network',

@@ -48,7 +48,7 @@ function describeJob({ plan, scenario, runbook }: Job, target: Target): readonly
   const sections = {
     Cluster: [describeCluster(plan, target)],
     Data: describeSize(plan.cluster),
-    Load: plan.load ? [describeLoad(plan.load)] : [],
+    Load: plan.load ? [describeLoad(plan.load, plan.steps.length > 0)] : [],
     Steps: scenario.steps.flatMap(describeScenarioStep),
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap(describeProcedure),
@@ -78,15 +78,16 @@ function describeAction({ type, title, faults, procedures }: Step): string {
   return type === 'code' && uses.length > 0 ? `${title} (uses ${uses.join(', ')})` : title
 }
 
-function describeLoad(load: LoadPlan): string {
+function describeLoad(load: LoadPlan, hasSteps: boolean): string {
   const { script, perSecond = 0, lengthMs, writes = 0, lists = 0, doublings } = load
+  const length = `${formatMs(lengthMs)}${hasSteps ? ' as a baseline, and then during all steps' : ''}`
   if (script !== undefined) {
     const ramp = script.rampMs ? `, after a ramp-up of ${formatMs(script.rampMs)}` : ''
-    return `k6 script ${script.name} for at least ${formatMs(lengthMs)}${ramp}`
+    return `k6 script ${script.name} for at least ${length}${ramp}`
   }
   const mix = `${Math.round(100 * writes)} % writes, ${Math.round(100 * lists)} % lists`
   const growth = doublings ? `, then doubled ${count(doublings, 'time')}` : ''
-  return `${count(perSecond, 'request')} a second (${mix}) for ${formatMs(lengthMs)}${growth}`
+  return `${count(perSecond, 'request')} a second (${mix}) for ${length}${growth}`
 }
 
 function describeCluster({ product, version, upgradeTo, cluster }: Plan, target: Target): string {

@@ -91,7 +91,7 @@ async function leaveFaultsAlone(session: Session, { injects, lastsMs, repair }: 
     // The cause of a slow failover can be seen only while it lasts.
     const limitMs = Math.min(getFailoverLimitMs(session) || lastsMs, lastsMs)
     const diagnosed = pause(limitMs, session.signal).then(() => session.diagnose())
-    await Promise.all([session.wait(`${lastsMs}ms`, 'the fault lasts'), diagnosed])
+    await Promise.all([session.wait(`${lastsMs}ms`, 'the fault stays active'), diagnosed])
   }
   if (lastsMs !== undefined || repair.length > 0) {
     if (getFailoverWaitMs(session) > (lastsMs ?? 0)) await session.leaveAlone(0)

@@ -459,7 +459,7 @@ export class Session implements Drill {
    * @param withinMs extended past the failover limit, so that no repair can meet that objective
    */
   async leaveAlone(withinMs: number): Promise<void> {
-    this.note('no repair is attempted')
+    this.note('waiting for the cluster to recover by itself')
     const { clock } = this.#parts.events
     const from = clock.now()
     await this.served(Math.max(withinMs, getFailoverWaitMs(this))).catch(async () => {

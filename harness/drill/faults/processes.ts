@@ -48,7 +48,7 @@ const KILL: FaultKind = {
   name: 'kill',
   affects: ['nodes'],
   description:
-    'kills a server with SIGKILL, without a step-down; its unit stays down, but a kubelet restarts it',
+    'kills a server with SIGKILL, without a step-down; it stays down, except in Kubernetes',
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
 }
 

@@ -124,7 +124,7 @@ export const suites = {
   smoke: 'for each push: the most important failures, in a few minutes',
   nightly: 'one scenario for each kind of failure',
   weekly: 'the other scenarios that fit a runner with 8 GB',
-  large: 'scenarios with much data; they need 8 GB of free memory',
+  large: 'scenarios with large data sets; they need 8 GB of free memory',
 } as const
 
 const Text = z.string().optional()
