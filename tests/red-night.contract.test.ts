@@ -54,7 +54,7 @@ test.for([
     'an application',
     "sed -i 's/continue/exit 1/' shop.sh",
     'quorum-loss:disks-kept',
-    ['The application shop', 'it has exited', 'the limit is 20 s', 'application shop: changed'],
+    ['the application shop', 'it has exited', '(limit 20 s)', 'application shop: changed'],
   ],
   [
     'an alert rule',

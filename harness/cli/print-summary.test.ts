@@ -101,4 +101,23 @@ test('an SLO without an enforced limit still shows its number', async () => {
   const objectives = record.plan.objectives.map((each) => ({ ...each, isInformational: true }))
   const text = (await show([{ ...record, plan: { ...record.plan, objectives } }])).join('\n')
   expect(text).toMatch(/^· p99 latency +\d+ ms .* informational, met$/m)
+  const table = await show([{ ...record, plan: { ...record.plan, objectives } }, checkRecord('a')])
+  expect(table.join('\n')).toMatch(/\d ms†.*^† informational/ms)
+})
+
+test.for([
+  ['frozen-leader-reads-old-data', /^✗ \S+ +Consistency: /],
+  ['step-failed-after-edit', /^✗ .* Scenario: ended early$/],
+  ['made-fault-not-witnessed', /^\? \S+ +Measurements: in doubt$/],
+  ['vault-standby-loss-overloaded', /Availability: an outage of 2.63 s$/],
+  ['deleted-tenant', /^✗ tenant vault +5 min 35 s\* \/ 5 s/],
+] as const)('the row of %s shows what was not met', async ([name, row]) => {
+  expect((await show([readKeptRun(name), checkRecord('a')]))[1]).toMatch(row)
+})
+
+test('no number stands below the heading of another measure', async () => {
+  const [heading = '', restore = ''] = await show(
+    ['full-restore', 'load-slo-small'].map((name) => readKeptRun(name)),
+  )
+  expect(restore.length).toBeLessThan(heading.indexOf('p99'))
 })

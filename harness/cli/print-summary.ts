@@ -122,7 +122,8 @@ function tabulate(rows: readonly OverviewRow[], columns = Number.POSITIVE_INFINI
   const measures = MEASURES.filter((each) => rows.some((row) => row.figures.measures[each]))
   const hasSeveralProducts = new Set(rows.map(({ scenario }) => scenario.verdict.product)).size > 1
   const layOut = (hasLimits: boolean) => {
-    const format = (figure: Figure | undefined) => (figure ? formatCell(figure, hasLimits) : '')
+    // A blank cell keeps its neighbour from overflowing below the heading of another measure.
+    const format = (figure: Figure | undefined) => (figure ? formatCell(figure, hasLimits) : ' ')
     const lines = rows.map(({ scenario: { entry, verdict }, name, figures }) => [
       `${COLORS[entry.result](RESULT_MARKS[entry.result])} ${name}${hasSeveralProducts ? ` ${verdict.product}` : ''}`,
       ...(figures.other

@@ -93,10 +93,11 @@ function listStepSections({ plan, verdict }: ScenarioRun<Plan>): Section[] {
     const times = span ? [formatMs(span.from), formatMs(span.to - span.from)] : ['not reached', '']
     return [`${i + 1}. ${title}`, ...times]
   })
-  const latencies = (verdict.latencies ?? []).map((row) => {
-    const { period, isEnforced, operation, requests, failed, p50, p95, p99 } = row
+  const latencies = (verdict.latencies ?? []).map((row, i, rows) => {
+    const { period, limits, operation, requests, failed, p50, p95, p99 } = row
     const times = [p50, p95, p99].map((ms) => (ms === undefined ? '–' : formatMs(ms)))
-    return [period, operation, `${requests}`, `${failed}`, ...times, isEnforced ? 'applies' : '']
+    const heading = period === rows[i - 1]?.period ? '' : period
+    return [heading, operation, `${requests}`, `${failed}`, ...times, limits.join(', ')]
   })
   return [
     {

@@ -163,7 +163,7 @@ test('each objective has its own result when an application never recovers', asy
   expect(await audit([await recover(false)], team)).toMatchObject({
     RTO: expect.stringMatching(MET),
     RPO: expect.stringMatching(MET),
-    Recovery: expect.stringMatching(/^not met: The application shop/),
+    Recovery: expect.stringMatching(/^not met: Application recovery missed: .* shop/),
   })
   expect((await audit([await recover(true)], team)).Recovery).toMatch(MET)
   const edited = { ...team, files: { 'shop.js': 'logInOnce()' } }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
 import { readExampleRun } from '../../tests/support/example-run.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
@@ -39,6 +40,15 @@ test.each(Object.entries(outputs))('%s explains a failed step in order', (_, tex
 
 test('scenarios that failed for the same reason share a block', () => {
   expect(buildOverview(run).failures).toMatchObject([{ names: 'a, b' }])
+})
+
+test('a scenario with a further problem has its own block', async () => {
+  const checks = checkRecord('b', { holds: false }).events.filter(({ type }) => type === 'check')
+  const last = record.events.at(-1)?.at ?? 0
+  const events = record.events.toSpliced(-1, 0, ...checks.map((each) => ({ ...each, at: last })))
+  const both = await readExampleRun(writeRun(root, [named('a'), { ...named('b'), events }]))
+  const { failures } = buildOverview(both)
+  expect(failures).toMatchObject([{ names: 'a' }, { names: 'b', because: failures[0]?.because }])
 })
 
 test.each(['step-failed', 'postcondition'] as const)(

@@ -17,6 +17,8 @@ export type Figure = {
   readonly used?: number | undefined
   /** Whether a part of the value was assumed. */
   readonly isAssumed?: boolean
+  /** Whether the limit was met only in the undisturbed seconds. */
+  readonly isNoisy?: boolean
   /** What qualifies the value, such as `5 min of it assumed`. */
   readonly note?: string | undefined
 }
@@ -28,7 +30,7 @@ type Measure = (typeof MEASURES)[number]
 export type MainFigures = {
   /** The worst result for each measure that the scenario has. */
   readonly measures: Readonly<Partial<Record<Measure, Figure>>>
-  /** The first objective of a scenario that has none of those measures. */
+  /** Takes the place of the measures if the scenario has none, or if none shows why it has not passed. */
   readonly other: Figure | undefined
 }
 
@@ -47,6 +49,10 @@ export function findMainFigures({
     const worst = pickWorstFigure(byMeasure.get(measure)?.map(toFigure) ?? [])
     return worst === undefined ? [] : [[measure, worst] as const]
   })
+  const cause = pickWorstFigure(listTileFigures(verdict).filter(isUnmet))
+  if (cause && measures.every(([, { result }]) => result !== cause.result)) {
+    return { measures: Object.fromEntries(measures), other: cause }
+  }
   const first = shown.find((each) => !isSentence(each))
   const other = measures.length === 0 && first ? toFigure(first) : undefined
   return { measures: Object.fromEntries(measures), other }
@@ -73,23 +79,29 @@ export const pickWorstFigure = <Each extends Figure>(all: readonly Each[]): Each
   all.toSorted((a, b) => RANKS[a.result] - RANKS[b.result] || (b.used ?? 0) - (a.used ?? 0))[0]
 
 /**
- * Lists the figures for the tiles of a scenario. A failure without a number gets a tile too, so that
- * the tiles of a failed scenario are never all green.
+ * Lists the figures for the tiles of a scenario. A result that no number explains gets a tile too, so
+ * that only the tiles of a passed scenario are all green.
  */
 export function listTileFigures(verdict: Verdict): readonly Figure[] {
   // After an error of the harness, "no outage" would say nothing about the cluster.
   if (verdict.result === 'error') return []
-  const { main } = groupObjectives(verdict)
   const figures = listNumbers(verdict).map(toFigure)
+  const { main } = groupObjectives(verdict)
   const { length } = main.filter((each) => isSentence(each) && each.result === 'missed')
-  const hasEndedEarly = verdict.result === 'failed' && verdict.cause?.hasEndedRun
-  return [
-    ...(length > 0 ? [{ label: 'Checks', value: `${length} failed` }] : []),
-    ...(length === 0 && hasEndedEarly ? [{ label: 'Scenario', value: 'ended early' }] : []),
-  ]
-    .map((each): Figure => ({ ...each, result: 'missed' }))
-    .concat(figures)
+  if (length > 0)
+    return [{ label: 'Checks', value: `${length} failed`, result: 'missed' }, ...figures]
+  if (verdict.result === 'failed' && verdict.cause?.hasEndedRun) {
+    return [{ label: 'Scenario', value: 'ended early', result: 'missed' }, ...figures]
+  }
+  if (verdict.result === 'inconclusive' && !figures.some(isUnmet)) {
+    return [{ label: 'Measurements', value: 'in doubt', result: 'inconclusive' }, ...figures]
+  }
+  return figures
 }
+
+/** Whether a figure is a reason why its scenario has not passed. */
+export const isUnmet = ({ result }: Figure): boolean =>
+  result === 'missed' || result === 'inconclusive'
 
 /** Lists the objectives of a scenario whose number a reader sees first. */
 export const listNumbers = (verdict: Verdict): readonly ObjectiveResult[] => [
@@ -107,12 +119,14 @@ const listUnenforced = ({ objectives }: Verdict): readonly ObjectiveResult[] =>
 
 /** Shortens the result of an objective. */
 export function toFigure(objective: ObjectiveResult): Figure {
+  if (objective.delay !== undefined) return toDelayFigure(objective)
   const { id, kind, label, result, target, value, limit, assumedMs, undisturbed, unit } = objective
   const hasMaximum = limit && value !== undefined && unit !== 'count' && id !== 'retention'
   const notes = [
     objective.isInformational ? `informational, ${result}` : [],
     kind === 'restore' ? 'one server; not an RTO' : [],
     kind === 'snapshot-age' && target === undefined ? 'not judged without a limit' : [],
+    objective.scope ?? [],
     assumedMs ? `${formatMs(assumedMs)} of it assumed` : [],
     undisturbed === undefined ? [] : `${formatNumber(undisturbed, unit)} in undisturbed seconds`,
   ]
@@ -120,10 +134,25 @@ export function toFigure(objective: ObjectiveResult): Figure {
     label,
     result: objective.isInformational ? 'informational' : result,
     isAssumed: Boolean(assumedMs),
+    isNoisy: undisturbed !== undefined,
     value: shorten(objective),
     limit: target,
     used: hasMaximum ? value / limit : undefined,
     note: notes.flat().join('; ') || undefined,
+  }
+}
+
+/** An application has two limits. If that of its delay decides, the figure shows the delay. */
+function toDelayFigure({ delay, ...objective }: ObjectiveResult): Figure {
+  const { value = 0, limit = 0 } = delay ?? {}
+  const rto = toFigure(objective)
+  return {
+    label: rto.label.replace('RTO', 'Recovery delay'),
+    result: rto.result,
+    value: `${objective.hasEnded === false ? 'more than ' : ''}${formatMs(value)}`,
+    limit: formatMs(limit),
+    used: value / limit,
+    note: `RTO ${describeFigure({ ...rto, limit: objective.limit ? rto.limit : undefined })}`,
   }
 }
 
@@ -133,20 +162,43 @@ export function describeFigure({ value, limit, note }: Figure): string {
   return about === '' ? value : `${value} (${about})`
 }
 
-/** Returns the value for a table, which has no room for a note. */
-export const markValue = ({ value, isAssumed }: Figure): string => `${value}${isAssumed ? '*' : ''}`
+/** A table has no room for a note, so it has these marks. */
+const FOOTNOTES = [
+  {
+    mark: '*',
+    text: 'includes assumed time, such as manual steps or the backup interval',
+    applies: (figure?: Figure) => figure?.isAssumed,
+  },
+  {
+    mark: '†',
+    text: 'informational: no limit is enforced',
+    applies: (figure?: Figure) => figure?.result === 'informational',
+  },
+  {
+    mark: '‡',
+    text: 'the limit was met only in the undisturbed seconds',
+    applies: (figure?: Figure) => figure?.isNoisy,
+  },
+]
 
-/** Returns the footnote that explains the mark of {@link markValue}, if a table needs it. */
-export const listFootnotes = (all: readonly MainFigures[]): readonly string[] =>
-  all.some(({ measures, other }) =>
-    [...Object.values(measures), other].some((each) => each?.isAssumed),
+/** Returns the value for a table, with the marks of its footnotes. */
+export const markValue = (figure: Figure): string =>
+  figure.value + FOOTNOTES.map(({ mark, applies }) => (applies(figure) ? mark : '')).join('')
+
+/** Returns the footnotes that explain the marks of {@link markValue} in a table. */
+export function listFootnotes(all: readonly MainFigures[]): readonly string[] {
+  const figures = all.flatMap(({ measures, other }) => [...Object.values(measures), other])
+  return FOOTNOTES.flatMap(({ mark, text, applies }) =>
+    figures.some(applies) ? `${mark} ${text}` : [],
   )
-    ? ['* includes assumed time, such as manual steps or the backup interval']
-    : []
+}
 
 /** An inconclusive result keeps its own words, such as `at least 3 min`. */
-function shorten({ measured, unit, value, low, hasEnded, result }: ObjectiveResult): string {
+function shorten(objective: ObjectiveResult): string {
+  const { kind, target, measured, unit, value, low, hasEnded, result } = objective
   if (!value || unit === 'count' || hasEnded === false || result === 'inconclusive') return measured
+  // "Availability 3 s" would say the opposite of "an outage of 3 s".
+  if (kind === 'no-outage' && target === undefined) return measured
   return `${low === 0 ? '≤ ' : ''}${formatNumber(value, unit)}`
 }
 

@@ -1,7 +1,14 @@
 /** The parts of the HTML report that show results at a glance: tiles, and one line for each scenario. */
 
 import { formatDate, formatMs } from '../lib/time.ts'
-import { type Figure, listFootnotes, MEASURES, markValue, pickWorstFigure } from './figures.ts'
+import {
+  type Figure,
+  isUnmet,
+  listFootnotes,
+  MEASURES,
+  markValue,
+  pickWorstFigure,
+} from './figures.ts'
 import type { News } from './news.ts'
 import { type OverviewRow, RESULT_MARKS, type Result, resultNames } from './overview.ts'
 import { type Html, html } from './template.ts'
@@ -28,16 +35,21 @@ function renderTile({ label, result, value, limit, used, note }: Figure): Html {
     ${gauge !== false && html`<i class="gauge" style="--used:${gauge}%"></i>`}</li>`
 }
 
-/** Renders a tile for each measure of a run, with the scenario that came closest to its limit. */
+/**
+ * Renders a tile for each measure of a run, with the scenario that came closest to its limit. A
+ * further tile has the worst result that those measures do not show.
+ */
 export function renderWorstTiles(rows: readonly OverviewRow[]): Html | false {
-  const worst = MEASURES.flatMap((measure) => {
-    const all = rows.flatMap(({ name, figures }) => {
+  const unmet = rows.flatMap(({ name, figures: { other } }) =>
+    other && isUnmet(other) ? { ...other, label: `${other.label}: ${name}` } : [],
+  )
+  const byMeasure = MEASURES.map((measure) =>
+    rows.flatMap(({ name, figures }) => {
       const figure = figures.measures[measure]
-      if (figure === undefined) return []
-      return { ...figure, label: `${measure}: ${name}` }
-    })
-    return pickWorstFigure(all) ?? []
-  })
+      return figure && !figures.other ? { ...figure, label: `${measure}: ${name}` } : []
+    }),
+  )
+  const worst = [unmet, ...byMeasure].flatMap((all) => pickWorstFigure(all) ?? [])
   return (
     worst.length > 0 &&
     html`<p class="about">The results that are closest to their limits, or beyond them:</p>${renderTiles(worst)}`
@@ -63,7 +75,7 @@ export function renderOverview(rows: readonly OverviewRow[]): Html {
   return html`${rows.length > FEW && renderFilter(rows)}<table class="overview">
   <thead><tr>${[...columns, ...(hasTrends ? ['Earlier runs'] : [])].map((name) => html`<th>${name}</th>`)}</tr></thead>
   <tbody>${rows.map(renderRow)}</tbody>
-</table><p class="footnote">${listFootnotes(rows.map(({ figures }) => figures))}</p>`
+</table><p class="footnote">${listFootnotes(rows.map(({ figures }) => figures)).join('; ')}</p>`
 }
 
 function renderFilter(rows: readonly OverviewRow[]): Html {
@@ -95,7 +107,7 @@ function renderTrend({ recent }: News): Html | false {
   const longestMs = Math.max(1, ...recent.map(({ recoveryMs = 0 }) => recoveryMs))
   const bars = recent.map(({ result, started, recoveryMs }) => {
     const day = started && formatDate(started, { day: 'numeric', month: 'short' })
-    const text = `${day}: ${result}${recoveryMs ? `, ${formatMs(recoveryMs)}` : ''}`
+    const text = `${day}: ${result}${recoveryMs ? `, ${formatMs(recoveryMs)} measured` : ''}`
     const height = recoveryMs ? Math.ceil((100 * recoveryMs) / longestMs) : 40
     return html`<i class="${result}" style="--height:${height}%" title="${text}"></i>`
   })

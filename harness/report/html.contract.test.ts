@@ -149,6 +149,15 @@ describe.each([1280, 390])('at a width of %d px', (width) => {
     },
   )
 
+  test('a long name, such as that of a KMS key, does not widen the page', async () => {
+    const run = writeRun(mkdtempSync(join(folder, 'one-')), [
+      readKeptRun('snapshot-test-with-token'),
+    ])
+    const path = await writeReport(await readExampleRun(run))
+    const page = await openPage(browser, path, { viewport: { width, height: 800 } })
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width)
+  })
+
   test('the first screen of one scenario has its tiles and its timeline, and no overview', async () => {
     const page = await open('full-restore')
     const tiles = (await page.locator('.tiles').innerText()).replaceAll(/\s+/g, ' ')

@@ -9,7 +9,7 @@ import {
   listHeadlinePhrases,
 } from '../verdict/caveats.ts'
 import { isPass, type RunFile, type ScenarioResult } from '../verdict/record/run-file.ts'
-import { listFurtherCaveats } from './content.ts'
+import { listFurtherCaveats, listFurtherProblems } from './content.ts'
 import { listFailureSections } from './failure.ts'
 import { findMainFigures, type MainFigures } from './figures.ts'
 import { compareWithEarlier, type News } from './news.ts'
@@ -108,11 +108,12 @@ export function buildOverview(run: Run) {
 /** The first row that did not pass for one reason, with the names of all that share the reason. */
 export type Failure = OverviewRow & { readonly names: string }
 
-/** Groups the rows by their reason, because one broken procedure can fail half of a night. */
+/** Groups the rows that have the same problems, because one broken procedure can fail half of a night. */
 function groupFailures(rows: readonly OverviewRow[]): readonly Failure[] {
   const groups = Map.groupBy(
     rows.filter(({ result }) => !isPass(result)),
-    ({ result, scenario }) => `${result} ${scenario.verdict.because}`,
+    ({ result, scenario: { verdict } }) =>
+      [result, verdict.because, ...listFurtherProblems(verdict)].join(),
   )
   return [...groups.values()].map((same) => {
     const [first] = same as [OverviewRow]

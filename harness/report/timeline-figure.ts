@@ -75,7 +75,7 @@ export async function renderTimeline(scenario: ScenarioRun): Promise<Html | unde
     ${host.length > 0 && html`<div class="row tall"><span>Host CPU</span><span><i class="own"></i>in use <i class="foreign"></i>by other programs</span></div>`}
     <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 ${limits.length > 0 && html`<i class="target"></i>p99 limit `}<em>· successful requests of ${sender} in each second, log scale${limits.length > 0 && '; the limit judges a whole period'}</em></span></div>
     <div class="row tall"><span>Requests/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed</span></div>
-    <div class="row axis"><span>Since ${faults.length > 0 ? 'the fault' : 'the start'}</span></div>
+    <div class="row axis"><span>Since ${['the start', 'the fault'][faults.length] ?? 'the first fault'}</span></div>
   </div>
 </figure>
 <p class="hint"><span>Drag to zoom. Click a step for its commands, or a moment for its logs.</span> <button hidden>Reset zoom</button></p>`
@@ -189,7 +189,7 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
       bar(fault.issued, findEnd(fault), 'fault', ...nameFault(fault, timeline)),
     ),
     Runbook: buildProcedureBars(steps),
-    'Its steps': steps.map(({ number, title, from, to, outcome }, step) => ({
+    'Runbook steps': steps.map(({ number, title, from, to, outcome }, step) => ({
       ...bar(from, to, outcome === 'failed' ? 'bad' : 'step', `${number} ${title}`, `${number}`),
       step,
     })),

@@ -19,6 +19,7 @@ import {
 import { inRestored, type Spoil, withObjectives } from '../../../tests/records/spoil.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { rto } from '../../project/objective-factories.ts'
+import { toFigure } from '../../report/figures.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
 import { type InstanceName, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
 import type { Event } from '../../verdict/record/record.ts'
@@ -130,8 +131,30 @@ test('an instance misses the RTO that Vault meets', () => {
     late,
   )
   expect(reasons).toEqual(['slow-recovery'])
-  expect(because).toMatch(/^The application shop, started after the backup, .*; the RTO is/)
+  expect(because).toMatch(
+    /^Application RTO missed: 4 min 48 s \(limit 4 min 44 s\); .* after the backup/,
+  )
   expect(because).not.toContain('Vault itself')
+})
+
+test.each([
+  [29, { result: 'met', value: '5 min 8 s', limit: '10 min' }],
+  [34, { result: 'missed', value: '34.5 s', limit: '30 s' }],
+  [Infinity, { result: 'missed', value: 'more than 39.5 s', limit: '30 s' }],
+])('the tile of an instance that takes %d s shows the limit that decides', (seconds, figure) => {
+  const late = application(withNewer(backAfter(seconds)))
+  const rows = rowsOf(judgeSpoiled(inRestored, withObjectives(rto('10min')), late))
+  expect(rows.map(toFigure)[1]).toMatchObject(figure)
+})
+
+test('an instance that misses both of its limits has both in its reason and its tile', () => {
+  const late = application(withNewer(backAfter(34)))
+  const verdict = judgeSpoiled(inRestored, withObjectives(rto('5min')), late)
+  expect(verdict.because).toMatch(/5 min 13 s \(limit 5 min\); .* 34.5 s .* \(limit 30 s\)/)
+  expect(rowsOf(verdict).map(toFigure)[1]).toMatchObject({
+    label: 'Recovery delay of shop, started after the backup',
+    note: 'RTO 5 min 13 s (limit 5 min; 4 min of it assumed)',
+  })
 })
 
 test('an instance is not blamed for an RTO that Vault has missed', () => {

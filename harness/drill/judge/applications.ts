@@ -1,6 +1,7 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
+import { formatLimit } from '../../verdict/judge/describe-objective.ts'
 import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
@@ -37,7 +38,7 @@ export function judgeApplications(
     .filter((each) => each.kind === 'recovery')
     .filter(({ includesManualSteps, isInformational }) => includesManualSteps && !isInformational)
     .toSorted((a, b) => a.withinMs - b.withinMs)
-  // Each downtime has the tightest RTO of its step. The row shows the widest of all.
+  // Each downtime has the tightest RTO of its step. A row without a downtime shows the widest.
   const rto = rtos.at(-1)
   const limits = { delayMs: objective.withinMs, rtos }
   return (plan.applications ?? []).flatMap(({ name }) =>
@@ -56,10 +57,22 @@ export function judgeApplications(
         source: (rto ?? objective).source,
         ...judged,
         isInformational: objective.isInformational ?? judged.isInformational ?? false,
-        ...(judged.because && { because: `the application ${label}, ${judged.because}` }),
+        ...(judged.because && {
+          because: `${formatLead(judged)}the application ${label}, ${judged.because}`,
+        }),
       }
     }),
   )
+}
+
+/** Begins the reason of a miss with each time that is too long, and its limit. */
+function formatLead(judged: Judgement): string {
+  const { result, measured, value = 0, limit = Infinity, target, delay, hasEnded } = judged
+  if (result !== 'missed') return ''
+  const ofRto = value > limit ? `application RTO missed: ${measured}${formatLimit(target)}; ` : ''
+  if (delay === undefined) return ofRto
+  const time = (hasEnded === false ? unended : duration)(delay.value).measured
+  return `${ofRto}application recovery missed: ${time} after the repair${formatLimit(formatMs(delay.limit))}; `
 }
 
 const buildResultId = (application: string, instance: InstanceName): string =>
@@ -204,10 +217,13 @@ function judgeDowntime(
   const start = fault ? 'the fault' : 'its first failed check'
   const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : start}`
   const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
-  const limit =
-    rto !== undefined && total > rto.withinMs && to - since <= delayMs
-      ? `the RTO is ${formatMs(rto.withinMs)}`
-      : `the limit is ${formatMs(delayMs)}`
+  const delay = { value: Math.max(0, to - since), limit: delayMs }
+  const isDelayed = delay.value > delayMs
+  const deciding = {
+    ...(rto && { target: formatMs(rto.withinMs), limit: rto.withinMs }),
+    ...((isDelayed || rto === undefined) && { delay }),
+  }
+  const allowed = isDelayed ? ` (limit ${formatMs(delayMs)} after the repair)` : ''
   const weigh = (missed: Judgement): Judgement => {
     const rtoMs = rto?.withinMs ?? Infinity
     if (added.assumedMs >= rtoMs) return missed
@@ -221,24 +237,24 @@ function judgeDowntime(
     return pickWorst(weighed) ?? missed
   }
   if (isOpen) {
-    const about = { ...unended(total), detail: `still down ${lag}; ${limit}` }
-    const because = `was still down ${lag}; ${limit}; ${explain(instance, facts)}`
+    const about = { ...unended(total), ...deciding, detail: `still down ${lag}${allowed}` }
+    const because = `was still down when the run ended; ${explain(instance, facts)}`
     return overMs > 0
       ? weigh({ result: 'missed', reason: 'no-recovery', ...about, because })
       : { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }
-  const detail = added.assumedMs > 0 ? `${lag}; ${describeSum(measuredMs, added)}` : lag
+  const detail = `${lag}${allowed}${added.assumedMs > 0 ? `; ${describeSum(measuredMs, added)}` : ''}`
   const { assumedMs } = added
-  const about = { ...duration(total), detail, ...(assumedMs > 0 && { assumedMs }) }
+  const about = { ...duration(total), ...deciding, detail, ...(assumedMs > 0 && { assumedMs }) }
   if (overMs <= 0) {
     const met: Judgement = { result: 'met', ...about }
     return rto === undefined ? met : requireStepDurations(met, added)
   }
   const forVault = findAddedTime(facts, { from, to: vaultBack })
   const vaultMs = forVault.end - from + forVault.assumedMs
-  const isVaultLate = to - since <= delayMs && vaultMs > (rto?.withinMs ?? Infinity)
+  const isVaultLate = !isDelayed && vaultMs > (rto?.withinMs ?? Infinity)
   const why = isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)
-  const because = `recovered too late: in ${formatMs(total)}, which is ${lag}; ${limit}; ${why}`
+  const because = `recovered ${lag}; ${why}`
   return weigh({ result: 'missed', reason: 'slow-recovery', ...about, because })
 }
 

@@ -1,5 +1,5 @@
-import { describePeriod } from '../../verdict/judge/describe-objective.ts'
-import { isEnforcedIn } from '../../verdict/record/objectives.ts'
+import { describeObjective, describePeriod } from '../../verdict/judge/describe-objective.ts'
+import { isEnforcedIn, isOfLoad, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { LatencyRow } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
 import { WARM_UP_MS } from './latency.ts'
@@ -10,19 +10,32 @@ export function tabulateLatencies({ plan, load, timeline }: Facts): readonly Lat
   const warm = (load[0]?.at ?? 0) + WARM_UP_MS
   const responses = load.filter((line) => 'ms' in line).filter(({ at }) => at >= warm)
   return timeline.periods.flatMap((period) => {
-    const isEnforced = plan.objectives.some(
-      (each) => !each.isInformational && isEnforcedIn(each, period),
-    )
+    const enforced = plan.objectives
+      .filter(isOfLoad)
+      .filter((each) => !each.isInformational && isEnforcedIn(each, period))
     const own = responses.filter(({ at }) => isInside(period, at))
-    return [...Map.groupBy(own, ({ operation }) => operation)]
-      .toSorted(([a], [b]) => a.localeCompare(b))
-      .map(([operation, all]) => {
-        const times = all.flatMap(({ ok, ms }) => (ok ? ms : [])).sort((a, b) => a - b)
-        const [p50, p95, p99] = [0.5, 0.95, 0.99].map(
-          (share) => times[Math.ceil(share * times.length) - 1],
-        )
-        const counts = { requests: all.length, failed: all.length - times.length }
-        return { period: describePeriod(period), isEnforced, operation, ...counts, p50, p95, p99 }
-      })
+    if (own.length === 0) return []
+    const groups = [...Map.groupBy(own, ({ operation }) => operation)].toSorted(([a], [b]) =>
+      a.localeCompare(b),
+    )
+    return [[undefined, own] as const, ...groups].map(([operation, all]) => {
+      const times = all.flatMap(({ ok, ms }) => (ok ? ms : [])).sort((a, b) => a - b)
+      const [p50, p95, p99] = [0.5, 0.95, 0.99].map(
+        (share) => times[Math.ceil(share * times.length) - 1],
+      )
+      const counts = { requests: all.length, failed: all.length - times.length }
+      const limits = enforced
+        .filter((each) => (each.kind === 'latency' ? each.operation : undefined) === operation)
+        .map(describeLimit)
+      const names = { period: describePeriod(period), operation: operation ?? 'all' }
+      return { ...names, limits, ...counts, p50, p95, p99 }
+    })
   })
+}
+
+/** A threshold keeps its name, which has the tags of the requests that it counts. */
+function describeLimit(objective: ObjectiveOf<'latency' | 'errors'>): string {
+  if (objective.threshold) return objective.id
+  const measure = objective.kind === 'latency' ? `p${objective.percentile}` : 'errors'
+  return `${measure} ≤ ${describeObjective(objective).target}`
 }

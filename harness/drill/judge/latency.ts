@@ -61,6 +61,7 @@ export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
         ...judgement,
         because: because && `${because} (${name})`,
         detail: [where, detail].flat().join('; '),
+        scope: periods.length > 1 ? `worst of ${periods.length} SLO periods` : name,
       },
     ]
   })

@@ -163,6 +163,10 @@ const ObjectiveResult = StoredObjective.extend({
   detail: z.string().optional(),
   /** What an RTO consists of, in order. Set only if a procedure ran during the outage. */
   parts: list(TimePart).optional(),
+  /** What an SLO has judged, if that is not the whole run: `worst of 5 SLO periods`. */
+  scope: z.string().optional(),
+  /** How long an application took after the repair. Set if this limit decides, and not the RTO. */
+  delay: z.strictObject({ value: Ms, limit: Ms }).optional(),
   /** When the limit was used up, if assumed time, an alert or an earlier step may have moved that. */
   limitAt: Ms.optional(),
   /** The objective is a time that was missed on a busy host. */
@@ -306,11 +310,11 @@ const Cause = z.strictObject({
 })
 export type Cause = z.infer<typeof Cause>
 
-/** The requests of one operation in one period. The percentiles leave out failed requests. */
+/** The requests of one operation, or of `all`, in one period. The percentiles leave out failed requests. */
 const LatencyRow = z.strictObject({
   period: z.string(),
-  /** Whether an SLO applies in the period. */
-  isEnforced: z.boolean(),
+  /** The enforced limits for these requests, such as `p99 ≤ 50 ms`. */
+  limits: list(z.string()),
   operation: z.string(),
   requests: z.number(),
   failed: z.number(),
