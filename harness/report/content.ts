@@ -106,7 +106,9 @@ export const listFurtherProblems = (verdict: Verdict): readonly string[] =>
     .main.filter(({ result }) => result !== 'met')
     .flatMap((each) => {
       const name = (why: string) =>
-        isSentence(each) || why.startsWith(each.label) ? why : `${each.label}: ${why}`
+        isSentence(each) || each.kind === 'application' || why.startsWith(each.label)
+          ? why
+          : `${each.label}: ${why}`
       return explainObjective(each, verdict).map((why) => `${chooseMark(each)} ${name(why)}`)
     })
 

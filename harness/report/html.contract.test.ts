@@ -9,6 +9,8 @@ import { openPage, startBrowser } from '../../tests/support/browser.ts'
 import { readExampleRun, writeExampleRun } from '../../tests/support/example-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
+import { readRun } from './read-run.ts'
 import { writeReport } from './report.ts'
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
@@ -153,7 +155,7 @@ describe.each([1280, 390])('at a width of %d px', (width) => {
     const run = writeRun(mkdtempSync(join(folder, 'one-')), [
       readKeptRun('snapshot-test-with-token'),
     ])
-    const path = await writeReport(await readExampleRun(run))
+    const path = await writeReport(await readRun(run, KINDS))
     const page = await openPage(browser, path, { viewport: { width, height: 800 } })
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width)
   })

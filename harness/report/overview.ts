@@ -149,7 +149,8 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
     missing > 0 && worst !== 'passed' && `There is no result for ${missing}.`,
-    again > 0 && `${again} ran again, because the first attempt was stopped or the host was busy.`,
+    again > 0 &&
+      `${count(again, 'scenario')} ran again, because the first attempt was stopped or the host was busy.`,
     leftOut.length > 0 && `The host could not run ${leftOut.join(', ')}.`,
     others > 0 && `Not applicable, and so not tested: ${count(others, 'scenario')}.`,
     skipped > 0 &&
