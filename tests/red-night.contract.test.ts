@@ -13,10 +13,15 @@ import { runShell, shell } from './support/run-shell.ts'
 const folder = join(CHECKOUT, 'reports/red-night')
 const RUN = 'vault-drill run --parallel 1'
 const COMMIT = 'git -c user.name=Ada -c user.email=ada@example.com commit -qam change --allow-empty'
-/** Takes all cores for 3 s after the fault of each attempt. Real-time priority needs root. */
+/**
+ * Takes all cores for 3 s after the fault of each attempt. Real-time priority needs root. The stall
+ * can cause an election, so ordinary processes compete for the CPU until that has ended.
+ */
 const NEIGHBOUR = `exec > >(while IFS= read -r line; do
   echo "$line"
-  [[ $line == *'seen: '* ]] && for core in $(seq $(nproc)); do
+  [[ $line == *'seen: '* ]] || continue
+  for core in $(seq $(nproc)); do
+    timeout 20 sh -c 'while :; do :; done' &
     chrt -f 2 timeout 3 chrt -f 1 sh -c 'while :; do :; done' &
   done
 done)`

@@ -89,3 +89,13 @@ test('the tiles of a scenario with a failed step show that, and no RTO', () => {
   const results = listTileFigures(judgeRun(record)).map(({ result }) => result)
   expect(results).toEqual(['missed', 'met'])
 })
+
+test('a failure names the host only if most of its missed time was disturbed', () => {
+  const stalled = readKeptRun('busy-election-after-stall')
+  expect(judgeRun(stalled).cause?.host).toMatch(/^The host was busy: it stalled/)
+  const host = stalled.host.map((each) => (each.at > 34_000 ? { ...each, foreign: 0 } : each))
+  expect(judgeRun({ ...stalled, host })).toMatchObject({
+    result: 'failed',
+    cause: { host: undefined },
+  })
+})

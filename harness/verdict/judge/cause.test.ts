@@ -26,7 +26,11 @@ test.each([
   ['failed', 'unexplained-outage', false],
 ] as const)('a result %s for the reason %s names a busy host: %s', (result, reason, isNamed) => {
   const record = { ...checkRecord('a'), host: threeSeconds({ idle: 0 }) }
-  const { host } = findCause(record, { result, because: '', reasons: [reason] }, undefined)
+  const { host } = findCause(
+    record,
+    { result, because: '', reasons: [reason] },
+    { ending: undefined, objectives: [] },
+  )
   expect(host !== undefined).toBe(isNamed)
 })
 
@@ -40,6 +44,8 @@ test.each([
     const events = [{ at, type: 'phase', name }] as const
     const record = { ...checkRecord('a'), events, host: threeSeconds({ idle: 0 }) }
     const verdict = { result: 'inconclusive', because: '', reasons: ['limit-inside'] } as const
-    expect(findCause(record, verdict, undefined).host !== undefined).toBe(isNamed)
+    expect(
+      findCause(record, verdict, { ending: undefined, objectives: [] }).host !== undefined,
+    ).toBe(isNamed)
   },
 )

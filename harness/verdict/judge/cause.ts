@@ -9,12 +9,18 @@ import { ofType } from './timeline.ts'
 export function findCause(
   record: RunRecord,
   { result, because, reasons: [reason] }: Pick<Verdict, 'result' | 'because' | 'reasons'>,
-  ending: Ending | undefined,
+  { ending, objectives }: Pick<Verdict, 'objectives'> & { readonly ending: Ending | undefined },
 ): Cause {
   const [last] = ofType(record.events, 'last-pass')
   const isEnding = ending !== undefined && toSentence(ending.because) === because
   const isTimeout = isEnding && ending.kind === 'timeout'
-  const mayBeHost = result !== 'failed' && (isTimeout || HOST_REASONS.includes(reason))
+  // A stall can cause an election that outlasts it. The miss then stands, but the reader must know.
+  const mayBeHost =
+    result === 'failed'
+      ? objectives.some(
+          (each) => each.wasMostlyDisturbed && !each.isInformational && each.reason === reason,
+        )
+      : isTimeout || HOST_REASONS.includes(reason)
   // Starting a cluster saturates most hosts, which says nothing about a later measurement.
   const started = ofType(record.events, 'phase').find(({ name }) => name === 'steady')?.at ?? 0
   const samples = record.host.filter(({ at }) => at > started)

@@ -88,7 +88,7 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
     ...assessment.details,
     ...conclusion,
     ...(conclusion.result !== 'passed' && {
-      cause: findCause(record, conclusion, assessment.ending),
+      cause: findCause(record, conclusion, assessment),
     }),
     objectives,
     timeline,

@@ -32,7 +32,7 @@ const overlap = (a: Span, b: Span): number =>
 
 /**
  * Returns when the hypervisor or other programs took the CPU, as ordered spans that do not overlap.
- * Each span is extended by the time that was taken, in which the cluster works off its backlog.
+ * Each sample is extended by the time that was taken, in which the cluster works off its backlog.
  */
 export function findDisturbances(host: readonly HostSample[]): readonly Span[] {
   const spans: Span[] = []
@@ -82,10 +82,11 @@ export function weighMiss<Judged extends Miss>(
 ): Judged {
   if (!['missed', 'failed'].includes(judged.result) || !wasBusy(host, time)) return judged
   const disturbedMs = measureDisturbed(host, time)
-  const isEnough = judged.hasEnded !== false || isMostlyDisturbed(host, time)
+  const wasMostlyDisturbed = isMostlyDisturbed(host, time)
+  const isEnough = judged.hasEnded !== false || wasMostlyDisturbed
   return disturbedMs > 0 && disturbedMs >= excessMs && isEnough
     ? blameDisturbance(judged, `${formatMs(disturbedMs)} of that time`)
-    : { ...judged, wasHostBusy: true }
+    : { ...judged, wasHostBusy: true, ...(wasMostlyDisturbed && { wasMostlyDisturbed }) }
 }
 
 /** Makes a miss inconclusive. @param amount a phrase such as `3 s of that time` */

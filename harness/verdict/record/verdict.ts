@@ -171,6 +171,8 @@ const ObjectiveResult = StoredObjective.extend({
   limitAt: Ms.optional(),
   /** The objective is a time that was missed on a busy host. */
   wasHostBusy: z.literal(true).optional(),
+  /** Most of that time was disturbed, but too little to explain the miss by the rule for noise. */
+  wasMostlyDisturbed: z.literal(true).optional(),
   /** Why the objective is missed or inconclusive. */
   because: z.string().optional(),
 })
