@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import chalk from 'chalk'
 import { NO_MLOCK } from '../cluster/vault/adapt-config.ts'
 import { products } from '../cluster/vault/products.ts'
-import { listWeaknesses } from '../cluster/vault/weaknesses.ts'
+import { describeSelfInitialization, listWeaknesses } from '../cluster/vault/weaknesses.ts'
 import { pickImages, type RunImages } from '../drill/clusters.ts'
 import { readCatalogue } from '../drill/plan/catalogue.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
@@ -44,6 +44,8 @@ export async function printWeaknesses(system: System): Promise<void> {
   // Missing telemetry or alert entries make a scenario wait for a correction, and hide no warning.
   const lenient = { ...system, cluster: { ...cluster, config: undefined, alerts: undefined } }
   const on = cluster.target ? ` --on ${cluster.target}` : ''
+  const secondCluster = cluster.nodes > 1 && describeSelfInitialization(cluster.config)
+  if (secondCluster) print(`${chalk.yellow('warning')} ${secondCluster}.`)
   for (const { scenario: command, text } of listWeaknesses(servers)) {
     const [name = ''] = command.split(' ')
     const scenario = scenarios.get(name)

@@ -15,7 +15,7 @@ import { formatStepNote } from '../runbook/describe-procedure.ts'
 import { formatProposedEntries, mergeProposedEntries } from '../runbook/import/findings.ts'
 import { type FileImport, importFile } from '../runbook/import/import-file.ts'
 import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
-import { resolveRunbook, SNAPSHOT_CHECKS, splitHeading } from '../runbook/user-runbook.ts'
+import { resolveAnsweredRunbook, SNAPSHOT_CHECKS, splitHeading } from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
 import type { Choice } from './ask-import.ts'
 import { print } from './print.ts'
@@ -84,7 +84,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
 async function printScenarios({ replaces }: FileImport, project: Project, { on }: Options) {
   if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
   const { scenarios } = await readCatalogue([], project)
-  const runbook = resolveRunbook(project)
+  const runbook = resolveAnsweredRunbook(project)
   const [first, ...others] = findScenariosRunning(replaces, scenarios).filter((name) => {
     const scenario = scenarios.get(name) as Scenario
     return findUnmetNeed(getTarget(on), scenario, runbook) === undefined

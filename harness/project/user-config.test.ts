@@ -110,3 +110,9 @@ test('a refused setting is found beside one whose name is no regular expression'
   const config = read(`${RAFT}ui = 3\n"a(" = 1${LISTENER}`)
   expect(findMentionedSetting(config, 'cannot parse ui')).toMatchObject({ name: 'ui', line: 2 })
 })
+
+test('the key "type" of a listener takes precedence over its label', () => {
+  const listener = { main: { type: 'tcp', address: ':8300' }, tcp: { type: 'unix', address: '/a' } }
+  const config = read(JSON.stringify({ listener, storage: { raft: { path: '/data' } } }))
+  expect(listListeners(config)).toMatchObject([{ port: 8300 }])
+})

@@ -118,7 +118,10 @@ export function listListeners(config: Parent): readonly Listener[] {
   const apiPort = parsePort(findSettingValue(config, 'api_addr')) ?? 8200
   const rank = ({ role, isLoopback, port }: Listener) =>
     (role?.includes('metrics') ? 4 : 0) + (isLoopback ? 2 : 0) + (port === apiPort ? 0 : 1)
-  const blocks = findSettings(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
+  // With the key `type`, the label is only a name. NixOS writes listeners that way.
+  const isTcp = (block: ConfigSetting) =>
+    (findSettingValue(block, 'type') ?? block.labels[0]) === 'tcp'
+  const blocks = findSettings(config, 'listener').filter(isTcp)
   return blocks.map(readListener).sort((a, b) => rank(a) - rank(b))
 }
 

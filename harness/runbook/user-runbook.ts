@@ -4,6 +4,7 @@ import { suggestName } from '../lib/nearest.ts'
 import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project.ts'
+import { GAP } from '../project/yaml-file.ts'
 import type {
   Product,
   RunbookPlan,
@@ -89,7 +90,7 @@ export function resolveRunbook(project: Project): UserRunbook {
     const { file, run, 'manual-time': manualMs, ...settings } = entry
     if (file && run) refuse('a procedure has either "file" or "run", not both')
     if (!file && !run && !inFolder.includes(name))
-      refuse(`there is no ${name}.md; give "file" or "run" a value`)
+      refuse(`"file" and "run" are missing or still ${GAP}, and there is no ${name}.md`)
     const source = run
       ? toProgram(run, 'procedures', name, 'run')
       : findFile(folder, file ?? pageOf(name), refuse)
@@ -103,6 +104,20 @@ export function resolveRunbook(project: Project): UserRunbook {
     return [name, procedure] as const
   })
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
+}
+
+/**
+ * Like {@link resolveRunbook}, but leaves out each procedure whose file or command is still an open
+ * question, so that another procedure can be imported meanwhile.
+ */
+export function resolveAnsweredRunbook(project: Project): UserRunbook {
+  const { folder = '.' } = project.runbook
+  const answered = Object.entries(project.runbook.procedures).filter(([name, entry]) => {
+    const { file, run }: ProcedureEntry = entry
+    return file ?? run ?? existsSync(join(folder, `${name}.md`))
+  })
+  const procedures = Object.fromEntries(answered)
+  return resolveRunbook({ ...project, runbook: { ...project.runbook, procedures } })
 }
 
 type ProcedureEntry = Exclude<Project['runbook']['procedures'][string], { file: string }>

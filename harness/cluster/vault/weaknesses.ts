@@ -105,6 +105,16 @@ export const listWeaknesses = (servers: Servers) =>
     [...new Set(find(servers))].flatMap((text) => (text ? { scenario, text } : [])),
   )
 
+/**
+ * Warns of OpenBao's self-initialization, which no scenario can show. Seen with OpenBao 2.7.2, and
+ * reported as openbao/openbao#3652.
+ */
+export function describeSelfInitialization(config: UserConfig | undefined): string | undefined {
+  const [block] = findSettings(config, 'initialize')
+  if (config === undefined || block === undefined) return undefined
+  return `${config.file}:${block.line}: with an "initialize" block, a node with an empty disk can ignore retry_join and start a second cluster. The sandbox leaves the block out, so no drill shows that. Remove the block once the cluster exists`
+}
+
 /** Returns the weaknesses that a scenario shows, each after a semicolon, to explain a failure. */
 export const quoteWeaknesses = (scenario: keyof typeof WEAKNESSES, servers: Servers): string =>
   listWeaknesses(servers)

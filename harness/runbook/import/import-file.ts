@@ -5,7 +5,7 @@ import { listProcedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
 import { getProcedureByRole, guessReplacedProcedure, hasRole } from '../procedure-table.ts'
 import { DEFAULT_HOST } from '../programs.ts'
-import { resolveRunbook, splitHeading } from '../user-runbook.ts'
+import { resolveAnsweredRunbook, splitHeading } from '../user-runbook.ts'
 import {
   buildProcedureKeys,
   deduplicateFindings,
@@ -51,7 +51,7 @@ export function importFile(
   { as, operator = DEFAULT_HOST }: Options = {},
 ): FileImport {
   const { file: path, heading } = splitHeading(reference)
-  const runbook = resolveRunbook(project)
+  const runbook = resolveAnsweredRunbook(project)
   const file = relative(dirname(runbook.project), path)
   if (proposeCommand(path, file)) return importProgram(path, file, project, { as, operator })
   const parts = readProgram({ path }) ? [] : readParts(readMarkdown(path))
@@ -113,7 +113,7 @@ function importProgram(
   project: Project,
   { as, operator }: Required<Options>,
 ): FileImport {
-  const runbook = resolveRunbook(project)
+  const runbook = resolveAnsweredRunbook(project)
   const text = readMarkdown(path)
   const [listed, settings] =
     Object.entries(runbook.procedures).find(([name, { run }]) => {

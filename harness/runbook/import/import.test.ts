@@ -431,7 +431,7 @@ describe('the section', () => {
 })
 
 test('the proposals are added to the project file, and its comments stay', () => {
-  const project = projectWith(sh('sudo systemctl start vault\nvault status\nvault secrets list'))
+  const project = projectWith(sh('vault status\nsudo systemctl start vault\nvault secrets list'))
   expect(project.steps).toThrow()
   const { findings } = project.import()
   writeFileSync(
@@ -443,6 +443,21 @@ test('the proposals are added to the project file, and its comments stay', () =>
   expect(parse(merged)).toMatchObject(parse(formatProposedEntries(findings).join('\n')))
   expect(parse(merged).runbook).toMatchObject({ 'may-fail': { 'vault status': [2] } })
   expect(project.steps()).toMatchObject([{ host: 'down' }])
+})
+
+test.each([
+  ['sudo systemctl start vault\nvault status'],
+  ['vault status\nsudo systemctl start vault\nvault status\nvault secrets list'],
+])('no entry is proposed that would hide the final check of %j', (commands) => {
+  const { findings } = projectWith(sh(commands)).import()
+  expect(formatProposedEntries(findings).join()).not.toContain('may-fail')
+})
+
+test('an open question about one procedure stops a run, but not the import of another', () => {
+  const procedures = { backup: { run: 'UNANSWERED' } }
+  const project = projectWith(sh('id'), {}, { procedures })
+  expect(project.import().procedure.steps).toHaveLength(1)
+  expect(project.steps).toThrow(/runbook\.procedures\.backup: .*UNANSWERED/)
 })
 
 test('no name of the site is copied from the procedure', () => {

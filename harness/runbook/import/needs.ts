@@ -7,7 +7,7 @@ import { listProcedureNames } from '../built-in.ts'
 import { readProcedureTexts, resolveScriptPath } from '../files.ts'
 import { ENVIRONMENT } from '../lint.ts'
 import type { Procedure, Step } from '../procedure.ts'
-import { hasNeed } from '../procedure-table.ts'
+import { hasNeed, hasRole } from '../procedure-table.ts'
 import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import {
@@ -124,7 +124,9 @@ function askForValue(text: string, line: number, key: 'substitutions' | 'environ
   return requireEntry(line, lacks, ['runbook', key, text], choices || 'VALUE')
 }
 
-/** Reports a procedure for lost hosts if neither it nor the site provisions new ones. */
+const PROVISIONS = /^[^#\n]*\b(terraform|tofu|lib\.sh)\b/m
+
+/** Reports a procedure for lost hosts that provisions no new ones, or uses a host before that. */
 export function findMissingHosts(
   procedure: Procedure,
   context: ImportContext,
@@ -136,9 +138,23 @@ export function findMissingHosts(
     readProcedureTexts(procedure).join('\n'),
     runbook.substitutions,
   )
-  if (/^[^#\n]*\b(terraform|tofu|lib\.sh)\b/m.test(executed)) return []
+  if (PROVISIONS.test(executed)) return findStepsOnLostHosts(procedure, context)
   const says = `hosts are lost before ${name}, and no step provisions new ones. Do they come back by themselves, with empty disks? If not, give a step "commands: terraform apply -auto-approve"`
   return requireEntry(procedure.steps[0]?.line ?? 1, says, ['site', 'replaces-hosts'], true)
+}
+
+/** Reports the steps that would run on a lost host, up to the step that provisions new hosts. */
+function findStepsOnLostHosts({ steps }: Procedure, context: ImportContext) {
+  const last = steps.findIndex(({ blocks }) =>
+    PROVISIONS.test(applySubstitutions(blocks.join('\n'), context.runbook.substitutions).executed),
+  )
+  const areAllLost = hasRole(context.name, 'restore')
+  return steps.slice(0, last + 1).flatMap(({ title, line, host, blocks }) => {
+    if (blocks.length === 0 || !(host === 'down' || (host && areAllLost))) return []
+    const says = `"${title}" runs on a host that is lost at that point. Where do you run it?`
+    const keys = buildProcedureKeys(context, 'steps', title, 'hosts')
+    return requireEntry(line, says, keys, 'operator')
+  })
 }
 
 /** Reports a program or script that the sandbox lacks. `procedure` is the text of all steps. */

@@ -69,19 +69,20 @@ export const PROPOSALS: readonly Proposal[] = [
   },
   {
     pattern: /^((?:vault|bao) status)\b/,
-    reason:
-      'the command exits with 2 on a sealed node. This entry also hides a final check that finds the node sealed',
-    example: 'vault status',
+    reason: 'the command exits with 2 on a sealed node, which a later command repairs',
+    example: 'vault status\nvault operator unseal "$1"',
     entry: ['runbook may-fail $1', [2]],
   },
   {
     pattern: /^(systemctl (?:status|is-active))\b/,
-    reason:
-      'the command exits with 3 for a stopped unit. This entry also hides a final check that finds it stopped',
-    example: 'systemctl status vault',
+    reason: 'the command exits with 3 for a stopped unit, which a later command repairs',
+    example: 'systemctl status vault\nsystemctl start vault',
     entry: ['runbook may-fail $1', [3]],
   },
 ]
+
+/** Commands after which a status check says whether the procedure has worked. */
+const REPAIRS = /\b(start|restart|up|unseal|init|join|restore|apply)\b/
 
 /** Proposes optional entries that a run probably needs and the project does not have yet. */
 export function propose(
@@ -90,10 +91,13 @@ export function propose(
   project: Project,
 ): readonly ImportFinding[] {
   const { calls } = readCalls(steps, context)
+  const finalChecks = calls.slice(calls.findLastIndex(({ all }) => REPAIRS.test(all)) + 1)
   const findings = calls.flatMap(({ all, text, line }) =>
     PROPOSALS.flatMap(({ pattern, reason, entry: [keys, value], isOpen = false }) => {
       const [found, group = ''] = pattern.exec(all) ?? []
       if (found === undefined) return []
+      // An entry of `may-fail` applies to each call of the command.
+      if (keys.includes('may-fail') && finalChecks.some((each) => pattern.test(each.all))) return []
       const fill = (each: string) =>
         each.replaceAll(/\$[01]/g, (name) => (name === '$0' ? text : group))
       const filled = typeof value === 'string' ? fill(value) : value

@@ -12,6 +12,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
 import { readIfFile, resolveScriptPath } from '../files.ts'
+import { listPrograms } from '../import/program.ts'
 import { type Procedure, type Step, shortenPath } from '../procedure.ts'
 import { findStub } from './table.ts'
 
@@ -22,6 +23,8 @@ export type UnsupportedCall = {
   /** The command as written in the file. */
   readonly text: string
   readonly error: Unsupported
+  /** The call came from a script file, in which no substitution applies. */
+  readonly isInProgram?: true
 }
 
 /**
@@ -60,15 +63,18 @@ export function checkStubCalls(
 
 /** Formats the error for an unsupported call: location, reason, and a project-file entry. */
 export function describeUnsupported(
-  { path, line, text, error }: UnsupportedCall,
+  { path, line, text, error, isInProgram }: UnsupportedCall,
   entry = path,
 ): string {
   const hosts = `runbook:\n  procedures:\n    ${parse(entry).name}:\n      hosts: down # or survivor, or the names of nodes`
   const declaration = error instanceof NotOnNode ? hosts : error.declaration
   const substitution = `runbook:\n  substitutions:\n    ${JSON.stringify(text)}: COMMAND`
+  const replace = isInProgram
+    ? `A program of this step called "${text}", and substitutions do not apply in programs. Change that call, or drill a copy of the program without it`
+    : `Add a substitution to the project file ("true" skips the command):\n${substitution}`
   const hint =
     declaration === undefined
-      ? `Add a substitution to the project file ("true" skips the command):\n${substitution}`
+      ? replace
       : `If the procedure is right, add to the project file:\n${declaration}`
   return `${shortenPath(path)}:${line}: ${error.message}\n${hint}`
 }
@@ -120,7 +126,9 @@ export function locateStubCall(
   const calls = commands.filter(({ text }) => program.test(text))
   const withAllWords = calls.filter(({ text }) => words.every((word) => text.includes(word)))
   const [only, second] = calls.length > 1 ? withAllWords : calls
-  return locate(path, step?.line ?? 1, only && !second ? only.text : words.join(' '))
+  const source = locate(path, step?.line ?? 1, only && !second ? only.text : words.join(' '))
+  const hasProgram = listPrograms(step?.blocks.join('\n') ?? '').length > 0
+  return hasProgram && calls.length === 0 ? { ...source, isInProgram: true } : source
 }
 
 /** Finds the first line with this text at or after line `start`. Falls back to `start`. */

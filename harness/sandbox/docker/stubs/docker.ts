@@ -33,10 +33,10 @@ const COMMON = {
   logs: { tail: '-n --tail=', since: '--since=', follow: '-f --follow' },
   cp: {},
 }
-const LIST = { all: '-a --all', quiet: '-q --quiet' }
+const LIST = { all: '-a --all', quiet: '-q --quiet', format: '--format=' }
 const DOCKER = {
   ...COMMON,
-  ps: { ...LIST, filter: '-f --filter=', format: '--format=' },
+  ps: { ...LIST, filter: '-f --filter=' },
   inspect: { format: '-f --format=' },
   exec: { ...EXEC, input: '-i --interactive', tty: '-t --tty' },
 }
@@ -202,6 +202,7 @@ function checkOptions(program: string, { verb, options, words }: Call, place: Pl
   readSince(since?.at(-1))
   readSignal(signal?.at(-1) ?? 'KILL')
   readVerb(`${program} exec -u`, user?.at(-1) ?? 'root', ['root', '0', place.site.user])
+  if (format?.at(-1) === 'json') throw new Unsupported(`"${program} ${verb}" prints no JSON`)
   for (const field of format?.at(-1)?.match(FIELD) ?? []) {
     readVerb(`${program} ${verb} --format`, field.replaceAll(' ', ''), FIELDS[verb] ?? [])
   }
