@@ -13,7 +13,8 @@ import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
-import type { Procedure } from '../runbook/procedure.ts'
+import { foreseeGaps } from '../runbook/import/foresee.ts'
+import { type Procedure, shortenPath } from '../runbook/procedure.ts'
 import { listPlannedSubstitutions } from '../runbook/user-shell.ts'
 import { describeSubstitution } from '../verdict/caveats.ts'
 import { describeObjective, describePeriod } from '../verdict/judge/describe-objective.ts'
@@ -52,6 +53,7 @@ function describeJob({ plan, scenario, runbook }: Job, target: Target): readonly
     Steps: scenario.steps.flatMap(describeScenarioStep),
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap(describeProcedure),
+    Gaps: procedures.flatMap((each) => describeGaps(each, runbook)),
     Substitute: [...new Set(substitutions.map(describeSubstitution))],
     Objectives: align(objectives.map(formatObjectiveCells)),
     Options: changes,
@@ -118,6 +120,11 @@ function describeProcedure(procedure: Procedure): readonly string[] {
     ...lines.flatMap((text) => text.split('\n')).map((line) => `  ${line}`),
   ]
 }
+
+const describeGaps = (procedure: Procedure, runbook: Job['runbook']): readonly string[] =>
+  (procedure.origin === 'user' && runbook ? foreseeGaps(procedure, runbook) : []).map(
+    ({ line, says }) => `${shortenPath(procedure.path)}:${line}: ${says}`,
+  )
 
 function formatObjectiveCells(objective: Objective): readonly string[] {
   const { label, target } = describeObjective(objective)

@@ -74,5 +74,8 @@ export class HostUnreachable extends Error {
 export const BIN = '/opt/drill/bin'
 export const PATH = `${BIN}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
 
+/** The CAs that programs on a host trust by default. */
+export const TRUST_STORE = '/etc/ssl/certs/ca-certificates.crt'
+
 /** The timeout of one procedure step. A single step may take as long as a whole RTO. */
 export const STEP_LIMIT_MS = minutes(30)

@@ -1,6 +1,6 @@
 /** Decides which of the user's files a procedure gets, and finds the files that it names. */
 
-import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { type File, HOME } from '../lib/files.ts'
 import type { Procedure, Step } from './procedure.ts'
@@ -44,6 +44,29 @@ export function readRunbookFiles(folder: string): readonly File[] {
       return { path: `${HOME}/runbook/${name}`, content, mode: mode & 0o777, mtime }
     })
 }
+
+/**
+ * Lists the files of a folder that {@link readRunbookFiles} leaves out, and that a text names. A
+ * folder that is left out counts as one file.
+ * @returns paths below `folder`
+ */
+export function listNamedLeftOut(folder: string, texts: readonly string[]): readonly string[] {
+  const code = texts.map((text) => text.replaceAll(/^\s*#.*/gm, '')).join('\n')
+  const named = new Set(listWords(code).flatMap((word) => word.replace(/\.+$/, '').split('/')))
+  const visit = (below: string): readonly string[] =>
+    readdirSync(join(folder, below), { withFileTypes: true }).flatMap((entry) => {
+      const path = join(below, entry.name)
+      if (NOT_OF_SITE.test(entry.name)) return []
+      if (entry.isDirectory() && !NOT_COPIED.test(entry.name)) return visit(path)
+      if (!named.has(entry.name)) return []
+      const isCopied = isSmallFile(join(folder, path), LARGEST_FILE_BYTES)
+      return isCopied && !NOT_COPIED.test(entry.name) ? [] : [path]
+    })
+  return visit('')
+}
+
+/** No procedure at a site reads the files of vault-drill. */
+const NOT_OF_SITE = /^(node_modules|reports|vault-drill\.yaml)$/
 
 /** Returns a procedure's commands, and the text of the files that they name. */
 export function readProcedureTexts({ before, steps, folders }: Procedure) {

@@ -1,8 +1,44 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
-import { findGap } from './gaps.ts'
+import { type EndedStep, findGap, hasRejectedCa } from './gaps.ts'
+import { listUnresolved } from './stubs/observations.ts'
 
 const FAILED = '`./job.sh` ended with exit status 1'
+
+const NOTHING = { output: '', programs: [], unresolved: [], leftOut: [], isCaRejected: false }
+const find = (step: Partial<EndedStep>) =>
+  findGap({ ...NOTHING, why: FAILED, ...step }, DEFAULT_NAMES)
+
+test.each([
+  [{ unresolved: ['vault-1', 'hc-ping.com'] }, 'no host hc-ping.com'],
+  [{ leftOut: ['.env'] }, 'names .env, which is not copied'],
+  [{ isCaRejected: true }, 'a TLS handshake failed'],
+])('a step that fails silently after %j has no verdict, unless it succeeds', (seen, message) => {
+  expect(find(seen)).toContain(message)
+  expect(find({ ...seen, why: undefined })).toBeUndefined()
+})
+
+test('a missing program is a gap even if the step goes on', () => {
+  expect(find({ programs: ['restic'], why: undefined })).toContain('no "restic"')
+})
+
+test("a name of the site that does not resolve is the procedure's problem", () => {
+  expect(find({ unresolved: ['vault.example.com'] })).toBeUndefined()
+})
+
+test('the search domains of a resolver add no name', () => {
+  const lookups = { aws: true, 'aws.lan': false, 'a.io.lan': false, 'a.io': false }
+  expect(listUnresolved(new Map(Object.entries(lookups)))).toEqual(['a.io'])
+})
+
+test.each([
+  ['10:00:01.000Z', 'unknown certificate authority', true],
+  ['09:59:59.000Z', 'unknown certificate authority', false],
+  ['10:00:01.000Z', 'expired certificate', false],
+])('whether a handshake at %s with "%s" counts for a step at 10:00', (time, alert, counts) => {
+  const log = `2026-01-01T${time} [INFO] http: TLS handshake error from 10.0.0.1:1: remote error: tls: ${alert}`
+  expect(hasRejectedCa(log, Date.parse('2026-01-01T10:00:00Z'))).toBe(counts)
+})
 
 test.each([
   ['./job.sh: line 3: restic: command not found\ndone', undefined, 'no "restic"'],
@@ -13,12 +49,12 @@ test.each([
   ['open /srv/backups/a.snap: no such file or directory', FAILED, 'no /srv/backups/a.snap'],
   ['curl: (6) Could not resolve host: hc-ping.com', FAILED, 'no host hc-ping.com'],
   ["ModuleNotFoundError: No module named 'boto3'", FAILED, 'no "boto3"'],
-  ['', '`curl -sf https://hc-ping.com/a` ended with exit status 6', 'no host hc-ping.com'],
+  ['error: no matches for kind "ExternalSecret"', FAILED, 'no kind ExternalSecret'],
   ['./job.sh: line 9: /usr/bin/mail: No such file or directory', FAILED, 'no /usr/bin/mail'],
   ['file descriptor 0 is not a terminal', FAILED, 'prompts for input'],
   ['Error: secret "backup-token" not found', FAILED, 'no secret "backup-token"'],
 ])('the output %j shows a gap of the sandbox', (output, why, message) => {
-  expect(findGap(output, why, DEFAULT_NAMES)).toContain(message)
+  expect(find({ output, why })).toContain(message)
 })
 
 test.each([
@@ -31,5 +67,5 @@ test.each([
   ['dial tcp: lookup vault.example.com: i/o timeout', FAILED],
   ["ls: cannot access '/srv/old': No such file or directory", undefined],
 ])('the output %j shows no gap', (output, why) => {
-  expect(findGap(output, why, DEFAULT_NAMES)).toBeUndefined()
+  expect(find({ output, why })).toBeUndefined()
 })

@@ -3,28 +3,48 @@ import { listSandboxAddresses } from '../cluster/regions.ts'
 import type { SiteNames } from '../verdict/record/plan.ts'
 import { PROGRAMS } from './programs.ts'
 
+/** What the sandbox has seen its hosts lack during one step. */
+export type Observed = {
+  readonly programs: readonly string[]
+  /** The names that DNS did not resolve. */
+  readonly unresolved: readonly string[]
+  /** A client has ended a TLS handshake with a server, because it does not know the sandbox's CA. */
+  readonly isCaRejected: boolean
+}
+
+export type EndedStep = Observed & {
+  readonly output: string
+  /** Why the step has failed, if it has. */
+  readonly why: string | undefined
+  /** The user's files that the step names, and that its host did not get. */
+  readonly leftOut: readonly string[]
+}
+
 /**
- * Recognizes in a step's output that the sandbox lacks something that the user's site may have. Such
- * a step says nothing about the procedure, so the run ends without a verdict.
- * @param why why the step has failed, if it has
+ * Finds something that the sandbox lacked in a step, and that the user's site may have. Such a step
+ * says nothing about the procedure, so the run ends without a verdict. The patterns cover what is
+ * not observed, such as commands in a pod or after `sudo`.
  * @returns what is missing, and how to provide it
  */
-export function findGap(
-  output: string,
-  why: string | undefined,
-  site: SiteNames,
-): string | undefined {
+export function findGap(step: EndedStep, site: SiteNames): string | undefined {
+  const { output, why } = step
   // A script may go on without the program, and then do only a part of its job.
-  const program = findGroup(MISSING_PROGRAM, output)
+  const program = step.programs[0] ?? findGroup(MISSING_PROGRAM, output)
   if (program) {
     return `the sandbox has no "${program}". Add its Debian package to runbook.tools, or replace the command`
   }
+  if (why !== undefined && step.leftOut[0]) return describeLeftOut(step.leftOut[0])
   const sourced = findGroup(MISSING_IN_SCRIPT, output)
   if (sourced && !isReproduced(sourced, site)) return describeMissing(sourced)
   if (why === undefined) return undefined
+  if (step.isCaRejected) {
+    return "a TLS handshake failed, because the client does not trust the sandbox's CA. If it reads your own CA file, declare that file's path as site.paths.ca, or replace it with $VAULT_CA_FILE"
+  }
   const end = output.trimEnd().split('\n').slice(-12).join('\n')
   const module = findGroup(MISSING_MODULE, end)
   if (module) return `the sandbox has no "${module}". Add its Debian package to runbook.tools`
+  const kind = findGroup(MISSING_KIND, end)
+  if (kind) return describeMissingKind(kind)
   if (/nodes are available/.test(end))
     return 'no host of the sandbox fits the pod. Remove its node selector, volume claim or storage request in runbook.substitutions'
   if (/:root\W+ unrecognized arn/.test(end))
@@ -32,8 +52,9 @@ export function findGap(
   if (PROMPTS.test(end) || why.startsWith('`read ')) {
     return 'the command prompts for input. Supply the answer with a pipe or a substitution, such as "vault operator unseal": vault operator unseal $(drill-value next-key-share)'
   }
-  const host = findGroup(UNKNOWN_HOST, end) ?? findGroup(SILENT_CURL, why)
-  if (host && !listSandboxAddresses(site).includes(host)) {
+  const named = findGroup(UNKNOWN_HOST, end) ?? findGroup(PUSHGATEWAY, why) ?? []
+  const [host] = listForeignHosts(step.unresolved.concat(named), site)
+  if (host) {
     return `the sandbox has no host ${host}. If it is a node or the load balancer, declare it in site.hosts or site.address. Otherwise replace it in runbook.substitutions, or in a program's files with runbook.setup`
   }
   const missing = findGroup(MISSING_PATH, end) ?? findGroup(MISSING_OBJECT, end)
@@ -41,14 +62,31 @@ export function findGap(
   return describeMissing(missing)
 }
 
+/** Leaves out the site's own names, which fail only because of a fault or a mistake. */
+export const listForeignHosts = (names: readonly string[], site: SiteNames): readonly string[] =>
+  names.filter((name) => !listSandboxAddresses(site).includes(name))
+
+/** Whether a server's log has a handshake since `sinceMs` that ended with the alert `unknown_ca`. */
+export const hasRejectedCa = (log: string, sinceMs: number): boolean =>
+  (log.match(/^.*TLS handshake error .* unknown certificate authority/gm) ?? []).some(
+    (line) => Date.parse(/\d{4}-\d\d-\d\dT[\d:.]+Z/.exec(line)?.[0] ?? '') >= sinceMs,
+  )
+
+export const describeLeftOut = (path: string): string =>
+  `the step names ${path}, which is not copied to the sandbox, because it is hidden, large, or may hold real secrets. Create it with test values in runbook.setup`
+
+export const describeMissingKind = (kind: string): string =>
+  `the sandbox's Kubernetes has no kind ${kind}. Drill a copy of the manifest without it, and create what it provides in runbook.setup`
+
 const describeMissing = (name: string): string =>
   `the sandbox has no ${name}. If your site has it, or its folder, create that in runbook.setup. Otherwise correct the procedure`
 
 const MISSING_PROGRAM = /: ([\w.+-]+): command not found$|: \d+: ([\w.+-]+): not found$/m
 const MISSING_IN_SCRIPT = /: line \d+: (\/\S+|(?:\.\/)?\.\w+): No such file or directory$/m
 const MISSING_MODULE = /(?:No module named|resolve module\/action|env:) ['‘]([\w.-]+)/
-/** curl ends with 6 for an unknown host. Only scenarios with monitoring have a Pushgateway. */
-const SILENT_CURL = /^`curl .*\/\/(?:(pushgateway)\b|([\w.-]+).* exit status 6$)/m
+const MISSING_KIND = /no matches for kind "(\w+)"/
+/** The name always resolves, but only scenarios with monitoring have a Pushgateway. */
+const PUSHGATEWAY = /^`curl .*\/\/(pushgateway)\b/m
 const PROMPTS = /is not a terminal|inappropriate ioctl|not a tty|terminal is required/i
 const UNKNOWN_HOST = /Could not resolve host: ([\w.-]+)|dial tcp: lookup ([\w.-]+)/
 const MISSING_PATH = /(?<![\w./])(\/[\w./@+-]+|(?:\.\/)?\.\w+)['’"]?: no such file or directory/i

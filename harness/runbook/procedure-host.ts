@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { HostUnreachable, loginAsRoot, type Shell, STEP_LIMIT_MS } from '../cluster/shell.ts'
 import type { OperatorHost } from '../cluster/target.ts'
-import type { File } from '../lib/files.ts'
+import { type File, HOME } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Product, Seal, SiteNames } from '../verdict/record/plan.ts'
 import { readRunbookFiles } from './files.ts'
@@ -16,6 +16,8 @@ export type ProcedureHost = Setting & {
   beginProcedure(procedure: Procedure): Promise<Disposable | AsyncDisposable | undefined>
   /** @throws {HostUnreachable} */
   openTerminal(place: ShellPlace): Promise<Terminal>
+  /** Whether the operator's host has this file, by its path below `~/runbook`. */
+  hasFile(path: string): Promise<boolean>
   /** Returns the nodes that do not serve. `terminal` is on the operator's host. */
   findDown(terminal: Terminal): Promise<readonly string[]>
   /** Returns the first node that the fault has not destroyed. */
@@ -69,6 +71,7 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
       for (const file of files) copied.set(home + file.path, file)
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
     },
+    hasFile: async (path) => (await open()).has(`${HOME}/runbook/${path}`),
     async findDown(terminal) {
       const { output } = await terminal.run(FIND_DOWN, { tolerate: () => false }, STEP_LIMIT_MS)
       return output.split(/\s+/).filter((node) => node !== '')

@@ -97,10 +97,18 @@ export function resolveSystem(
   const rules = alerts ? readFile(alerts, (text) => readAlerts(text, alerts, labels)) : undefined
   const project = applyConfiguredSeal(config, applyTargetObjectives(target.name, written))
   const paths = Object.keys(server.secrets ?? {})
+  const runbook = resolveRunbook(project)
+  const names = target.adaptNames(resolveSiteNames(project))
   const isSizeUnknown = config && (options?.nodes ?? server.nodes) === undefined
+  const needsTrust = Object.keys(runbook.procedures).length > 0 && (names.tls || names.publicTls)
+  const caveats = [
+    ...(options?.caveats ?? []),
+    ...(isSizeUnknown ? [UNKNOWN_SIZE] : []),
+    ...(needsTrust ? [TRUSTED_CA] : []),
+  ]
   const cluster = {
     ...options,
-    ...(isSizeUnknown && { caveats: [...(options?.caveats ?? []), UNKNOWN_SIZE] }),
+    ...(caveats.length > 0 && { caveats }),
     ...(config && { config }),
     ...readRaftTiming(project, config),
     ...(server.policies && { policies: readPolicies(server.policies) }),
@@ -113,13 +121,13 @@ export function resolveSystem(
     ...(target.name !== TARGETS[0].name && { target: target.name }),
     ...(project.server.seal && { seal: project.server.seal }),
     nodes: options?.nodes ?? server.nodes ?? 3,
-    names: target.adaptNames(resolveSiteNames(project)),
+    names,
   }
-  const runbook = resolveRunbook(project)
   const replacements = { values, alerts: rules?.replacements }
   return { project, overrides, target, runbook, cluster, product, version, files, replacements }
 }
 
+const TRUSTED_CA = "the hosts that run your procedures are assumed to trust the servers' CA"
 const UNKNOWN_SIZE = 'your cluster is assumed to have three nodes; set server.nodes'
 
 /** Returns the Raft timing of the configuration, else of `server.raft`, else the default. */

@@ -13,6 +13,7 @@ import {
   type ImportFinding,
   requireEntry,
 } from './findings.ts'
+import { foreseeGaps } from './foresee.ts'
 import {
   findCandidateSections,
   findCommandSections,
@@ -86,6 +87,7 @@ export function importFile(
     ...(needsFile ? [proposeFileEntry(context, says, chosen.parts[0]?.line)] : []),
     ...propose(imported.procedure.steps, context, project),
     ...imported.findings,
+    ...foreseeGaps(imported.procedure, runbook),
     ...findMissingHosts(imported.procedure, context),
   ])
   return { ...imported, findings, sections, replaces: name, needsSection: false }
@@ -148,6 +150,7 @@ function importProgram(
       entry: { keys, value: '$(drill-value root-token)', isOpen: true },
     })
   }
-  findings.push(...imported.findings, ...findMissingHosts(imported.procedure, context))
+  findings.push(...imported.findings, ...foreseeGaps(imported.procedure, runbook))
+  findings.push(...findMissingHosts(imported.procedure, context))
   return { ...imported, findings, sections: [], replaces: name, needsSection: false }
 }

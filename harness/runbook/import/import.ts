@@ -19,6 +19,7 @@ import {
   type ImportFinding,
   requireEntry,
 } from './findings.ts'
+import { checkManifest } from './foresee.ts'
 import { addOtherManualWork, checkManualTime } from './manual-time.ts'
 import {
   findSection,
@@ -63,6 +64,7 @@ export function importProcedure(context: ImportContext): Imported {
     ...drafts.flatMap((draft) => checkListing(draft, context)),
     ...checkManualTime(steps, context),
     ...findNeeds(steps, folders.start, context),
+    ...(source.run ? [] : checkManifest(path, runbook)),
   ]
   const [first] = steps
   const isUnclear = pieces.some(({ kind }) => kind === 'not understood')

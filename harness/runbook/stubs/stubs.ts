@@ -12,8 +12,10 @@ import {
 import { maskSecrets } from '../../lib/secret.ts'
 import { getErrorMessage, isBug } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { hasRejectedCa, type Observed } from '../gaps.ts'
 import { openProcess, Terminal } from '../terminal.ts'
 import { createDeploymentState, type Deployments } from './applications.ts'
+import { createObservations, listUnresolved } from './observations.ts'
 import { buildStubFiles, findStub } from './table.ts'
 import { createKnowledge, type Incident, Keyring } from './values.ts'
 
@@ -63,6 +65,11 @@ export class Stubs {
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => {
         if (line === 'ready') return resolve()
+        const [, outcome, name] = /^(resolved|unresolved) (.+)/.exec(line) ?? []
+        if (name !== undefined) {
+          const { lookups } = this.#state(createObservations)
+          return void lookups.set(name, lookups.get(name) || outcome === 'resolved')
+        }
         const [, number, json] = /^(\d+) (\{.*)$/.exec(line) ?? []
         if (json === undefined) return reject(new Error(`${shell.name}: ${line}`))
         const request = JSON.parse(json) as Request
@@ -86,6 +93,23 @@ export class Stubs {
     this.#getActiveTerminal = typing
     const keyring = new Keyring(this.#cluster.data, screen, this.#cluster.data.transit?.keys)
     Object.assign(this.#state(createKnowledge), { keyring, incident, begunMs: this.#cluster.now() })
+  }
+
+  /** Begins to observe a step. Call the result when the step has ended. */
+  observe(): (hasFailed: boolean) => Promise<Observed> {
+    const { programs, lookups } = this.#state(createObservations)
+    programs.clear()
+    lookups.clear()
+    const begunMs = this.#cluster.now()
+    return async (hasFailed) => {
+      // Reading the logs also gives a late report of a lookup the time to arrive.
+      const logs = hasFailed ? Object.values(await this.#cluster.logs()) : []
+      return {
+        programs: [...programs],
+        unresolved: listUnresolved(lookups),
+        isCaRejected: logs.some((log) => hasRejectedCa(log, begunMs)),
+      }
+    }
   }
 
   /** Closes the remote terminals, which kills failed `ssh` commands that wait for the harness. */

@@ -6,11 +6,21 @@ import type { File } from '../../lib/files.ts'
 import type { SitePaths } from '../../verdict/record/plan.ts'
 import { drillApp } from './applications.ts'
 import { aws, route53 } from './aws.ts'
+import { missingProgram } from './observations.ts'
 import { snapshot } from './snapshot.ts'
 import { su, sudo } from './sudo.ts'
 import { drillValue } from './values.ts'
 
-const COMMON: readonly Stub[] = [aws, drillApp, drillValue, route53, snapshot, su, sudo]
+const COMMON: readonly Stub[] = [
+  aws,
+  drillApp,
+  drillValue,
+  missingProgram,
+  route53,
+  snapshot,
+  su,
+  sudo,
+]
 
 /** Finds the stub for a program name. The target's stubs override the common stubs. */
 export const findStub = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>

@@ -14,6 +14,7 @@ import {
   nameRegion,
   type Region,
 } from '../../cluster/regions.ts'
+import { TRUST_STORE } from '../../cluster/shell.ts'
 import { chooseAutoUnseal, listTransitFiles } from '../../cluster/transit.ts'
 import {
   buildServerConfig,
@@ -291,7 +292,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     return (await Promise.all(same)).every(Boolean)
   }
 
-  /** Gives a shell the CLI of a server image, the instance role and `files`, in one upload. */
+  /** Gives a shell the CLI of a server image, the instance role, the CA and `files`, in one upload. */
   async #installCli(
     shell: Container,
     files: readonly File[] = [],
@@ -303,7 +304,8 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
       content: `#!/bin/sh\nexec ${path} "$@"\n`,
       mode: 0o755,
     }))
-    await shell.put([...commands, ...files, this.#role.file])
+    const trusted = { path: TRUST_STORE, content: this.data.authority.ca }
+    await shell.put([...commands, ...files, trusted, this.#role.file])
   }
 
   /**
@@ -464,6 +466,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
         }),
       },
       volumes,
+      capabilities: ['NET_RAW'], // `bin/relay` observes DNS lookups
     }
   }
 

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { parseDocument } from 'yaml'
 import { buildInstanceRole } from '../../../cluster/aws/aws.ts'
 import { limitBandwidth } from '../../../cluster/bandwidth.ts'
+import { TRUST_STORE } from '../../../cluster/shell.ts'
 import { listTransitFiles } from '../../../cluster/transit.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
@@ -29,7 +30,7 @@ export async function createOperatorHost(cluster: KubernetesStack): Promise<Cont
     dns: NO_DNS,
     env: { ...role.cli, ...buildSettings(cluster) },
     volumes: { ...PROGRAMS, [`drill-${run}-clients`]: '/opt/kubernetes' },
-    capabilities: ['NET_ADMIN'],
+    capabilities: ['NET_ADMIN', 'NET_RAW'],
     files: [role.file, await readKubeconfig(cluster), ...(await collectOperatorFiles(cluster))],
   })
   const { path } = await provideProgram(cluster.docker, run, images.server, container)
@@ -84,7 +85,9 @@ async function collectOperatorFiles(cluster: KubernetesStack): Promise<readonly 
   values.setIn(CONFIG.split('.'), JSON.parse(String(rules)).values.server.ha.raft.config)
   return [
     { path: VALUES, content: String(values) },
-    ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
+    ...(ca === undefined
+      ? []
+      : [cluster.paths.ca, TRUST_STORE].map((path) => ({ path, content: ca }))),
     ...(plugin === undefined ? [] : [plugin]),
     ...listTransitFiles(cluster.data.transit),
     ...readFolderFiles(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),

@@ -1,0 +1,97 @@
+/** Finds, before a run, what the sandbox will lack in the scripts and Jobs of a procedure. */
+
+import { existsSync } from 'node:fs'
+import { parseAllDocuments } from 'yaml'
+import { readBash } from '../bash.ts'
+import { addNamedFiles, listNamedLeftOut, readProcedureTexts } from '../files.ts'
+import { describeLeftOut, describeMissingKind } from '../gaps.ts'
+import { type Procedure, readMarkdown } from '../procedure.ts'
+import { PROGRAMS } from '../programs.ts'
+import { applySubstitutions } from '../substitutions.ts'
+import type { UserRunbook } from '../user-runbook.ts'
+import { type ImportFinding, requireEntry } from './findings.ts'
+
+/**
+ * Lists the files, programs and Secrets that a procedure names, and that the sandbox may lack. The
+ * procedure may work without them, so they stop no run.
+ */
+export function foreseeGaps(procedure: Procedure, runbook: UserRunbook): readonly ImportFinding[] {
+  const { folders, steps } = procedure
+  if (!existsSync(folders.root)) return []
+  const created = listSetupTexts(runbook, folders.root).join('\n')
+  const all = readProcedureTexts(procedure).filter(isShellScript).map(readBash)
+  const isKnown = (name: string) =>
+    PROGRAMS.has(name) || created.includes(name) || all.some(({ functions }) => functions.has(name))
+  const ofSteps = steps.flatMap(({ blocks, line }) => {
+    const texts = addNamedFiles(blocks, folders.start)
+    const files = listNamedLeftOut(folders.root, texts).filter((path) => !created.includes(path))
+    // The programs of the project's packages are known only during the run.
+    const scripts = runbook.tools.length > 0 ? [] : texts.slice(blocks.length).filter(isShellScript)
+    const called = scripts.flatMap((text) => readBash(text).commands.map(({ name }) => name))
+    const programs = [...new Set(called)].filter(
+      (name) => /^\w[\w.+-]*$/.test(name) && !isKnown(name),
+    )
+    const lacks = (name: string) =>
+      `a script of this step calls "${name}", which the sandbox lacks. Add its Debian package to runbook.tools`
+    return [...files.map(describeLeftOut), ...programs.map(lacks)].map((says) => ({ line, says }))
+  })
+  return [...ofSteps, ...checkManifest(procedure.path, runbook).filter(({ stops }) => !stops)]
+}
+
+const isShellScript = (text: string): boolean => /^#!.*\b(ba|da)?sh\b/.test(text)
+
+const listSetupTexts = ({ setup }: UserRunbook, folder: string): readonly string[] =>
+  setup?.run ? addNamedFiles([setup.run.command], folder) : []
+
+/** The API groups of Kubernetes itself have no domain, or one of these. */
+const BUILT_IN_GROUP = /^(\w+|[\w.]+(?<!gateway\.networking|snapshot\.storage)\.k8s\.io)(\/|$)/
+/** The repositories that `sandbox/kubernetes/local/pod-images.ts` serves. */
+const SERVED_IMAGE = /(^|\/)(vault-drill\/tools|aws-cli|busybox|vault|openbao)(:|@|$)/
+
+/** Reports each kind, image and Secret without which the Job of a manifest cannot start. */
+export function checkManifest(path: string, runbook: UserRunbook): readonly ImportFinding[] {
+  if (path === runbook.project || !/\.ya?ml$/.test(path)) return []
+  const text = applySubstitutions(readMarkdown(path), runbook.substitutions).executed
+  const locate = (word: string) => text.slice(0, text.indexOf(word)).split('\n').length
+  const objects = parseAllDocuments(text).flatMap((each) =>
+    each.errors[0] ? [] : (each.toJS() ?? []),
+  )
+  const kinds = objects
+    .filter(({ apiVersion }) => !BUILT_IN_GROUP.test(apiVersion))
+    .map(({ kind }) => ({
+      line: locate(`kind: ${kind}`),
+      says: describeMissingKind(kind),
+      stops: true,
+    }))
+  const images = findValues(objects, 'image')
+    .filter((image) => typeof image === 'string' && !SERVED_IMAGE.test(image))
+    .flatMap((image) => {
+      const says = `the sandbox cannot pull ${image}. Its own image has a shell and the usual CLIs`
+      const keys = ['runbook', 'substitutions', String(image)]
+      return requireEntry(locate(String(image)), says, keys, 'vault-drill/tools')
+    })
+  // `runbook.setup` may create a Secret in many ways, so with it only the run can tell.
+  const secrets = (runbook.setup ? [] : listRequiredSecrets(objects))
+    .filter((name) => !objects.some((it) => it.kind === 'Secret' && it.metadata?.name === name))
+    .map((name) => ({
+      line: locate(name),
+      says: `the sandbox has no Secret ${name}. Create it with test values in runbook.setup`,
+    }))
+  return [...kinds, ...images, ...secrets]
+}
+
+function listRequiredSecrets(objects: unknown): readonly string[] {
+  type Reference = { name?: string; secretName?: string; optional?: boolean } | null
+  const references = ['secretRef', 'secretKeyRef', 'secret'].flatMap(
+    (key) => findValues(objects, key) as Reference[],
+  )
+  return references.flatMap((each) =>
+    each?.optional ? [] : (each?.secretName ?? each?.name ?? []),
+  )
+}
+
+/** Returns the values of a key at any depth. */
+const findValues = (parent: unknown, key: string): unknown[] =>
+  Object.entries(typeof parent === 'object' ? (parent ?? {}) : {}).flatMap(([name, value]) =>
+    name === key ? [value] : findValues(value, key),
+  )

@@ -1,0 +1,33 @@
+import { done, type Stub } from '../../cluster/stubs/stub.ts'
+
+/** What the hosts have lacked since a step began. */
+export const createObservations = () => ({
+  programs: new Set<string>(),
+  /** Whether each name that was looked up has an address. */
+  lookups: new Map<string, boolean>(),
+})
+
+/** Bash calls this for a program that it cannot find, even if a script hides the message. */
+export const missingProgram: Stub<string> = {
+  names: ['drill-missing'],
+  parse: ([name = '']) => name,
+  async run(name, { state }) {
+    state(createObservations).programs.add(name)
+    return done()
+  },
+}
+
+/** Defines the hook for all Bash processes below a shell. It keeps Bash's message and exit status. */
+export const REPORT_MISSING_PROGRAMS = `command_not_found_handle() {
+  [ ! -x /opt/drill/bin/drill-missing ] || /opt/drill/bin/drill-missing "$1" < /dev/null || :
+  echo "bash: $1: command not found" >&2
+  return 127
+}
+export -f command_not_found_handle`
+
+/** Lists the names without an address. A resolver also tries each name with its search domains. */
+export function listUnresolved(lookups: ReadonlyMap<string, boolean>): readonly string[] {
+  const names = [...lookups.keys()]
+  const isVariant = (name: string) => names.some((other) => name.startsWith(`${other}.`))
+  return names.filter((name) => !lookups.get(name) && !isVariant(name))
+}
