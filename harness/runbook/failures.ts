@@ -81,6 +81,13 @@ export function findGuardedCalls({ calls, isError }: StatusReport): readonly str
   return calls.slice(0, -1).map(({ command }) => command)
 }
 
+/**
+ * Whether the command is a negative test, such as `! vault write …`, or a part of one. In
+ * `if ! vault write …`, the `!` only selects the branch that handles an error.
+ */
+export const isNegativeTest = ({ calls, isError }: StatusReport): boolean =>
+  calls.some((call) => findCommandSite(call, isError)?.isNegated)
+
 const STOPS_EARLY = /^(head|grep|sed|awk|read)\b/
 /** Matches arithmetic assignments, whose status is not a failure: `((i++))` returns 1 for 0. */
 const COUNTS = /^(\(\(|let ).*(\+\+|--|[^=!<>]=[^=])/
@@ -135,6 +142,8 @@ type CommandSite = {
   /** The range of line numbers that bash may report for the command. */
   readonly lines: readonly [first: number, last: number]
   readonly context: FailureContext
+  /** True below a `!` that is not in the condition of `if`, `while` or `until`. */
+  readonly isNegated: boolean
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** True if another simple command follows in the same pipeline. */
   readonly isPipelineOpen: boolean
@@ -185,6 +194,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
   if (known !== undefined) return known
   const places: CommandSite[] = []
   const lineAt = (at: number) => source.slice(0, at).split('\n').length
+  const [conditions, negated] = [new Set<SyntaxNode>(), new Set<SyntaxNode>()]
   const visit = (
     node: SyntaxNode,
     context: FailureContext,
@@ -192,6 +202,10 @@ function listCommandSites(source: string): readonly CommandSite[] {
     outer?: CommandSite,
   ): void => {
     let place = outer
+    if (parent && (conditions.has(parent) || isCondition(node, parent))) conditions.add(node)
+    if ((parent && negated.has(parent)) || (hasNegation(node) && !conditions.has(node))) {
+      negated.add(node)
+    }
     if (SIMPLE.test(node.type)) {
       const members = parent?.type === 'Pipeline' ? parent.commands : undefined
       const [first, last] = outer?.lines ?? [lineAt(node.pos), lineAt(node.end)]
@@ -200,6 +214,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
         // Inside $(…), bash numbers lines starting at the last line of the outer command.
         lines: [first, outer ? 2 * last - first : last],
         context,
+        isNegated: negated.has(node),
         pipeline: members?.map(({ type, pos, end }) => {
           return { command: source.slice(pos, end), isSimple: SIMPLE.test(type) }
         }),
@@ -228,12 +243,9 @@ function getFailureContext(
 ): FailureContext {
   if (parent.type === 'Function') return 'plain' // the call site decides
   if (outer === 'handled' || outer === 'guard') return 'handled'
-  if ('clause' in parent && child === parent.clause) return 'handled'
+  if (isCondition(child, parent) || hasNegation(parent)) return 'handled'
   if (parent.type === 'Statement' && parent.background) return 'handled'
   if (parent.type === 'Coproc') return 'handled'
-  if (parent.type === 'Pipeline' && parent.prefixes.some(({ type }) => type === 'Negation')) {
-    return 'handled'
-  }
   if (parent.type !== 'AndOr') return outer
   const following = parent.operators.slice(
     parent.commands.findIndex(({ pos }) => pos === child.pos),
@@ -248,6 +260,12 @@ function getFailureContext(
     return 'guard'
   return following.length > 0 ? 'before-and' : outer
 }
+
+const isCondition = (child: SyntaxNode, parent: SyntaxNode): boolean =>
+  'clause' in parent && child === parent.clause
+
+const hasNegation = (node: SyntaxNode): boolean =>
+  node.type === 'Pipeline' && node.prefixes.some(({ type }) => type === 'Negation')
 
 function isTest(node: SyntaxNode): boolean {
   if (node.type !== 'Command')

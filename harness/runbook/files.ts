@@ -3,22 +3,21 @@
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { type File, HOME } from '../lib/files.ts'
-import type { Procedure, Step } from './procedure.ts'
+import type { Procedure } from './procedure.ts'
 
 /**
- * Chooses the folders of a free-form procedure. Its commands run in a copy of the project's folder.
+ * Chooses the folders of a user's procedure. Its commands run in a copy of the project's folder.
  * They begin beside the page instead if they name a file that exists only there.
  * @param project the path of the project file
  */
 export function chooseFolders(
   path: string,
-  steps: readonly Step[],
+  blocks: readonly string[],
   project: string,
 ): Procedure['folders'] {
   const [page, root] = [dirname(path), dirname(project)]
-  const text = steps.flatMap(({ blocks }) => blocks).join('\n')
   const isInProject = existsSync(project) && !relative(root, page).startsWith('..')
-  const beside = listWords(text).filter(
+  const beside = listWords(blocks.join('\n')).filter(
     (word) =>
       isSmallFile(resolveScriptPath(page, word)) && !isSmallFile(resolveScriptPath(root, word)),
   )

@@ -13,7 +13,7 @@ import {
 } from '../verdict/record/plan.ts'
 import { findBuiltInPath, findScope, listProcedureNames, type RunbookSite } from './built-in.ts'
 import { findEndless } from './endless.ts'
-import { readProcedureTexts } from './files.ts'
+import { chooseFolders, readProcedureTexts } from './files.ts'
 import {
   checkBuiltInFormat,
   importProcedure,
@@ -133,7 +133,9 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
   }
   const procedure = readProcedure(path, markdown)
   const steps = checkBuiltInFormat(procedure, context)
-  const user = { ...procedure, steps, name: shortenPath(path), origin: 'user' } as const
+  const blocks = [...procedure.before, ...steps.flatMap((step) => step.blocks)]
+  const folders = chooseFolders(path, blocks, runbook.project)
+  const user = { ...procedure, steps, folders, name: shortenPath(path), origin: 'user' } as const
   return substituteProcedure(user, runbook)
 }
 

@@ -12,7 +12,8 @@ const FROM_SAFE = /drill-value\s+["']?(next-)?key-share/
 /**
  * Ensures that a timed manual step precedes the first use of key shares, because assembling the key
  * holders takes time. The step is added to a free-form procedure that lacks it. The RTO then cannot
- * be met until the project file gives the step a duration.
+ * be met until the project file gives the step a duration. If the commands show no use, a program
+ * may still ask for a share, so the step is returned as `keyHolders`, for the operator to run then.
  * @throws {WrongInput} when a procedure in the format of the built-in ones lacks that step
  */
 export function ensureKeyHolderStep(
@@ -29,15 +30,20 @@ export function ensureKeyHolderStep(
   const isCovered = use === undefined || Boolean(source?.manualMs) || timed.some(assembles)
   const takesMs = source?.steps?.[KEY_HOLDERS]?.takesMs
   const isStated = takesMs !== undefined && !timed.some(({ title }) => title === KEY_HOLDERS)
-  if (isCovered && !isStated) return procedure
   const line = use?.line ?? 1
+  const duration = takesMs === undefined ? undefined : takesMs / minutes(1)
+  const holders = { number: 0, title: KEY_HOLDERS, line, text: '', blocks: [], minutes: duration }
+  if (isCovered && !isStated) {
+    const after = timed.find(assembles)?.number
+    return use || source?.manualMs
+      ? procedure
+      : { ...procedure, keyHolders: { step: holders, after } }
+  }
   if (!isFreeForm) {
     throw new WrongInput(
       `${shortenPath(path)}:${line}: this step uses key shares, and no manual step assembles the key holders before it. Add to "Before you start": "With a Shamir seal: assemble the key holders. Manual step, about 20 min."`,
     )
   }
-  const duration = takesMs === undefined ? undefined : takesMs / minutes(1)
-  const holders = { number: 0, title: KEY_HOLDERS, line, text: '', blocks: [], minutes: duration }
   return { ...procedure, steps: [holders, ...steps] }
 }
 

@@ -30,6 +30,11 @@ export type Procedure = {
   readonly goOn?: Jump | undefined
   /** A manual step that `findProcedure` puts first, if it applies to the cluster's seal. */
   readonly preparation?: Preparation | undefined
+  /**
+   * The manual step that the first use of a key share adds, unless the procedure has passed its own
+   * step for the key holders, which has the number `after`.
+   */
+  readonly keyHolders?: { readonly step: Step; readonly after: number | undefined }
   readonly steps: readonly Step[]
   /** The project's shell settings. Unset for a built-in procedure. */
   readonly shell?: ShellSettings

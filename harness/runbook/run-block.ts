@@ -1,5 +1,6 @@
 import { STEP_LIMIT_MS } from '../cluster/shell.ts'
 import { maskSecrets } from '../lib/secret.ts'
+import type { Span } from '../verdict/record/record.ts'
 import { type BlockOutput, findDifference } from './expected.ts'
 import { type Failure, findDeclared, formatMayFailEntry } from './failures.ts'
 import { type Procedure, readMarkdown, type Step, shortenPath } from './procedure.ts'
@@ -17,6 +18,8 @@ export type BlockResult = {
   readonly summary: string
   /** Failures that the project declares as harmless. */
   readonly tolerated: readonly Substitution[]
+  /** The negative tests that have failed as intended, in Unix milliseconds. */
+  readonly negated: readonly Span[]
 }
 
 /** Runs the block of a step, and compares the result with what the step expects. */
@@ -28,6 +31,7 @@ export async function runBlock(
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
+  const negated: Span[] = []
   let exitCode: number | undefined
   const tolerate = (failure: Failure): boolean => {
     // Tolerate a failure that the step announces, as in "Expected: exit status 2".
@@ -42,12 +46,12 @@ export async function runBlock(
     return true
   }
   const result = (ran: BlockOutput, why: string | undefined, summary: string) => {
-    return { ran, why, summary, tolerated: [...tolerated.values()] }
+    return { ran, why, summary, tolerated: [...tolerated.values()], negated }
   }
   try {
     const { failure, ...ran } = await terminal.run(
       step.blocks.join('\n'),
-      { tolerate },
+      { tolerate, onNegated: (span) => negated.push(span) },
       STEP_LIMIT_MS,
     )
     if (failure !== undefined) {

@@ -27,7 +27,7 @@ _drill_debug() {
   # Skip the extra trap at the entry of a function, and the commands of terminal.sh.
   if [[ $source != "$_drill_folder/terminal.sh" ]] &&
     [[ $depth -le $_drill_depth || ${FUNCNAME[1]-source} == source ]]; then
-    _drill_frames[depth]=$source$'\3'$2$'\3'${BASH_COMMAND:0:2000}$'\2'
+    _drill_frames[depth]=$source$'\3'$2$'\3'${EPOCHREALTIME/,/.}$'\3'${BASH_COMMAND:0:2000}$'\2'
     [[ ${FUNCNAME[1]-} != source ]] || _drill_typed=$BASH_COMMAND
   fi
   if [[ $BASHPID != "$_drill_pid" ]]; then
@@ -58,7 +58,7 @@ _drill_check() {
     [[ $note != "${3#*:}" ]] || return 0
     [[ $note != *$'\2' || $3 == *' '* ]] || last=$note
   fi
-  _drill_ask failed "$1" "$3" "$repeated" "$_drill_callers${_drill_frames[*]:0:$2}$last"
+  _drill_ask failed "$1" "$3" "$repeated" "$_drill_callers${_drill_frames[*]:0:$2}$last" "${EPOCHREALTIME/,/.}"
 }
 
 _drill_exit() { echo "$1" >| "$_drill_note" || :; }

@@ -290,3 +290,20 @@ test.each([
   const programs = 'drill-value() { echo A; }; kubectl() { echo "$@"; }; ssh() { echo "$@"; }'
   expect((await run(`${programs}\n${exposeNamedValues(block)}`)).output.trim()).toBe(printed)
 })
+
+test.each([
+  ['! false', 1],
+  ['! false || exit 1; true', 1],
+  ['f() { false; }; ! f', 1],
+  ['false || true', 0],
+  ['if ! false; then true; fi', 0],
+  ['until ! false; do true; done', 0],
+])('in `%s`, %i commands fail as a negative test', async (block, count) => {
+  const starts = new Set<number>()
+  const begun = Date.now()
+  const onNegated = ({ from, to }: { from: number; to: number }) => {
+    if (begun <= from && from <= to && to <= Date.now() + 1) starts.add(from)
+  }
+  await run(block, { ...strict(), onNegated })
+  expect(Math.min(starts.size, 1)).toBe(count)
+})

@@ -23,7 +23,7 @@ type ShellPlace = {
   readonly isAfterSudo?: boolean
 }
 
-/** Returns the commands that a new shell runs first, or `undefined` if there are none. */
+/** Returns the commands that a new shell runs first, or `undefined` for a built-in procedure. */
 export function beginUserShell(
   procedure: Procedure,
   { isOperator, hasSafe, isAfterSudo }: ShellPlace,
@@ -46,14 +46,14 @@ export function beginUserShell(
     readProcedureTexts(procedure).every((text) => blocks.includes(text))
   const start = isAtHome ? '~' : `~/runbook/${shellQuote(relative(folders.root, folders.start))}`
   const commands = [
-    // The folder is missing if none of its files may be copied.
-    ...(isFreeForm ? [DEFAULTS, `mkdir -p ${start}`, `cd ${start}`] : []),
+    DEFAULTS,
+    `mkdir -p ${start}`, // the folder is missing if none of its files may be copied
+    `cd ${start}`,
     ...(hasSafe ? [REPORT_MISSING_PROGRAMS] : []),
-    ...(isFreeForm && !isOperator ? ['rm -f ~/.vault-token'] : []),
+    ...(!isOperator ? ['rm -f ~/.vault-token'] : []),
     ...(logsIn ? ['(umask 077; printf %s "$(drill-value root-token)" > ~/.vault-token)'] : []),
     ...variables.map(([name, value]) => `export ${name}=${asWord(value)}`),
   ]
-  if (commands.length === 0) return undefined
   const substitutions = [
     ...(logsIn ? [LOGIN] : []),
     ...variables.map(([written, executed]) => ({ kind: 'variable' as const, written, executed })),

@@ -53,7 +53,11 @@ export function importProcedure(context: ImportContext): Imported {
   const applied = drafts.flatMap((draft) => applyStepEntries(draft, context))
   const numbered = applied.map((step, i) => ({ ...step, number: i + 1 }))
   const steps = noteExcludedTimes(numbered, pieces)
-  const folders = chooseFolders(path, steps, runbook.project)
+  const folders = chooseFolders(
+    path,
+    steps.flatMap(({ blocks }) => blocks),
+    runbook.project,
+  )
   const titles = [...steps, ...referring].map((step) => step.title)
   const findings = [
     ...findUnaccounted(pieces, context),

@@ -95,6 +95,13 @@ export class Stubs {
     Object.assign(this.#state(createKnowledge), { keyring, incident, begunMs: this.#cluster.now() })
   }
 
+  /** Calls and awaits `listener` before each key share, until the returned value is disposed. */
+  onKeyShare(listener: () => Promise<unknown> | undefined): Disposable {
+    const known = this.#state(createKnowledge)
+    known.onKeyShare = listener
+    return { [Symbol.dispose]: () => void Object.assign(known, { onKeyShare: undefined }) }
+  }
+
   /** Begins to observe a step. Call the result when the step has ended. */
   observe(): (hasFailed: boolean) => Promise<Observed> {
     const { programs, lookups } = this.#state(createObservations)

@@ -82,6 +82,8 @@ export type Incident = {
 type Knowledge = {
   keyring?: Keyring
   incident?: Incident | undefined
+  /** Called and awaited before a key share of the original cluster is handed out. */
+  onKeyShare?: (() => Promise<unknown> | undefined) | undefined
   /** When the procedure began, in Unix milliseconds on the hosts. */
   begunMs?: number
   /** The hosts on which the operator has had a shell. */
@@ -110,6 +112,7 @@ export const drillValue: Stub<readonly [name: string, label?: string | undefined
       throw new Unsupported(`"drill-value ${name}" has no value at this point of the scenario`)
     }
     const known = context.state(createKnowledge)
+    if (/^(next-)?key-share/.test(name)) await known.onKeyShare?.()
     const isFromScreen = name === 'printed' || name.includes('new-')
     if (isFromScreen) await sleep(OUTPUT_DELAY_MS)
     const value =

@@ -135,6 +135,7 @@ const EVENTS: EventRules<CommonEvent> = {
     output: 'omit',
     written: 'omit',
     executed: 'omit',
+    negated: 'omit',
     substitutions: (all, { procedure, line }) =>
       all.map((each, i) => filterSubstitution(each, `[text ${i + 1} at ${procedure}:${line}]`)),
   },

@@ -239,6 +239,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
     written: z.string().optional(),
     executed: z.string().optional(),
     substitutions: list(Substitution).optional(),
+    /** The commands below `!` that have failed as intended, in Unix milliseconds on their host. */
+    negated: list(Span).optional(),
   }),
   /** A fixed sleep in a scenario or procedure. */
   event('wait', Span.shape),

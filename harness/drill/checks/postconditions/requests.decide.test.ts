@@ -30,6 +30,11 @@ test.each([
   expect(noWriteRefused(requests, rules)).toContain(`; ${excuse})`)
 })
 
+test('a refusal is only listed if it lies within a negated command', () => {
+  expect(noWriteRefused([refused], rules, [{ from: 2.4, to: 3 }])).toContain('negated with !')
+  expect(() => noWriteRefused([refused], rules, [{ from: 3, to: 4 }])).toThrow('AWS refused')
+})
+
 const entry = (
   path: string,
   rest: object = { error: '1 error occurred:\n\t* permission denied\n\n' },

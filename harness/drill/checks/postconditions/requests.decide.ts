@@ -1,5 +1,6 @@
 import type { LoggedRequest } from '../../../cluster/aws/aws.ts'
 import { matchesPattern } from '../../../verdict/record/changes.ts'
+import type { Span } from '../../../verdict/record/record.ts'
 import { DRILL_FOLDERS, isMarker } from '../../stored-secrets.ts'
 
 export type RefusalRules = {
@@ -62,13 +63,15 @@ function isOfDrill(path: string): boolean {
 }
 
 /**
- * Checks that each refused write has succeeded later, or is declared.
+ * Checks that each refused write has succeeded later, is declared, or is a negative test.
+ * @param negated when the commands below `!` ran, in Unix milliseconds
  * @returns the list of the other refusals
  * @throws with the first write that stays refused
  */
 export function noWriteRefused(
   requests: readonly LoggedRequest[],
   { declared }: RefusalRules,
+  negated: readonly Span[] = [],
 ): string {
   const refused = requests.filter(({ error }) => error).toSorted((a, b) => a.atMs - b.atMs)
   const findExcuse = ({ name, atMs, isWrite, error }: LoggedRequest) => {
@@ -76,6 +79,8 @@ export function noWriteRefused(
     const remedy = error === 'NoSuchBucket' ? name.replace(/^ListObjects\w*/, 'CreateBucket') : name
     if (!isWrite && remedy === name) return 'a read'
     if (declared.some((pattern) => matchesPattern(pattern, name))) return 'declared'
+    if (negated.some(({ from, to }) => Math.floor(from) <= atMs && atMs <= to))
+      return 'negated with !'
     const isRetried = requests.some(
       (each) => each.name === remedy && !each.error && each.atMs >= atMs,
     )

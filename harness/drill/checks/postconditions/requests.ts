@@ -28,7 +28,8 @@ export const noWriteRefused = (rules: decide.RefusalRules): Condition => ({
         readAwsRequests(cluster.data.awsUrl),
       ])
       const requests = [...decide.parseAuditLog(audit, rules), ...ofAws]
-      return decide.noWriteRefused(requests.filter(isOfProcedure), rules)
+      const negated = steps.flatMap((step) => step.negated ?? [])
+      return decide.noWriteRefused(requests.filter(isOfProcedure), rules, negated)
     }
   },
 })

@@ -1,4 +1,3 @@
-import { isBuiltInFormat, readMarkdown } from '../../../runbook/procedure.ts'
 import { type ConditionName, PROCEDURES } from '../../../runbook/procedure-table.ts'
 import type { UserRunbook } from '../../../runbook/user-runbook.ts'
 import {
@@ -96,9 +95,8 @@ export function listConditions(
   hasOtherClients = false,
 ): readonly Condition[] {
   const ofJob = PROCEDURES.get(procedure)?.postcondition.map((name) => CONDITIONS[name]) ?? []
-  const source = runbook?.procedures[procedure]
-  // The built-in procedures, and their copies, check each response themselves.
-  if (!source || isBuiltInFormat(readMarkdown(source.path))) return ofJob
+  // The built-in procedures check each response themselves.
+  if (!runbook?.procedures[procedure]) return ofJob
   // A refusal comes first, because it is the likely cause if the job is not done either.
   return [noWriteRefused({ declared: runbook.mayBeRefused, hasOtherClients }), ...ofJob]
 }
