@@ -3,7 +3,7 @@ import { getErrorMessage, isBug } from '../lib/until.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
 import { type CheckTitle, normalizeCheckTitle } from '../verdict/record/record.ts'
-import type { Fault } from './faults/fault.ts'
+import type { Effect, Fault, PlannedFault } from './faults/fault.ts'
 import type { Step } from './scenario/steps.ts'
 
 /** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
@@ -52,4 +52,16 @@ export function findDeclaredValues(step: Step, procedure: string): Values {
   const declared = step.procedures.find(({ name }) => name === procedure)
   if (declared === undefined) throw new Undeclared(step, `runbook('${procedure}')`)
   return declared.values
+}
+
+/** Whether faults destroy the disks of all nodes, or a region. Such a disaster spares no other host. */
+export function isDisaster(
+  faults: readonly Pick<PlannedFault, 'kind' | 'on'>[],
+  nodes: readonly string[],
+): boolean {
+  const hit = (...effects: readonly Effect[]) =>
+    faults.flatMap(({ kind, on }) =>
+      effects.every((each) => kind.affects.includes(each)) ? on : [],
+    )
+  return hit('region').length > 0 || nodes.every((node) => hit('nodes', 'disks').includes(node))
 }

@@ -157,6 +157,7 @@ export class Session implements Drill {
     const planned = await Promise.all(
       faults.map((fault) => planFault(this.cluster, fault, ++this.#faults)),
     )
+    if (decide.isDisaster(planned, this.cluster.nodes)) await this.#loseOperatorFiles()
     await this.#deletions.recordVersions(planned)
     for (const fault of planned) sideEffects?.exclude(fault.kind.changes?.(this.cluster, fault))
     for (const fault of faults) {
@@ -174,6 +175,14 @@ export class Session implements Drill {
     await injectFaults(this.cluster, planned, events, signal)
     applications?.afterFault()
     await this.#deletions.watch(planned)
+  }
+
+  async #loseOperatorFiles(): Promise<void> {
+    const removed = await (await this.#operator)?.removeLeftovers(this.#runbook?.survives)
+    if (!removed?.length) return
+    this.note(
+      "the operator's host is lost too, with the files that procedures left outside of backups.location and runbook.survives",
+    )
   }
 
   /**

@@ -666,6 +666,13 @@ export const ProjectFile = z.strictObject({
       setup: Text.optional().describe(
         "Commands that create what your site already has, such as a folder, a token file or an auth role. They run once on the operator's host with the root token, before any procedure. They count as a substitution.",
       ),
+      survives: z
+        .array(NodePath)
+        .default([])
+        .meta({ title: 'list of paths' })
+        .describe(
+          "Files and folders of the operator's host that outlast a disaster, such as a network share. Anything else that a procedure has left there is lost, except `backups.location`.",
+        ),
       'side-effects': z
         .record(Text, z.array(ChangeRule).min(1).meta({ title: 'list of changes' }))
         .optional()

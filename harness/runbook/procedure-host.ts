@@ -16,6 +16,8 @@ export type ProcedureHost = Setting & {
   beginProcedure(procedure: Procedure): Promise<Disposable | AsyncDisposable | undefined>
   /** @throws {HostUnreachable} */
   openTerminal(place: ShellPlace): Promise<Terminal>
+  /** Tells the host that its files were removed, so that it copies the user's files again. */
+  forgetFiles(paths: readonly string[]): void
   /** Whether the operator's host has this file, by its path below `~/runbook`. */
   hasFile(path: string): Promise<boolean>
   /** Returns the nodes that do not serve. `terminal` is on the operator's host. */
@@ -70,6 +72,9 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
       )
       for (const file of files) copied.set(home + file.path, file)
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
+    },
+    forgetFiles(paths) {
+      for (const path of paths) copied.delete(path)
     },
     hasFile: async (path) => (await open()).has(`${HOME}/runbook/${path}`),
     async findDown(terminal) {

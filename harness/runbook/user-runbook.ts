@@ -31,6 +31,7 @@ export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
   /** `server.secrets`, by path. */
   readonly seeded: NonNullable<Project['server']['secrets']>
   readonly mayBeRefused: readonly string[]
+  readonly survives: readonly string[]
   readonly tools: readonly string[]
   /** `runbook.setup`, as a program. */
   readonly setup: UserProcedure | undefined
@@ -68,6 +69,7 @@ export function resolveRunbook(project: Project): UserRunbook {
     product: project.server.product,
     seeded: project.server.secrets ?? {},
     mayBeRefused: project.runbook['may-be-refused'],
+    survives: project.runbook.survives,
     tools,
     setup: setup === undefined ? undefined : toProgram(setup, 'setup'),
     replacesHosts: project.site['replaces-hosts'] ?? false,

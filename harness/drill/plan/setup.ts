@@ -109,6 +109,7 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
     reduceProcedure(findProcedure(name, options)),
     project.runbook['side-effects']?.[name],
     ...project.runbook['may-be-refused'],
+    ...project.runbook.survives,
     ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
   ]
   const isBuiltIn = getProcedureOrigin(name, options.runbook) === 'built-in'
