@@ -119,7 +119,10 @@ export function buildRunHeader(
   const { upgradeTo, repeat, attended } = options
   const files = { project: project.file, config, policies, runbook, alerts, values, chart }
   // Hash each procedure separately, because it may be outside the runbook's folder.
-  const procedurePaths = Object.values(procedures).map(({ path }) => path)
+  const procedurePaths = Object.values(procedures).flatMap(({ path, token }) => [
+    path,
+    token?.policy,
+  ])
   // The project folder is not hashed: it may hold files that change, such as this command's log.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
   const userFiles = [...Object.values(files), ...procedurePaths, ...listApplicationFiles(project)]

@@ -9,11 +9,12 @@ type Generation = { readonly ageMs: number; readonly copiesMs: readonly number[]
 /**
  * Plans the older backups of a sandbox, the oldest first. The oldest one is older than each RPO. The
  * previous backup is added only if it can meet an RPO, because each generation takes seconds.
+ * @param statedMs the interval of the backups, for a scenario without an RPO
  */
-export function planHistory(objectives: readonly Objective[], nowMs: number) {
+export function planHistory(objectives: readonly Objective[], nowMs: number, statedMs?: number) {
   const rpos = objectives.filter((each) => each.kind === 'rpo')
   const rpoMs = Math.max(0, ...rpos.map(({ withinMs }) => withinMs).filter(Number.isFinite))
-  const everyMs = rpos[0]?.backupEveryMs ?? Math.max(rpoMs, DAY_MS)
+  const everyMs = rpos[0]?.backupEveryMs ?? statedMs ?? Math.max(rpoMs, DAY_MS)
   const ageMs = (Math.floor(rpoMs / everyMs) + 1) * everyMs
   // A name without a time needs another day. New Year's Eve exposes names that do not sort by date.
   const newYear = Date.UTC(new Date(nowMs - ageMs - DAY_MS).getUTCFullYear())
@@ -21,6 +22,19 @@ export function planHistory(objectives: readonly Objective[], nowMs: number) {
   const generations: Generation[] = [{ ageMs, copiesMs }]
   if (2 * everyMs < rpoMs) generations.push({ ageMs: everyMs, copiesMs: [everyMs] })
   return { everyMs, generations }
+}
+
+/**
+ * Returns further ages for a job that deletes old backups, the oldest first. They span a day, so that
+ * each hour occurs in a name, and the retention. There are at most 34, and each is a multiple of the
+ * interval, because a job may keep a number of backups.
+ */
+export function planLongHistory(everyMs: number, retentionMs = 0): readonly number[] {
+  const ofDay = Array.from({ length: 24 }, (_, hour) => hours(hour + 1))
+  const shares = [0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 1.2]
+  const ages = [...ofDay, ...shares.map((share) => share * retentionMs)]
+  const rounded = ages.map((ageMs) => Math.floor(ageMs / everyMs) * everyMs).filter(Boolean)
+  return [...new Set(rounded)].sort((a, b) => b - a)
 }
 
 /** The recognized orders of a date's fields, in the letters of strftime. */

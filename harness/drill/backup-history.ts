@@ -12,9 +12,12 @@ import { pause } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { StepFailed } from '../runbook/operator.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import { backdate, planHistory } from './backup-history.decide.ts'
+import { backdate, planHistory, planLongHistory } from './backup-history.decide.ts'
+import { type AgedBackup, checkRetention, describeJob } from './backup-job.decide.ts'
 import { listBackups } from './checks/postconditions/backups.ts'
 import type { ProcedureRun } from './checks/postconditions/condition.ts'
+import { readUserRequests } from './checks/postconditions/requests.ts'
+import type { Plan } from './record/plan.ts'
 
 const CHOICE = 'the choice among several backups'
 /** With more data, a history would take minutes and gigabytes. */
@@ -27,6 +30,7 @@ const ANYWHERE = ['/', '-regex', String.raw`/\(dev\|proc\|sys\|usr\)`, '-prune',
 type BackupRun = ProcedureRun & {
   readonly objectives: readonly Objective[]
   readonly isFirst: boolean
+  readonly backups: Plan['backups']
   /** Writes the markers by which the secrets of one backup differ from those of the previous one. */
   readonly mark: () => Promise<void>
   readonly signal: AbortSignal
@@ -39,7 +43,7 @@ type BackupRun = ProcedureRun & {
  */
 export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promise<void>) {
   const { cluster, events } = run
-  const { everyMs, generations } = planHistory(run.objectives, cluster.now())
+  const { everyMs, generations } = planHistory(run.objectives, cluster.now(), run.backups?.everyMs)
   const takeAfter = async (byMs: number, take: () => Promise<void>) => {
     await run.mark()
     const from = events.clock.now()
@@ -55,11 +59,19 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
   const takeOlder = run.origin === 'user' ? run.runAgain : () => storeSnapshot(cluster)
   let since = cluster.now()
   let isDated = false
+  const history: AgedBackup[] = []
   await takeOlder()
   try {
     for (const [i, { ageMs, copiesMs }] of generations.entries()) {
+      const further = i === 0 ? listFurtherAges(run, everyMs).filter((each) => each > ageMs) : []
+      const ages = {
+        copiesMs: [...new Set([...copiesMs, ...further])].sort((a, b) => b - a),
+        everyMs,
+      }
       events.add({ type: 'note', text: `a backup is backdated by ${formatMs(ageMs)}` })
-      if (await backdateFiles(run, since, { copiesMs, everyMs })) isDated = true
+      const aged = await backdateFiles(run, since, ages)
+      isDated ||= aged !== undefined
+      history.push(...(aged ?? []))
       // Names and modification times have a resolution of one second.
       await pause(NEXT_SECOND_MS - (cluster.now() % seconds(1)), run.signal)
       since = cluster.now()
@@ -75,10 +87,21 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
     events.add({ type: 'error', blame: 'input', kind: 'other', message })
     throw new WrongInput(message, { cause: error })
   }
+  if (run.origin === 'user') {
+    const remaining = (await listStored(cluster)).map(({ path }) => path)
+    const check = checkRetention(history, remaining, run.backups?.retentionMs)
+    if (check) events.add(check)
+  }
   const name = isDated ? '' : basename((await listBackups(cluster)).at(-1)?.name ?? '')
   if (!/\d|day|(mon|tue|wed|thu|fri|sat|sun)\b/i.test(name)) return
   events.notChecked(CHOICE, `the name ${name} has no complete date, so older names are unknown`)
 }
+
+/** Each copy has the size of a backup, so only a nearly empty Vault gets a long history. */
+const listFurtherAges = ({ origin, cluster, backups }: BackupRun, everyMs: number) =>
+  origin === 'user' && !cluster.data.options.synthetic
+    ? planLongHistory(everyMs, backups?.retentionMs)
+    : []
 
 /** Stores a backup as runbook/jobs/backup does, which would take 15 s. */
 async function storeSnapshot(cluster: Cluster): Promise<void> {
@@ -91,13 +114,29 @@ async function storeSnapshot(cluster: Cluster): Promise<void> {
   await s3.putObject({ Bucket: cluster.names.bucket, Key, Body, Metadata })
 }
 
+/** Runs the user's backup job, and records its token and the place of its snapshot. */
+export async function observeJob({ cluster, events }: ProcedureRun, take: () => Promise<void>) {
+  const [begun, begunMs] = [events.clock.now(), cluster.now()]
+  await take()
+  const requests = await readUserRequests({ cluster, events, hasOtherClients: false }, begun)
+  const added = (await listBackups(cluster)).filter(
+    ({ atSeconds }) => atSeconds + 1 >= begunMs / 1000,
+  )
+  const stored = added.map(({ name }) => name)
+  events.add(describeJob({ requests, begunMs, stored, nodes: cluster.nodes }))
+}
+
 type Ages = { readonly copiesMs: readonly number[]; readonly everyMs: number }
 
-/** Moves the new files that have a date in their path into the past. Returns whether any has. */
+/**
+ * Moves the new files that have a date in their path into the past.
+ * @returns the snapshots that this adds to the backup location, or `undefined` if no file has a date
+ */
 async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ages) {
   const { cluster, origin } = run
   const local = origin === 'user' ? await findFiles(cluster, 'operator', ANYWHERE) : []
-  const files = new Map([...(await listStored(cluster)), ...local].map((file) => [file.name, file]))
+  const stored = await listStored(cluster)
+  const files = new Map([...local, ...stored].map((file) => [file.name, file]))
   const dated = [...files.values()]
     .filter(({ atSeconds }) => atSeconds >= Math.floor(sinceMs / 1000))
     .filter(({ path }) => backdate(path, sinceMs, hours(24)) !== path)
@@ -107,7 +146,11 @@ async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ages) {
     const host = await cluster.operator()
     await host.script('kubectl delete jobs -A --field-selector status.successful=1', seconds(60))
   }
-  return dated.length > 0
+  if (dated.length === 0) return undefined
+  const snapshots = dated.filter((file) => stored.includes(file) && mayBeSnapshot(file))
+  return snapshots.flatMap(({ path }) =>
+    ages.copiesMs.map((ageMs) => ({ path: backdate(path, sinceMs, ageMs), ageMs })),
+  )
 }
 
 async function backdateFile(file: StoredFile, nowMs: number, { copiesMs, everyMs }: Ages) {

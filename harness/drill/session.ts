@@ -17,7 +17,7 @@ import { listInjectedFaults, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { CheckTitle } from '../verdict/record/record.ts'
 import type { Applications } from './applications/applications.ts'
-import { backUpWithHistory } from './backup-history.ts'
+import { backUpWithHistory, observeJob } from './backup-history.ts'
 import { type Check, runCheck } from './checks/check.ts'
 import { prepareChecks } from './checks/postconditions/condition.ts'
 import { listConditions } from './checks/postconditions/table.ts'
@@ -349,14 +349,17 @@ export class Session implements Drill {
     const isBackup = hasRole(procedure, 'backup')
     const run = async () => {
       const onStep = this.#withTimeForApplications(options.onStep)
-      const take = () => operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
+      const perform = () =>
+        operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
+      const isUserJob = isBackup && !isRepair && !isPartial && origin === 'user'
+      const take = isUserJob ? () => observeJob(context, perform) : perform
       const mark = () => this.#deletions.mark(this.signal)
       if (isBackup && !isRepair) await mark()
-      if (isBackup && !isRepair && !isPartial && this.#needsHistory()) {
-        const { objectives } = plan
+      const isFirst = !this.#hasRunBackup
+      if (isBackup && !isRepair && !isPartial && ((isUserJob && isFirst) || this.#needsHistory())) {
+        const { objectives, backups } = plan
         const { signal } = this
-        const isFirst = !this.#hasRunBackup
-        await backUpWithHistory({ ...context, isFirst, objectives, mark, signal }, take)
+        await backUpWithHistory({ ...context, isFirst, objectives, backups, mark, signal }, take)
       } else await take()
       this.#hasRunBackup ||= isBackup
       // A scenario may have healed a fault meanwhile.
@@ -368,8 +371,7 @@ export class Session implements Drill {
       if (jobs.length > 0) events.add({ type: 'cron-jobs', jobs })
     }
     try {
-      const hasOtherClients = this.#parts.applications !== undefined
-      const conditions = listConditions(procedure, runbook, hasOtherClients)
+      const conditions = listConditions(procedure, runbook, hasOtherClients(this.#parts))
       const prepare = () => prepareChecks(context, conditions)
       await this.checks.around({ ...attempt, isPartial }, run, prepare)
     } catch (error) {
@@ -586,6 +588,10 @@ export class Session implements Drill {
     await this.#deletions.close()
   }
 }
+
+/** Whether applications or the user's k6 script send requests that look like those of a procedure. */
+const hasOtherClients = ({ applications, plan }: Parts): boolean =>
+  applications !== undefined || plan.load?.script !== undefined
 
 /** Gives the code of a step the whole session. The public API does not export this. */
 export const withSession =

@@ -148,6 +148,11 @@ function readProject(file: string): Project {
   backups.copy &&= locateStore(backups.copy)
   if (Object.keys(runbook.procedures).length > 0) runbook.folder ??= '.'
   runbook.folder &&= existing(runbook.folder, ['runbook', 'folder'], 'folder')
+  for (const [name, entry] of Object.entries(runbook.procedures)) {
+    const token = 'token' in entry ? entry.token : undefined
+    const keys = ['runbook', 'procedures', name, 'token', 'policy']
+    if (token) token.policy = existing(token.policy, keys, 'file')
+  }
   if (alerts) alerts.rules = existing(alerts.rules, ['alerts', 'rules'], 'file')
   const helm = targets.kubernetes
   helm.values &&= existing(helm.values, ['targets', 'kubernetes', 'values'], 'file')

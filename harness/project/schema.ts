@@ -329,6 +329,13 @@ const Procedure = z.union([
     'manual-time': ManualTime.optional().describe(
       'The total time of the manual work before the recovery. Steps then need no `takes`. The total must not be below the times in the text.',
     ),
+    token: z
+      .strictObject({
+        policy: Path.describe('The file with the ACL policy of the token.'),
+        period: Duration.describe('The token expires unless it is renewed within this time.'),
+      })
+      .optional()
+      .describe('The periodic token of a job. The procedure gets it as `VAULT_TOKEN`.'),
     hosts: Hosts.optional(),
     steps: z
       .record(Text, StepEntry)
@@ -600,7 +607,7 @@ export const ProjectFile = z.strictObject({
         'How long a snapshot may take to reach the copy. Default: the RPO.',
       ),
       retention: Duration.optional().describe(
-        'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks it.',
+        'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks it, and a drill checks what your backup job deletes.',
       ),
       expect: z
         .strictObject({

@@ -111,7 +111,7 @@ function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure |
 
 function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {
   const { values = {}, operator = DEFAULT_HOST } = options
-  const runbook = options.runbook ?? resolveRunbook(DEFAULT_PROJECT)
+  const runbook = withToken(options.runbook ?? resolveRunbook(DEFAULT_PROJECT), name)
   const names = options.names ?? runbook.names
   const { path } = source
   const markdown = readMarkdown(path)
@@ -137,6 +137,13 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
   const folders = chooseFolders(path, blocks, runbook.project)
   const user = { ...procedure, steps, folders, name: shortenPath(path), origin: 'user' } as const
   return substituteProcedure(user, runbook)
+}
+
+/** Gives the shell of a procedure its own token, if it has one. */
+function withToken(runbook: UserRunbook, name: string): UserRunbook {
+  if (runbook.procedures[name]?.token === undefined) return runbook
+  const environment = { ...runbook.shell.environment, VAULT_TOKEN: `$(drill-value token ${name})` }
+  return { ...runbook, shell: { ...runbook.shell, environment, isLoggedIn: false } }
 }
 
 /**

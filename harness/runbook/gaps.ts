@@ -49,6 +49,8 @@ export function findGap(step: EndedStep, site: SiteNames): string | undefined {
     return 'no host of the sandbox fits the pod. Remove its node selector, volume claim or storage request in runbook.substitutions'
   if (/:root\W+ unrecognized arn/.test(end))
     return 'the sandbox has the credentials of the AWS account, which AWS auth rejects. Replace the login with $(drill-value root-token), or assume a role first'
+  if (/auth\/token\/renew(-self)?\s+Code: 400/.test(end))
+    return 'the token cannot be renewed, probably because it is the root token. Give the procedure a token like yours: "token: { policy: FILE.hcl, period: 24h }"'
   if (PROMPTS.test(end) || why.startsWith('`read ')) {
     return 'the command prompts for input. Supply the answer with a pipe or a substitution, such as "vault operator unseal": vault operator unseal $(drill-value next-key-share)'
   }

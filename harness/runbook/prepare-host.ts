@@ -5,12 +5,15 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { listRegions, nameRegion } from '../cluster/regions.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { PATH, type Shell } from '../cluster/shell.ts'
+import { VaultError } from '../cluster/vault/api.ts'
 import { type File, HOME } from '../lib/files.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import { RUNBOOK } from './built-in.ts'
+import { JOB_TOKENS } from './stubs/values.ts'
 import type { UserRunbook } from './user-runbook.ts'
 
 const LOCAL_BACKUPS = '/var/vault/backups'
@@ -30,11 +33,14 @@ export const describeSite = ({ names, data, target: { operator } }: Cluster) => 
  * @returns the files that the operator's host needs
  */
 export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: UserRunbook) {
-  const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
   const wait = { withinMs: 30_000 }
-  const files = Object.entries(tokens).map(async ([name, path]): Promise<File> => {
+  const files = listTokens(runbook).map(async ({ path, ...wanted }): Promise<File> => {
     // Retry, because on a busy host the load balancer may mark a node as down and drop connections.
-    const token = await until(`there is a token for ${name}`, () => makeToken(cluster, name), wait)
+    const token = await until(
+      `there is a token for ${wanted.name}`,
+      () => makeToken(cluster, wanted),
+      wait,
+    )
     cluster.secrets.push(token)
     return { path, content: token.reveal(), mode: 0o600 }
   })
@@ -73,14 +79,35 @@ export async function replaceLostHosts(cluster: Cluster, events: EventLog): Prom
   return true
 }
 
-async function makeToken(cluster: Cluster, name: string): Promise<Secret> {
+/** A periodic token. `policy` is the path of the policy that gets the name `name`. */
+type Token = { readonly name: string; readonly policy: string; readonly period: string }
+
+/** Lists the tokens of the built-in runbook and of the user's jobs, each with its file on the host. */
+function listTokens(runbook?: UserRunbook): readonly (Token & { readonly path: string })[] {
+  const builtIn = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
+  return [
+    ...Object.entries(builtIn).map(([name, path]) => {
+      return { name, path, policy: join(RUNBOOK, `${name}-policy.hcl`), period: '768h' }
+    }),
+    ...Object.entries(runbook?.procedures ?? {}).flatMap(([name, { token }]) => {
+      if (token === undefined) return []
+      const period = `${Math.ceil(token.period / 1000)}s`
+      return { name: `job-${name}`, path: `${JOB_TOKENS}/${name}`, policy: token.policy, period }
+    }),
+  ]
+}
+
+async function makeToken(cluster: Cluster, { name, policy, period }: Token): Promise<Secret> {
   const root = cluster.vault('balancer')
-  const policy = readFileSync(join(RUNBOOK, `${name}-policy.hcl`), 'utf8')
-  await root.call('PUT', `sys/policies/acl/${name}`, { body: { policy } })
+  const body = { policy: readFileSync(policy, 'utf8') }
+  await root.call('PUT', `sys/policies/acl/${name}`, { body }).catch((cause) => {
+    if (!(cause instanceof VaultError && cause.status === 400)) throw cause
+    throw new WrongInput(`${policy}: the server refuses this policy: ${cause.errors.join('; ')}`)
+  })
   const { auth } = await root.call<{ auth: { client_token: string } }>(
     'POST',
     'auth/token/create-orphan',
-    { body: { policies: [name], period: '768h' } },
+    { body: { policies: [name], period } },
   )
   return new Secret(auth.client_token)
 }

@@ -60,6 +60,7 @@ export const NAMED_VALUES = {
   'survivor-id': 'the Raft ID of the survivor',
   'deleted-secret': 'the path of the deleted secret, below the mount secret/',
   'root-token': 'the root token of the original cluster',
+  'token LABEL': 'the token of a procedure that has the key `token`, by the name of the procedure',
   'key-share-N': 'an unseal or recovery key of the original cluster',
   'next-key-share': 'the next key of the original cluster at each call, for a prompt in a loop',
   'next-transit-key-share': 'the next key of the unsealing server, with a transit seal',

@@ -99,6 +99,20 @@ const CAVEATS = {
       'the platform would have repaired a fault by itself, so the run does not prove that the procedure does',
   ),
   'little-data': important(() => 'the restored Vault was nearly empty; "data" sets its size'),
+  'root-token': gap(
+    () => 'backup with the root token',
+    () =>
+      'the backup ran with the root token, which hides a wrong policy and an expiry. To test yours, set runbook.procedures.backup.token',
+  ),
+  'token-expires': gap<{ ttlMs: number; isRenewed: boolean }>(
+    ({ ttlMs }) => `backup token expires in ${formatMs(ttlMs)}`,
+    ({ ttlMs, isRenewed }) =>
+      `the token of the backup job expires in ${formatMs(ttlMs)}, ${isRenewed ? 'before the next backup renews it' : 'and the job does not renew it'}`,
+  ),
+  'backup-on-node': gap(
+    () => 'backup only on a node',
+    () => 'the backup is stored only on a node, so it does not survive the loss of that node',
+  ),
 
   // Caveats about applications
   'application-not-proven': gap<{ name: string }>(

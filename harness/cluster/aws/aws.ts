@@ -214,6 +214,20 @@ export type LoggedRequest = {
   readonly name: string
   readonly isWrite: boolean
   readonly error?: string | undefined
+  /** Vault's descriptions of the caller's token, and of the token that the request has created. */
+  readonly caller?: LoggedToken | undefined
+  readonly created?: LoggedToken | undefined
+  /** The HMAC of the token or the accessor that the request revokes. */
+  readonly revokes?: string | undefined
+}
+
+/** A token in Vault's audit log. The token and its accessor are HMACs, and the TTL is in seconds. */
+export type LoggedToken = {
+  readonly client_token?: string
+  readonly accessor?: string
+  readonly policies?: readonly string[]
+  readonly token_ttl?: number
+  readonly token_issue_time?: string
 }
 
 /** The initialization hook with which LocalStack logs requests. */

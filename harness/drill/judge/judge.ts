@@ -1,3 +1,4 @@
+import { minutes } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { judgeChecks } from '../../verdict/judge/checks.ts'
 import {
@@ -153,6 +154,15 @@ function listDrillCaveats({ plan, events, deletions }: Facts): readonly Caveat[]
   }
   if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
     caveats.push({ code: 'no-provisioning-time' })
+  }
+  const everyMs = minutes(plan.cluster.names?.backupEveryMinutes ?? 0)
+  for (const job of ofType(events, 'backup-job').slice(-1)) {
+    const { tokenTtlMs: ttlMs, isRenewed = false } = job
+    if (job.hasRootToken) caveats.push({ code: 'root-token' })
+    if (ttlMs !== undefined && (!isRenewed || ttlMs <= everyMs)) {
+      caveats.push({ code: 'token-expires', ttlMs, isRenewed })
+    }
+    if (job.isOnlyOnNodes) caveats.push({ code: 'backup-on-node' })
   }
   const usesBackup =
     ofType(events, 'restore').length > 0 || deletions.some((each) => each.recoveryPoint)

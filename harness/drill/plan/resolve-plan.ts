@@ -8,6 +8,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { disablesStandbyReads } from '../../project/user-config.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
+import { getProcedureByRole } from '../../runbook/procedure-table.ts'
 import { planRunbook } from '../../runbook/user-runbook.ts'
 import { estimateLoadMs, formatAmounts } from '../../verdict/record/amounts.ts'
 import { FORMAT, validate } from '../../verdict/record/files.ts'
@@ -145,6 +146,9 @@ export function resolvePlan(
     ...(overrides.attended && { attended: true as const }),
     runbook: planRunbook(runbook, Object.keys(collectProcedures(scenario))),
     sideEffects: project.runbook['side-effects'],
+    ...(runbook.procedures[getProcedureByRole('backup')] && {
+      backups: { everyMs: project.backups.every, retentionMs: project.backups.retention },
+    }),
     setup: describeSetup(name, scenario, system, cluster),
     site: planSite(project),
     changes: listChanges(variant, objectives, system),

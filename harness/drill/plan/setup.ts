@@ -105,11 +105,13 @@ export function describeWatch(name: string, project: Project, expects?: string):
 }
 
 function describeProcedure(name: string, project: Project, options: FindOptions) {
+  const token = options.runbook?.procedures[name]?.token
   const read = () => [
     reduceProcedure(findProcedure(name, options)),
     project.runbook['side-effects']?.[name],
     ...project.runbook['may-be-refused'],
     ...project.runbook.survives,
+    ...(token ? [readFile(token.policy, String), token.period] : []),
     ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
   ]
   const isBuiltIn = getProcedureOrigin(name, options.runbook) === 'built-in'

@@ -140,15 +140,14 @@ function importProgram(
   if (
     !runbook.shell.isLoggedIn &&
     !/login|_TOKEN=(?!<)/.test(text) &&
-    !runbook.shell.environment.VAULT_TOKEN
+    !runbook.shell.environment.VAULT_TOKEN &&
+    !settings?.token
   ) {
     const says = 'the program has no login. Which token does its caller pass?'
-    const keys = ['runbook', 'environment', 'VAULT_TOKEN']
-    findings.push({
-      line: 1,
-      says,
-      entry: { keys, value: '$(drill-value root-token)', isOpen: true },
-    })
+    const entry = hasRole(name, 'backup')
+      ? { keys: buildProcedureKeys(context, 'token'), value: { policy: 'FILE.hcl', period: '24h' } }
+      : { keys: ['runbook', 'environment', 'VAULT_TOKEN'], value: '$(drill-value root-token)' }
+    findings.push({ line: 1, says, entry: { ...entry, isOpen: true } })
   }
   findings.push(...imported.findings, ...foreseeGaps(imported.procedure, runbook))
   findings.push(...findMissingHosts(imported.procedure, context))

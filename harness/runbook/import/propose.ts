@@ -135,13 +135,13 @@ const NEEDS_TOKEN =
 /** Proposes a login if a command needs a token before the procedure has obtained one. */
 function proposeLogin(
   calls: readonly ExpandedCommand[],
-  { runbook }: ImportContext,
+  { runbook, source }: ImportContext,
 ): readonly ImportFinding[] {
   const first = calls.find(
     ({ all, text }) => NEEDS_TOKEN.test(all) || /^(vault|bao) login|_TOKEN=/.test(`${all} ${text}`),
   )
   if (first === undefined || /login|_TOKEN=/.test(first.text)) return []
-  if ('VAULT_TOKEN' in runbook.shell.environment) return []
+  if ('VAULT_TOKEN' in runbook.shell.environment || source.token) return []
   const says =
     'the command needs a token, and the procedure has no login. If your operators are not logged in already, this entry hides that mistake'
   const entry =

@@ -105,6 +105,7 @@ export const drillValue: Stub<readonly [name: string, label?: string | undefined
     throw new Unsupported(`drill-value has no "${name}"; it has: ${names}`, { word: name })
   },
   async run([name, label], context) {
+    if (name === 'token') return readJobToken(context.cluster, label ?? '')
     const findFact = FACTS[name]
     if (findFact !== undefined) {
       const fact = await findFact(context)
@@ -124,6 +125,17 @@ export const drillValue: Stub<readonly [name: string, label?: string | undefined
       : 'the cluster has no such share'
     return failed(`drill-value: a person would not have ${label ?? name}: ${why}`, 1)
   },
+}
+
+/** The folder of the operator's host that has the token of each procedure, by its name. */
+export const JOB_TOKENS = '/opt/drill/tokens'
+
+async function readJobToken(cluster: Cluster, procedure: string) {
+  const [host, path] = [await cluster.operator(), `${JOB_TOKENS}/${basename(procedure)}`]
+  if (await host.has(path)) return done(`${await host.read(path)}\n`)
+  throw new Unsupported(`runbook.procedures.${procedure} has no "token"`, {
+    declaration: `runbook:\n  procedures:\n    ${procedure}:\n      token: { policy: FILE.hcl, period: 24h }`,
+  })
 }
 
 type FindFact = (context: Context<Cluster>) => Promise<string | undefined> | string | undefined

@@ -146,6 +146,7 @@ const EVENTS: EventRules<CommonEvent> = {
   snapshot: names('sha256'),
   restore: names('sha256'),
   'backups-aged': {},
+  'backup-job': {},
   'marker-write': names('folder'),
   deletion: { folder: 'name', versions: () => [] },
   'folder-read': { secrets: 'omit' },

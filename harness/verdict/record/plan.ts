@@ -317,6 +317,8 @@ const UserProcedure = z.strictObject({
   run: z.strictObject({ command: z.string(), line: z.int() }).optional(),
   /** The total time of the manual work before the recovery. */
   manualMs: z.number().optional(),
+  /** The path of the policy of the procedure's token, and its period in milliseconds. */
+  token: z.strictObject({ policy: z.string(), period: Ms }).optional(),
   /** The heading of the procedure's section, or `*` for the whole file. */
   heading: z.string().optional(),
   /** Where commands without `ssh` run: a list of nodes, `down`, `leader`, `survivor` or `operator`. */

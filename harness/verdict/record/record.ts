@@ -257,6 +257,13 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('restore', { ...Span.shape, sha256: z.string() }),
   /** The backups that were saved before `from` count as `byMs` older: a drill waits for no schedule. */
   event('backups-aged', { from: Ms, byMs: Ms }),
+  /** The user's backup job has run. `tokenTtlMs` is set for a token that it keeps between runs. */
+  event('backup-job', {
+    hasRootToken: z.boolean(),
+    tokenTtlMs: Ms.optional(),
+    isRenewed: z.boolean().optional(),
+    isOnlyOnNodes: z.boolean(),
+  }),
   /** A write to a folder that will be deleted. It has the server's time if it was acknowledged. */
   event('marker-write', {
     folder: z.string(),

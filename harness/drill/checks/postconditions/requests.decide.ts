@@ -1,4 +1,4 @@
-import type { LoggedRequest } from '../../../cluster/aws/aws.ts'
+import type { LoggedRequest, LoggedToken } from '../../../cluster/aws/aws.ts'
 import { matchesPattern } from '../../../verdict/record/changes.ts'
 import type { Span } from '../../../verdict/record/record.ts'
 import { DRILL_FOLDERS, isMarker } from '../../stored-secrets.ts'
@@ -10,27 +10,37 @@ export type RefusalRules = {
   readonly hasOtherClients: boolean
 }
 
-/** A shell pipeline that keeps the responses to writes and the errors, without the drill's clients. */
-export const AUDIT_FILTER = `grep -vF '"drill-clients"' | grep -F '"type":"response"' | grep -E '"error":|"operation":"(create|update|patch|delete)"'`
+/** A shell pipeline that keeps the responses to writes and snapshots and the errors, without the drill's clients. */
+export const AUDIT_FILTER = `grep -vF '"drill-clients"' | grep -F '"type":"response"' | grep -E '"error":|"operation":"(create|update|patch|delete)"|raft/snapshot"'`
 
 type AuditEntry = {
   readonly time: string
   readonly error?: string
-  readonly request: { readonly operation: string; readonly path: string }
-  readonly response?: { readonly data?: { readonly error?: string } }
+  readonly auth?: LoggedToken
+  readonly request: {
+    readonly operation: string
+    readonly path: string
+    readonly namespace?: { readonly path?: string }
+    readonly data?: { readonly token?: string; readonly accessor?: string }
+  }
+  readonly response?: { readonly data?: { readonly error?: string }; readonly auth?: LoggedToken }
 }
 
 /** Returns the requests in an audit log that a procedure may have sent. */
 export function parseAuditLog(
   log: string,
-  { hasOtherClients }: RefusalRules,
+  { hasOtherClients }: Pick<RefusalRules, 'hasOtherClients'>,
 ): readonly LoggedRequest[] {
   return (log.match(/\{.*\}$/gm) ?? []).flatMap((line) => {
     const entry = parseEntry(line)
     if (entry?.request === undefined) return []
-    const { operation, path } = entry.request
+    const { operation, path, namespace, data } = entry.request
     if (isOfDrill(path) || (hasOtherClients && !/^sys\/(?!leases|wrapping|internal)/.test(path)))
       return []
+    const revoked = /revoke-self$/.test(path)
+      ? entry.auth?.accessor
+      : (data?.token ?? data?.accessor)
+    const fullPath = path.startsWith(namespace?.path ?? '') ? path : `${namespace?.path}${path}`
     const verb = /create|update|patch/.test(operation) ? 'write' : operation
     // The text of an error in the response is hashed.
     const error = entry.error || (entry.response?.data?.error && 'invalid request')
@@ -38,8 +48,11 @@ export function parseAuditLog(
       server: 'Vault',
       atMs: Date.parse(entry.time),
       // A forced restore does what a refused one was meant to do.
-      name: `${verb} ${path.replace(/(?<=raft\/snapshot)-force$/, '')}`,
+      name: `${verb} ${fullPath.replace(/(?<=raft\/snapshot)-force$/, '')}`,
       isWrite: verb === 'write' || verb === 'delete',
+      caller: entry.auth,
+      created: path.startsWith('auth/token/create') ? entry.response?.auth : undefined,
+      revokes: path.startsWith('auth/token/revoke') ? revoked : undefined,
       error: error
         ?.replaceAll(/^\d+ errors? occurred:|\*/g, '')
         .trim()
@@ -47,6 +60,8 @@ export function parseAuditLog(
     }
   })
 }
+
+export const isRoot = (token?: LoggedToken): boolean => token?.policies?.includes('root') ?? false
 
 function parseEntry(line: string): AuditEntry | undefined {
   try {
@@ -74,11 +89,12 @@ export function noWriteRefused(
   negated: readonly Span[] = [],
 ): string {
   const refused = requests.filter(({ error }) => error).toSorted((a, b) => a.atMs - b.atMs)
-  const findExcuse = ({ name, atMs, isWrite, error }: LoggedRequest) => {
+  const findExcuse = ({ name, atMs, isWrite, error, caller }: LoggedRequest) => {
     // `aws s3 sync` lists its destination first, and then sends no write to a missing bucket.
     const remedy = error === 'NoSuchBucket' ? name.replace(/^ListObjects\w*/, 'CreateBucket') : name
     if (!isWrite && remedy === name) return 'a read'
     if (declared.some((pattern) => matchesPattern(pattern, name))) return 'declared'
+    if (name.endsWith('token/renew-self') && isRoot(caller)) return 'the root token has no lease'
     if (negated.some(({ from, to }) => Math.floor(from) <= atMs && atMs <= to))
       return 'negated with !'
     const isRetried = requests.some(

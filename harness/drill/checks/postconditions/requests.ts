@@ -1,35 +1,53 @@
 import { type LoggedRequest, readAwsRequests } from '../../../cluster/aws/aws.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
+import type { EventLog } from '../../../verdict/record/event-log.ts'
 import type { Condition } from './condition.ts'
 import * as decide from './requests.decide.ts'
 
 /**
  * A script without `set -e`, or `curl` without `-f`, goes on after a refusal. So this condition asks
- * the servers: Vault's audit logs, and the request log of LocalStack.
+ * the servers.
  */
 export const noWriteRefused = (rules: decide.RefusalRules): Condition => ({
   id: 'no-write-refused',
   title: 'each refused write succeeded later',
   prepare({ cluster, events }) {
     const begun = events.clock.now()
-    const offsetMs = cluster.now() - begun
     return async () => {
-      const ended = events.clock.now()
-      // The drill's own inventories are read before the first step and after the last.
-      const steps = ofType(events.all, 'step').filter(({ from }) => from >= begun)
-      const isOfProcedure = ({ atMs, isWrite }: LoggedRequest) => {
-        const at = atMs - offsetMs
-        return isWrite
-          ? begun <= at && at <= ended
-          : steps.some(({ from, to }) => from <= at && at <= to)
-      }
-      const [audit, ofAws] = await Promise.all([
-        cluster.filterAuditLogs(decide.AUDIT_FILTER),
-        readAwsRequests(cluster.data.awsUrl),
-      ])
-      const requests = [...decide.parseAuditLog(audit, rules), ...ofAws]
-      const negated = steps.flatMap((step) => step.negated ?? [])
-      return decide.noWriteRefused(requests.filter(isOfProcedure), rules, negated)
+      const negated = listUserSteps(events, begun).flatMap((step) => step.negated ?? [])
+      const requests = await readUserRequests({ cluster, events, ...rules }, begun)
+      return decide.noWriteRefused(requests, rules, negated)
     }
   },
 })
+
+type Source = { cluster: Cluster; events: EventLog; hasOtherClients: boolean }
+
+/**
+ * Returns the requests that the user's procedures have sent, the oldest first. They come from Vault's
+ * audit logs, and from the request log of LocalStack.
+ * @param sinceMs on the clock of the run
+ */
+export async function readUserRequests(
+  { cluster, events, hasOtherClients }: Source,
+  sinceMs: number,
+): Promise<readonly LoggedRequest[]> {
+  const steps = listUserSteps(events, sinceMs)
+  if (steps.length === 0) return []
+  const offsetMs = cluster.now() - events.clock.now()
+  const [audit, ofAws] = await Promise.all([
+    cluster.filterAuditLogs(decide.AUDIT_FILTER),
+    readAwsRequests(cluster.data.awsUrl),
+  ])
+  const isInStep = (at: number) => steps.some(({ from, to }) => from <= at && at <= to + SLACK_MS)
+  return [...decide.parseAuditLog(audit, { hasOtherClients }), ...ofAws]
+    .filter(({ atMs }) => isInStep(atMs - offsetMs))
+    .toSorted((a, b) => a.atMs - b.atMs)
+}
+
+/** Both clocks are read in whole milliseconds. */
+const SLACK_MS = 2
+
+const listUserSteps = (events: EventLog, sinceMs: number) =>
+  ofType(events.all, 'step').filter(({ from, origin }) => origin === 'user' && from >= sinceMs)
