@@ -20,9 +20,10 @@ import type { Applications } from './applications/applications.ts'
 import { backUpWithHistory, observeJob } from './backup-history.ts'
 import { type Check, runCheck } from './checks/check.ts'
 import { prepareChecks } from './checks/postconditions/condition.ts'
+import { readUserRequests } from './checks/postconditions/requests.ts'
 import { listConditions } from './checks/postconditions/table.ts'
 import { ProcedureChecks } from './checks/procedure-checks.ts'
-import { readInventory } from './checks/side-effects/inventory.ts'
+import { readInventory, readLastingWrites } from './checks/side-effects/inventory.ts'
 import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
 import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
 import { deriveValues } from './faults/deletion.ts'
@@ -102,8 +103,15 @@ export class Session implements Drill {
     this.#parts = parts
     this.#runbook = parts.runbook
     this.cluster = parts.cluster
-    const read = () => readInventory(parts.cluster)
-    const sideEffects = new SideEffects({ ...parts, read })
+    const source = { ...parts, hasOtherClients: hasOtherClients(parts) }
+    const sideEffects = new SideEffects({
+      ...parts,
+      read: () => readInventory(parts.cluster, parts.plan.runbook !== undefined),
+      async readWrites(sinceMs, earlier) {
+        const requests = await readUserRequests(source, sinceMs)
+        return requests.length === 0 ? [] : readLastingWrites(parts.cluster, requests, earlier)
+      },
+    })
     this.checks = new ProcedureChecks(parts, sideEffects)
     this.signal = AbortSignal.any([parts.signal, this.checks.failed])
     this.#deletions = new DeletionClient(parts.cluster, parts.events, parts.plan.deletedFolders)

@@ -98,10 +98,13 @@ const TABLE = {
   'audit-key-custody': { postcondition: ['every-backup-tested'] },
   'generate-root-token': {
     postcondition: ['root-token-generated'],
-    changes: ['changes policies oncall'],
+    changes: ['changes policies oncall', 'adds root-tokens'],
   },
   'host-lost': { needs: ['peers'], postcondition: ['many-writes-succeed'] },
-  'lift-rate-limit': { postcondition: ['many-writes-succeed'] },
+  'lift-rate-limit': {
+    postcondition: ['many-writes-succeed'],
+    changes: ['changes settings sys/quotas/*', 'removes settings sys/quotas/*'],
+  },
   'migrate-seal': { postcondition: ['seal-migrated', 'all-nodes-vote'] },
   'monthly-drill': { postcondition: ['all-disks-new', ...SERVES], changes: ['adds backups'] },
   'out-of-memory': { postcondition: ['nodes-started'] },
@@ -124,7 +127,15 @@ const TABLE = {
   'renew-seal-token': {
     postcondition: ['seal-token-accepted', 'nodes-restarted', 'all-nodes-vote'],
   },
-  'repair-logins': { role: 'follow-up', postcondition: ['pods-log-in'] },
+  'repair-logins': {
+    role: 'follow-up',
+    postcondition: ['pods-log-in'],
+    changes: [
+      'changes settings auth/*',
+      'changes settings identity/*',
+      'removes settings identity/*',
+    ],
+  },
   'repair-ownership': { postcondition: SERVES },
   'restart-backups': {
     postcondition: ['backup-stored', 'backup-scheduled'],

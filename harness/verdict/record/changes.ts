@@ -15,6 +15,8 @@ export const PARTS = {
   'kms-keys': 'KMS key',
   'kms-aliases': 'KMS alias',
   'key-shares': 'stored key shares',
+  settings: 'setting',
+  'root-tokens': 'root token',
 } as const
 export type Part = keyof typeof PARTS
 export const Part = z.enum(Object.keys(PARTS) as Part[])

@@ -32,7 +32,7 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
 
 /** Whether the changed item is named differently in each run, so that no rule can name it. */
 const hasRandomName = ({ verb, part }: Change): boolean =>
-  part === 'backups' || (part === 'kms-keys' && verb === 'adds')
+  part === 'backups' || part === 'root-tokens' || (part === 'kms-keys' && verb === 'adds')
 
 const formatChangeRule = (change: Change): string =>
   `${change.verb} ${change.part}${hasRandomName(change) ? '' : ` ${change.name}`}`

@@ -1,19 +1,38 @@
-import { createKmsClient, createS3Client, createSecretsClient } from '../../../cluster/aws/aws.ts'
+import {
+  createKmsClient,
+  createS3Client,
+  createSecretsClient,
+  type LoggedRequest,
+} from '../../../cluster/aws/aws.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { listRegions, nameRegion } from '../../../cluster/regions.ts'
-import { listKeys, listNamespaces, type VaultApi } from '../../../cluster/vault/api.ts'
+import { inServingRegion } from '../../../cluster/serving-region.ts'
+import {
+  encodePath,
+  listKeys,
+  listNamespaces,
+  type VaultApi,
+  VaultError,
+} from '../../../cluster/vault/api.ts'
 import { listMounts } from '../../../cluster/vault/mounts.ts'
 import { getErrorMessage, isBug } from '../../../lib/until.ts'
-import type { Part } from '../../../verdict/record/changes.ts'
+import { type Change, Part } from '../../../verdict/record/changes.ts'
 import { walkUserSecrets } from '../../stored-secrets.ts'
 import type { Items } from './inventory.decide.ts'
 import * as decide from './inventory.decide.ts'
+import { findLastingWrites } from './writes.decide.ts'
 
 /** The cluster's inventory: the `items` of each readable part, and the error of each other part. */
 export type Reading = {
   readonly items: Readonly<Partial<Record<Part, Items>>>
   readonly unread: Readonly<Partial<Record<Part, string>>>
+  /** A hash of each role, user and configuration of a mount, by its path, if they were asked for. */
+  readonly settings?: Readonly<Record<string, string | undefined>> | undefined
 }
+
+/** The parts that come from the logged writes of procedures, and not from an inventory. */
+const LOGGED_PARTS = ['settings', 'root-tokens'] as const
+export const READ_PARTS = Part.options.filter((part) => !LOGGED_PARTS.some((it) => it === part))
 
 type Reader<Source> = (source: Source, cluster: Cluster) => Promise<Items>
 
@@ -35,7 +54,9 @@ const LEADER_READERS = {
     decide.peers(await get(api, 'sys/storage/raft/configuration')),
 }
 
-const AWS_READERS: Record<Exclude<Part, keyof typeof LEADER_READERS>, Reader<Cluster>> = {
+type AwsPart = Exclude<Part, keyof typeof LEADER_READERS | (typeof LOGGED_PARTS)[number]>
+
+const AWS_READERS: Record<AwsPart, Reader<Cluster>> = {
   backups: readBackups,
   buckets: readBuckets,
   'kms-keys': (cluster) => inEachRegion(cluster, readKeys),
@@ -43,8 +64,11 @@ const AWS_READERS: Record<Exclude<Part, keyof typeof LEADER_READERS>, Reader<Clu
   'key-shares': readKeyShares,
 }
 
-/** Reads all parts from the leader and from AWS, without retries. */
-export async function readInventory(cluster: Cluster): Promise<Reading> {
+/**
+ * Reads all parts from the leader and from AWS, without retries.
+ * @param withSettings whether to read the values that tell a write from a change
+ */
+export async function readInventory(cluster: Cluster, withSettings = false): Promise<Reading> {
   const items: Partial<Record<Part, Items>> = {}
   const unread: Partial<Record<Part, string>> = {}
   const readAll = <Source>(readers: Record<string, Reader<Source>>, source: Promise<Source>) =>
@@ -57,13 +81,55 @@ export async function readInventory(cluster: Cluster): Promise<Reading> {
       }
     })
   const serving = cluster.can.regions?.serving() ?? Promise.resolve(cluster)
+  const leader = serving.then(connectToLeader)
   await Promise.all([
-    ...readAll(LEADER_READERS, serving.then(connectToLeader)),
+    ...readAll(LEADER_READERS, leader),
     ...readAll(AWS_READERS, Promise.resolve(cluster)),
   ])
+  // Without these values, each write counts as a change.
+  const settings = withSettings
+    ? await leader.then((api) => readSettings(api, items)).catch(() => undefined)
+    : undefined
   const region = await serving.catch(() => cluster)
   if (region !== cluster) region.close()
-  return { items, unread }
+  return { items, unread, settings }
+}
+
+async function readSettings(api: VaultApi, { entries = {} }: Reading['items']) {
+  const mounts = (await listMounts(api)).filter(({ collection }) => collection !== undefined)
+  const settings: Record<string, string | undefined> = {}
+  for (const path of [...Object.keys(entries), ...mounts.map(({ url }) => `${url}config`)]) {
+    settings[path] = await hashSetting(api, path)
+  }
+  return settings
+}
+
+/** Returns a hash of what a path holds, or `undefined` if it holds nothing or cannot be read. */
+async function hashSetting(api: VaultApi, path: string): Promise<string | undefined> {
+  const response = await api.call<{ data?: unknown } | undefined>('GET', path).catch((error) => {
+    if (error instanceof VaultError && error.status < 500) return undefined
+    throw error
+  })
+  return response?.data ? decide.secret(response.data)['hash of value'] : undefined
+}
+
+/**
+ * Finds the lasting changes among the requests of procedures.
+ * @param earlier the readings from before those procedures
+ */
+export function readLastingWrites(
+  cluster: Cluster,
+  requests: readonly LoggedRequest[],
+  earlier: readonly Reading[],
+): Promise<readonly Change[]> {
+  return inServingRegion(cluster, async (serving) => {
+    const api = await connectToLeader(serving)
+    return findLastingWrites(requests, {
+      kvMounts: (await listMounts(api)).filter(({ isKv }) => isKv).map(({ name }) => name),
+      read: (path) => hashSetting(api, encodePath(path)),
+      listEarlier: (path) => earlier.flatMap(({ settings }) => settings?.[path] ?? []),
+    })
+  })
 }
 
 /** Returns the leader's own API, because a fault or a procedure may have closed the balancer. */

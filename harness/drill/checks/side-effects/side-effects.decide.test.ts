@@ -98,7 +98,7 @@ function start(readings: readonly Reading[], { plan = {} } = {}) {
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
   const events = { all, add, clock: { now: () => taken } }
   const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
-  const effects = new SideEffects({ plan, events, read })
+  const effects = new SideEffects({ plan, events, read, readWrites: async () => [] })
   const cluster = { isPlatformError: () => false }
   const checks = new ProcedureChecks({ cluster, events, signal }, effects)
   const run = (procedure: string, how = {}, steps = async () => {}) =>

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import { seconds } from '../../../lib/time.ts'
-import { ignoreTimeout, NotYet, until } from '../../../lib/until.ts'
+import { getErrorMessage, ignoreTimeout, isBug, NotYet, until } from '../../../lib/until.ts'
 import { PROCEDURES } from '../../../runbook/procedure-table.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
-import { type Change, type ChangeRule, covers, Part } from '../../../verdict/record/changes.ts'
+import { type Change, type ChangeRule, covers, type Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import type { Plan } from '../../record/plan.ts'
 import { checkSideEffects } from './changes.decide.ts'
 import type { Items } from './inventory.decide.ts'
-import { IN_SNAPSHOT, type Reading } from './inventory.ts'
+import { IN_SNAPSHOT, READ_PARTS, type Reading } from './inventory.ts'
 
 /** Procedures that have run since a part was last compared, and when the first one began. */
 type Window = { readonly from: number; readonly procedures: Set<string> }
@@ -17,6 +17,8 @@ type Parts = {
   readonly plan: Pick<Plan, 'sideEffects'>
   readonly events: { all: readonly Event[]; clock: { now(): number }; add(event: EventBody): void }
   readonly read: () => Promise<Reading>
+  /** Finds the lasting changes that the user's procedures have written since a time of the run. */
+  readonly readWrites: (sinceMs: number, earlier: readonly Reading[]) => Promise<readonly Change[]>
 }
 
 /** How long to retry reading the inventory, because a procedure may end during an election. */
@@ -36,6 +38,7 @@ export class SideEffects {
   readonly #readings: (Reading & { readonly at: number })[] = []
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
+  #writes: Window | undefined
   readonly #excluded = [...NEW_DATA]
 
   constructor(parts: Parts) {
@@ -46,7 +49,7 @@ export class SideEffects {
   /** Reads a new baseline, except for parts that are unreadable or still await their comparison. */
   async sample(): Promise<void> {
     const { items } = await this.#read()
-    for (const part of Part.options) {
+    for (const part of READ_PARTS) {
       if (items[part] && !this.#windows.has(part)) this.#baseline[part] = items[part]
     }
   }
@@ -60,7 +63,9 @@ export class SideEffects {
   async track(procedure: string, isRepair: boolean): Promise<void> {
     if (!isRepair || this.#readings.length === 0) await this.sample()
     const from = this.#events.clock.now()
-    for (const part of Part.options) {
+    this.#writes ??= { from, procedures: new Set() }
+    this.#writes.procedures.add(procedure)
+    for (const part of READ_PARTS) {
       const window = this.#windows.get(part) ?? { from, procedures: new Set() }
       this.#windows.set(part, window)
       window.procedures.add(procedure)
@@ -74,6 +79,7 @@ export class SideEffects {
   async compare(signal: AbortSignal, withinMs: number): Promise<void> {
     if (this.#windows.size === 0) return
     const inventory = await this.#readWithin(withinMs, signal)
+    await this.#compareWrites(false)
     const isReady = (part: Part) =>
       inventory.items[part] &&
       (part !== 'raft-peers' || this.#listChanges(part, inventory).length === 0)
@@ -85,9 +91,31 @@ export class SideEffects {
    * @param isServed if `false`, the cluster is broken, so failed reads are not retried
    */
   async conclude(signal: AbortSignal, isServed: boolean): Promise<void> {
-    if (this.#windows.size === 0) return
+    if (this.#windows.size === 0 && this.#writes === undefined) return
     const inventory = await this.#readWithin(isServed ? READABLE_WITHIN_MS : 0, signal)
+    await this.#compareWrites(true)
     this.#record([...this.#windows.keys()], inventory)
+  }
+
+  /** Records the lasting writes. If they cannot be read, only the last attempt records that. */
+  async #compareWrites(isLastAttempt: boolean): Promise<void> {
+    if (this.#writes === undefined) return
+    const { from } = this.#writes
+    const procedures = [...this.#writes.procedures]
+    try {
+      const earlier = this.#readings.filter(({ at }) => at <= from)
+      const changes = (await this.#parts.readWrites(from, earlier)).map((change) => {
+        return { ...change, meant: this.#classifyIntent(change, procedures) }
+      })
+      if (changes.length > 0)
+        this.#events.add(checkSideEffects({ procedures, changes, unread: [] }))
+    } catch (error) {
+      if (isBug(error)) throw error
+      if (!isLastAttempt) return
+      const unread = [{ part: 'settings', why: getErrorMessage(error) }] as const
+      this.#events.add(checkSideEffects({ procedures, changes: [], unread }))
+    }
+    this.#writes = undefined
   }
 
   async #read(): Promise<Reading> {

@@ -1,0 +1,73 @@
+/** Finds the lasting changes in the logged writes of procedures. The inventory covers the others. */
+
+import { KEY_SHARES_SECRET, type LoggedRequest } from '../../../cluster/aws/aws.ts'
+import type { Change } from '../../../verdict/record/changes.ts'
+import { isRoot } from '../postconditions/requests.decide.ts'
+
+/** The inventory compares these paths. The paths of tokens have their own rule. */
+const COMPARED =
+  /(^|\/)(sys\/(audit|auth|mounts|policy|policies\/acl|storage\/raft)|auth\/token|cubbyhole)\//
+/** The inventory compares the results of these operations, or they store nothing, or they switch DNS. */
+const COMPARED_IN_AWS = new RegExp(
+  [
+    /^(\w*(Object|Objects|Upload|Part|PartCopy)|\w*Alias|(Create|Delete)Bucket|PutBucketVersioning)\b/,
+    /^((Create|Enable|Disable)Key|\w+KeyDeletion|\w*Encrypt|Generate\w+|Sign|Assume\w+)\b/,
+    /^ChangeResourceRecordSets\b/,
+    new RegExp(` ${KEY_SHARES_SECRET}$`),
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+)
+
+export type Server = {
+  /** The paths of the KV mounts, whose secrets the inventory compares. */
+  readonly kvMounts: readonly string[]
+  /** Returns a hash of what a path holds now, or `undefined` if it cannot be read. */
+  readonly read: (path: string) => Promise<string | undefined>
+  /** Returns the hashes that a path had before the procedures. Empty if that is unknown. */
+  readonly listEarlier: (path: string) => readonly string[]
+}
+
+/**
+ * A write is a lasting change if its path can be read afterwards, unless the path is known to have had
+ * that value before. A login or an encryption cannot be read.
+ * @param requests the oldest first
+ */
+export async function findLastingWrites(
+  requests: readonly LoggedRequest[],
+  { kvMounts, read, listEarlier }: Server,
+): Promise<readonly Change[]> {
+  const writes = requests.filter(({ isWrite, error }) => isWrite && !error)
+  // A restore undoes what was written to Vault before it.
+  const restore = writes.findLastIndex(({ name }) => name === 'write sys/storage/raft/snapshot')
+  const toVault = writes.filter(({ server }, i) => server === 'Vault' && i > restore)
+  const changes: Change[] = []
+  for (const [path, all] of Map.groupBy(toVault, ({ name }) => name.replace(/^\w+ /, ''))) {
+    if (COMPARED.test(path) || kvMounts.some((mount) => path.startsWith(mount))) continue
+    const [now, earlier] = [await read(path), listEarlier(path)]
+    if (now !== undefined && !earlier.includes(now)) {
+      changes.push({ verb: 'changes', part: 'settings', name: path })
+    }
+    // The inventory reports the removal of what it knows.
+    const isOnlyDeleted = all.every(({ name }) => name.startsWith('delete '))
+    if (now === undefined && isOnlyDeleted && earlier.length === 0) {
+      changes.push({ verb: 'removes', part: 'settings', name: path })
+    }
+  }
+  const toAws = writes.filter(({ server, name }) => server === 'AWS' && !COMPARED_IN_AWS.test(name))
+  for (const name of new Set(toAws.map((each) => each.name))) {
+    changes.push({ verb: 'changes', part: 'settings', name })
+  }
+  return [...changes, ...findRootTokens(toVault)]
+}
+
+/** Finds the new root tokens that never expire, and that were not revoked. */
+function findRootTokens(writes: readonly LoggedRequest[]): readonly Change[] {
+  const revoked = new Set(writes.flatMap(({ revokes }) => revokes ?? []))
+  return writes.flatMap(({ name, created }): Change | [] => {
+    const isRevoked =
+      revoked.has(created?.accessor ?? '') || revoked.has(created?.client_token ?? '')
+    if (!isRoot(created) || created?.token_ttl || isRevoked) return []
+    return { verb: 'adds', part: 'root-tokens', name: `from ${name.replace(/^\w+ /, '')}` }
+  })
+}

@@ -1,0 +1,14 @@
+about: A repair leaves a quota, a root token, and a role with a misspelled policy.
+runs:
+  - command: &command run standby-loss
+    result: failed
+    only: true
+    prints: [sys/quotas/rate-limit/recovery, added the root token, auth/apps/role/shop]
+    fails-with: [{ check: side-effects }]
+  - name: corrected
+    edits:
+      - [start-nodes.md, interval=1h, "interval=1h\nvault delete sys/quotas/rate-limit/recovery"]
+      - [start-nodes.md, "-field=token > /dev/null", "-field=token > token\nvault token revoke $(cat token)"]
+      - [start-nodes.md, shpo, shop]
+    command: *command
+    result: passed
