@@ -351,8 +351,17 @@ export class Session implements Drill {
     const setup = { runbook, site: plan.site, incident: describeIncident(cluster, faults, values) }
     const runAgain = () => operator.run(procedure, { ...setup, values })
     const origin = getProcedureOrigin(procedure, runbook)
+    const ending = new AbortController()
     const attempt = { procedure, values, isRepair }
-    const context = { ...attempt, cluster, events, origin, mayBeUnreachable, runAgain }
+    const context = {
+      ...attempt,
+      cluster,
+      events,
+      origin,
+      mayBeUnreachable,
+      runAgain,
+      ended: ending.signal,
+    }
     const isPartial = (options.interrupt ?? options.lastStep) !== undefined
     const isBackup = hasRole(procedure, 'backup')
     const run = async () => {
@@ -386,6 +395,7 @@ export class Session implements Drill {
       this.signal.throwIfAborted()
       throw error
     } finally {
+      ending.abort()
       this.signal.removeEventListener('abort', stop)
     }
   }

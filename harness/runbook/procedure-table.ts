@@ -86,7 +86,10 @@ const TABLE = {
     postcondition: ['all-nodes-vote', 'named-disks-new'],
     title: /replac.*(node|server|instance)/i,
   },
-  'rolling-restart': { postcondition: ['nodes-restarted', 'nodes-started'], title: /rolling/i },
+  'rolling-restart': {
+    postcondition: ['quorum-kept', 'nodes-restarted', 'nodes-started'],
+    title: /rolling/i,
+  },
   'start-nodes': {
     role: 'start',
     postcondition: ['nodes-started'],

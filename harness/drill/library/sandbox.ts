@@ -171,14 +171,16 @@ export class Sandbox {
       this.#events.add({ type: 'note', text })
     }
     const operator = await this.openOperator()
+    const ending = new AbortController()
     const context = {
-      ...{ cluster, events: this.#events, procedure, values, origin },
+      ...{ cluster, events: this.#events, procedure, values, origin, ended: ending.signal },
       isRepair: false, // no client measures a recovery here
       mayBeUnreachable: () => false,
       runAgain: () => operator.run(procedure, { runbook, values }),
     }
     const incident = describeIncident(cluster, this.faults, values)
-    const run = () => operator.run(procedure, { ...options, runbook, incident })
+    const run = () =>
+      operator.run(procedure, { ...options, runbook, incident }).finally(() => ending.abort())
     const checks = new ProcedureChecks({ ...context, signal: this.#stopping.signal })
     const prepare = () => prepareChecks(context, listConditions(procedure, runbook, true))
     await checks.around({ ...context, isPartial: lastStep !== undefined }, run, prepare)

@@ -6,7 +6,11 @@ runs:
     prints: [backup ran with the root token]
   - name: own
     edits:
-      - &token [vault-drill.yaml, "./backup.sh }", "./backup.sh, token: { policy: backup.hcl, period: 30min } }"]
+      - &token [
+          vault-drill.yaml,
+          "./backup.sh }",
+          "./backup.sh, token: { policy: backup.hcl, period: 30min } }",
+        ]
     command: *command
     result: passed
     prints: ["expires in 30 min, before the next backup renews it"]

@@ -8,7 +8,11 @@ runs:
   - name: corrected
     edits:
       - [start-nodes.md, interval=1h, "interval=1h\nvault delete sys/quotas/rate-limit/recovery"]
-      - [start-nodes.md, "-field=token > /dev/null", "-field=token > token\nvault token revoke $(cat token)"]
+      - [
+          start-nodes.md,
+          "-field=token > /dev/null",
+          "-field=token > token\nvault token revoke $(cat token)",
+        ]
       - [start-nodes.md, shpo, shop]
     command: *command
     result: passed

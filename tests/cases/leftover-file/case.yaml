@@ -6,6 +6,10 @@ runs:
   - name: corrected
     edits:
       - [backup.md, '"$(openssl rand -hex 16)"', kept]
-      - [restore-cluster.md, '$key" /tmp/', '$key" - | openssl enc -d -aes-256-cbc -pbkdf2 -k kept -out /tmp/vault.snap']
+      - [
+          restore-cluster.md,
+          '$key" /tmp/',
+          '$key" - | openssl enc -d -aes-256-cbc -pbkdf2 -k kept -out /tmp/vault.snap',
+        ]
     command: *command
     result: passed

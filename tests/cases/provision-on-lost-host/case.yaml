@@ -4,6 +4,13 @@ runs:
     result: refused
     prints: [runs on a host that is lost, "hosts: operator"]
   - name: corrected
-    edits: [[vault-drill.yaml, "hosts: down,", "hosts: down, steps: { Order a new machine: { hosts: operator } },"]]
+    edits:
+      [
+        [
+          vault-drill.yaml,
+          "hosts: down,",
+          "hosts: down, steps: { Order a new machine: { hosts: operator } },",
+        ],
+      ]
     command: run full-restore --dry-run
     result: passed

@@ -13,7 +13,11 @@ runs:
   - name: host
     edits:
       - &env [vault-drill.yaml, "runbook:", "runbook:\n  setup: echo BUCKET=acme-snapshots > .env"]
-      - [backup.sh, ". ./.env", ". ./.env; curl -sf https://ping.example.net 2> /dev/null || exit 1"]
+      - [
+          backup.sh,
+          ". ./.env",
+          ". ./.env; curl -sf https://ping.example.net 2> /dev/null || exit 1",
+        ]
     command: *command
     result: refused
     prints: [the sandbox has no host ping.example.net]

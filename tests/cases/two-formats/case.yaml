@@ -5,6 +5,10 @@ runs:
     prints: [NoSuchBucket]
     fails-with: [{ check: postcondition:no-write-refused }]
   - name: corrected
-    edits: [[offsite.sh, acme-backups-ofsite/, acme-backups/notes/], [vault-drill.yaml, "true }", "true, side-effects: { start-nodes: [adds backups] } }"]]
+    edits:
+      [
+        [offsite.sh, acme-backups-ofsite/, acme-backups/notes/],
+        [vault-drill.yaml, "true }", "true, side-effects: { start-nodes: [adds backups] } }"],
+      ]
     command: *command
     result: passed

@@ -17,6 +17,12 @@ export function nodesRestarted(begunMs: number, starts: ByNode<string | undefine
   return joinNames(starts)
 }
 
+/** @param out the most nodes that were down or sealed at the same time */
+export function quorumKept(nodes: readonly string[], out: readonly string[]): string {
+  if (out.length < nodes.length / 2) return `at most ${out.length} of ${nodes.length} were down`
+  throw new Error(`the quorum was lost: ${out.join(', ')} were down or sealed at the same time`)
+}
+
 /**
  * Checks whether the disks were created before (`old`) or during (`new`) the procedure.
  * @param births creation times in whole seconds; 0 if unknown

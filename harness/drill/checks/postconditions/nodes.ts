@@ -1,7 +1,10 @@
 import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
+import { health } from '../../../cluster/vault/api.ts'
+import { RequestFailed } from '../../../lib/http.ts'
 import { type Condition, type ProcedureRun, takeSample } from './condition.ts'
 import * as decide from './nodes.decide.ts'
 import { eventually } from './service.ts'
@@ -22,6 +25,32 @@ export const NODES_RESTARTED: Condition = {
       })
   },
 }
+
+export const QUORUM_KEPT: Condition = {
+  id: 'quorum-kept',
+  title: 'a majority of the nodes was unsealed at all times',
+  prepare({ cluster, isRepair, ended }) {
+    if (isRepair || cluster.nodes.length === 1) return undefined
+    let worst: readonly string[] = []
+    const poll = async () => {
+      while (!ended.aborted) {
+        const states = await mapNodes(cluster.nodes, (node) => isOut(cluster, node))
+        const out = cluster.nodes.filter((node) => states.get(node))
+        if (out.length > worst.length) worst = out
+        await sleep(100)
+      }
+    }
+    void poll()
+    return async () => decide.quorumKept(cluster.nodes, worst)
+  },
+}
+
+/** Whether a node is certainly down or sealed. A timeout may only mean that the host is busy. */
+const isOut = (cluster: Cluster, node: string): Promise<boolean> =>
+  health(cluster.vault(node)).then(
+    (state) => state === 'sealed' || state === 'uninitialized',
+    (error) => error instanceof RequestFailed && !error.isTimeout,
+  )
 
 /** Builds a condition on disk age. It dates `raft.db`, because a restore replaces `vault.db`. */
 const disksAre = (

@@ -23,6 +23,7 @@ import {
   DOWNGRADED,
   NAMED_DISKS_NEW,
   NODES_RESTARTED,
+  QUORUM_KEPT,
   SEAL_MIGRATED,
   UPGRADED,
 } from './nodes.ts'
@@ -71,6 +72,7 @@ const CONDITIONS: Readonly<Record<ConditionName, Condition>> = {
   'nodes-started': NODES_STARTED,
   'orphans-dropped': ORPHANS_DROPPED,
   'pods-log-in': PODS_LOG_IN,
+  'quorum-kept': QUORUM_KEPT,
   'revocations-repeated': REVOCATIONS_REPEATED,
   'roles-unlocked': ROLES_UNLOCKED,
   'root-token-generated': ROOT_TOKEN_GENERATED,

@@ -1,0 +1,6 @@
+objectives: { rto: 15min, rpo: 1h, failover: 30s }
+server:
+  raft: { performance-multiplier: 1, autopilot-interval: 500ms }
+runbook:
+  procedures:
+    rolling-restart: { run: ./restart.sh }
