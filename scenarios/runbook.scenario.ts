@@ -1,6 +1,8 @@
 import {
   backupRestores,
+  type Drill,
   incident,
+  NotYet,
   noLostWrites,
   plannedFailover,
   plannedRestart,
@@ -32,6 +34,46 @@ const READ_BACKUPS = ['verify-backup', 'audit-key-custody']
 /** These procedures restart servers, which causes an outage on a single-node cluster. */
 const RESTARTING = ['rotate-kms-key', 'rolling-restart']
 
+/** A job that knows only the first node works until another node leads. */
+const underOtherLeaders = step(
+  'the backup runs under each other leader',
+  async (drill) => {
+    const { cluster } = drill
+    const tested = new Set([await cluster.waitForLeader()])
+    for (let attempt = 0; attempt < cluster.nodes.length; attempt++) {
+      if (tested.size === cluster.nodes.length) break
+      const leader = await handOver(drill, tested)
+      if (!tested.has(leader)) await drill.runProcedure('backup')
+      tested.add(leader)
+    }
+    drill.note(`the backup ran under these leaders: ${[...tested].join(', ')}`)
+  },
+  { uses: [runbook('backup')] },
+)
+
+/**
+ * Makes the leader step down, and returns the next one. Raft chooses the first standby that has the
+ * newest write, so those to `avoid` are restarted meanwhile, as far as the quorum allows.
+ */
+async function handOver(drill: Drill, avoid: ReadonlySet<string>): Promise<string> {
+  const { cluster } = drill
+  await cluster.waitUntilHealthy()
+  const leader = await cluster.waitForLeader()
+  const minority = (cluster.nodes.length - 1) / 2
+  const restarted = [...avoid].filter((node) => node !== leader).slice(0, minority)
+  const stepDown = async () => {
+    await drill.until('the former leaders are down', async () => {
+      const healths = await cluster.healths()
+      if (restarted.some((node) => healths.get(node) === 'standby')) throw new NotYet('one serves')
+    })
+    await cluster.vault(leader).call('POST', 'secret/data/drill/hand-over', { body: { data: {} } })
+    await cluster.vault(leader).call('PUT', 'sys/step-down')
+  }
+  await Promise.all([stepDown(), ...restarted.map((node) => drill.restart(node))])
+  await drill.served()
+  return cluster.waitForLeader()
+}
+
 // The postcondition of each procedure says whether it has done its job.
 const routine = ROUTINE.map((procedure) => {
   const backups = READ_BACKUPS.includes(procedure) ? ['backup', 'backup'] : []
@@ -47,7 +89,7 @@ const routine = ROUTINE.map((procedure) => {
       timeout: '8min',
       steps: [
         ...procedures.map((each) => runbook(each)),
-        ...(procedure === 'backup' ? [backupRestores()] : []),
+        ...(procedure === 'backup' ? [underOtherLeaders, backupRestores()] : []),
       ],
     }),
   ]

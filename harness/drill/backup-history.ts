@@ -13,10 +13,9 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { StepFailed } from '../runbook/operator.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { backdate, planHistory, planLongHistory } from './backup-history.decide.ts'
-import { type AgedBackup, checkRetention, describeJob } from './backup-job.decide.ts'
+import type { AgedBackup } from './backup-job.decide.ts'
 import { listBackups } from './checks/postconditions/backups.ts'
 import type { ProcedureRun } from './checks/postconditions/condition.ts'
-import { readUserRequests } from './checks/postconditions/requests.ts'
 import type { Plan } from './record/plan.ts'
 
 const CHOICE = 'the choice among several backups'
@@ -33,6 +32,7 @@ type BackupRun = ProcedureRun & {
   readonly backups: Plan['backups']
   /** Writes the markers by which the secrets of one backup differ from those of the previous one. */
   readonly mark: () => Promise<void>
+  readonly onAged?: ((backups: readonly AgedBackup[]) => void) | undefined
   readonly signal: AbortSignal
 }
 
@@ -59,7 +59,6 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
   const takeOlder = run.origin === 'user' ? run.runAgain : () => storeSnapshot(cluster)
   let since = cluster.now()
   let isDated = false
-  const history: AgedBackup[] = []
   await takeOlder()
   try {
     for (const [i, { ageMs, copiesMs }] of generations.entries()) {
@@ -71,7 +70,7 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
       events.add({ type: 'note', text: `a backup is backdated by ${formatMs(ageMs)}` })
       const aged = await backdateFiles(run, since, ages)
       isDated ||= aged !== undefined
-      history.push(...(aged ?? []))
+      run.onAged?.(aged ?? [])
       // Names and modification times have a resolution of one second.
       await pause(NEXT_SECOND_MS - (cluster.now() % seconds(1)), run.signal)
       since = cluster.now()
@@ -86,11 +85,6 @@ export async function backUpWithHistory(run: BackupRun, takeNewest: () => Promis
     if (!isDated) return events.notChecked(CHOICE, message.replace(/\n.*/s, ''))
     events.add({ type: 'error', blame: 'input', kind: 'other', message })
     throw new WrongInput(message, { cause: error })
-  }
-  if (run.origin === 'user') {
-    const remaining = (await listStored(cluster)).map(({ path }) => path)
-    const check = checkRetention(history, remaining, run.backups?.retentionMs)
-    if (check) events.add(check)
   }
   const name = isDated ? '' : basename((await listBackups(cluster)).at(-1)?.name ?? '')
   if (!/\d|day|(mon|tue|wed|thu|fri|sat|sun)\b/i.test(name)) return
@@ -114,25 +108,13 @@ async function storeSnapshot(cluster: Cluster): Promise<void> {
   await s3.putObject({ Bucket: cluster.names.bucket, Key, Body, Metadata })
 }
 
-/** Runs the user's backup job, and records its token and the place of its snapshot. */
-export async function observeJob({ cluster, events }: ProcedureRun, take: () => Promise<void>) {
-  const [begun, begunMs] = [events.clock.now(), cluster.now()]
-  await take()
-  const requests = await readUserRequests({ cluster, events, hasOtherClients: false }, begun)
-  const added = (await listBackups(cluster)).filter(
-    ({ atSeconds }) => atSeconds + 1 >= begunMs / 1000,
-  )
-  const stored = added.map(({ name }) => name)
-  events.add(describeJob({ requests, begunMs, stored, nodes: cluster.nodes }))
-}
-
 type Ages = { readonly copiesMs: readonly number[]; readonly everyMs: number }
 
 /**
  * Moves the new files that have a date in their path into the past.
  * @returns the snapshots that this adds to the backup location, or `undefined` if no file has a date
  */
-async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ages) {
+export async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ages) {
   const { cluster, origin } = run
   const local = origin === 'user' ? await findFiles(cluster, 'operator', ANYWHERE) : []
   const stored = await listStored(cluster)

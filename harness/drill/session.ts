@@ -17,9 +17,10 @@ import { listInjectedFaults, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { CheckTitle } from '../verdict/record/record.ts'
 import type { Applications } from './applications/applications.ts'
-import { backUpWithHistory, observeJob } from './backup-history.ts'
+import { backUpWithHistory } from './backup-history.ts'
+import { BackupJob } from './backup-job.ts'
 import { type Check, runCheck } from './checks/check.ts'
-import { prepareChecks } from './checks/postconditions/condition.ts'
+import { type ProcedureRun, prepareChecks } from './checks/postconditions/condition.ts'
 import { readUserRequests } from './checks/postconditions/requests.ts'
 import { listConditions } from './checks/postconditions/table.ts'
 import { ProcedureChecks } from './checks/procedure-checks.ts'
@@ -98,6 +99,7 @@ export class Session implements Drill {
   /** How many alerts were delivered before the current incident, unless it is the first. */
   #earlierAlerts = 0
   #hasRunBackup = false
+  readonly #backupJob: BackupJob
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -112,6 +114,7 @@ export class Session implements Drill {
         return requests.length === 0 ? [] : readLastingWrites(parts.cluster, requests, earlier)
       },
     })
+    this.#backupJob = new BackupJob(parts.plan.backups, (changes) => sideEffects.exclude(changes))
     this.checks = new ProcedureChecks(parts, sideEffects)
     this.signal = AbortSignal.any([parts.signal, this.checks.failed])
     this.#deletions = new DeletionClient(parts.cluster, parts.events, parts.plan.deletedFolders)
@@ -368,16 +371,8 @@ export class Session implements Drill {
       const onStep = this.#withTimeForApplications(options.onStep)
       const perform = () =>
         operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
-      const isUserJob = isBackup && !isRepair && !isPartial && origin === 'user'
-      const take = isUserJob ? () => observeJob(context, perform) : perform
-      const mark = () => this.#deletions.mark(this.signal)
-      if (isBackup && !isRepair) await mark()
-      const isFirst = !this.#hasRunBackup
-      if (isBackup && !isRepair && !isPartial && ((isUserJob && isFirst) || this.#needsHistory())) {
-        const { objectives, backups } = plan
-        const { signal } = this
-        await backUpWithHistory({ ...context, isFirst, objectives, backups, mark, signal }, take)
-      } else await take()
+      if (isBackup && !isRepair) await this.#deletions.mark(this.signal)
+      await (isBackup && !isRepair && !isPartial ? this.#backUp(context, perform) : perform())
       this.#hasRunBackup ||= isBackup
       // A scenario may have healed a fault meanwhile.
       for (const fault of faults.filter((each) => this.#activeFaults.has(each))) {
@@ -398,6 +393,25 @@ export class Session implements Drill {
       ending.abort()
       this.signal.removeEventListener('abort', stop)
     }
+  }
+
+  /** Takes a backup. A restore and the user's own job need older backups beside it. */
+  async #backUp(context: ProcedureRun, take: () => Promise<void>): Promise<void> {
+    const { objectives, backups } = this.#parts.plan
+    const [{ signal }, job, isFirst] = [this, this.#backupJob, !this.#hasRunBackup]
+    const mark = () => this.#deletions.mark(signal)
+    const run = { ...context, isFirst, objectives, backups, mark, signal }
+    if (context.origin === 'built-in') {
+      return this.#needsHistory() ? backUpWithHistory(run, take) : take()
+    }
+    const observe = () => job.observe(context, take)
+    await job.judgeDeletions(context, async () => {
+      if (isFirst || this.#needsHistory()) {
+        return backUpWithHistory({ ...run, onAged: job.onAged }, observe)
+      }
+      await job.letIntervalPass(context)
+      await observe()
+    })
   }
 
   /** Whether the scenario restores a backup. */
