@@ -201,6 +201,18 @@ function resolveBackupNames({ backups: { location, every }, file = '' }: Project
   }
 }
 
+/** Lists `backups.endpoint` if it has a DNS name, or else the addresses of the bucket at AWS. */
+function listS3Origins(project: Project): readonly string[] {
+  const { endpoint } = project.backups
+  if (endpoint !== undefined) {
+    const { origin, hostname } = new URL(endpoint)
+    return /^(localhost|[\d.]+|\[.*)$/.test(hostname) ? [] : [origin]
+  }
+  const hosts = ['s3.amazonaws.com', `s3.${project.site.region ?? 'us-east-1'}.amazonaws.com`]
+  const { bucket } = resolveBackupNames(project)
+  return hosts.flatMap((host) => [`https://${host}`, `https://${bucket}.${host}`])
+}
+
 /** Returns a warning if the sandbox cannot emulate the project's backup store. */
 export function describeMissingStore({ backups, citeKey }: Project): string | undefined {
   const store = detectStore(backups.location)
@@ -221,6 +233,7 @@ export const resolveSiteNames = (project: Project): SiteNames => ({
   ...(project.site.region && { region: project.site.region }),
   ...(project.backups['kms-alias'] && { backupKey: project.backups['kms-alias'] }),
   ...resolveBackupNames(project),
+  ...(project.runbook.folder && { s3Origins: listS3Origins(project) }),
   user: project.site.user,
   login: project.site.login,
   paths: resolveSitePaths(project, peekConfig(project)),

@@ -1,4 +1,5 @@
 import { basename, dirname } from 'node:path/posix'
+import { listS3Hosts } from '../cluster/aws/aws.ts'
 import { listSandboxAddresses } from '../cluster/regions.ts'
 import type { SiteNames } from '../verdict/record/plan.ts'
 import { PROGRAMS } from './programs.ts'
@@ -66,7 +67,10 @@ export function findGap(step: EndedStep, site: SiteNames): string | undefined {
 
 /** Leaves out the site's own names, which fail only because of a fault or a mistake. */
 export const listForeignHosts = (names: readonly string[], site: SiteNames): readonly string[] =>
-  names.filter((name) => !listSandboxAddresses(site).includes(name))
+  names.filter((name) => !listSandboxAddresses(site).includes(name) && !isWrongBucket(name, site))
+
+const isWrongBucket = (name: string, site: SiteNames): boolean =>
+  listS3Hosts(site).some((host) => host.endsWith('.amazonaws.com') && name.endsWith(`.${host}`))
 
 /** Whether a server's log has a handshake since `sinceMs` that ended with the alert `unknown_ca`. */
 export const hasRejectedCa = (log: string, sinceMs: number): boolean =>

@@ -23,6 +23,10 @@ export function listRegionNames(names: SiteNames | undefined): readonly [string,
   return [region, region === 'us-west-2' ? REGION : 'us-west-2']
 }
 
+/** Lists the host names under which procedures reach the S3 of LocalStack. */
+export const listS3Hosts = ({ s3Origins = [] }: Pick<SiteNames, 's3Origins'>): readonly string[] =>
+  s3Origins.map((origin) => new URL(origin).hostname)
+
 /** Returns the alias of the KMS key that encrypts backups. */
 export const getBackupKey = ({ backupKey = BACKUP_KEY }: SiteNames): string => backupKey
 

@@ -1,7 +1,7 @@
-import { AWS_PORT } from '../../cluster/aws/aws.ts'
+import { AWS_PORT, listS3Hosts } from '../../cluster/aws/aws.ts'
 import { FIRST_REGION, listRegionNodes, listRegions, type Region } from '../../cluster/regions.ts'
 import { listHostAliases } from '../../project/network.ts'
-import type { NetworkNames } from '../../verdict/record/plan.ts'
+import type { NetworkNames, SiteNames } from '../../verdict/record/plan.ts'
 import type { Link } from './links.ts'
 
 /**
@@ -26,9 +26,12 @@ export const GATEWAY_PORT = 9091
 
 /** The name of the proxy through which a node reaches its own API at localhost. */
 export const OWN_LINK = 'own'
+/** The name of the proxy for the site's own S3 address. It leads into the link `aws`, with its faults. */
+export const SITE_S3_LINK = 's3'
 export const AWS_LINK = '127.0.2.1'
 const GATEWAY_LINK = '127.0.2.2'
 const SECOND_AWS_LINK = '127.0.2.3'
+const S3_LINK = '127.0.2.4'
 const BALANCER_LINK = '127.0.1.100'
 
 /** Returns the loopback address of the link to a node. `index` counts from 0. */
@@ -44,7 +47,7 @@ type LayoutOptions = {
   readonly aws: string
   /** `host:port` of the Pushgateway. If unset, `pushgateway` resolves to a closed port. */
   readonly gateway: string | undefined
-  readonly names: NetworkNames
+  readonly names: NetworkNames & Pick<SiteNames, 's3Origins'>
   readonly hasSecondRegion: boolean
 }
 
@@ -72,6 +75,12 @@ export function layOutHosts(options: LayoutOptions): readonly NetnsLayout[] {
     listen: `${ip}:${AWS_PORT}`,
     upstream: aws,
   })
+  const s3Hosts = listS3Hosts(names).map((host) => `${host}:${S3_LINK}`)
+  const s3Links = (names.s3Origins ?? []).slice(0, 1).map((origin): Link => {
+    const { port, protocol } = new URL(origin)
+    const listen = `${S3_LINK}:${port || (protocol === 'https:' ? 443 : 80)}`
+    return { name: SITE_S3_LINK, listen, upstream: `${AWS_LINK}:${AWS_PORT}` }
+  })
   // /etc/hosts has every alias of a node, so that none resolves to the user's real cluster.
   const mapAliases = ({ host, ip }: Route) =>
     listHostAliases(host, names).map((alias) => `${alias}:${ip}`)
@@ -86,11 +95,12 @@ export function layOutHosts(options: LayoutOptions): readonly NetnsLayout[] {
       const aliases = [{ host, ip: getIp(host) }, ...others].flatMap(mapAliases)
       return {
         ...place(host, names.port),
-        hosts: [...aliases, `aws:${AWS_LINK}`, ...publicName],
+        hosts: [...aliases, `aws:${AWS_LINK}`, ...s3Hosts, ...publicName],
         links: [
           ...others.map(linkApi),
           ...others.map((other) => link(`raft-${other.host}`, other, names.clusterPort)),
           linkAws('aws', AWS_LINK),
+          ...s3Links,
           // The server listens only on the node's address, but operators on a node use localhost.
           link(OWN_LINK, { host, ip: '127.0.0.1' }, names.port),
         ],
@@ -113,6 +123,7 @@ export function layOutHosts(options: LayoutOptions): readonly NetnsLayout[] {
       ...mapPublicName(BALANCER_LINK),
       ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
       `aws:${AWS_LINK}`,
+      ...s3Hosts,
       `pushgateway:${GATEWAY_LINK}`,
     ],
     links: [
@@ -120,6 +131,7 @@ export function layOutHosts(options: LayoutOptions): readonly NetnsLayout[] {
       ...(gateway === undefined ? [] : [{ ...toGateway, upstream: gateway }]),
       link('balancer', { host: FIRST_REGION.balancer, ip: BALANCER_LINK }, names.publicPort),
       linkAws('aws', AWS_LINK),
+      ...s3Links,
       ...(hasSecondRegion ? [linkAws('aws-west', SECOND_AWS_LINK)] : []),
     ],
   }

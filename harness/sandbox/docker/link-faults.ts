@@ -4,7 +4,7 @@ import type { Capabilities } from '../../cluster/cluster.ts'
 import type { AwsError, Controls } from '../../cluster/controls.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
-import { AWS_LINK, getLinkIp, OWN_LINK } from './layout.ts'
+import { AWS_LINK, getLinkIp, OWN_LINK, SITE_S3_LINK } from './layout.ts'
 import { nameToxic, type Toxic } from './links.ts'
 import type { DockerStack } from './stack.ts'
 
@@ -81,7 +81,9 @@ const toToxicSettings = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
 /** Lists a host's link to AWS if `to` is `aws`, and otherwise its links to other hosts. */
 async function listLinks(cluster: DockerStack, host: string, to: string) {
   const names = Object.keys(await cluster.links(host).all())
-  const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
+  const links = names.filter(
+    (name) => name !== OWN_LINK && name !== SITE_S3_LINK && (to === 'aws') === (name === 'aws'),
+  )
   if (links.length === 0) throw new WrongInput(`${host} has no link to ${to}`)
   return links
 }

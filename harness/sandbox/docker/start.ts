@@ -2,6 +2,7 @@ import { dirname } from 'node:path/posix'
 import {
   AWS_PORT,
   buildLocalStackEnvironment,
+  listS3Hosts,
   prepareAccount,
   REQUEST_LOG_HOOK,
 } from '../../cluster/aws/aws.ts'
@@ -14,7 +15,7 @@ import {
 } from '../../cluster/form-cluster.ts'
 import { prepareVault } from '../../cluster/prepare-vault.ts'
 import type { Initialized } from '../../cluster/vault/api.ts'
-import { createAuthority } from '../../lib/certificates.ts'
+import { type Authority, createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import { NotYet, until } from '../../lib/until.ts'
@@ -81,7 +82,8 @@ async function startStack(engine: Engine, options: SandboxOptions) {
   const { run } = options
   const { secondRegion = false, monitoring } = options.cluster
   const network = await createNetwork(engine.docker, run)
-  const aws = startAws(options, network.own)
+  const issuer = createAuthority()
+  const aws = startAws(options, network.own, issuer)
   const namespaces = layOutHosts({
     address: network.address,
     aws: `drill-${run}-aws:${AWS_PORT}`,
@@ -100,7 +102,7 @@ async function startStack(engine: Engine, options: SandboxOptions) {
   }
   const [first, ...others] = namespaces as [NetnsLayout, ...NetnsLayout[]]
   const [authority, account, transit] = await Promise.all([
-    createAuthority(),
+    issuer,
     aws,
     startTransit(options),
     startNetns(first),
@@ -187,13 +189,19 @@ async function joinLeader(
  * Starts LocalStack in the network of a run.
  * @param own set if this process runs in a container in that network. LocalStack is then reached
  * directly, because published ports may be unreachable, as with Docker Desktop or ufw.
+ * @param issuer signs the certificate for the site's S3 addresses
  */
 export async function startAws(
   { run, images, cluster, signal }: SandboxOptions,
   own: string | undefined,
+  issuer?: Promise<Authority>,
 ) {
   const { GenericContainer, Wait } = await import('testcontainers')
   signal?.throwIfAborted()
+  const [host, ...others] = listS3Hosts(resolveSiteNames(cluster))
+  const tls =
+    host && issuer && (await issueCertificate(await issuer, { names: [host, ...others], ips: [] }))
+  const files = tls ? [{ target: S3_CERTIFICATE, content: tls.key.reveal() + tls.cert }] : []
   class LoopbackContainer extends GenericContainer {
     // The engine has the image under exactly this name. testcontainers would add its mirror.
     constructor(reference: string) {
@@ -216,6 +224,8 @@ export async function startAws(
     .withHealthCheck({ test: NO_HEALTH_CHECK.Test } as never)
     .withExposedPorts(...(own === undefined ? [AWS_PORT] : []))
     .withEnvironment(buildLocalStackEnvironment(cluster))
+    .withEnvironment(tls ? { CUSTOM_SSL_CERT_PATH: S3_CERTIFICATE } : {})
+    .withCopyContentToContainer(files)
     .withCopyFilesToContainer([REQUEST_LOG_HOOK])
     .withWaitStrategy(Wait.forLogMessage('Ready.'))
     .withStartupTimeout(90_000)
@@ -227,6 +237,8 @@ export async function startAws(
   const sealKeyId = await prepareAccount(awsUrl, resolveSiteNames(cluster), cluster.secondRegion)
   return { awsUrl, sealKeyId }
 }
+
+const S3_CERTIFICATE = '/etc/localstack/s3.pem'
 
 /** Removes the default route, and then runs its arguments. */
 const CONFINE = `while ip route | grep -q ^default; do ip route del default; done; exec "$0" "$@"`

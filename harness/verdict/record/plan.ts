@@ -193,6 +193,8 @@ export const SiteNames = z.strictObject({
   bucket: z.string(),
   /** The S3 key prefix of the backups, such as `raft/`. If unset, any key matches. */
   backupPrefix: z.string().optional(),
+  /** The origins at which the user's procedures may reach S3, such as `https://minio.acme.io:9000`. */
+  s3Origins: Texts.optional(),
   /** `backups.every`, in whole minutes, for the built-in job and its alert. */
   backupEveryMinutes: z.number().optional(),
   /** An alternative backup location: a folder on the operator's host or on a node. */
