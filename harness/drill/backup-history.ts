@@ -26,13 +26,16 @@ const NEXT_SECOND_MS = 1100
 /** A job may keep local copies anywhere on the operator's host, except in the system's folders. */
 const ANYWHERE = ['/', '-regex', String.raw`/\(dev\|proc\|sys\|usr\)`, '-prune', '-o']
 
+/** Gets the snapshots that were added to the history. */
+export type OnAged = (backups: readonly AgedBackup[]) => void
+
 type BackupRun = ProcedureRun & {
   readonly objectives: readonly Objective[]
   readonly isFirst: boolean
   readonly backups: Plan['backups']
   /** Writes the markers by which the secrets of one backup differ from those of the previous one. */
   readonly mark: () => Promise<void>
-  readonly onAged?: ((backups: readonly AgedBackup[]) => void) | undefined
+  readonly onAged?: OnAged
   readonly signal: AbortSignal
 }
 

@@ -21,6 +21,10 @@ test('a backup that the job has archived is not deleted', () => {
   expect(checkRetention(history, archived, hours(24 * 90))).toBeUndefined()
 })
 
+test('a retention is not checked without a history', () => {
+  expect(checkRetention([], ['latest.snap'], hours(1))).toMatchObject({ outcome: 'not-checked' })
+})
+
 test('without a retention, deletions are named and not judged', () => {
   expect(checkRetention(history, [], undefined)).toMatchObject({ outcome: 'not-checked' })
 })

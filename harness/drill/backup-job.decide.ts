@@ -48,8 +48,15 @@ export function checkRetention(
   const isKept = ({ path }: AgedBackup) =>
     remaining.some((each) => each.includes(path.replace(/.*\/(?=[^/]*\d{6})/, '')))
   const removed = history.filter((each) => !isKept(each))
-  if (removed.length === 0) return undefined
   const about = { type: 'check', kind: 'fact', id: 'retention', title: 'the retention' } as const
+  if (history.length === 0 && retentionMs !== undefined) {
+    return {
+      ...about,
+      outcome: 'not-checked',
+      saw: 'no older backup could be made, as with a name that has no date',
+    }
+  }
+  if (removed.length === 0) return undefined
   const deleted = `the job deleted ${count(removed.length, 'older backup')}`
   if (retentionMs === undefined) {
     return { ...about, outcome: 'not-checked', saw: `${deleted}; set backups.retention` }

@@ -2,7 +2,7 @@ import { getBucket, listStored } from '../cluster/backup-store.ts'
 import { mayBeSnapshot } from '../cluster/backups.ts'
 import { hours } from '../lib/time.ts'
 import type { ChangeRule } from '../verdict/record/changes.ts'
-import { backdateFiles } from './backup-history.ts'
+import { backdateFiles, type OnAged } from './backup-history.ts'
 import { type AgedBackup, checkRetention, describeJob } from './backup-job.decide.ts'
 import type { ProcedureRun } from './checks/postconditions/condition.ts'
 import { readUserRequests } from './checks/postconditions/requests.ts'
@@ -12,10 +12,8 @@ import type { Plan } from './record/plan.ts'
 export class BackupJob {
   readonly #backups: Plan['backups']
   readonly #excuse: (changes: readonly ChangeRule[]) => void
-  /** The backdated snapshots that the job has not deleted. */
-  #history: readonly AgedBackup[] = []
   /** When the first and the last run began, in Unix milliseconds. */
-  #firstMs: number | undefined
+  #firstMs = 0
   #lastMs = 0
 
   /** @param excuse gets the changes that the job makes to its own files, which are no side effects */
@@ -24,32 +22,38 @@ export class BackupJob {
     this.#excuse = excuse
   }
 
-  readonly onAged = (backups: readonly AgedBackup[]): void => {
-    this.#history = [...this.#history, ...backups]
+  /**
+   * Calls `work`, which runs the job against a history, and judges what the job has deleted.
+   * @param work reports the snapshots of that history to its argument
+   */
+  async runFirst({ cluster, events }: ProcedureRun, work: (onAged: OnAged) => Promise<void>) {
+    const history: AgedBackup[] = []
+    this.#firstMs = cluster.now()
+    await work((backups) => history.push(...backups))
+    const remaining = (await listStored(cluster)).map(({ path }) => path)
+    const check = checkRetention(history, remaining, this.#backups?.retentionMs)
+    if (check) events.add(check)
+  }
+
+  /**
+   * Calls `work`, which runs the job again. The history has not aged since the first run, so a job
+   * that keeps a number of backups would seem to delete too early. Its deletions are not judged again.
+   */
+  async runAgain({ cluster }: ProcedureRun, work: () => Promise<void>): Promise<void> {
+    const firstSeconds = Math.floor(this.#firstMs / 1000)
+    const own = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= firstSeconds)
+    await work()
+    const after = new Map((await listStored(cluster)).map((file) => [file.path, file.atSeconds]))
+    const toRule = (path: string): ChangeRule =>
+      `${after.has(path) ? 'changes' : 'removes'} backups ${getBucket(cluster)}/${path}`
+    const touched = own.filter(({ path, atSeconds }) => after.get(path) !== atSeconds)
+    this.#excuse(touched.map(({ path }) => toRule(path)))
   }
 
   /** Moves the newest backup back by one interval, as if the job were due again. */
   async letIntervalPass(run: ProcedureRun): Promise<void> {
     const { everyMs = hours(24) } = this.#backups ?? {}
-    this.onAged((await backdateFiles(run, this.#lastMs, { copiesMs: [everyMs], everyMs })) ?? [])
-  }
-
-  /** Calls `work`, which runs the job once or several times, and judges what the job has deleted. */
-  async judgeDeletions({ cluster, events }: ProcedureRun, work: () => Promise<void>) {
-    this.#firstMs ??= cluster.now()
-    const firstSeconds = Math.floor(this.#firstMs / 1000)
-    const own = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= firstSeconds)
-    await work()
-    const after = new Map((await listStored(cluster)).map((file) => [file.path, file.atSeconds]))
-    const check = checkRetention(this.#history, [...after.keys()], this.#backups?.retentionMs)
-    if (check) events.add(check)
-    this.#history = this.#history.filter(({ path }) => after.has(path))
-    const touched = own.filter(({ path, atSeconds }) => after.get(path) !== atSeconds)
-    this.#excuse(
-      touched.map(({ path }) => {
-        return `${after.has(path) ? 'changes' : 'removes'} backups ${getBucket(cluster)}/${path}` as const
-      }),
-    )
+    await backdateFiles(run, this.#lastMs, { copiesMs: [everyMs], everyMs })
   }
 
   /** Runs the job once, and records its token and the place of its snapshot. */

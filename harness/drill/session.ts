@@ -405,10 +405,11 @@ export class Session implements Drill {
       return this.#needsHistory() ? backUpWithHistory(run, take) : take()
     }
     const observe = () => job.observe(context, take)
-    await job.judgeDeletions(context, async () => {
-      if (isFirst || this.#needsHistory()) {
-        return backUpWithHistory({ ...run, onAged: job.onAged }, observe)
-      }
+    if (isFirst) {
+      return job.runFirst(context, (onAged) => backUpWithHistory({ ...run, onAged }, observe))
+    }
+    await job.runAgain(context, async () => {
+      if (this.#needsHistory()) return backUpWithHistory(run, observe)
       await job.letIntervalPass(context)
       await observe()
     })

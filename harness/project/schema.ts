@@ -684,7 +684,7 @@ export const ProjectFile = z.strictObject({
         .record(Text, z.array(ChangeRule).min(1).meta({ title: 'list of changes' }))
         .optional()
         .describe(
-          'The allowed side effects of each procedure: `backup: [removes backups]`. The verdict lists those that occurred.',
+          'The allowed side effects of each procedure: `start-nodes: [adds policies app-*]`. The verdict lists those that occurred.',
         ),
     })
     .prefault({})

@@ -1,6 +1,6 @@
 /** Decides which of the user's files a procedure gets, and finds the files that it names. */
 
-import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { type File, HOME } from '../lib/files.ts'
 import type { Procedure } from './procedure.ts'
@@ -17,12 +17,12 @@ export function chooseFolders(
 ): Procedure['folders'] {
   const [page, root] = [dirname(path), dirname(project)]
   const isInProject = existsSync(project) && !relative(root, page).startsWith('..')
-  const beside = listWords(blocks.join('\n')).filter(
-    (word) =>
-      isSmallFile(resolveScriptPath(page, word)) && !isSmallFile(resolveScriptPath(root, word)),
+  const named = listWords(blocks.join('\n')).filter((word) =>
+    isSmallFile(resolveScriptPath(page, word)),
   )
-  if (!isInProject || beside.some((word) => word.startsWith('~/')))
+  if (!isInProject || named.some((word) => word.startsWith('~/')))
     return { root: page, start: page }
+  const beside = named.filter((word) => !isSmallFile(resolveScriptPath(root, word)))
   return { root, start: beside.length > 0 ? page : root }
 }
 
@@ -53,7 +53,7 @@ export function listNamedLeftOut(folder: string, texts: readonly string[]): read
   const code = texts.map((text) => text.replaceAll(/^\s*#.*/gm, '')).join('\n')
   const named = new Set(listWords(code).flatMap((word) => word.replace(/\.+$/, '').split('/')))
   const visit = (below: string): readonly string[] =>
-    readdirSync(join(folder, below), { withFileTypes: true }).flatMap((entry) => {
+    listEntries(join(folder, below)).flatMap((entry) => {
       const path = join(below, entry.name)
       if (NOT_OF_SITE.test(entry.name)) return []
       if (entry.isDirectory() && !NOT_COPIED.test(entry.name)) return visit(path)
@@ -63,6 +63,9 @@ export function listNamedLeftOut(folder: string, texts: readonly string[]): read
     })
   return visit('')
 }
+
+/** Like the copy itself, this skips a folder that cannot be read, such as a container's volume. */
+const listEntries = (cwd: string) => globSync(['*', '.*'], { cwd, withFileTypes: true })
 
 /** No procedure at a site reads the files of vault-drill. */
 const NOT_OF_SITE = /^(node_modules|reports|vault-drill\.yaml)$/

@@ -5,7 +5,14 @@ import { listUnresolved } from './stubs/observations.ts'
 
 const FAILED = '`./job.sh` ended with exit status 1'
 
-const NOTHING = { output: '', programs: [], unresolved: [], leftOut: [], isCaRejected: false }
+const NOTHING = {
+  output: '',
+  programs: [],
+  unresolved: [],
+  leftOut: [],
+  lost: [],
+  isCaRejected: false,
+}
 const find = (step: Partial<EndedStep>) =>
   findGap({ ...NOTHING, why: FAILED, ...step }, DEFAULT_NAMES)
 
@@ -18,6 +25,12 @@ test.each([
   expect(find({ ...seen, why: undefined })).toBeUndefined()
 })
 
+test('a file that the disaster has destroyed is no gap', () => {
+  const output = 'open /root/vault.snap: no such file or directory'
+  expect(find({ output })).toContain('runbook.setup')
+  expect(find({ output, lost: ['/root/vault.snap'] })).toBeUndefined()
+})
+
 test('a missing program is a gap even if the step goes on', () => {
   expect(find({ programs: ['restic'], why: undefined })).toContain('no "restic"')
 })
@@ -27,12 +40,13 @@ test("a name of the site that does not resolve is the procedure's problem", () =
 })
 
 test('the search domains of a resolver add no name', () => {
-  const lookups = { aws: true, 'aws.lan': false, 'a.io.lan': false, 'a.io': false }
-  expect(listUnresolved(new Map(Object.entries(lookups)))).toEqual(['a.io'])
+  const lookups = { 'aws.lan': false, aws: true, 'aws.io': false, 'a.io': false, 'a.io.lan': false }
+  expect(listUnresolved(new Map(Object.entries(lookups)))).toEqual(['aws.io', 'a.io'])
 })
 
 test.each([
   ['10:00:01.000Z', 'unknown certificate authority', true],
+  ['10:00:01.000Z', 'bad record MAC', true],
   ['09:59:59.000Z', 'unknown certificate authority', false],
   ['10:00:01.000Z', 'expired certificate', false],
 ])('whether a handshake at %s with "%s" counts for a step at 10:00', (time, alert, counts) => {

@@ -19,6 +19,8 @@ export type EndedStep = Observed & {
   readonly why: string | undefined
   /** The user's files that the step names, and that its host did not get. */
   readonly leftOut: readonly string[]
+  /** The files of earlier procedures that a disaster has destroyed. */
+  readonly lost: readonly string[]
 }
 
 /**
@@ -36,7 +38,8 @@ export function findGap(step: EndedStep, site: SiteNames): string | undefined {
   }
   if (why !== undefined && step.leftOut[0]) return describeLeftOut(step.leftOut[0])
   const sourced = findGroup(MISSING_IN_SCRIPT, output)
-  if (sourced && !isReproduced(sourced, site)) return describeMissing(sourced)
+  if (sourced && !isReproduced(sourced, site) && !step.lost.includes(sourced))
+    return describeMissing(sourced)
   if (why === undefined) return undefined
   if (step.isCaRejected) {
     return "a TLS handshake failed, because the client does not trust the sandbox's CA. If it reads your own CA file, declare that file's path as site.paths.ca, or replace it with $VAULT_CA_FILE"
@@ -62,7 +65,7 @@ export function findGap(step: EndedStep, site: SiteNames): string | undefined {
   }
   const missing = findGroup(MISSING_PATH, end) ?? findGroup(MISSING_OBJECT, end)
   if (!missing || why.startsWith('`cd ') || isReproduced(missing, site)) return undefined
-  return describeMissing(missing)
+  return step.lost.includes(missing) ? undefined : describeMissing(missing)
 }
 
 /** Leaves out the site's own names, which fail only because of a fault or a mistake. */
@@ -72,11 +75,15 @@ export const listForeignHosts = (names: readonly string[], site: SiteNames): rea
 const isWrongBucket = (name: string, site: SiteNames): boolean =>
   listS3Hosts(site).some((host) => host.endsWith('.amazonaws.com') && name.endsWith(`.${host}`))
 
-/** Whether a server's log has a handshake since `sinceMs` that ended with the alert `unknown_ca`. */
-export const hasRejectedCa = (log: string, sinceMs: number): boolean =>
-  (log.match(/^.*TLS handshake error .* unknown certificate authority/gm) ?? []).some(
-    (line) => Date.parse(/\d{4}-\d\d-\d\dT[\d:.]+Z/.exec(line)?.[0] ?? '') >= sinceMs,
-  )
+/**
+ * Whether clients have begun to reject a server's certificate since `sinceMs`. If they did so before,
+ * a fault is the cause. With TLS 1.3, the alert of OpenSSL reaches the log as "bad record MAC".
+ */
+export function hasRejectedCa(log: string, sinceMs: number): boolean {
+  const [first = ''] =
+    /^.*TLS handshake error .* (unknown certificate authority|bad record MAC)\b.*/m.exec(log) ?? []
+  return Date.parse(/\d{4}-\d\d-\d\dT[\d:.]+Z/.exec(first)?.[0] ?? '') >= sinceMs
+}
 
 export const describeLeftOut = (path: string): string =>
   `the step names ${path}, which is not copied to the sandbox, because it is hidden, large, or may hold real secrets. Create it with test values in runbook.setup`

@@ -42,6 +42,16 @@ export function findLeftovers(now: Listing, { provisioned, spans, kept }: Histor
     .reverse()
 }
 
+/** Returns advice if the output of a failed step says that a file is missing which was `lost`. */
+export function explainLoss(output: string, lost: readonly string[]): readonly string[] {
+  const errors = output.split('\n').filter((line) => /no such file/i.test(line))
+  const path = lost.find((each) => errors.some((line) => line.includes(each)))
+  if (path === undefined) return []
+  return [
+    `An earlier procedure left ${path} on the operator's host, which the disaster destroyed. If it is stored elsewhere, add it to runbook.survives`,
+  ]
+}
+
 /** Removes these files, and these folders if they are empty then. */
 export async function removeFiles(host: Shell, paths: readonly string[]): Promise<void> {
   const remove = ['xargs', '-0', '-r', 'rm', '-d', '-f', '--']

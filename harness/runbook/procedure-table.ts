@@ -48,6 +48,12 @@ type Row<Condition extends string> = {
 /** Conditions for a working cluster. An empty cluster fails them: it lacks the clients' token. */
 const SERVES = ['all-nodes-vote', 'writes-succeed'] as const
 
+const NEW_KEY_SETTINGS = [
+  'changes settings TagResource *',
+  'changes settings EnableKeyRotation *',
+  'changes settings PutKeyPolicy *',
+] as const
+
 /**
  * A row also applies to the user's procedure of that name. The first `title` that matches wins, so
  * the rows with one come first, from the specific to the general. The others are alphabetical.
@@ -129,6 +135,7 @@ const TABLE = {
   'renew-certificate': { postcondition: ['certificate-renewed'] },
   'renew-seal-token': {
     postcondition: ['seal-token-accepted', 'nodes-restarted', 'all-nodes-vote'],
+    changes: ['changes settings PutSecretValue *'],
   },
   'repair-logins': {
     role: 'follow-up',
@@ -151,7 +158,7 @@ const TABLE = {
   'rotate-barrier-key': { postcondition: ['barrier-key-new'] },
   'rotate-kms-key': {
     postcondition: ['nodes-started', 'kms-key-replaced'],
-    changes: ['adds kms-keys', 'changes kms-aliases', 'adds backups'],
+    changes: ['adds kms-keys', 'changes kms-aliases', 'adds backups', ...NEW_KEY_SETTINGS],
   },
   'rotate-recovery-keys': {
     postcondition: ['shares-rotated'],

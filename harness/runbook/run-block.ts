@@ -18,7 +18,7 @@ export type BlockResult = {
   readonly summary: string
   /** Failures that the project declares as harmless. */
   readonly tolerated: readonly Substitution[]
-  /** The negative tests that have failed as intended, in Unix milliseconds. */
+  /** When the commands below `!` ran, in Unix milliseconds. */
   readonly negated: readonly Span[]
 }
 

@@ -1,6 +1,5 @@
 /** Finds, before a run, what the sandbox will lack in the scripts and Jobs of a procedure. */
 
-import { existsSync } from 'node:fs'
 import { parseAllDocuments } from 'yaml'
 import { readBash } from '../bash.ts'
 import { addNamedFiles, listNamedLeftOut, readProcedureTexts } from '../files.ts'
@@ -17,7 +16,6 @@ import { type ImportFinding, requireEntry } from './findings.ts'
  */
 export function foreseeGaps(procedure: Procedure, runbook: UserRunbook): readonly ImportFinding[] {
   const { folders, steps } = procedure
-  if (!existsSync(folders.root)) return []
   const created = listSetupTexts(runbook, folders.root).join('\n')
   const all = readProcedureTexts(procedure).filter(isShellScript).map(readBash)
   const isKnown = (name: string) =>

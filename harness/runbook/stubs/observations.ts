@@ -28,6 +28,8 @@ export -f command_not_found_handle`
 /** Lists the names without an address. A resolver also tries each name with its search domains. */
 export function listUnresolved(lookups: ReadonlyMap<string, boolean>): readonly string[] {
   const names = [...lookups.keys()]
-  const isVariant = (name: string) => names.some((other) => name.startsWith(`${other}.`))
-  return names.filter((name) => !lookups.get(name) && !isVariant(name))
+  // A resolver stops at the first name that has an address.
+  const isVariant = (name: string, i: number) =>
+    names.some((other, k) => name.startsWith(`${other}.`) && (k > i || !lookups.get(other)))
+  return names.filter((name, i) => !lookups.get(name) && !isVariant(name, i))
 }

@@ -239,7 +239,7 @@ export const CommonEvent = z.discriminatedUnion('type', [
     written: z.string().optional(),
     executed: z.string().optional(),
     substitutions: list(Substitution).optional(),
-    /** The commands below `!` that have failed as intended, in Unix milliseconds on their host. */
+    /** When the commands below `!` ran, in Unix milliseconds on their host. */
     negated: list(Span).optional(),
   }),
   /** A fixed sleep in a scenario or procedure. */

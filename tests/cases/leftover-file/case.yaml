@@ -2,6 +2,7 @@ about: The backup is encrypted with a lost passphrase, and the restore uses a fi
 runs:
   - command: &command run full-restore
     result: failed
+    prints: [left /tmp/vault.snap on the operator's host]
     fails-with: [{ procedure: restore-cluster.md, step: 3 }]
   - name: corrected
     edits:

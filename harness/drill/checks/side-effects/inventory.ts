@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import {
   createKmsClient,
   createS3Client,
@@ -26,7 +27,7 @@ import { findLastingWrites } from './writes.decide.ts'
 export type Reading = {
   readonly items: Readonly<Partial<Record<Part, Items>>>
   readonly unread: Readonly<Partial<Record<Part, string>>>
-  /** A hash of each role, user and configuration of a mount, by its path, if they were asked for. */
+  /** A hash of each role, user, quota and configuration of a mount, by its path, if they were asked for. */
   readonly settings?: Readonly<Record<string, string | undefined>> | undefined
 }
 
@@ -95,10 +96,19 @@ export async function readInventory(cluster: Cluster, withSettings = false): Pro
   return { items, unread, settings }
 }
 
+const QUOTAS = 'sys/quotas/rate-limit'
+
 async function readSettings(api: VaultApi, { entries = {} }: Reading['items']) {
-  const mounts = (await listMounts(api)).filter(({ collection }) => collection !== undefined)
+  const mounts = (await listMounts(api)).filter(
+    ({ collection, hasVersions }) => collection !== undefined || hasVersions,
+  )
+  const quotas = (await listKeys(api, QUOTAS)).map((name) => `${QUOTAS}/${name}`)
   const settings: Record<string, string | undefined> = {}
-  for (const path of [...Object.keys(entries), ...mounts.map(({ url }) => `${url}config`)]) {
+  for (const path of [
+    ...Object.keys(entries),
+    ...quotas,
+    ...mounts.map(({ url }) => `${url}config`),
+  ]) {
     settings[path] = await hashSetting(api, path)
   }
   return settings
@@ -107,8 +117,9 @@ async function readSettings(api: VaultApi, { entries = {} }: Reading['items']) {
 /** Returns a hash of what a path holds, or `undefined` if it holds nothing or cannot be read. */
 async function hashSetting(api: VaultApi, path: string): Promise<string | undefined> {
   const response = await api.call<{ data?: unknown } | undefined>('GET', path).catch((error) => {
-    if (error instanceof VaultError && error.status < 500) return undefined
-    throw error
+    if (!(error instanceof VaultError) || error.status >= 500) throw error
+    // A quota hides the value, so it must equal no other.
+    return error.status === 429 ? { data: randomUUID() } : undefined
   })
   return response?.data ? decide.secret(response.data)['hash of value'] : undefined
 }
@@ -126,6 +137,7 @@ export function readLastingWrites(
     const api = await connectToLeader(serving)
     return findLastingWrites(requests, {
       kvMounts: (await listMounts(api)).filter(({ isKv }) => isKv).map(({ name }) => name),
+      entries: earlier.flatMap(({ items }) => Object.keys(items.entries ?? {})),
       read: (path) => hashSetting(api, encodePath(path)),
       listEarlier: (path) => earlier.flatMap(({ settings }) => settings?.[path] ?? []),
     })

@@ -15,6 +15,7 @@ async function find(requests: readonly Request[], stored: Record<string, string>
   }))
   const changes = await findLastingWrites(logged, {
     kvMounts: ['secret/'],
+    entries: [ROLE],
     read: async (path) => stored[path],
     listEarlier: (path) => (path === ROLE ? ['old'] : []),
   })
@@ -30,6 +31,9 @@ test.each<[string, Request[], Record<string, string>, string?]>([
   ['a refused write', [{ name: `write ${QUOTA}`, error: 'denied' }], { [QUOTA]: 'new' }],
   ['a role with another value', [`write ${ROLE}`], { [ROLE]: 'new' }, 'changes settings'],
   ['a role that is applied again', [`write ${ROLE}`], { [ROLE]: 'old' }],
+  ['a KV setting', ['write secret/config'], { 'secret/config': 'new' }, 'changes settings'],
+  ['a rekey', ['write sys/rotate/recovery/init'], { 'sys/rotate/recovery/init': 'new' }],
+  ['a tag', [{ server: 'AWS', name: 'PutObjectTagging s3://a/b' }], {}],
   ['a login', ['write auth/apps/login'], {}],
   ['a smoke test', ['write secret/data/smoke'], { 'secret/data/smoke': 'new' }],
   [

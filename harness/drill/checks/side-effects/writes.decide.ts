@@ -4,24 +4,38 @@ import { KEY_SHARES_SECRET, type LoggedRequest } from '../../../cluster/aws/aws.
 import type { Change } from '../../../verdict/record/changes.ts'
 import { isRoot } from '../postconditions/requests.decide.ts'
 
-/** The inventory compares these paths. The paths of tokens have their own rule. */
-const COMPARED =
-  /(^|\/)(sys\/(audit|auth|mounts|policy|policies\/acl|storage\/raft)|auth\/token|cubbyhole)\//
-/** The inventory compares the results of these operations, or they store nothing, or they switch DNS. */
-const COMPARED_IN_AWS = new RegExp(
-  [
-    /^(\w*(Object|Objects|Upload|Part|PartCopy)|\w*Alias|(Create|Delete)Bucket|PutBucketVersioning)\b/,
-    /^((Create|Enable|Disable)Key|\w+KeyDeletion|\w*Encrypt|Generate\w+|Sign|Assume\w+)\b/,
-    /^ChangeResourceRecordSets\b/,
-    new RegExp(` ${KEY_SHARES_SECRET}$`),
-  ]
-    .map(({ source }) => source)
-    .join('|'),
-)
+/** The paths of Vault that are not read back. */
+const SKIPPED = [
+  // The inventory compares these.
+  /(^|\/)sys\/(audit|auth|mounts|policy|policies\/acl|storage\/raft)\//,
+  // Tokens have their own rule.
+  /(^|\/)(auth\/token\/(?!roles\/)|cubbyhole\/)/,
+  // A read returns the progress of a key ceremony.
+  /^sys\/(rekey[^/]*|generate-root[^/]*|rotate\/(root|recovery))\//,
+  // A read would issue credentials.
+  /\/(creds|sts|code)\/[^/]+$/,
+]
+
+/** The requests to AWS that change no setting. */
+const SKIPPED_IN_AWS = [
+  // The inventory compares objects, buckets, keys, aliases and the key shares.
+  /^(\w+Objects?(?!Lock)\w*|\w*Upload\w*|(Create|Delete)Bucket|PutBucketVersioning)\b/,
+  /^((Create|Enable|Disable)Key|\w+KeyDeletion|\w+Alias)\b/,
+  new RegExp(` ${KEY_SHARES_SECRET}$`),
+  // These store nothing.
+  /^(\w*Encrypt|Generate\w+|Sign|Assume\w+)\b/,
+  // The clients and the postconditions see where DNS leads.
+  /^ChangeResourceRecordSets\b/,
+]
+
+const matchesAny = (patterns: readonly RegExp[], text: string) =>
+  patterns.some((pattern) => pattern.test(text))
 
 export type Server = {
   /** The paths of the KV mounts, whose secrets the inventory compares. */
   readonly kvMounts: readonly string[]
+  /** The paths of the roles, users and keys whose removal the inventory reports. */
+  readonly entries: readonly string[]
   /** Returns a hash of what a path holds now, or `undefined` if it cannot be read. */
   readonly read: (path: string) => Promise<string | undefined>
   /** Returns the hashes that a path had before the procedures. Empty if that is unknown. */
@@ -35,7 +49,7 @@ export type Server = {
  */
 export async function findLastingWrites(
   requests: readonly LoggedRequest[],
-  { kvMounts, read, listEarlier }: Server,
+  { kvMounts, entries, read, listEarlier }: Server,
 ): Promise<readonly Change[]> {
   const writes = requests.filter(({ isWrite, error }) => isWrite && !error)
   // A restore undoes what was written to Vault before it.
@@ -43,18 +57,20 @@ export async function findLastingWrites(
   const toVault = writes.filter(({ server }, i) => server === 'Vault' && i > restore)
   const changes: Change[] = []
   for (const [path, all] of Map.groupBy(toVault, ({ name }) => name.replace(/^\w+ /, ''))) {
-    if (COMPARED.test(path) || kvMounts.some((mount) => path.startsWith(mount))) continue
+    const isSecret = kvMounts.some((mount) => path.startsWith(mount) && path !== `${mount}config`)
+    if (isSecret || matchesAny(SKIPPED, path)) continue
     const [now, earlier] = [await read(path), listEarlier(path)]
     if (now !== undefined && !earlier.includes(now)) {
       changes.push({ verb: 'changes', part: 'settings', name: path })
     }
-    // The inventory reports the removal of what it knows.
     const isOnlyDeleted = all.every(({ name }) => name.startsWith('delete '))
-    if (now === undefined && isOnlyDeleted && earlier.length === 0) {
+    if (now === undefined && isOnlyDeleted && !entries.includes(path)) {
       changes.push({ verb: 'removes', part: 'settings', name: path })
     }
   }
-  const toAws = writes.filter(({ server, name }) => server === 'AWS' && !COMPARED_IN_AWS.test(name))
+  const toAws = writes.filter(
+    ({ server, name }) => server === 'AWS' && !matchesAny(SKIPPED_IN_AWS, name),
+  )
   for (const name of new Set(toAws.map((each) => each.name))) {
     changes.push({ verb: 'changes', part: 'settings', name })
   }
