@@ -27,14 +27,16 @@ status() {
   ask "$@" -m 5 --retry 2 --retry-delay 1 --retry-all-errors -o /dev/null -w '%{http_code}\n' | tail -n 1 || true
 }
 
-renew_logins() { for id in $(jq -r .lease_id logins); do write sys/leases/renew lease_id=$id increment=$1; done; }
+renew_logins() { for id in $(jq -r .lease_id logins); do write sys/leases/renew lease_id=$id increment=$1 drill-clients=yes; done; }
 
 app_role() {
   call sys/auth | grep approle/ || write sys/auth/approle type=approle
   write auth/approle/role/$1 $2 token_max_ttl=24h && write auth/approle/role/$1/role-id role_id=$1
 }
 new_secret_id() { write auth/approle/role/$1/secret-id | jq .data; }
-log_in() { write auth/approle/login role_id=$1 secret_id=$(jq -r .secret_id $2); }
+# Applications also send requests while a procedure runs. Vault ignores the parameter drill-clients,
+# but logs it, so that the drill does not attribute such a request to the procedure.
+log_in() { write auth/approle/login role_id=$1 secret_id=$(jq -r .secret_id $2) drill-clients=yes; }
 token_of() { log_in $1 $2 | jq -r .auth.client_token; }
 
 # Simulates an application that renews its token at half its TTL, and logs in again on a 403.
@@ -45,7 +47,7 @@ application() {
     last=$SECONDS
     ((SECONDS > renewal)) || continue
     renewal=$((SECONDS + 15))
-    [ $(status $token auth/token/renew-self -X POST) != 403 ] || token=$(token_of application secret-id) || true
+    [ $(status $token auth/token/renew-self -d '{ "drill-clients": "yes" }') != 403 ] || token=$(token_of application secret-id) || true
   done
 }
 
