@@ -11,6 +11,9 @@ server:
   secrets:
     secret/tenants/00000000-0000-0000-0000-000000000001/binance/api_key: { value: test }
 runbook:
+  side-effects:
+    # RB stores the keys of the temporary cluster.
+    region-failover: [changes settings CreateSecret vault-recovery-keys-*]
   setup: |
     mkdir -p terraform/vault-dr
     jq -n --arg ip "$(dig +short lb.us-west-2.alphapulse.io)" '{Changes: [{Action: "UPSERT", ResourceRecordSet:

@@ -12,6 +12,9 @@ server:
   secrets:
     secret/tenants/00000000-0000-0000-0000-000000000001/binance/api_key: { value: test }
 runbook:
+  side-effects:
+    # RB stores the keys of the temporary cluster.
+    restore-cluster: [changes settings CreateSecret vault-recovery-keys-*]
   procedures:
     restore-cluster: { file: DR.md#4.1, hosts: vault-node-1, manual-time: 10min }
   substitutions:
