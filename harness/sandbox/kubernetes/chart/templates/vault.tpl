@@ -66,7 +66,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: {{ $name }} }
-spec: { maxUnavailable: {{ default (max 1 (div $server.ha.replicas 2)) $server.ha.disruptionBudget.maxUnavailable }}, selector: { matchLabels: {{ toJson $pods }} } }
+spec: { maxUnavailable: {{ ternary 0 (default (div $server.ha.replicas 2) $server.ha.disruptionBudget.maxUnavailable) (eq (int $server.ha.replicas) 1) }}, selector: { matchLabels: {{ toJson $pods }} } }
 ---
 {{- end }}
 apiVersion: apps/v1
