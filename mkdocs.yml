@@ -28,6 +28,7 @@ nav:
       - Scenarios and faults: reference.md
       - api.md
       - postconditions.md
+      - differences.md
       - record.md
       - The built-in runbook: runbook/README.md
       - platforms.md

@@ -12,6 +12,16 @@ server:
 
 site:
   address: https://vault.alphapulse.io:8200
+  # RB leaves HAProxy's health check at its defaults, which add 2 to 4 s to a failover. This is our
+  # correction (RB-29).
+  health-check:
+    interval: 500ms
+    fast-interval: 200ms
+    down-interval: 200ms
+    timeout: 900ms
+    fall: 2
+    rise: 1
+    close-connections: true
   kms-alias: alias/alphapulse-vault-unseal
   incident-commander: Engineering Manager, by phone
   operator: DevOps rotation, by PagerDuty

@@ -201,7 +201,7 @@
 - title: The load balancer sends clients to the leader
   source: RB 2
   scenarios: [balancer-lost]
-  controls: [balancer-takes-standbys]
+  controls: [balancer-skips-leader]
 
 - title: The load balancer is lost, and restarted
   source: RB 2

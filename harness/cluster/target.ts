@@ -3,6 +3,7 @@ import type {
   ClusterOptions,
   Product,
   Replacement,
+  RouteToStandbys,
   SiteNames,
   UserAlerts,
   UserConfig,
@@ -54,11 +55,8 @@ export type Target = {
   /** The capabilities of the target's clusters. Some also need a cluster option. */
   readonly offers: readonly Capability[]
   readonly operator: OperatorHost
-  /**
-   * How long the load balancer may still send requests to a former leader. If unset, open
-   * connections stay with that node.
-   */
-  readonly dropsStandbyWithinMs?: number
+  /** Returns when the load balancer may send a request to a standby. */
+  describeRouteToStandbys?(options: ClusterOptions): RouteToStandbys
   /** Returns the site's names, with the platform's own values where the platform dictates them. */
   adaptNames(site: SiteNames): SiteNames
   /** Returns the options that differ in a load test. */

@@ -32,6 +32,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['server.raft', '{ performance-multiplier: 1 }', 'without a config; default: 5'],
   ['site.hosts', '[vault-1, vault-2, vault-3]', 'the nodes, as your procedures name them'],
   ['site.address', 'https://vault.example.com:8200', 'URL of the load balancer'],
+  ['site.health-check', '{ interval: 2s, fall: 3, rise: 2 }', 'of the load balancer'],
   ['site.region', 'us-east-1', 'of the nodes, the keys and the bucket'],
   ['site.kms-alias', 'alias/vault-unseal', 'key for auto-unseal'],
   ['site.provisioning-time', '4min', 'time to provision a new host; added to the RTO'],

@@ -6,6 +6,7 @@ import { DURATION, parseMs } from '../lib/time.ts'
 import { CHANGE_RULE, Part } from '../verdict/record/changes.ts'
 import {
   BACKUP_KEY,
+  DEFAULT_HEALTH_CHECK,
   DEFAULT_NAMES,
   DEFAULT_PATHS,
   isSystemFolder,
@@ -123,6 +124,40 @@ const OWN_FOLDER =
 const NodeFile = NodePath.refine((path) => !isSystemFolder(dirname(path)), OWN_FOLDER)
 const nodeFile = (description: string) =>
   NodeFile.meta({ title: 'path' }).optional().describe(description)
+
+const Checks = z.int().min(1).max(10)
+const HealthCheck = z.strictObject({
+  interval: Duration.default(DEFAULT_HEALTH_CHECK.intervalMs).describe(
+    'The time between two checks of a node: `inter` in HAProxy. Default: 2s.',
+  ),
+  'fast-interval': Duration.optional().describe(
+    'The interval while a node is changing its state: `fastinter`. Default: `interval`.',
+  ),
+  'down-interval': Duration.optional().describe(
+    'The interval while a node gets no traffic: `downinter`. Default: `interval`.',
+  ),
+  timeout: Duration.optional().describe(
+    'How long a check may take: `timeout check`. Default: `interval`.',
+  ),
+  fall: Checks.default(DEFAULT_HEALTH_CHECK.fall).describe(
+    'The number of failed checks in a row that remove a node. Default: 3.',
+  ),
+  rise: Checks.default(DEFAULT_HEALTH_CHECK.rise).describe(
+    'The number of passed checks in a row that add a node. Default: 2.',
+  ),
+  'close-connections': z
+    .boolean('expected true or false')
+    .default(DEFAULT_HEALTH_CHECK.closesConnections)
+    .describe(
+      'Whether a removed node loses its connections: `on-marked-down shutdown-sessions`. Default: false.',
+    ),
+  standbys: z
+    .boolean('expected true or false')
+    .default(DEFAULT_HEALTH_CHECK.standbys)
+    .describe(
+      'Whether standbys get traffic too, as with `/v1/sys/health?standbyok=true`. Default: false.',
+    ),
+})
 
 const Service = z.strictObject({
   restart: z
@@ -478,6 +513,9 @@ export const ProjectFile = z.strictObject({
       ),
       balancer: HostName.default(DEFAULT_NAMES.balancerHost).describe(
         "The load balancer's host, for `ssh`.",
+      ),
+      'health-check': HealthCheck.optional().describe(
+        "How your load balancer finds the leader. It adds to each failover time. Default: HAProxy's defaults, with a caveat. In Kubernetes, the Service decides instead.",
       ),
       port: Port.optional().describe(
         'The API port of the nodes. Default: the port of the listener in `server.config`, else 8200.',

@@ -13,6 +13,14 @@ applications:
     scenarios: [applications:after-restore]
 
 site:
+  health-check:
+    interval: 500ms
+    fast-interval: 200ms
+    down-interval: 200ms
+    timeout: 900ms
+    fall: 2
+    rise: 1
+    close-connections: true
   address: https://vault.alphapulse.io:8200
   kms-alias: alias/alphapulse-vault-unseal
 

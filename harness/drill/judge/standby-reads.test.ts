@@ -107,3 +107,15 @@ test('a stale read is as old as the first acknowledged change that it lacks', ()
     maxAgeMs: 300,
   })
 })
+
+test.each([
+  ['closes the connections to a former leader', undefined, [false, false, false, false]],
+  ['keeps them', 'open', [true, false, true, false]],
+  ['also uses the standbys', 'all', [true, true, true, true]],
+] as const)('which reads may lag behind a load balancer that %s', (_, always, expected) => {
+  const plan = { standbyReads: { reachableMs: 3000, always } }
+  const { mayLag } = smallFacts({ plan, history: [...LEADS, probe('a', 20_050)] })
+  const reads = [request('read', 5000), ...[5000, 22_000, 24_000].map((at) => request('fresh', at))]
+  expect(reads.map(mayLag)).toEqual(expected)
+  expect(mayLag(request('read-back', 5000))).toBe(false)
+})

@@ -25,20 +25,27 @@ const STALE_ROUTE_MS = 15_000
 /** Infers `MayLag` from each request's recipient and time, because responses name no node. */
 export function inferMayLag({ plan, history }: DrillRecord, timeline: Timeline): MayLag {
   if (plan.standbyReads === undefined) return () => false
-  const { reachableMs = Number.POSITIVE_INFINITY } = plan.standbyReads
+  const { reachableMs = Number.POSITIVE_INFINITY, always } = plan.standbyReads
   const atStandby = [
     ...listStepDownSpans(history, reachableMs),
     // Only a load balancer with its own health checks routes to standbys while it starts.
     ...(Number.isFinite(reachableMs) ? listBalancerStartSpans(timeline, reachableMs) : []),
+    // A leader that restarts can be a standby before slow health checks have removed it.
+    ...(always ? timeline.leaders.map(({ to }) => ({ from: to, to: to + reachableMs })) : []),
   ]
   const ofNewConnections = Number.isFinite(reachableMs)
     ? atStandby
     : listStepDownSpans(history, STALE_ROUTE_MS)
   return ({ lane, via, call, end = call }) => {
     if (lane === 'read-back') return false
+    if (via !== 'balancer') {
+      return !timeline.leaders.some(
+        ({ node, from, to }) => node === via && from <= call && end <= to,
+      )
+    }
+    if (always === 'all' || (always === 'open' && lane !== 'fresh')) return true
     const spans = lane === 'fresh' ? ofNewConnections : atStandby
-    if (via === 'balancer') return spans.some(({ from, to }) => from <= end && call <= to)
-    return !timeline.leaders.some(({ node, from, to }) => node === via && from <= call && end <= to)
+    return spans.some(({ from, to }) => from <= end && call <= to)
   }
 }
 

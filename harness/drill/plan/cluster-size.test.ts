@@ -54,6 +54,6 @@ test.each([
   (nodes, caveats) => {
     const project = loadProject(join(import.meta.dirname, '../../../tests/cases/join-mistakes'))
     const { cluster } = resolveSystem({ ...project, server: { ...project.server, nodes } })
-    expect(cluster.caveats?.filter((text) => text.includes('nodes'))).toEqual(caveats ?? [])
+    expect(cluster.caveats ?? []).toEqual(caveats ?? [])
   },
 )

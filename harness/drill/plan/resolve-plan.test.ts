@@ -154,6 +154,7 @@ test('the plan lists the replacements, and has no secret of the configuration', 
   ])
   expect(listInputCaveats(plan).map(describeCaveat)).toEqual([
     'your cluster is assumed to have three nodes; set server.nodes',
+    expect.stringContaining('default health check'),
     'your policies: the servers accept app, but no client of the drill uses them',
   ])
 })
@@ -286,11 +287,15 @@ test.each([
 })
 
 test.each([
-  ['OpenBao', {}, { reachableMs: 3000 }],
+  ['OpenBao', {}, { reachableMs: 12_000, always: 'open' }],
   ['OpenBao in Kubernetes', { on: 'kubernetes' }, {}],
   ['Vault', { product: 'vault', version: '2.6.2' }, undefined],
   ['OpenBao 2.4', { version: '2.4.4' }, undefined],
-  ['an upgrade to OpenBao 2.5', { version: '2.4.4', upgradeTo: '2.5.0' }, { reachableMs: 3000 }],
+  [
+    'an upgrade to OpenBao 2.5',
+    { version: '2.4.4', upgradeTo: '2.5.0' },
+    { reachableMs: 12_000, always: 'open' },
+  ],
 ] as const)('the plan says whether standbys serve reads for %s', (_, more, expected) => {
   const { on, ...variant } = { ...options, name: 'a', on: 'docker', ...more }
   const plan = resolvePlan(scenario('', { objectives: [] }), variant, systemWith({ on }))

@@ -27,6 +27,7 @@ import {
 import { listFaults, type Scenario } from '../scenario/scenario.ts'
 import { listRepairSteps } from '../scenario/steps.ts'
 import { checkSteps } from './check-steps.ts'
+import { listDifferences } from './differences.ts'
 import { findRequiredProduct } from './needs.ts'
 import { checkApplications, chooseApplications } from './plan-applications.ts'
 import { computeMeasurementMs, planLoad } from './plan-load.ts'
@@ -179,11 +180,11 @@ function chooseClientRates(scenario: Scenario): Plan['clients'] {
 
 function planStandbyReads(
   { product, version, upgradeTo = version }: Variant,
-  { target: { dropsStandbyWithinMs: reachableMs }, cluster: { config } }: System,
+  { target, cluster }: System,
 ): Pick<Plan, 'standbyReads'> {
   const isDefault = hasFeature({ product, version: upgradeTo }, 'standbyReads')
-  if (!isDefault || (config && disablesStandbyReads(config))) return {}
-  return { standbyReads: reachableMs === undefined ? {} : { reachableMs } }
+  if (!isDefault || (cluster.config && disablesStandbyReads(cluster.config))) return {}
+  return { standbyReads: target.describeRouteToStandbys?.(cluster) ?? {} }
 }
 
 /** Returns the scenario's timeout, extended by the waits and limits of its steps, transfers and elections. */
@@ -218,7 +219,7 @@ export function planCluster(name: string, scenario: Scenario, system: System): C
   const seal = name ? (base.seal ?? wanted.seal) : (wanted.seal ?? base.seal)
   const nodes = wanted.nodes ?? (wanted.secondRegion ? 3 : base.nodes)
   const tools = [...new Set([...(base.tools ?? []), ...(wanted.tools ?? [])])]
-  return {
+  const cluster: ClusterOptions = {
     ...rest,
     ...(tools.length > 0 && { tools }),
     ...(scenario.load && system.target.adaptToLoad?.(rest)),
@@ -231,6 +232,8 @@ export function planCluster(name: string, scenario: Scenario, system: System): C
     ...(config && { config }),
     ...(policies && { policies }),
   }
+  const caveats = [...(cluster.caveats ?? []), ...listDifferences(cluster, system)]
+  return { ...cluster, ...(caveats.length > 0 && { caveats }) }
 }
 
 /** Lists the command-line options that reproduce a plan. */

@@ -76,6 +76,7 @@ function describeSandbox({ target, files }: System, cluster: ClusterOptions): Se
     'number of nodes': cluster.nodes ?? 3,
     'Raft multiplier': cluster.raftMultiplier,
     'Autopilot interval': cluster.autopilotMs && `${cluster.autopilotMs} ms`,
+    'health check': cluster.healthCheck && digest(() => cluster.healthCheck),
     'host layout': digest(() => [tls, publicTls, port, unit, container, user, paths]),
     'restart policy': digest(() => names?.service),
     'alert configuration': alerts && digest(() => [readYaml(files.alerts), files.labels]),

@@ -12,6 +12,7 @@ import type { Amounts } from '../../verdict/record/amounts.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type {
   ClusterOptions,
+  HealthCheck,
   NodeCount,
   Product,
   Replacement,
@@ -100,17 +101,14 @@ export function resolveSystem(
   const runbook = resolveRunbook(project)
   const names = target.adaptNames(resolveSiteNames(project))
   const isSizeUnknown = config && (options?.nodes ?? server.nodes) === undefined
-  const needsTrust = Object.keys(runbook.procedures).length > 0 && (names.tls || names.publicTls)
-  const caveats = [
-    ...(options?.caveats ?? []),
-    ...(isSizeUnknown ? [UNKNOWN_SIZE] : []),
-    ...(needsTrust ? [TRUSTED_CA] : []),
-  ]
+  const healthCheck = target.offers.includes('balancer') ? readHealthCheck(project) : undefined
+  const caveats = [...(options?.caveats ?? []), ...(isSizeUnknown ? [UNKNOWN_SIZE] : [])]
   const cluster = {
     ...options,
     ...(caveats.length > 0 && { caveats }),
     ...(config && { config }),
     ...readRaftTiming(project, config),
+    ...(healthCheck && { healthCheck }),
     ...(server.policies && { policies: readPolicies(server.policies) }),
     ...(rules && { alerts: rules.alerts }),
     ...(file && paths.length > 0 && { secrets: { project: file, paths } }),
@@ -127,7 +125,6 @@ export function resolveSystem(
   return { project, overrides, target, runbook, cluster, product, version, files, replacements }
 }
 
-const TRUSTED_CA = "the hosts that run your procedures are assumed to trust the servers' CA"
 const UNKNOWN_SIZE = 'your cluster is assumed to have three nodes; set server.nodes'
 
 /** Returns the Raft timing of the configuration, else of `server.raft`, else the default. */
@@ -135,6 +132,21 @@ function readRaftTiming({ server }: Project, config?: UserConfig): ClusterOption
   const raft = config ? undefined : server.raft
   const raftMultiplier = raft?.['performance-multiplier'] ?? readRaftMultiplier(config)
   return { raftMultiplier, autopilotMs: raft?.['autopilot-interval'] }
+}
+
+function readHealthCheck({ site: { 'health-check': check } }: Project): HealthCheck | undefined {
+  return (
+    check && {
+      intervalMs: check.interval,
+      fastIntervalMs: check['fast-interval'],
+      downIntervalMs: check['down-interval'],
+      timeoutMs: check.timeout,
+      fall: check.fall,
+      rise: check.rise,
+      closesConnections: check['close-connections'],
+      standbys: check.standbys,
+    }
+  )
 }
 
 /** Rejects files that mention OpenBao if no product is chosen, as they would be tested on Vault. */

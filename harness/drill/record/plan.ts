@@ -5,6 +5,7 @@ import {
   AnyPlan,
   ClusterOptions,
   Replacement,
+  RouteToStandbys,
   RunbookPlan,
   Site,
   Texts,
@@ -111,7 +112,7 @@ export const Plan = AnyPlan.extend({
    * Set if standbys serve reads from their own replica, which may lag. `reachableMs` is how long
    * the load balancer may keep routing to a standby; if unset, there is no limit.
    */
-  standbyReads: z.strictObject({ reachableMs: Ms.optional() }).optional(),
+  standbyReads: RouteToStandbys.optional(),
   /** The run stops at each manual step, and asks who has done it. */
   attended: z.literal(true).optional(),
   /** The folders of `secret/` that the faults delete. A client writes to each until then. */

@@ -1,5 +1,10 @@
 import { CLASSIC_CURVES } from '../../lib/http.ts'
-import type { NetworkNames } from '../../verdict/record/plan.ts'
+import {
+  DEFAULT_HEALTH_CHECK,
+  type HealthCheck,
+  type NetworkNames,
+  type RouteToStandbys,
+} from '../../verdict/record/plan.ts'
 import { getLinkIp } from './layout.ts'
 
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'
@@ -15,10 +20,8 @@ cat <&3 > ${BALANCER_STATES}
 kill -USR2 1`
 
 /**
- * Builds an HAProxy configuration that passes TCP through to the leader. HAProxy removes a killed
- * leader within 700 ms, before an election can end, and adds the new one within 200 ms. Shorter
- * health checks removed healthy leaders on a busy host, and each check is a TLS handshake. Retries
- * are off, so one client request is one request at a node.
+ * Builds an HAProxy configuration that passes TCP through to the nodes that pass the health check.
+ * Retries are off, so one client request is one request at a node.
  * The state file keeps the servers' health across a reload. Without it, HAProxy routes to any node
  * until the first health check, and some requests fail.
  */
@@ -26,6 +29,7 @@ export function buildBalancerConfig(
   ip: string,
   nodes: readonly string[],
   names: NetworkNames,
+  check = DEFAULT_HEALTH_CHECK,
 ): string {
   const { tls, publicTls, port, publicPort } = names
   const toNodes = tls ? ` ${publicTls ? 'check-ssl' : 'ssl'} verify none` : ''
@@ -46,10 +50,9 @@ defaults
     load-server-state-from-file global
     retries 0
     timeout connect 1s
-    timeout check 900ms
     timeout client 1m
     timeout server 1m
-    default-server check inter 500ms fastinter 200ms downinter 200ms fall 2 rise 1 on-marked-down shutdown-sessions${toNodes}
+    ${formatHealthCheck(check)}${toNodes}
 
 frontend vault
     bind ${ip}:${publicPort}${terminatesTls(names) ? ` ssl crt ${BALANCER_CERTIFICATE}` : ''}
@@ -57,10 +60,31 @@ frontend vault
 
 backend leader
     option httpchk
-    http-check send meth GET uri /v1/sys/health
+    http-check send meth GET uri /v1/sys/health${check.standbys ? '?standbyok=true' : ''}
     http-check expect status 200
 ${servers.join('\n')}
 `
+}
+
+function formatHealthCheck(check: HealthCheck): string {
+  const { intervalMs, fastIntervalMs, downIntervalMs, timeoutMs } = check
+  const options = [
+    `inter ${intervalMs}ms`,
+    fastIntervalMs && `fastinter ${fastIntervalMs}ms`,
+    downIntervalMs && `downinter ${downIntervalMs}ms`,
+    `fall ${check.fall} rise ${check.rise}`,
+    check.closesConnections && 'on-marked-down shutdown-sessions',
+  ]
+  const timeout = timeoutMs ? `timeout check ${timeoutMs}ms\n    ` : ''
+  return `${timeout}default-server check ${options.filter(Boolean).join(' ')}`
+}
+
+/** Returns when and for how long HAProxy may send a request to a standby. */
+export function describeRouteToStandbys(check = DEFAULT_HEALTH_CHECK): RouteToStandbys {
+  const { intervalMs, fastIntervalMs = intervalMs, timeoutMs = intervalMs, fall } = check
+  const reachableMs = fall * (Math.max(intervalMs, fastIntervalMs) + timeoutMs)
+  if (check.standbys) return { reachableMs, always: 'all' }
+  return { reachableMs, ...(!check.closesConnections && { always: 'open' }) }
 }
 
 export const terminatesTls = ({ tls, publicTls }: NetworkNames): boolean => publicTls && !tls

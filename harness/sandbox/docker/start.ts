@@ -280,7 +280,15 @@ async function startBalancer(cluster: DockerCluster) {
 async function buildBalancerSpec(cluster: DockerCluster): Promise<StackSpec> {
   const { nodes, names, data } = cluster
   const files: File[] = [
-    { path: BALANCER_CONFIG, content: buildBalancerConfig(cluster.ip('balancer'), nodes, names) },
+    {
+      path: BALANCER_CONFIG,
+      content: buildBalancerConfig(
+        cluster.ip('balancer'),
+        nodes,
+        names,
+        cluster.data.options.healthCheck,
+      ),
+    },
   ]
   if (terminatesTls(names)) {
     const parts = await cluster.issueCertificateFiles(cluster.region.balancer, '')

@@ -35,7 +35,11 @@ export function readHelmFiles(
     options: {
       kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
       ...(adapted && { nodes: adapted.nodes }),
-      caveats: [...(chart ? [] : [BUILT_IN_CHART]), ...(adapted ? [] : [BUILT_IN_JOIN])],
+      caveats: [
+        QUICK_KUBERNETES,
+        ...(chart ? [] : [BUILT_IN_CHART]),
+        ...(adapted ? [] : [BUILT_IN_JOIN]),
+      ],
     },
     config: adapted?.config,
     replacements: adapted?.replacements,
@@ -57,6 +61,8 @@ export function adaptToLoad({ kubernetes, caveats = [] }: ClusterOptions): Clust
 const HTTP_PROBE =
   'the readiness probe uses HTTP, because the default command of the charts takes CPU time from the load test'
 const BUILT_IN_JOIN = 'the pods have retry_join, which the default values of the charts lack'
+const QUICK_KUBERNETES =
+  'Kubernetes attaches no volumes, pulls no remote images, and forgets a deleted pod sooner than by default'
 const BUILT_IN_CHART =
   'Vault was installed with the minimal Helm chart of vault-drill. To test the official chart, set targets.kubernetes.chart'
 

@@ -244,6 +244,41 @@ export const NodeCount = z.literal([1, 3, 5])
 
 export type NodeCount = z.infer<typeof NodeCount>
 
+/** The health check of a load balancer. Durations that are unset follow `intervalMs`. */
+export const HealthCheck = z.strictObject({
+  intervalMs: Ms,
+  /** The interval while a node is changing its state, and while it is down. */
+  fastIntervalMs: Ms.optional(),
+  downIntervalMs: Ms.optional(),
+  timeoutMs: Ms.optional(),
+  /** The number of checks in a row that remove a node, and that add it. */
+  fall: z.int(),
+  rise: z.int(),
+  /** Whether the connections to a node are closed when the node is removed. */
+  closesConnections: z.boolean(),
+  /** Whether standbys pass the check, and so get traffic. */
+  standbys: z.boolean(),
+})
+export type HealthCheck = z.infer<typeof HealthCheck>
+
+/** HAProxy's defaults (docs.haproxy.org/3.0/configuration.html#5.2), with `/v1/sys/health`. */
+export const DEFAULT_HEALTH_CHECK: HealthCheck = {
+  intervalMs: 2000,
+  fall: 3,
+  rise: 2,
+  closesConnections: false,
+  standbys: false,
+}
+
+/** When a load balancer may send a request to a standby. */
+export const RouteToStandbys = z.strictObject({
+  /** How long it needs to remove a former leader. If unset, open connections stay with that node. */
+  reachableMs: Ms.optional(),
+  /** The connections that may lead to a standby at any time: all, or those that are kept open. */
+  always: z.enum(['all', 'open']).optional(),
+})
+export type RouteToStandbys = z.infer<typeof RouteToStandbys>
+
 /** The options with which a scenario's cluster is created. */
 export const ClusterOptions = z.strictObject({
   /** The target's name, as given to `--on`. If unset, the default target is used. */
@@ -271,6 +306,8 @@ export const ClusterOptions = z.strictObject({
   raftMultiplier: z.number().optional(),
   /** Both intervals of autopilot in the built-in configuration. If unset, the defaults apply. */
   autopilotMs: z.number().optional(),
+  /** The load balancer's health check. The default is `DEFAULT_HEALTH_CHECK`. */
+  healthCheck: HealthCheck.optional(),
   /** Size limits of a node's disks, which are then tmpfs. */
   dataMiB: z.number().optional(),
   auditMiB: z.number().optional(),

@@ -167,6 +167,14 @@ def own_token():
 
 
 def state(server):
+    """Returns the state of a server. A load balancer that also uses standbys is `leader` if it reaches one."""
+    for _ in range(30 if server.endswith('balancer') else 1):
+        if (found := ask_state(server)) != 'standby':
+            break
+    return found
+
+
+def ask_state(server):
     status, text = request(server, 'sys/health')
     if isinstance(status, str):
         return status

@@ -260,9 +260,9 @@ runs:
     fails-with:
       - { objective: rpo, reason: old-loss }
 
-  - name: balancer-takes-standbys
+  - name: balancer-skips-leader
     edits:
-      - [harness/sandbox/docker/balancer.ts, expect status 200, "expect status 200,429"]
+      - [harness/sandbox/docker/balancer.ts, expect status 200, expect status 429]
     command: run balancer-lost --product vault
     result: failed
     fails-with:

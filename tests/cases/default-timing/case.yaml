@@ -10,11 +10,12 @@ runs:
     prints: [performance_multiplier is 5, "Test it with: vault-drill run leader-crash"]
   - name: corrected
     edits:
-      - [
-          vault-drill.yaml,
-          "objectives:",
-          "server: { raft: { performance-multiplier: 1 } }\nobjectives:",
-        ]
+      - - vault-drill.yaml
+        - "objectives:"
+        - |-
+          server: { raft: { performance-multiplier: 1 } }
+          site: { health-check: { interval: 500ms, rise: 1 } }
+          objectives:
     command: run leader-crash
     result: passed
     prints: [performance_multiplier = 1 (the default is 5)]

@@ -1,0 +1,122 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { CHECKOUT } from '../../../tests/support/checkout.ts'
+import { buildServerConfig } from '../../cluster/vault/config.ts'
+import { DEFAULT_PROJECT, loadProject } from '../../project/project.ts'
+import { buildBalancerConfig } from '../../sandbox/docker/balancer.ts'
+import { DOCKER } from '../../sandbox/docker/target.ts'
+import { describeCaveat } from '../../verdict/caveats.ts'
+import { type ClusterOptions, DEFAULT_NAMES } from '../../verdict/record/plan.ts'
+import { listInputCaveats } from '../judge/user-inputs.ts'
+import type { DrillRecord } from '../record/plan.ts'
+import { scenario } from '../scenario/scenario.ts'
+import { planCluster } from './resolve-plan.ts'
+import { resolveSystem } from './system.ts'
+
+const read = (path: string) => readFileSync(join(CHECKOUT, path), 'utf8')
+const find = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, name]) => name)
+
+const ROWS = read('docs/differences.md')
+  .split('\n')
+  .filter((line) => line.startsWith('| '))
+  .slice(1)
+  .map((line) => line.slice(2, -2).split(' | '))
+  .map(([place = '', settings = '', , , caveat = '']) => ({ place, settings, caveat }))
+
+const EXAMPLE = loadProject(join(CHECKOUT, 'vault-drill.yaml'))
+
+function listCaveats(
+  wanted: ClusterOptions = {},
+  system = resolveSystem(DEFAULT_PROJECT),
+  events: object[] = [],
+): string {
+  const cluster = planCluster(
+    'any',
+    { ...scenario('', { objectives: [] }), cluster: wanted },
+    system,
+  )
+  return listInputCaveats({ cluster }, events as DrillRecord['events'])
+    .map(describeCaveat)
+    .join('\n')
+}
+
+/** The caveats of a run that has the settings of a place, by the first column of the table. */
+const CAVEATS: Readonly<Record<string, string>> = {
+  HAProxy: listCaveats(),
+  server: listCaveats(),
+  'generate-root': listCaveats({}, undefined, [{ type: 'step', executed: 'generate-root' }]),
+  monitoring: listCaveats({ monitoring: 'real-time' }),
+  'quick monitoring': listCaveats({ monitoring: 'quick' }, resolveSystem(EXAMPLE)),
+  'your procedures': listCaveats(
+    {},
+    resolveSystem(loadProject(join(CHECKOUT, 'tests/cases/retention/vault-drill.yaml'))),
+  ),
+  'two regions': listCaveats({ secondRegion: true }),
+  transit: listCaveats({ seal: 'transit' }),
+  Kubernetes: listCaveats({}, resolveSystem(DEFAULT_PROJECT, { on: 'kubernetes' })),
+}
+
+test.each(ROWS)('$place: a run shows the caveat for $settings', ({ place, caveat }) => {
+  const [, quoted] = /^"(.+)"$/.exec(caveat) ?? []
+  if (quoted === undefined) expect(caveat).toMatch(/^None: .+\.$/)
+  else expect(CAVEATS[place]).toContain(quoted)
+})
+
+test('a run shows no caveat for a part that it lacks, or that the project has stated', () => {
+  expect(listCaveats({}, resolveSystem(EXAMPLE))).toMatch(/^the servers have the built-in.*$/)
+  expect(CAVEATS.Kubernetes).not.toContain('HAProxy')
+})
+
+const { cluster: tuned } = resolveSystem(EXAMPLE)
+const settings = { hasRawStorage: true, trailingLogs: 10 }
+const SERVERS = (['vault', 'openbao'] as const).map((product) =>
+  buildServerConfig(DOCKER.buildOverrides({ product, version: '2.6.2' }, tuned), {
+    ...tuned,
+    settings,
+  }),
+)
+const KUBERNETES = ['common', 'control', 'worker']
+  .map((name) => read(`harness/sandbox/kubernetes/local/${name}.sh`))
+  .join('\n')
+const KUBERNETES_COMMANDS = find(KUBERNETES, /^ *run ((?:.*\\\n)*.*)/gm).join('\n')
+const KUBERNETES_FILES = find(KUBERNETES, /^kind: Kube\w+Configuration\n([\s\S]*?)^Y$/gm).join('\n')
+
+/** Each configuration: its settings, and the pattern of those that only connect its parts. */
+test.each([
+  [
+    'HAProxy',
+    buildBalancerConfig('ip', ['a'], DEFAULT_NAMES, tuned.healthCheck)
+      .split('\n')
+      .filter((line) => line.startsWith(' '))
+      .flatMap((line) =>
+        line.includes('default-server check')
+          ? find(line, / ([a-z-]+)(?= |$)/g)
+          : find(line, /^ +((?:timeout )?\S+)/g),
+      ),
+    /^(log|stats|mode|bind|default[_-]\w+|option|http-check|server|check(-ssl)?|verify|none|shutdown-sessions)$/,
+  ],
+  [
+    'the server',
+    find(SERVERS.join('\n'), /^ *(\w+) *=/gm),
+    /^(log_\w+|\w*_?addr(ess)?|\w*_?path|\w+_file|\w+_id|cluster_name|region|mode)$/,
+  ],
+  [
+    'monitoring',
+    find(read('runbook/prometheus.yml') + read('runbook/alertmanager.yml'), /(\w+): \d+[smh]$/gm),
+    /^repeat_interval$/,
+  ],
+  [
+    'Kubernetes',
+    [
+      ...find(KUBERNETES_COMMANDS, / --([\w-]+)/g),
+      ...find(KUBERNETES_FILES, /^(\w+):/gm),
+      ...find(KUBERNETES, /^sysctl -qw \S+\.([\w-]+)=/gm),
+    ],
+    /-(dir|urls?|address(-types)?|port|servers|file|certificate|key|path|issuer|range|override|ip|labels)$|^((kube)?config|mode|iptables|hostnameOverride|cluster\w+|clientConnection|containerRuntimeEndpoint|cgroupDriver|auth\w+)$/,
+  ],
+])('the table lists each setting of %s', (_, names, plumbing) => {
+  const listed = find(ROWS.map((row) => row.settings).join(), /`([^`]+)`/g)
+  expect(names.length).toBeGreaterThan(3)
+  expect(names.filter((name = '') => !plumbing.test(name) && !listed.includes(name))).toEqual([])
+})
