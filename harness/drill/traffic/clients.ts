@@ -53,6 +53,8 @@ class AllClients {
   #acknowledged: number[] = []
   /** The journal secret that was acknowledged last. */
   #newest: Operation | undefined
+  /** The journal secret that the readers ask for: `#newest`, as it was `readLagMs` ago. */
+  #readable: Operation | undefined
   readonly #registers: Register[] = []
   #registersMade = 0
   /** Secrets that were created to be deleted. */
@@ -163,12 +165,15 @@ class AllClients {
     const operation = await this.#writers.send({ f: 'write', key, cas: 0, due })
     if (operation.outcome !== 'ok') return
     this.#acknowledged.push(this.#clock.now())
-    if (operation.call > (this.#newest?.call ?? 0)) this.#newest = operation
+    if (operation.call <= (this.#newest?.call ?? 0)) return
+    this.#newest = operation
+    if (this.#setup.readLagMs) await sleep(this.#setup.readLagMs, undefined, { ref: false })
+    this.#readable = operation
   }
 
   async #readNewest(clients: LaneClients, due: number): Promise<void> {
-    if (this.#newest === undefined) return
-    const { key, value } = this.#newest
+    if (this.#readable === undefined) return
+    const { key, value } = this.#readable
     await clients.send({ f: 'read', key, due }, value)
   }
 
@@ -229,6 +234,8 @@ class AllClients {
 }
 
 export type ClientsSetup = {
+  /** How old a write must be before readers expect it, if a standby may serve them. */
+  readonly readLagMs?: number | undefined
   /** The run's folder. */
   readonly folder: string
   /** `Clock.origin` of the run. */
