@@ -136,7 +136,7 @@ async function readTest(folder: string, location: string): Promise<EarlierTest |
   if (inventory === undefined || run === undefined) return undefined
   const { started, objectives } = readJson(join(folder, 'verdict.json'), StoredVerdict)
   return {
-    baseline: { run: run.id, ...inventory },
+    baseline: { run: run.id, ...inventory, seal: backup.seal },
     // Plans mask anything that resembles a credential, so compare with the masked location.
     isOfLocation: location !== PIPE && backup.location === maskCredentials(location),
     started: Date.parse(started),

@@ -13,7 +13,7 @@ import { getFileTime, type ListedFile } from './record/listing.ts'
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "vault-drill init"' }
 
 /** Whether the project is the user's own, and not the example in this repository. */
-const isUserProject = (project: Project): boolean =>
+export const isUserProject = (project: Project): boolean =>
   project.file !== undefined && !isExample(project)
 
 /** Returns the maximum age of the newest backup in milliseconds, and the source of that limit. */

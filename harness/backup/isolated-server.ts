@@ -6,11 +6,13 @@ import { HttpClient } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import type { Image } from '../sandbox/images/images.ts'
+import { isSystemFolder } from '../verdict/record/plan.ts'
 import { type Isolation, type ServerProcess, UPLOAD_PORT } from './isolation/isolation.ts'
 import type { SealConnection } from './seal/stanza.ts'
 import {
   type Loading,
   parseAuditCollectors,
+  parseReadOnlyFolder,
   parseSetupFailures,
   trackLoading,
 } from './server-log.ts'
@@ -26,6 +28,9 @@ const PLUGIN = '/etc/vault.d/plugin.hcl'
 
 /** The flags override the variables of a user's image, because the test reads the log. */
 const COMMAND = ['server', '-config=/memory/server.json', '-log-level=info', '-log-format=standard']
+
+/** A snapshot chooses the number of its audit devices. */
+const MAX_RESTARTS = 3
 
 /** The user's auto-unseal settings and files for the isolated server. They stay on tmpfs. */
 export type SealAccess = Required<SealConnection> & {
@@ -52,6 +57,8 @@ export type IsolatedServer = {
   readonly failures: () => Promise<readonly string[]>
   /** Redirects unreachable audit sockets to a local sink, or Vault would fail every request. */
   readonly receiveAudit: () => Promise<void>
+  /** Starts an empty server that can write to the folder. @throws the error, if none can */
+  readonly startWith: (error: ReadOnlyFolder) => Promise<IsolatedServer>
   /** Stops the server, and starts another release on the same data, as an upgrade does. */
   readonly upgrade: (image: Image) => Promise<IsolatedServer>
 }
@@ -78,6 +85,7 @@ export async function startIsolatedServer(
   await isolation.write({ path: '/memory/server.json', content })
   for (const file of autoUnseal?.files ?? []) await isolation.write(file)
 
+  let restarts = 0
   const startServer = async (image: Image): Promise<IsolatedServer> => {
     const plugin = autoUnseal?.type === 'awskms' && (await isolation.loadKmsPlugin(image))
     const server = await isolation.start(image, {
@@ -103,6 +111,13 @@ export async function startIsolatedServer(
       isLoaded: () => seen.loading.phase === 'loaded',
       failures: async () => parseSetupFailures(await server.logs()),
       receiveAudit: async () => isolation.discard(parseAuditCollectors(await server.logs())),
+      startWith: async (error) => {
+        const { folder } = error
+        const isPossible = folder !== '/' && !isSystemFolder(folder) && ++restarts <= MAX_RESTARTS
+        if (!isPossible || !isolation.addFolder) throw error
+        await isolation.addFolder(folder)
+        return startServer(image)
+      },
       upgrade: async (newer) => {
         await server.stop()
         return startServer(newer)
@@ -115,6 +130,17 @@ export async function startIsolatedServer(
 /** The server has exited, has sealed itself, or cannot become leader with its data. */
 export class ServerFailed extends Error {
   override readonly name = 'ServerFailed'
+}
+
+/** An audit device of the snapshot cannot create its file. */
+export class ReadOnlyFolder extends Error {
+  override readonly name = 'ReadOnlyFolder'
+  readonly folder: string
+
+  constructor(folder: string) {
+    super(`an audit file is in ${folder}, which the isolated server cannot keep in memory`)
+    this.folder = folder
+  }
 }
 
 /** A server that has logged this error stays sealed. */
@@ -149,9 +175,8 @@ async function watch(
     if (line.includes('no space left on device')) {
       return ended.abort(new Error("the server's tmpfs is full: the test needs more memory"))
     }
-    if (/failed to create audit entry.*read-only file system/.test(line)) {
-      return ended.abort(new Error('an audit file is in a system folder: leave out --binary'))
-    }
+    const folder = parseReadOnlyFolder(line)
+    if (folder !== undefined) return ended.abort(new ReadOnlyFolder(folder))
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
       const failures = parseSetupFailures(await server.logs())
       return fail(`the server cannot become leader: ${failures.join('; ')}`)

@@ -106,11 +106,15 @@ async function onNewServer<T>(use: (server: IsolatedServer, container: Container
 /** Milliseconds from the command until the server serves its data. The initialization is extra. */
 async function restoreBare(server: IsolatedServer, container: Container, file: Saved) {
   const { api } = server
-  await container.put([{ path: '/backup.snap', content: readFileSync(file.path) }])
+  await container.put(
+    [{ path: '/memory/backup.snap', content: readFileSync(file.path) }],
+    [],
+    '/memory',
+  )
   const { rootToken, keys } = await initialize(api, 'shamir', undefined, SEAL)
   await resumeAfterRestart(server, SEAL, keys)
   const env = { VAULT_ADDR: 'http://127.0.0.1:8200', VAULT_TOKEN: rootToken.reveal() }
-  const command = 'vault operator raft snapshot restore -force /backup.snap'.split(' ')
+  const command = 'vault operator raft snapshot restore -force /memory/backup.snap'.split(' ')
   const isSealed = async () => {
     if ((await health(api)) !== 'sealed') throw new NotYet('it is not')
   }

@@ -68,8 +68,8 @@ async function restoreAndRead(
       seal,
       JSON.stringify({ seal: await buildHostSeal(cluster, folder) }),
     )
-    const server = await startIsolatedServer(isolation, images[product], access, signal)
-    await restore(server, path, { ...snapshot, seal }, keys)
+    const empty = await startIsolatedServer(isolation, images[product], access, signal)
+    const server = await restore(empty, path, { ...snapshot, seal }, keys)
     const api = server.api.withToken(rootToken)
     const rows = judgeContents(await readContents(api, snapshot, { hasToken: true }))
     const bad = rows.find(({ id, result }) =>

@@ -5,7 +5,7 @@ import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { minutes } from '../lib/time.ts'
 import { getErrorMessage, isBug, NotYet, pause, until } from '../lib/until.ts'
-import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
+import { type IsolatedServer, ReadOnlyFolder, ServerFailed } from './isolated-server.ts'
 import { CutOff, upload } from './upload.ts'
 
 /** The timeout of a restore, long enough for a snapshot of many GB. */
@@ -20,9 +20,21 @@ export class RestoreFailed extends Error {
  * Restores a snapshot into a new server, which is then the leader and has loaded everything.
  * @param path the local snapshot file
  * @param shares the snapshot's unseal keys; ignored with auto-unseal
+ * @returns the server, which is another one if an audit device has needed a further folder
  * @throws {RestoreFailed} after the right keys were tried; {CutOff} when a limit ends the upload
  */
-export async function restore(
+export async function restore(...args: Parameters<typeof restoreOnce>): Promise<IsolatedServer> {
+  const [server, ...rest] = args
+  try {
+    await restoreOnce(...args)
+    return server
+  } catch (error) {
+    if (!(error instanceof ReadOnlyFolder)) throw error
+    return restore(await server.startWith(error), ...rest)
+  }
+}
+
+async function restoreOnce(
   server: IsolatedServer,
   path: string,
   { seal, version: needed = '' }: Snapshot & { readonly seal: StoredSeal },

@@ -1,4 +1,5 @@
 import { EventEmitter, on } from 'node:events'
+import { dirname, normalize } from 'node:path/posix'
 import type { Readable } from 'node:stream'
 import { markForeign } from '../lib/foreign-text.ts'
 
@@ -53,6 +54,14 @@ export const parseAuditCollectors = (log: string): readonly string[] => [
     ),
   ),
 ]
+
+/** Returns the folder of the file that an audit device cannot create on a read-only file system. */
+export function parseReadOnlyFolder(line: string): string | undefined {
+  if (!/^\S+ \[ERROR\] +core: failed to create audit entry.*read-only file system/.test(line))
+    return undefined
+  const [, file = '/'] = /unable to open \\?"(\/[\w./@-]+)\\?"/.exec(line) ?? []
+  return dirname(normalize(file))
+}
 
 /** An audit device can write to the log, so a snapshot chooses its size. */
 const MAX_LINES = 2000

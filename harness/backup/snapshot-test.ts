@@ -34,6 +34,7 @@ import type { Isolation } from './isolation/isolation.ts'
 import { askForKeys, checkKeySource, type KeySource, type Keys } from './keys.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import { checkMemory } from './memory.ts'
+import { type OwnSeal, requireOwnType } from './own-seal.ts'
 import { type Excuse, readContents } from './read-contents.ts'
 import type { SnapshotPlan } from './record/plan.ts'
 import { acceptsToken, checkHealth, RestoreFailed, restore } from './restore.ts'
@@ -52,6 +53,7 @@ type SnapshotTest = ImageChoice &
   KeySource & {
     readonly backup: ChosenBackup
     readonly expected: Expected
+    readonly ownSeal: OwnSeal
     /** A server binary of this host. If set, the test needs no container engine. */
     readonly binary?: string | undefined
     /** The file, folder or bucket that the user named. */
@@ -171,6 +173,7 @@ async function checkFile(context: Context): Promise<void> {
   const { seal } = backup.snapshot
   if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
   context.seal = seal
+  requireOwnType(seal, context.ownSeal)
   if (seal.type !== 'shamir') context.autoUnseal = await checkSeal(context)
   checkKeySource(seal, context)
 }
@@ -210,11 +213,12 @@ async function getKeys(context: Context): Promise<void> {
 
 async function checkData(context: Context): Promise<void> {
   const { events, step } = context
-  const token = await findToken(context)
+  const isOwn = await isOwnCluster(context)
+  const token = isOwn ? await findToken(context) : undefined
   const read = () => recordContents(context, token, listExcuses(context))
   const { clusterId } = await step('Read its data', read)
   events.add({ type: 'note', text: `cluster ID: ${clusterId}` })
-  if (!(await checkUpgrade(context, token))) return
+  if (!isOwn || !(await checkUpgrade(context, token))) return
   const checkLast = () => step('Check its health', () => checkHealth(context.server))
   await runChecks(context, token).finally(checkLast)
 }
@@ -241,9 +245,10 @@ function createStepRecorder(events: EventLog): Step {
 }
 
 /** Checks that the snapshot's auto-unseal can be used. @throws with a hint, if it cannot */
-async function checkSeal({ seal, config, events, step, secrets }: Context) {
+async function checkSeal({ seal, ownSeal, config, events, step, secrets }: Context) {
   const autoUnseal = await step('Check its seal', async () => {
-    const access = await resolveSealAccess(seal, config ? readFileSync(config, 'utf8') : '')
+    const text = config ? readFileSync(config, 'utf8') : ''
+    const access = await resolveSealAccess(seal, text, ownSeal.kmsKeys)
     secrets.push(...(access?.secrets ?? []))
     await access?.check()
     return access
@@ -271,7 +276,7 @@ async function restoreFile(context: Context): Promise<void> {
   const { backup, server, file, seal, shares, limits, events, step } = context
   const { version } = server
   const from = events.clock.now()
-  await step('Restore the snapshot', (progress) =>
+  context.server = await step('Restore the snapshot', (progress) =>
     restore(server, file.path, { ...backup.snapshot, seal }, shares, progress).catch((cause) => {
       // Another release may refuse good data, and so may a server without Enterprise.
       const isSameRelease = isUsersServer(context) || version === backup.snapshot.version
@@ -286,6 +291,19 @@ async function restoreFile(context: Context): Promise<void> {
   events.add({ type: 'restore', from, to: events.clock.now(), sha256: file.sha256 })
   const withinLimits = { id: 'listener-limits', title: 'the listener accepts the upload' }
   events.check(withinLimits, describeLimits(limits, file.bytes))
+}
+
+/** Compares the cluster ID, which is encrypted in the file, and needs no token once it is restored. */
+async function isOwnCluster({ expected, server, events }: Context): Promise<boolean> {
+  const { clusterId, baselines = [] } = expected.facts.expected ?? {}
+  const wanted = [clusterId, baselines[0]?.clusterId]
+  const { cluster_id: found } = await server.api.call<{ cluster_id: string }>(
+    'GET',
+    'sys/seal-status',
+  )
+  if (wanted.every((id = found) => id === found)) return true
+  events.add({ type: 'note', text: 'this is another cluster, so it gets no token or recovery key' })
+  return false
 }
 
 /** Returns the user's token if it is valid, or without one a root token from the key shares. */
@@ -400,6 +418,7 @@ function buildSnapshotPlan({
       problem,
       warning,
       opensWith: seal && describeKeys(seal),
+      seal: seal && { type: seal.type, keyIds: seal.keyIds },
       peers: peers.map(({ id }) => id),
       policies,
       skipped: skipped.map((other) => ({ name: other.name, is: other.is })),

@@ -221,3 +221,27 @@ test('a snapshot test leaves a record that can be signed, verified, and found ag
   const { stdout } = await call('history', 'snapshot-test', '--from', join(folder, 'reports'))
   expect(stdout).toMatch(/^snapshot-test +\S+ +0\/1 passed/m)
 })
+
+test('a snapshot with another seal than the project is refused before a key is read', async () => {
+  const project = join(newFolder(), 'vault-drill.yaml')
+  writeFileSync(project, 'objectives: { rto: 1h, rpo: 1h }\nserver: { seal: shamir }')
+  const options = ['--project', project, '--binary', 'vault', '--token-fd', '99999']
+  const { stdout, status } = await testSnapshot(snapshot('vault-awskms'), options)
+  expect(stdout).toContain('the snapshot has the seal "awskms", but server.seal has "shamir"')
+  expect(stdout).not.toContain('99999 cannot be read')
+  expect(status).toBe(2)
+})
+
+test('a test with --binary loads no package of the drills', () => {
+  const hook = `require('node:module').registerHooks({ load(url, context, next) {
+    console.error(/node_modules\\/([^/]+)/.exec(url)?.[1] ?? '')
+    return next(url, context)
+  } })`
+  const cwd = newFolder()
+  writeFileSync(join(cwd, 'hook.cjs'), hook)
+  const cli = ['-r', './hook.cjs', join(import.meta.dirname, '../cli.ts')]
+  const args = [...cli, 'snapshot', 'test', backup, '--binary', 'vault']
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' })
+  expect(stdout).toContain('report.html')
+  expect([...new Set(stderr.match(/^\S+$/gm))].sort().join(' ')).toMatchInlineSnapshot(`"b4a chalk commander events-universal fast-fifo fast-string-truncated-width fast-string-width fast-wrap-ansi fastest-levenshtein parse-duration pend streamx tar-stream text-decoder yaml yauzl zod"`)
+})

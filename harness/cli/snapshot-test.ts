@@ -1,8 +1,9 @@
 import { resolve } from 'node:path'
 import { Command, Option } from 'commander'
 import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
-import { resolveExpectations } from '../backup/expectations.ts'
+import { isUserProject, resolveExpectations } from '../backup/expectations.ts'
 import { SNAPSHOT_TEST } from '../backup/kinds.ts'
+import { findOwnSeal } from '../backup/own-seal.ts'
 import { type CheckProcedure, testSnapshot } from '../backup/snapshot-test.ts'
 import { readListenerLimits } from '../backup/upload.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
@@ -136,10 +137,12 @@ async function runTest(named: string | undefined, options: Options) {
     const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
     const backup = await findBackup(place, temporary, how)
     const expected = await resolveExpectations(backup, { ...options, ...access, place, project })
+    const ownProject = isUserProject(project) ? project : undefined
     const { folder, verdict, explain } = await testSnapshot({
       ...options,
       backup,
       expected,
+      ownSeal: findOwnSeal(userConfig, ownProject, expected.facts.expected?.baselines ?? []),
       location: place,
       clock,
       declared: project.server,

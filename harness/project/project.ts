@@ -229,7 +229,7 @@ export const resolveSiteNames = (project: Project): SiteNames => ({
   otherUnits: project.site['other-units'],
   ...(project.site.container && { container: project.site.container }),
   terraformAddress: project.site['terraform-address'],
-  kmsAlias: project.site['kms-alias'],
+  kmsAlias: project.site['kms-alias'] ?? DEFAULT_NAMES.kmsAlias,
   ...(project.site.region && { region: project.site.region }),
   ...(project.backups['kms-alias'] && { backupKey: project.backups['kms-alias'] }),
   ...resolveBackupNames(project),

@@ -573,8 +573,10 @@ export const ProjectFile = z.strictObject({
         (alias) => alias !== BACKUP_KEY,
         'this is the default of backups.kms-alias',
       )
-        .default(DEFAULT_NAMES.kmsAlias)
-        .describe('Alias of the KMS key for auto-unseal.'),
+        .optional()
+        .describe(
+          `Alias of the KMS key for auto-unseal. A snapshot test expects that key. Default in drills: \`${DEFAULT_NAMES.kmsAlias}\`.`,
+        ),
       user: User.default(DEFAULT_NAMES.user).describe(
         'The service user. It runs the server, and owns its data, configuration and certificates.',
       ),

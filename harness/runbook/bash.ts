@@ -1,4 +1,10 @@
-import { type Command, forEachChild, parse, type SyntaxNode, type Word } from 'unbash'
+import type * as Unbash from 'unbash'
+import type { Command, SyntaxNode, Word } from 'unbash'
+import { loadOnUse } from '../lib/load-on-use.ts'
+
+const unbash = loadOnUse<typeof Unbash>('unbash')
+export const parse: typeof Unbash.parse = (...args) => unbash().parse(...args)
+export const forEachChild: typeof Unbash.forEachChild = (...args) => unbash().forEachChild(...args)
 
 /** The result of the static analysis of a Bash block. */
 export type Script = {

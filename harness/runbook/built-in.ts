@@ -3,15 +3,17 @@
 import { hash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { Liquid } from 'liquidjs'
 import { getBackupKey, nameReplicaBucket } from '../cluster/aws/aws.ts'
 import { adaptAlerts } from '../cluster/monitoring.ts'
 import { FIRST_REGION, getDnsZone, nameRegion, SECOND_REGION } from '../cluster/regions.ts'
 import { PLATFORMS, type Platform } from '../cluster/target.ts'
+import { loadOnUse } from '../lib/load-on-use.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
 import { DEFAULT_NAMES, type Product, Seal, type SiteNames } from '../verdict/record/plan.ts'
 import { PROCEDURES } from './procedure-table.ts'
+
+const liquidjs = loadOnUse<typeof import('liquidjs')>('liquidjs')
 
 export const RUNBOOK = join(import.meta.dirname, '../../runbook')
 
@@ -82,6 +84,7 @@ export function renderRunbook(site: RunbookSite): ReadonlyMap<string, string> {
   const templates = Object.fromEntries(
     steps.map(([file, text]) => [basename(file, '.md'), trimTagLines(text)]),
   )
+  const { Liquid } = liquidjs()
   const liquid = new Liquid({ templates, globals, cache: true, strictFilters: true })
   const isPresent = (file: string) => {
     const { platforms, seals } = readScope(file)

@@ -1,5 +1,4 @@
-import { parse } from 'unbash'
-import { readBash, type ShellCommand, unwrapCommand } from './bash.ts'
+import { parse, readBash, type ShellCommand, unwrapCommand } from './bash.ts'
 
 const FOLLOWS = /(^| )(-[a-z\d]*[fF]|--follow)/
 

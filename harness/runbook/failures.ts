@@ -1,5 +1,5 @@
-import { forEachChild, parse, type SyntaxNode } from 'unbash'
-import { readBash, type ShellCommand, unwrapCommand } from './bash.ts'
+import type { SyntaxNode } from 'unbash'
+import { forEachChild, parse, readBash, type ShellCommand, unwrapCommand } from './bash.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>

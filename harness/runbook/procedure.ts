@@ -1,11 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { basename, dirname, extname, relative } from 'node:path'
-import { marked, type Token, type Tokens } from 'marked'
+import type { Token, Tokens } from 'marked'
+import { loadOnUse } from '../lib/load-on-use.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { readDuration } from './durations.ts'
 import type { MayFail } from './failures.ts'
 import type { Substitution, Values } from './substitutions.ts'
+
+const marked = loadOnUse<typeof import('marked')>('marked')
 
 /**
  * A runbook procedure: a Markdown file whose commands run exactly as written. The `sh` blocks below
@@ -116,7 +119,7 @@ export const isBuiltInFormat = (markdown: string): boolean =>
 
 /** Parses a file in the format of the built-in procedures. `lintProcedure` checks the result. */
 export function readProcedure(path: string, markdown = readMarkdown(path)): Procedure {
-  const tokens = marked.lexer(markdown)
+  const tokens = marked().lexer(markdown)
   const title = tokens.find(isHeading)?.text ?? ''
   const before = findSectionTokens(tokens, 'Before you start')
   const steps: Step[] = []

@@ -1,6 +1,7 @@
-import { forEachChild, parse, type SyntaxNode } from 'unbash'
+import type { SyntaxNode } from 'unbash'
 import { maskSecrets, maskVariable, type Secret } from '../lib/secret.ts'
 import type { Substitution } from '../verdict/record/record.ts'
+import { forEachChild, parse } from './bash.ts'
 
 export type { Substitution }
 

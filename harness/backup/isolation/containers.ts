@@ -7,8 +7,21 @@ import { inspectOwnContainer, joinNetwork } from '../../sandbox/engine/own-conta
 import { buildRunLabels } from '../../sandbox/engine/sweep.ts'
 import { type Image, restrictPrivileges } from '../../sandbox/images/images.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram } from '../../sandbox/images/programs.ts'
+import { keepLog } from '../server-log.ts'
 import { type Isolation, PORTS } from './isolation.ts'
 import { NOBODY, startRelay } from './relay.ts'
+
+/** The usual folders of audit files. With `log_raw`, they get every secret that the test reads. */
+const AUDIT_FOLDERS = [
+  '/var/log',
+  '/tmp',
+  '/vault/logs',
+  '/vault/audit',
+  '/openbao/logs',
+  '/openbao/audit',
+]
+/** The folder with OpenBao's KMS plugin and its configuration. */
+const PLUGINS = '/etc/vault.d'
 
 /** Isolates a server with a firewall in its container's network namespace. `removeRun` ends it. */
 export async function isolateInContainers(
@@ -16,7 +29,8 @@ export async function isolateInContainers(
   run: string,
   toolbox: Image,
 ): Promise<Isolation> {
-  const { netns, memory, sockets } = await startNamespace(engine, run, toolbox)
+  const { netns, volumes } = await startNamespace(engine, run, toolbox)
+  const folders = new Set(AUDIT_FOLDERS)
   let server: Container | undefined
   return {
     address: '0.0.0.0',
@@ -26,22 +40,35 @@ export async function isolateInContainers(
     write: (file) => writeToTmpfs(netns, file),
     findLeak: () => callOutside(netns),
     loadKmsPlugin: ({ name, version }) => loadKmsPlugin(name, version),
+    async addFolder(folder) {
+      await server?.remove()
+      await netns.script('rm -r /memory/data && mkdir /memory/data')
+      folders.add(folder)
+    },
     async start(image, { files, ...launch }) {
       await server?.remove()
-      server = await createContainer(engine.docker, {
+      await netns.put(files, [], PLUGINS)
+      // The engine would put each volume that the image declares on its disk.
+      const { Config } = await engine.docker.getImage(image.id).inspect()
+      const writable = folders.union(new Set(Object.keys(Config.Volumes ?? {})))
+      const started = await createContainer(engine.docker, {
         ...launch,
-        ...(files.length > 0 && { files }),
+        inMemory: [...writable.difference(new Set(Object.values(volumes)))],
         name: `drill-${run}-server`,
         image: { ...image, reference: image.id }, // its tag may have moved since the user saw the ID
         ...restrictPrivileges(image),
         labels: buildRunLabels(run),
         network: { of: netns.name },
         endsWith: netns.name,
-        // The syslog audit device dials /var/run/syslog. In our images, /var/run links to /run.
-        volumes: { [memory]: '/memory', [sockets]: '/run' },
+        volumes,
       })
-      await server.start()
-      return server
+      server = started
+      const output = await started.attach()
+      const log = keepLog(output)
+      await started.start()
+      const closed = new Promise((resolve) => output.once('close', resolve))
+      const wait = () => closed.then(() => started.wait())
+      return { ...log, wait, stop: () => started.stop() }
     },
   }
 }
@@ -50,6 +77,7 @@ export async function isolateInContainers(
 async function startNamespace(engine: Engine, run: string, toolbox: Image) {
   const memory = await createTmpfs(engine, run, 'memory')
   const sockets = await createTmpfs(engine, run, 'sockets')
+  const plugins = await createTmpfs(engine, run, 'plugins')
   // On Docker's default bridge, any other container could intercept the key shares.
   const network = `drill-${run}-isolated`
   await engine.docker.createNetwork({ Name: network, Labels: { ...buildRunLabels(run) } })
@@ -61,7 +89,7 @@ async function startNamespace(engine: Engine, run: string, toolbox: Image) {
     labels: buildRunLabels(run),
     network: { name: network },
     publish: (await inspectOwnContainer(engine.docker)) ? [] : PORTS,
-    volumes: { [memory]: '/memory', [sockets]: '/sockets' },
+    volumes: { [memory]: '/memory', [sockets]: '/sockets', [plugins]: PLUGINS },
     dropsPrivileges: true,
     capabilities: ['NET_ADMIN'],
   })
@@ -77,7 +105,8 @@ async function startNamespace(engine: Engine, run: string, toolbox: Image) {
   const audit = await netns.exec(['python3', '-c', RECEIVE_AUDIT], asNobody)
   if (audit.exitCode !== 0) throw new Error(`the audit receiver does not start: ${audit.output}`)
   await netns.script('mkdir /memory/data /memory/seal')
-  return { netns, memory, sockets }
+  // The syslog audit device dials /var/run/syslog. In our images, /var/run links to /run.
+  return { netns, volumes: { [memory]: '/memory', [sockets]: '/run', [plugins]: PLUGINS } }
 }
 
 /** Sends the content through stdin, because Docker writes arguments and variables to disk. */

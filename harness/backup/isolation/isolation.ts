@@ -25,6 +25,11 @@ export type Isolation = {
   discard(addresses: readonly string[]): Promise<void>
   /** Writes a file below `/memory`, without a copy on disk. */
   write(file: File): Promise<void>
+  /**
+   * Ends the server, and deletes its data. The next one can write to this folder, in memory. Unset if
+   * all folders are writable already, except those of the system.
+   */
+  addFolder?(folder: string): Promise<void>
   /** Tries to get out. Returns what the attempt has reached, or `undefined` if it was refused. */
   findLeak(): Promise<string | undefined>
   /** Returns OpenBao's plugin for the AWS KMS seal, if this release needs it. */

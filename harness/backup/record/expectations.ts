@@ -2,8 +2,11 @@ import { z } from 'zod'
 import { Inventory } from '../../cluster/snapshot/inventory.ts'
 import { list } from '../../verdict/record/files.ts'
 
+/** The type of a snapshot's seal, and the IDs of its keys. */
+export const RecordedSeal = z.strictObject({ type: z.string(), keyIds: list(z.string()) })
+
 /** The inventory from an earlier test, copied into the plan. `run` is the name of its folder. */
-const Baseline = Inventory.extend({ run: z.string() })
+const Baseline = Inventory.extend({ run: z.string(), seal: RecordedSeal.optional() })
 export type Baseline = z.infer<typeof Baseline>
 
 /** What the contents of a snapshot are compared with. */

@@ -3,7 +3,7 @@ import { Inventory } from '../../cluster/snapshot/inventory.ts'
 import { names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
 import { list } from '../../verdict/record/files.ts'
 import { AnyPlan, Texts } from '../../verdict/record/plan.ts'
-import { Choice, Expectations } from './expectations.ts'
+import { Choice, Expectations, RecordedSeal } from './expectations.ts'
 
 /** What is known about the tested backup before it is restored. */
 const BackupFacts = z.strictObject({
@@ -17,6 +17,7 @@ const BackupFacts = z.strictObject({
   warning: z.string().optional(),
   /** The keys that unseal the snapshot, such as `3 of 5 unseal keys`. */
   opensWith: z.string().optional(),
+  seal: RecordedSeal.optional(),
   peers: Texts,
   policies: Texts,
   /** Newer files that are not backups. `is` describes each file. */
@@ -57,7 +58,7 @@ export const INVENTORY_RULES: Rules<Inventory> = {
 
 export const EXPECTED_RULES: Rules<Expectations> = {
   ...names('clusterId', 'mounts', 'exception', 'accepted', 'unreadable'),
-  baselines: { ...INVENTORY_RULES, run: 'name' },
+  baselines: { ...INVENTORY_RULES, run: 'name', seal: names('type', 'keyIds') },
 }
 
 export const SNAPSHOT_TEST_RULES: Rules<SnapshotPlan> = {
@@ -68,6 +69,7 @@ export const SNAPSHOT_TEST_RULES: Rules<SnapshotPlan> = {
     problem: 'sentence',
     warning: 'sentence',
     opensWith: 'sentence',
+    seal: names('type', 'keyIds'),
     skipped: { name: 'name', is: 'sentence' },
     damaged: { name: 'name', is: 'sentence' },
     choice: names('kind'),

@@ -1,7 +1,13 @@
-import { DescribeKeyCommand, type KeyMetadata, KMSClient } from '@aws-sdk/client-kms'
+import {
+  DecryptCommand,
+  DescribeKeyCommand,
+  type KeyMetadata,
+  KMSClient,
+} from '@aws-sdk/client-kms'
 import type { StoredSeal } from '../../cluster/snapshot/snapshot.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { getErrorMessage } from '../../lib/until.ts'
+import type { OwnSeal } from '../own-seal.ts'
 import { RestoreFailed } from '../restore.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
 import { parseRoute } from './route.ts'
@@ -13,18 +19,26 @@ const HOST_SETTINGS = /^(role_|web_identity_|shared_creds_)/
 /** The snapshot's key ID is untrusted, and ends up in a host name, a setting and shell hints. */
 const KEY_ID = /^(arn:aws[a-z-]*:kms:[a-z]+(-[a-z]+)+-\d+:\d{12}:)?\w[\w/-]*$/
 
+const REPLICA_REGION = /(?<=:kms:)[^:]+(?=:\d+:key\/mrk-)/
+
 /**
  * Connects to an AWS KMS seal. Settings that the stanza omits are resolved as in the AWS CLI.
  * @throws {RestoreFailed} when the key of the snapshot is disabled, pending deletion, or deleted
+ * @throws if the stanza or `ownKeys` name keys, and the snapshot's is none of them
  */
-export async function connectKms(stanza: Stanza, { keyIds }: StoredSeal): Promise<SealConnection> {
+export async function connectKms(
+  stanza: Stanza,
+  { keyIds, ciphertexts = [] }: StoredSeal,
+  ownKeys: OwnSeal['kmsKeys'],
+): Promise<SealConnection> {
   const [named = ''] = keyIds
   if (!KEY_ID.test(named)) {
     throw new Error('the snapshot names no valid KMS key. Check who can write to its location')
   }
   stanza.fill('region', /^arn:[^:]+:kms:([^:]+)/.exec(named)?.[1], 'the snapshot')
   // Any replica of a multi-Region key can decrypt, so the region in the ARN may be replaced.
-  const keyId = named.replace(/(?<=:kms:)[^:]+(?=:\d+:key\/mrk-)/, stanza.get('region'))
+  const keyId = named.replace(REPLICA_REGION, stanza.get('region'))
+  const configured = stanza.get('kms_key_id')
   stanza.fill('kms_key_id', keyId, 'the snapshot')
   const client = createSealClient(stanza)
   let endpoint = ''
@@ -39,6 +53,9 @@ export async function connectKms(stanza: Stanza, { keyIds }: StoredSeal): Promis
   )
   const check = () => checkKey(client, keyId)
   await check()
+  const ofStanza = configured ? [{ id: configured, source: 'your seal' }] : []
+  await requireOwnKey(client, keyId, [...ofStanza, ...ownKeys])
+  for (const ciphertext of ciphertexts) await requireTrueLabel(client, keyId, ciphertext)
 
   const source = 'your AWS settings'
   if (!stanza.get('access_key')) {
@@ -58,6 +75,36 @@ export async function connectKms(stanza: Stanza, { keyIds }: StoredSeal): Promis
     isKeyOfSnapshot: stanza.get('kms_key_id') === keyId,
   }
 }
+
+/** KMS decrypts with the key that a ciphertext names, even one of another account. */
+async function requireOwnKey(client: KMSClient, keyId: string, own: OwnSeal['kmsKeys']) {
+  const [first] = own
+  if (first === undefined) return
+  const resolve = async (KeyId: string) => {
+    const { KeyMetadata: key } = await client.send(new DescribeKeyCommand({ KeyId }))
+    return key?.Arn ?? KeyId
+  }
+  const arns = await Promise.all(own.map(({ id }) => resolve(id).catch(() => id)))
+  if (arns.map(dropReplicaRegion).includes(dropReplicaRegion(await resolve(keyId)))) return
+  throw new Error(
+    `the snapshot needs the KMS key ${keyId}, but ${first.source} has ${first.id}. Check who can write to its location. If that key is yours, name it in the seal stanza, or else in VAULT_AWSKMS_SEAL_KEY_ID`,
+  )
+}
+
+/** Anyone can write the ID of the user's key beside a ciphertext of another key. */
+async function requireTrueLabel(client: KMSClient, KeyId: string, CiphertextBlob: Buffer) {
+  // A dry run returns no plaintext. A value that KMS has not made is useless to an attacker.
+  await client.send(new DecryptCommand({ KeyId, CiphertextBlob, DryRun: true })).catch((cause) => {
+    if (['DryRunOperationException', 'InvalidCiphertextException'].includes(cause.name)) return
+    const why =
+      cause.name === 'IncorrectKeyException'
+        ? 'another key has encrypted it. Check who can write to its location'
+        : `that key cannot decrypt: ${markForeign(getErrorMessage(cause))}`
+    throw new Error(`the snapshot names the KMS key ${KeyId}, but ${why}`, { cause })
+  })
+}
+
+const dropReplicaRegion = (arn: string): string => arn.replace(REPLICA_REGION, '')
 
 function createSealClient(stanza: Stanza): KMSClient {
   const region = stanza.get('region')

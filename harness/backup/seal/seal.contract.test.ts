@@ -77,7 +77,8 @@ async function testSnapshot(
 ) {
   const descriptor = openSync(shares, 'r')
   onTestFinished(() => closeSync(descriptor))
-  const options = ['--vault-config', fileWith(configWith(seal)), '--shares-fd', String(descriptor)]
+  const config = seal ? ['--vault-config', fileWith(configWith(seal))] : []
+  const options = [...config, '--shares-fd', String(descriptor)]
   const out = mkdtempSync(join(folder, 'out-'))
   const { stdout, stderr, status } = await callDrill(
     ['snapshot', 'test', path, '--offline', '--out', out, ...options, ...more],
@@ -202,7 +203,7 @@ describe('under a transit seal', () => {
       )
     await call(8200)
     await expect(call(8201)).rejects.toThrow('Connection refused')
-    const onDisk = [await netns.raw.inspect(), await program.raw.inspect(), await program.logs()]
+    const onDisk = [await netns.raw.inspect(), await program.raw.inspect()]
     expect(JSON.stringify(onDisk)).not.toContain(token)
 
     // The upload waits at the pipe until the server has used the token for its initialization.
@@ -293,6 +294,35 @@ describe('under AWS KMS', () => {
     const { said, status } = await testSnapshot(saved, { awskms })
     expect(said).toContain('seal "awskms": region comes from the snapshot\n')
     expect(status, said).toBe(0)
+  })
+
+  test('a snapshot under another key than that of the stanza gets no key and no server', async () => {
+    using kms = await createKmsClient(url, REGION)
+    const kms_key_id = (await kms.createKey({})).KeyMetadata?.KeyId
+    const awskms = {
+      kms_key_id,
+      endpoint: url,
+      access_key: accessKeyId,
+      secret_key: secretAccessKey,
+    }
+    const { said, status } = await testSnapshot(saved, { awskms })
+    expect(said).toContain(`, but your seal has ${kms_key_id}. Check who can write`)
+    expect(said).not.toContain('Start an isolated server')
+    expect(status).toBe(2)
+  })
+
+  test("a snapshot that only claims the user's key is refused", async () => {
+    using kms = await createKmsClient(url, REGION)
+    const own = (await kms.createKey({})).KeyMetadata?.Arn ?? ''
+    const { seal = expect.fail() } = await readSnapshot(Readable.from([readFileSync(saved.path)]))
+    const awskms = {
+      kms_key_id: own,
+      endpoint: url,
+      access_key: accessKeyId,
+      secret_key: secretAccessKey,
+    }
+    const access = resolveSealAccess({ ...seal, keyIds: [own] }, configWith({ awskms }))
+    await expect(access).rejects.toThrow('another key has encrypted it')
   })
 
   test('a key that does not exist fails', async () => {

@@ -4,6 +4,7 @@ import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import { findSettings, flattenSettings } from '../../project/user-config.ts'
 import type { SealAccess } from '../isolated-server.ts'
+import type { OwnSeal } from '../own-seal.ts'
 import { checkRoute, parseRoute } from './route.ts'
 import { type SealConnection, Stanza } from './stanza.ts'
 import { connectTransit } from './transit.ts'
@@ -16,18 +17,22 @@ type SealType = {
   readonly files?: readonly string[]
   /** Settings whose value or file must not appear in a record. */
   readonly secrets: readonly string[]
-  readonly connect: (stanza: Stanza, seal: StoredSeal) => SealConnection | Promise<SealConnection>
+  readonly connect: (
+    stanza: Stanza,
+    seal: StoredSeal,
+    kmsKeys: OwnSeal['kmsKeys'],
+  ) => SealConnection | Promise<SealConnection>
 }
 
 /** The supported seal types and their environment variables. Keep docs/seals.md in sync. */
 const SEALS: Readonly<Record<string, SealType>> = {
   awskms: {
     // The SDK finds region and credentials, and the snapshot names the key.
-    variables: { endpoint: ['AWS_KMS_ENDPOINT'] },
+    variables: { endpoint: ['AWS_KMS_ENDPOINT'], kms_key_id: ['VAULT_AWSKMS_SEAL_KEY_ID'] },
     required: [],
     secrets: ['secret_key', 'session_token'],
     // Import the AWS SDK lazily, because loading it takes 0.2 s.
-    connect: async (stanza, seal) => (await import('./awskms.ts')).connectKms(stanza, seal),
+    connect: async (...args) => (await import('./awskms.ts')).connectKms(...args),
   },
   transit: {
     variables: {
@@ -103,12 +108,14 @@ const SEALS: Readonly<Record<string, SealType>> = {
  * Finds the auto-unseal of a snapshot in the user's configuration and environment. It changes
  * nothing at the seal.
  * @param config the text of the servers' configuration; empty without one
+ * @param kmsKeys the AWS KMS keys that the snapshot may name, besides that of the stanza
  * @returns `undefined` under Shamir
- * @throws with a hint, if a setting or file is missing
+ * @throws with a hint, if a setting or file is missing, or the snapshot names another KMS key
  */
 export async function resolveSealAccess(
   seal: StoredSeal,
   config: string,
+  kmsKeys: OwnSeal['kmsKeys'] = [],
 ): Promise<SealAccess | undefined> {
   if (seal.type === 'shamir') return undefined
   const type = Object.hasOwn(SEALS, seal.type) ? SEALS[seal.type] : undefined
@@ -120,7 +127,12 @@ export async function resolveSealAccess(
   }
   const stanza = new Stanza(seal.type, config)
   complete(stanza, type, seal)
-  const { routes, check, isKeyOfSnapshot = false, env = {} } = await type.connect(stanza, seal)
+  const {
+    routes,
+    check,
+    isKeyOfSnapshot = false,
+    env = {},
+  } = await type.connect(stanza, seal, kmsKeys)
   const secrets = type.secrets.map((name) =>
     String(stanza.getFile(name) ?? stanza.get(name)).trim(),
   )

@@ -69,6 +69,8 @@ export type StoredSeal = {
   readonly threshold: number
   /** The KMS keys that a restore needs. */
   readonly keyIds: readonly string[]
+  /** With AWS KMS, the values that a server may ask it to decrypt. `keyIds` only labels them. */
+  readonly ciphertexts?: readonly Buffer[]
 }
 
 /** `entries` counts all of the mount's storage entries. The mount's path is encrypted. */
@@ -352,7 +354,8 @@ class StateParser {
     const readConfig = (key: string) => parse(key, system.get(key), SealConfig)
     const seal = readConfig('core/seal-config')
     const keys = system.has('core/recovery-config') ? readConfig('core/recovery-config') : seal
-    const keyIds = readSealKeyIds(system.get('core/hsm/barrier-unseal-keys'))
+    const sealed = system.get('core/hsm/barrier-unseal-keys')
+    const keyIds = readSealKeyIds(sealed)
     if (keyIds.join().length > 8192) throw new Malformed('the ID of its seal key is too long')
     const versions = below('core/versions/')
     if (versions.length > 1000 || !versions.every((version) => VERSION.test(version))) {
@@ -374,6 +377,7 @@ class StateParser {
             shares: keys?.secret_shares ?? 0,
             threshold: keys?.secret_threshold ?? 0,
             keyIds,
+            ...(seal.type === 'awskms' && { ciphertexts: readCiphertexts(sealed) }),
           },
       mounts,
       inventory: {
@@ -441,3 +445,13 @@ const readSealKeyIds = (sealed: Buffer = Buffer.alloc(0)): readonly string[] =>
     .flatMap((value) => decodeFields(value, 5))
     .flatMap((keyInfo) => decodeFields(keyInfo, 3))
     .map(String)
+
+/** Returns the ciphertext and the wrapped key of each part of a sealed value. */
+function readCiphertexts(sealed: Buffer = Buffer.alloc(0)): readonly Buffer[] {
+  const all = splitSealedValues(sealed).flatMap((value) => [
+    ...decodeFields(value, 1),
+    ...decodeFields(value, 5).flatMap((keyInfo) => decodeFields(keyInfo, 5)),
+  ])
+  if (all.length > 16) throw new Malformed('its root key is sealed too many times')
+  return all
+}

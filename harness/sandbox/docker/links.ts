@@ -1,6 +1,9 @@
-import { Toxiproxy } from 'toxiproxy-node-client'
+import type { Toxiproxy } from 'toxiproxy-node-client'
 import { type Endpoint, fetchDirect } from '../../lib/http.ts'
+import { loadOnUse } from '../../lib/load-on-use.ts'
 import { until } from '../../lib/until.ts'
+
+const client = loadOnUse<typeof import('toxiproxy-node-client')>('toxiproxy-node-client')
 
 /** A proxy in a host's Toxiproxy, through which the host reaches one destination. */
 export type Link = {
@@ -30,6 +33,7 @@ export class Links {
   readonly #client: Toxiproxy
 
   constructor({ host, port }: Endpoint) {
+    const { Toxiproxy } = client()
     this.#client = new Toxiproxy(`http://${host}:${port}`)
     // The library calls `fetch`, which may use a corporate proxy that cannot reach a container.
     Object.assign(this.#client.getApi(), { doFetch })

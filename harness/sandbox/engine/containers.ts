@@ -82,6 +82,11 @@ export type ContainerSpec = {
   readonly capabilities?: readonly string[]
   /** The container gets only `capabilities`, none of Docker's defaults, and cannot gain more. */
   readonly dropsPrivileges?: true
+  /**
+   * Keeps what the container writes off the engine's disk: its root is read-only, these folders are
+   * tmpfs, and it has no log. Read its output with `attach`.
+   */
+  readonly inMemory?: readonly string[]
   /** Turns seccomp off. */
   readonly isUnconfined?: true
   /** Lifts the restrictions that prevent nested containers. */
@@ -328,6 +333,13 @@ export class Container {
     return (await buffer(demultiplex([framed]))).toString('utf8')
   }
 
+  /** Returns stdout and stderr from now on. Call it before the start to miss nothing. */
+  async attach(): Promise<Readable> {
+    const stream = await this.raw.attach({ stream: true, stdout: true, stderr: true })
+    const output = Readable.from(demultiplex(stream), { objectMode: false })
+    return output.on('error', () => {}) // the container was removed
+  }
+
   /** Yields each line that the container logs from now on, after its last `tail` lines. */
   async *followLog(tail = 0): AsyncGenerator<string> {
     const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail })
@@ -453,6 +465,11 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       ...(spec.cpuShares && { CpuShares: spec.cpuShares }),
       ...(spec.sysctls && { Sysctls: { ...spec.sysctls } }),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },
+      ...(spec.inMemory && {
+        ReadonlyRootfs: true,
+        Tmpfs: Object.fromEntries(spec.inMemory.map((folder) => [folder, ''])),
+        LogConfig: { Type: 'none', Config: {} },
+      }),
     },
     ...('of' in network || network.ip === undefined
       ? {}

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { freemem, homedir, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import Dockerode from 'dockerode'
+import type Dockerode from 'dockerode'
 import { formatMs, minutes } from '../../lib/time.ts'
 import { isPodman } from './containers.ts'
 import { rememberRequests } from './external-changes.ts'
@@ -51,7 +51,7 @@ export const timeInContainers = (): number => Date.now() + skewMs
  * @throws {EngineMissing} with the fix, when this host has none or it is too old
  */
 export async function connectEngine(): Promise<Engine> {
-  const docker = createClient()
+  const docker = await createClient()
   await refuseRemoteHost(docker)
   rememberRequests(docker)
   const from = Date.now()
@@ -100,7 +100,9 @@ export async function connectEngine(): Promise<Engine> {
 const measureSkew = (theirs: number, from: number): number =>
   theirs - Math.min(Math.max(theirs, from), Date.now()) || 0
 
-function createClient(): Dockerode {
+async function createClient(): Promise<Dockerode> {
+  // A snapshot test with --binary holds key shares, and needs neither this package nor ssh2 and gRPC.
+  const { default: Dockerode } = await import('dockerode')
   const sockets = [
     '/var/run/docker.sock',
     `${process.env.XDG_RUNTIME_DIR}/docker.sock`,
