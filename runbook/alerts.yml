@@ -78,20 +78,25 @@ groups:
           summary: A scheduled backup is overdue, and the RPO is at risk
           runbook: restart-backups.md
 
+      # "vault-drill snapshot test --metrics" reports these metrics. While it runs, its result is "missing".
       - alert: VaultBackupVerificationFailed
-        expr: vault_verify_failed == 1
+        expr: >
+          vault_drill_result{scenario="snapshot-test", result!~"passed|missing"} == 1
+          or vault_drill_result{scenario="snapshot-test", result="missing"} == 1 and vault_drill_result offset 1h == 1
         labels: { severity: critical }
         annotations:
           summary: The newest backup could not be restored or verified
-          runbook: verify-backup.md
+          runbook: backup.md
 
       - alert: VaultBackupNotVerified
-        expr: time() - vault_verify_success_timestamp > 8 * 86400 or absent(vault_verify_success_timestamp)
+        expr: >
+          absent(time() - vault_drill_run_started_timestamp_seconds{scenario="snapshot-test"} <= 8 * 86400)
+          unless on () vault_drill_result{scenario="snapshot-test", result="missing"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: No backup was verified for 8 days
-          runbook: verify-backup.md
+          runbook: backup.md
 
       # jobs/canary counts their connections if settings.sh sets db=. The credentials expire 24 h after the restore.
       - alert: VaultOrphanedCredentials

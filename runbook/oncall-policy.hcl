@@ -15,6 +15,7 @@ path "sys/storage/raft/remove-peer" { capabilities = ["update"] }
 path "sys/step-down" { capabilities = ["update", "sudo"] }
 path "sys/version-history" { capabilities = ["list"] }
 path "sys/namespaces" { capabilities = ["list"] }
+path "sys/mounts" { capabilities = ["read"] }
 path "sys/auth" { capabilities = ["read"] }
 path "sys/metrics" { capabilities = ["read"] }
 path "sys/quotas/rate-limit/*" { capabilities = ["read", "list", "delete"] }

@@ -35,12 +35,14 @@ copies_kept=3                     # The backup job keeps this many local copies.
 audit=/var/vault/audit            # The nodes forward their audit logs to this folder.
 redeploy=${VAULT_REDEPLOY:-}      # This command restarts all applications with new secret IDs.
 slow=1                            # All timeouts are multiplied by this number.
+#{% if database %}
 
-# The database with dynamic credentials, if you have one: postgresql://admin@db/app
+# The database with dynamic credentials: postgresql://admin@db/app
 db=${db:-}
 db_user=vault                     # Vault connects as this user. The URL must have another one.
 db_mount=database
 db_connection=app
+#{% endif %}
 #{% if transit %}
 
 # The unsealing server.

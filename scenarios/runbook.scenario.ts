@@ -18,7 +18,7 @@ import {
 const ROUTINE = [
   'backup',
   'verify-backup',
-  'audit-key-custody',
+  'check-readiness',
   'generate-root-token',
   'rotate-barrier-key',
   'rotate-recovery-keys',
@@ -27,9 +27,6 @@ const ROUTINE = [
 ]
 
 const suites = ['weekly'] as const
-
-/** These procedures get two backups, to test that they read the right one. */
-const READ_BACKUPS = ['verify-backup', 'audit-key-custody']
 
 /** These procedures restart servers, which causes an outage on a single-node cluster. */
 const RESTARTING = ['rotate-kms-key', 'rolling-restart']
@@ -76,7 +73,10 @@ async function handOver(drill: Drill, avoid: ReadonlySet<string>): Promise<strin
 
 // The postcondition of each procedure says whether it has done its job.
 const routine = ROUTINE.map((procedure) => {
-  const backups = READ_BACKUPS.includes(procedure) ? ['backup', 'backup'] : []
+  // Two backups show whether a verification reads the right one.
+  const backups = ['verify-backup', 'check-readiness'].includes(procedure)
+    ? ['backup', 'backup']
+    : []
   const procedures = [...backups, procedure]
   return [
     procedure,

@@ -188,7 +188,12 @@ async function breakJob(drill: Drill): Promise<void> {
   await run(drill, `gpg --batch --passphrase '' --quick-gen-key ${restorer}`)
   await run(drill, `sed -i 's/^restorers=/&${restorer}/' ~/runbook/settings.sh && ${JOB}`)
   await drill.check('an encrypted backup can be decrypted', true, async () => {
-    return /\.gpg is verified/.test(await run(drill, '~/runbook/jobs/verify-backup'))
+    const steps = [
+      '. ~/runbook/start.sh',
+      'aws s3 cp s3://$bucket/$(check backups | grep gpg) - | gpg --batch --decrypt > backup.snap',
+      'check snapshot backup.snap',
+    ]
+    return /backup.snap is good/.test(await run(drill, `bash -c '${steps.join('; ')}'`))
   })
   const withoutKey = async () => {
     const decrypt =

@@ -217,7 +217,7 @@
 
 - title: The newest backup is verified
   source: RB 3.3
-  scenarios: [runbook:verify-backup]
+  scenarios: [snapshot-test-job]
   controls: [oldest-backup-verified]
 
 - title: Cron makes the backups
@@ -342,7 +342,7 @@
 - title: Key shares are stored in AWS Secrets Manager
   source: RB 9.1
   not-tested: vault-drill stores them there itself
-  scenarios: [runbook:audit-key-custody]
+  scenarios: [runbook:rotate-recovery-keys]
 
 - title: Reads, writes and lists have limits of their own, from 5 to 200 ms
   source: HLD, latency targets; acceptance criteria

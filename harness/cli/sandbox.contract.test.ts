@@ -50,9 +50,9 @@ test.each<[line: string, status: number, prints: RegExp, typed?: string]>([
   ['heal', 0, /^healed: "region-lost /m],
   ['inject job-fails', 64, /^"job-fails" needs .*up --monitoring$/m],
   ['inject step-down', 0, /^vault-drill heal cannot undo this fault; see what happens/m],
-  ['inject host-destroyed standby', 0, /^only a procedure repairs this fault/m],
+  ['inject host-destroyed standby', 0, /^repair it: vault-drill runbook run replace-node/m],
   ['status', 0, /^vault-\d +not running .*^active fault: "host-destroyed vault-\d" /ms],
-  ['heal', 0, /^still active: "host-destroyed vault-\d"; only a procedure/m],
+  ['heal', 0, /^still active: "host-destroyed vault-\d"; repair it: .* replace-node/m],
   ['runbook run replace-node', 0, /^done$/m],
   ['status', 0, /^3 voters, healthy$(?!.*active fault)/ms],
   [

@@ -234,6 +234,7 @@ export const resolveSiteNames = (project: Project): SiteNames => ({
   ...(project.backups['kms-alias'] && { backupKey: project.backups['kms-alias'] }),
   ...resolveBackupNames(project),
   ...(project.runbook.folder && { s3Origins: listS3Origins(project) }),
+  ...(project.site.database && { database: true }),
   user: project.site.user,
   login: project.site.login,
   paths: resolveSitePaths(project, peekConfig(project)),

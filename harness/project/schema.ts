@@ -529,6 +529,12 @@ export const ProjectFile = z.strictObject({
         .describe(
           'Whether the API of the nodes has TLS. Default: as in the listener, else as in `address`. Where it differs from `address`, the load balancer terminates or adds TLS.',
         ),
+      database: z
+        .boolean('expected true or false')
+        .optional()
+        .describe(
+          'Whether Vault creates users in PostgreSQL. The built-in restores then protect them, and your own are drilled with a database. Default: false.',
+        ),
       unit: Unit.default(DEFAULT_NAMES.unit).describe(
         'The systemd unit of the server, for `systemctl`, `service` and `journalctl`.',
       ),

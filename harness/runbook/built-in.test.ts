@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { TARGETS } from '../sandbox/targets.ts'
 import { DEFAULT_NAMES, Seal } from '../verdict/record/plan.ts'
@@ -8,10 +8,15 @@ import { findProcedure } from './find-procedure.ts'
 import { lintProcedure } from './lint.ts'
 
 const SINGLE = { ...DEFAULT_NAMES, hosts: ['kv'] }
+const WITH_DATABASE = { ...DEFAULT_NAMES, database: true }
+/** The pages that an operator follows in a disaster. */
+const FOR_DISASTERS =
+  /^(start-nodes|replace-node|recover-(quorum|secrets)|restore-(cluster|in-place)|region-failover|after-restore)\.md$/
 const SITES = TARGETS.flatMap(({ operator }) => {
   const common = { operator, platform: operator.platform }
   return [
     ...Seal.options.map((seal) => ({ ...common, seal, product: 'vault' as const })),
+    { ...common, seal: 'awskms' as const, product: 'vault' as const, names: WITH_DATABASE },
     { ...common, seal: 'shamir' as const, product: 'openbao' as const, names: SINGLE },
   ]
 })
@@ -54,6 +59,29 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
     expect(problems).toEqual([])
   })
 
+  test('says on each page for a disaster what it needs, and what each step prints', () => {
+    const problems = procedures
+      .filter(({ path }) => FOR_DISASTERS.test(basename(path)))
+      .flatMap(({ path, steps }) => {
+        const page = files.get(basename(path)) ?? ''
+        const opening =
+          /^# .*\n\n- \*\*When.*\n- \*\*You need.*\n- \*\*Phases.*\n- \*\*Duration.* \d+ s /
+        const silent = steps.filter(({ blocks, expected }) => blocks.length > 0 && !expected)
+        return [
+          ...(opening.test(page) ? [] : ['no opening']),
+          ...silent.map(({ title }) => `no expectation: ${title}`),
+          ...(page.match(/check (not-)?done|date > \w+/g) ?? []),
+          ...(page.match(/```\n\n +Expected.*\*\*.*/g) ?? []), // a warning after its command
+        ].map((problem) => `${basename(path)}: ${problem}`)
+      })
+    expect(problems).toEqual([])
+  })
+
+  test('has steps for a database only if the site has one', () => {
+    const hasSteps = pages.some(([, text]) => text.includes('psql'))
+    expect(hasSteps).toBe('names' in site && site.names === WITH_DATABASE)
+  })
+
   test.each(['restore-cluster.md', 'restore-in-place.md'])(
     'shows the backup in %s, then asks for approval, and then restores it',
     (page) => {
@@ -62,6 +90,10 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
       expect(files.get(page)?.includes('vault operator unseal')).toBe(site.seal === 'shamir')
     },
   )
+})
+
+test('a restore of the default site has at most 12 steps', () => {
+  expect(findProcedure('restore-cluster').steps.length).toBeLessThanOrEqual(12)
 })
 
 test('the settings of a copy come from the project', () => {

@@ -29,13 +29,17 @@ export type RunbookSite = {
 export const namePage = (procedure: string): string =>
   `${PROCEDURES.get(procedure)?.page ?? procedure}.md`
 
-/** Lists the names of the built-in procedures of all sites, such as `restore-cluster`. */
+/** Lists the names of the procedures that can be drilled, such as `restore-cluster`. */
 export const listProcedureNames = (): readonly string[] => [...PROCEDURES.keys()].sort()
+
+/** Lists the procedures that have a built-in page on some site. */
+export const listBuiltInNames = (): readonly string[] =>
+  listProcedureNames().filter((name) => !PROCEDURES.get(name)?.isUsersOnly)
 
 /** Returns the platforms and the seals that have a built-in procedure. */
 export const findScope = (procedure: string) => readScope(namePage(procedure))
 
-const ONLY = /^(?:#|<!--) only: (.*)\n/m
+const ONLY = /^(?:#|--|<!--) only: (.*)\n/m
 
 function readScope(file: string) {
   const [, only = ''] = ONLY.exec(readSources().get(file) ?? '') ?? []
@@ -43,15 +47,17 @@ function readScope(file: string) {
     const named = all.filter((name) => only.includes(name))
     return named.length > 0 ? named : all
   }
-  return { platforms: limit(PLATFORMS), seals: limit(Seal.options) }
+  const needsDatabase = only.includes('database')
+  return { platforms: limit(PLATFORMS), seals: limit(Seal.options), needsDatabase }
 }
 
 /** Returns the path of a rendered procedure: for this site, or else for the first one that has it. */
 export function findBuiltInPath(procedure: string, site: RunbookSite = {}): string {
-  const { platforms, seals } = findScope(procedure)
+  const { platforms, seals, needsDatabase } = findScope(procedure)
   const platform = platforms.find((each) => each === site.platform) ?? platforms[0]
   const seal = seals.find((each) => each === site.seal) ?? seals[0]
-  return join(provideRunbook({ ...site, platform, seal }), namePage(procedure))
+  const names = needsDatabase ? { ...(site.names ?? DEFAULT_NAMES), database: true } : site.names
+  return join(provideRunbook({ ...site, platform, seal, names }), namePage(procedure))
 }
 
 /** Returns a folder with the site's runbook. It is kept, because messages name lines of its files. */
@@ -87,7 +93,8 @@ export function renderRunbook(site: RunbookSite): ReadonlyMap<string, string> {
   const { Liquid } = liquidjs()
   const liquid = new Liquid({ templates, globals, cache: true, strictFilters: true })
   const isPresent = (file: string) => {
-    const { platforms, seals } = readScope(file)
+    const { platforms, seals, needsDatabase } = readScope(file)
+    if (needsDatabase && !globals.database) return false
     return platforms.includes(globals.platform) && seals.includes(globals.seal)
   }
   const isRelevant = (line: string) =>

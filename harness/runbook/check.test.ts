@@ -93,10 +93,16 @@ const AUDIT: World = [
   ['journalctl', 'audit: dial tcp 10.0.0.7:514: i/o timeout'],
 ]
 const plan = (change: string) =>
-  `printf '# %s\\n' 'aws_instance.vault["vault-1"] will be replaced' '${change}' > plan; check plan plan vault-1`
+  `printf '# %s\\n' 'aws_instance.vault["vault-1"] will be replaced' '${change}' > plan.txt; check plan vault-1`
 const snapshot = (name: string) => `${CHECKOUT}/fixtures/snapshots/${name}.snap`
 const key = (KeyState: string): World => [['describe-key', { KeyMetadata: { KeyState } }]]
 const IN_PODS = 'platform=kubernetes check'
+const within = (procedure: string) => `mkdir ../${procedure}; cd ../${procedure};`
+const FAIL_OVER = `${within('region-failover')} check may rebuild`
+const mounts = (type: string): World => [
+  ...SERVING,
+  ['sys/mounts', [200, { 'secret/': { type: 'kv' }, 'other/': { type } }]],
+]
 const RESOLVES: World = [['^resolve', '10.0.0.1']]
 
 // biome-ignore format: one row in each line
@@ -105,6 +111,7 @@ test.each<[string, string, World, string | RegExp]>([
   ['refuses an unknown node', 'check lost vault3', ONE_LOST, /STOP: .*not one of.*\nexit 2/],
   ['keeps the leader', 'check lost vault-1', ONE_LOST, 'STOP: vault-1 is the leader'],
   ['keeps a node that the quorum needs', 'check lost vault-2', ONE_LOST, 'would have no quorum'],
+  ['does not wait for autopilot to notice a loss', 'check lost vault-2', [...states(200, 429, 0), ...voters(THREE)], 'would have no quorum'],
   ['warns of a healthy node', 'check lost vault-2', HEALTHY, /WARNING.*exit 0/s],
   ['counts a dead voter', 'check spare vault-2', [...SERVING, ...voters({ ...THREE, old: false })], 'no quorum'],
   ['counts a node with an unknown ID', 'check spare vault-2', [...SERVING, ...voters({ a: true, b: true, c: false })], 'no quorum'],
@@ -128,12 +135,12 @@ test.each<[string, string, World, string | RegExp]>([
   ['reads a generated ID', 'check peers-json vault-1', host('# node_id = "old"'), '"id": "a-uuid"'],
   ['reads a configured ID and address', 'check peers-json vault-1', host('node_id = "n1"\ncluster_addr = "https://10.0.0.1:9"'), '"n1", "address": "10.0.0.1:9"'],
   ['prefers the ID in the environment', 'check peers-json vault-1', host('node_id = "n1"', 'VAULT_RAFT_NODE_ID=e1'), '"id": "e1"'],
-  ['allows the restore of lost nodes', 'check no-data', instances('terminated'), 'exit 0'],
-  ['refuses it for a sealed one', 'check no-data', [...states(503), ...instances('terminated')], 'STOP: vault-1 may still'],
-  ['refuses it when an old node returns', 'date > begun; check no-data', states(429), 'STOP: vault-1 may still'],
-  ['notices a stale list of survivors', 'check only-survivors vault-1', states(501, 429), 'out of date'],
+  ['allows the restore of lost nodes', 'check may rebuild', instances('terminated'), 'exit 0'],
+  ['refuses it for a sealed one', 'check may rebuild', [...states(503), ...instances('terminated')], 'STOP: vault-1 may still'],
+  ['refuses it when an old node returns', 'date > begun; check may rebuild', states(429), 'STOP: vault-1 may still'],
+  ['notices a stale list of survivors', 'date > peers.json; echo vault-1 > survivors; check may stop-survivors', states(501, 429), 'out of date'],
   ['keeps old peers down', 'mkdir ../recovery-mode; date > ../recovery-mode/copied; check nodes down', [], 'second cluster'],
-  ['refuses a second restore', 'date | tee begun restored; check no-data', [], 'STOP: this step must not run again'],
+  ['refuses a second restore', 'date | tee begun restored; check may rebuild', [], 'STOP: this step must not run again'],
   ['leaves a loading node alone', 'check nodes down', withLog(LOADS), 'restarted.\nexit 0'],
   ['leaves a long transfer alone', 'check nodes down', withLog('snapshot network transfer progress\nfailed to take snapshot'), 'restarted.\nexit 0'],
   ['restarts a node that was killed while loading', 'check nodes down', withLog(LOADS, false), /^vault-2\n/],
@@ -152,13 +159,23 @@ test.each<[string, string, World, string | RegExp]>([
   ['refuses a truncated one', `head -c -200 ${snapshot('vault-awskms')} > a; check snapshot a`, key('Enabled'), 'STOP: a is damaged'],
   ['reads a Shamir seal', `seal_type=shamir check snapshot ${snapshot('openbao-shamir')}`, [], '"secret_threshold": 3'],
   ['refuses to force another seal', `seal_type=shamir check snapshot ${snapshot('openbao-transit')}`, [], 'has the seal transit'],
-  ['refuses an older server', `echo '{"version":"1.10.0"}' > verified; check may-restore vault-1`, [['seal-status', [200, { version: '1.9.0' }]]], 'STOP: version 1.10.0 wrote'],
-  ['repeats no refused upload', 'touch -d -1min upload-began; echo could not verify > log; check cut-off log', [], 'STOP: no upload'],
-  ['repeats none that ended at once', 'touch upload-began; echo broken pipe > log; check cut-off log', [], 'STOP: no upload'],
-  ['allows a failover', 'check may-fail-over', RESOLVES, 'exit 0'],
-  ['counts a wrong certificate as alive', 'check may-fail-over', [...RESOLVES, ...states('expired')], 'is alive: vault-1'],
-  ['does not take unknown hosts for lost', 'check may-fail-over', [], 'STOP: this host cannot resolve'],
-  ['refuses a second failover', 'date > $copies/failed-over; check may-fail-over', RESOLVES, 'exit 1'],
+  ['refuses an older server', `echo '{"version":"1.10.0"}' > backup.json; check may restore vault-1`, [['seal-status', [200, { version: '1.9.0' }]]], 'STOP: version 1.10.0 wrote'],
+  ['allows a failover', FAIL_OVER, RESOLVES, 'exit 0'],
+  ['counts a wrong certificate as alive', FAIL_OVER, [...RESOLVES, ...states('expired')], 'is alive: vault-1'],
+  ['does not take unknown hosts for lost', FAIL_OVER, [], 'STOP: this host cannot resolve'],
+  ['refuses a second failover', `date > $copies/failed-over; ${FAIL_OVER}`, RESOLVES, 'exit 1'],
+  ['destroys no production hosts in a monthly drill', `${within('monthly-drill')} date | tee backup.json closed; check may destroy`, [], /STOP: .*staging.*exit 1/s],
+  ['destroys no hosts while clients can write', 'date > backup.json; check may destroy', instances('terminated'), 'STOP: the step that blocks client traffic'],
+  ['keeps the discarded writes after a failed wait', 'date > backup.json; touch closed; check may save-state', [], 'STOP: clients were blocked'],
+  ['probes no other port than that of the database', "db='postgresql://db/app?port=6432' check may start-temporary", mounts('kv'), 'STOP: db= in settings.sh'],
+  ['opens no region before the other is fenced', `${within('region-failover')} date > restored; check may open`, [], 'STOP: the step that fences'],
+  ['starts a temporary server for local engines', 'check may start-temporary', mounts('transit'), 'exit 0'],
+  ['starts none that could revoke credentials', 'check may start-temporary', mounts('rabbitmq'), "credentials of 'other/' (rabbitmq)"],
+  ['starts none for an unknown plugin', 'check may start-temporary', mounts('acme-plugin'), 'STOP: the temporary server would'],
+  ['believes that a mount is blocked', 'blocked=other/ check may start-temporary', mounts('rabbitmq'), 'exit 0'],
+  ['starts none without the list of mounts', 'check may start-temporary', [...SERVING, ['sys/mounts', [403, { errors: [] }]]], 'STOP: the leader does not list'],
+  ['finds a token that is newer than the backup', 'date > backup.json; echo vault-snapshot-20260101-000000.snap > backup-name; check ready', [...SERVING, ['lookup-self', [200, { creation_time: 1767225601 }]]], 'STOP: your token is'],
+  ['keeps the files of an unfinished restore', `${within('restore-cluster')} date > init.json; check finish; ls`, [], /STOP.*init.json/s],
   ['does not choose between zones', 'check zone-id', [['route53', ['Z1', 'Z2']]], 'STOP: Route 53 has'],
   ['refuses a path with its mount', 'check input secret secret/a', [], 'STOP: "secret/a" is not'],
 ])('check %s', async (_, command, world, expected) => {
@@ -185,7 +202,9 @@ test.each([
   ['only contains the path', earlier({ path: 'secret/metadata/b/secret/metadata/a/key' })],
 ])('the time of a deletion does not come from an audit entry that %s', async (_, line) => {
   const world: World = [['vault-1.*grep', `${line}\n${JSON.stringify(DELETION)}\n`]]
-  expect(await type('check deletion a/', world)).toBe('2026-03-10T14:15:00.123456+00:00\nexit 0\n')
+  expect(await type('check deletion a/', world)).toMatch(
+    /14:15:00 UTC.\n2026-03-10T14:15:00.123456\+00:00\nexit 0\n$/,
+  )
 })
 
 const peerLog = (id: string): World => [

@@ -11,7 +11,13 @@ import {
   type SiteNames,
   type UserProcedure,
 } from '../verdict/record/plan.ts'
-import { findBuiltInPath, findScope, listProcedureNames, type RunbookSite } from './built-in.ts'
+import {
+  findBuiltInPath,
+  findScope,
+  listBuiltInNames,
+  listProcedureNames,
+  type RunbookSite,
+} from './built-in.ts'
 import { findEndless } from './endless.ts'
 import { chooseFolders, readProcedureTexts } from './files.ts'
 import {
@@ -77,6 +83,11 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   if (!listProcedureNames().includes(name)) {
     throw new WrongInput(
       `there is no procedure "${name}"; ${suggestName(name, listProcedureNames())}`,
+    )
+  }
+  if (!listBuiltInNames().includes(name)) {
+    throw new WrongInput(
+      `there is no built-in procedure "${name}"; add yours to runbook.procedures`,
     )
   }
   if (findMissingPrerequisite(name, operator)) {

@@ -41,6 +41,8 @@ type Row<Condition extends string> = {
   readonly changes?: readonly ChangeRule[]
   /** The built-in page that does this job, if the procedure has no page of its own. */
   readonly page?: string
+  /** Set if there is no built-in page, so that only a user's procedure can be drilled. */
+  readonly isUsersOnly?: true
   /** Matches the titles that teams give to this procedure. */
   readonly title?: RegExp
 }
@@ -59,7 +61,9 @@ const NEW_KEY_SETTINGS = [
  * the rows with one come first, from the specific to the general. The others are alphabetical.
  */
 const TABLE = {
+  // A restored server revokes credentials, so the built-in runbook leaves this to `snapshot test`.
   'verify-backup': {
+    isUsersOnly: true,
     postcondition: ['newest-backup-tested', 'lost-key-noticed'],
     title: /(verif|test|check|validat).*(backup|snapshot)/i,
   },
@@ -104,7 +108,7 @@ const TABLE = {
 
   'after-restore': { role: 'follow-up', postcondition: ['revocations-repeated', 'roles-unlocked'] },
   'audit-blocked': { postcondition: ['writes-succeed'] },
-  'audit-key-custody': { postcondition: ['every-backup-tested'] },
+  'check-readiness': { postcondition: ['newest-backup-tested'] },
   'generate-root-token': {
     postcondition: ['root-token-generated'],
     changes: ['changes policies oncall', 'adds root-tokens'],

@@ -12,7 +12,7 @@ import type {
   SiteNames,
   UserProcedure,
 } from '../verdict/record/plan.ts'
-import { findBuiltInPath, listProcedureNames, namePage } from './built-in.ts'
+import { findBuiltInPath, listBuiltInNames, listProcedureNames, namePage } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
 import { proposeCommand, readProgram } from './import/program.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
@@ -183,7 +183,7 @@ export function splitHeading(reference: string): { file: string; heading?: strin
 export function listProcedures(
   runbook?: UserRunbook,
 ): readonly { name: string; title: string; file?: string }[] {
-  const names = new Set([...listProcedureNames(), ...Object.keys(runbook?.procedures ?? {})])
+  const names = new Set([...listBuiltInNames(), ...Object.keys(runbook?.procedures ?? {})])
   return [...names].sort().map((name) => {
     const source = runbook?.procedures[name]
     const title = readProcedureTitle(source ?? { path: findBuiltInPath(name, runbook) })
@@ -202,7 +202,7 @@ export function planRunbook(
 ): RunbookPlan | undefined {
   if (folder === undefined) return undefined
   const builtIn = needed.filter(
-    (name) => listProcedureNames().includes(name) && !Object.hasOwn(procedures, name),
+    (name) => listBuiltInNames().includes(name) && !Object.hasOwn(procedures, name),
   )
   // The key of a substitution may be a token that is written in the runbook.
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))

@@ -8,7 +8,7 @@ import { findScenariosRunning } from '../../harness/drill/plan/procedures.ts'
 import { countRequiredCores } from '../../harness/drill/plan/skip-reasons.ts'
 import type { Scenario } from '../../harness/drill/scenario/scenario.ts'
 import { loadProject } from '../../harness/project/project.ts'
-import { listProcedureNames, namePage, RUNBOOK } from '../../harness/runbook/built-in.ts'
+import { listBuiltInNames, namePage, RUNBOOK } from '../../harness/runbook/built-in.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { type Case, type CaseRun, readCases, runsOf, scenarioOf } from './cases.ts'
 
@@ -37,7 +37,8 @@ const scenarioCase: Case = {
   files: 'checkout',
   batch: true,
   runs: [...ALL_SCENARIOS.keys()]
-    .filter((name) => !stated.includes(name))
+    // The case own-verification has the procedure that this scenario needs.
+    .filter((name) => !stated.includes(name) && name !== 'runbook:verify-backup')
     .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
 }
 
@@ -60,13 +61,12 @@ export const MISSED_IN: Readonly<Record<string, string>> = {
   'start-nodes': 'try-restart/stays-down',
   'undelete-secret': 'controls/secret-stays-deleted',
   'unseal-nodes': 'public-unseal/same-share',
-  'verify-backup': 'idle/verify-backup',
 }
 
 /** Without these procedures, requests time out. A second cluster could explain that. */
 const HANGING = ['audit-blocked', 'writes-fail']
 
-const idle = listProcedureNames().filter((name) => !(name in MISSED_IN))
+const idle = listBuiltInNames().filter((name) => !(name in MISSED_IN))
 
 const idleCase: Case = {
   about: 'A procedure that does nothing misses its postcondition.',

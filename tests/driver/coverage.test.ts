@@ -67,6 +67,8 @@ const BEYOND_THE_DOCUMENTS = [
   'node-id-changed',
   'old-backup:nodes-lost',
   'out-of-memory',
+  'runbook:check-readiness',
+  'runbook:verify-backup',
   'seal',
   'second-init',
   'transit',

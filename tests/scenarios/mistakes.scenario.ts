@@ -127,7 +127,7 @@ async function restoreCluster(drill: Session): Promise<void> {
   await person.begin()
   await person.goOn('Join the empty nodes')
   await person.slip('a second init', 'Initialize', 'must be uninitialized')
-  await person.goOn('Close the procedure')
+  await person.goOn('Restore client traffic')
   await person.slip('destroying the restored hosts', 'Replace the hosts', 'must not run again')
   await person.goOn()
   await person.leave()

@@ -37,6 +37,7 @@ listener "tcp" {
   address         = "${ip}:${node.port}"
   cluster_address = "${ip}:${node.clusterPort}"
 ${node.hasTls ? formatListenerTls(node) : '  tls_disable     = true'}
+  http_read_timeout = "1h"
   telemetry {
     unauthenticated_metrics_access = true
   }

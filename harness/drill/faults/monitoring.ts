@@ -1,10 +1,10 @@
-import { queryPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
+import { getSuccessMetric, queryPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
 import { fetchDirect } from '../../lib/http.ts'
 import { type Duration, formatMs, hours, parseMs } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
-const getMetric = ({ job }: Fault['settings']): string => `vault_${job}_success_timestamp`
+const getMetric = ({ job }: Fault['settings']): string => getSuccessMetric(String(job))
 
 export const JOB_FAILS: FaultKind<'monitoring'> = {
   needs: ['monitoring'],
@@ -14,7 +14,11 @@ export const JOB_FAILS: FaultKind<'monitoring'> = {
   keepsWrites: true,
   selectors: ['operator'],
   settings: {
-    job: { default: 'backup', description: 'the job that fails', choices: ['backup', 'verify'] },
+    job: {
+      default: 'backup',
+      description: 'the job that fails; verify is the snapshot test',
+      choices: ['backup', 'verify'],
+    },
     hours: { default: 26, description: 'hours since its last success; 0 means never' },
   },
   isRepairable: true,

@@ -62,6 +62,7 @@ test('no built-in scenario has a limit or a source of its own, except for an ale
 applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
   )
   for (const [name, each] of (await readCatalogue()).scenarios) {
+    if (name === 'runbook:verify-backup') continue // it needs a user's procedure
     const system = resolveSystem(project, { on: findFirstTarget(each).name })
     const { objectives, ...rest } = resolvePlan(each, { ...server, name, seed: '' }, system)
     const others = objectives.filter(

@@ -57,7 +57,8 @@ function writeTemporary(name: string, text: string): string {
 test.each(TARGETS)('each scenario of $name has a plan, with unique objectives', (target) => {
   expect(broken).toEqual([])
   for (const [name, scenario] of scenarios) {
-    if (findUnmetNeed(target, scenario)) continue
+    // The runbook has no built-in verify-backup.
+    if (findUnmetNeed(target, scenario) || name === 'runbook:verify-backup') continue
     const project = judgesApplications(scenario) ? WITH_APPLICATION : DEFAULT_PROJECT
     const system = resolveSystem(project, { on: target.name })
     const { objectives, cluster } = resolvePlan(scenario, { ...options, name }, system)
@@ -151,6 +152,7 @@ test('the plan lists the replacements, and has no secret of the configuration', 
     'license_path',
     'plugin_directory',
     'plugin',
+    'audit',
   ])
   expect(listInputCaveats(plan).map(describeCaveat)).toEqual([
     'your cluster is assumed to have three nodes; set server.nodes',

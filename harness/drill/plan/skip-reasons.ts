@@ -11,7 +11,7 @@ import {
 } from '../../project/user-config.ts'
 import { findScope } from '../../runbook/built-in.ts'
 import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
-import { getProcedureByRole } from '../../runbook/procedure-table.ts'
+import { getProcedureByRole, PROCEDURES } from '../../runbook/procedure-table.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { FEATURES, type MissingFeatures } from '../../sandbox/try-engine.ts'
 import type { Product } from '../../verdict/record/plan.ts'
@@ -55,6 +55,7 @@ export function findSkipReason(
     checkSize(scenario, system) ??
     checkSite(scenario, system) ??
     checkHasApplication(name, scenario, system) ??
+    checkHasProcedures(scenario, system) ??
     checkSeal(scenario, system) ??
     checkConfig(scenario, system) ??
     checkAlerts(name, scenario, system)
@@ -138,6 +139,20 @@ function checkHasApplication(name: string, scenario: Scenario, { project }: Syst
   if (applications || !judgesApplications(scenario)) return undefined
   const hint = 'Add one below "applications" in the project file: see docs/applications.md'
   return { why: 'needs an application of the project', hint }
+}
+
+function checkHasProcedures(scenario: Scenario, { runbook, project }: System) {
+  const hasOwn = Object.keys(collectProcedures(scenario)).some((name) => runbook.procedures[name])
+  if (scenario.cluster?.database && hasOwn && !project.site.database) {
+    const hint = `If Vault creates database users, set site.database in ${project.file}`
+    return { why: 'tests your procedures with a database', hint }
+  }
+  const missing = listBuiltInProcedures(scenario, runbook).find(
+    (name) => PROCEDURES.get(name)?.isUsersOnly,
+  )
+  const hint =
+    'Add it to runbook.procedures, or verify your backups with "vault-drill snapshot test"'
+  return missing && { why: `needs your own procedure ${missing}`, hint }
 }
 
 function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: System) {

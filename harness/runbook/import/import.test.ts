@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { loadProject } from '../../project/project.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
-import { findBuiltInPath, listProcedureNames } from '../built-in.ts'
+import { findBuiltInPath, listBuiltInNames } from '../built-in.ts'
 import { mentionsTime } from '../durations.ts'
 import { findProcedure } from '../find-procedure.ts'
 import { readProcedure } from '../procedure.ts'
@@ -327,7 +327,7 @@ describe('a time', () => {
   })
 
   test('outside the manual steps of a built-in procedure is one of these, none of which is work', () => {
-    const times = listProcedureNames()
+    const times = listBuiltInNames()
       .flatMap((name) => TARGETS.map(({ operator }) => findBuiltInPath(name, operator)))
       .flatMap((path) => listTimesOutsideSteps(readProcedure(path)))
     const sentences = times.flatMap(({ key }) => key.split('. ').filter(mentionsTime))

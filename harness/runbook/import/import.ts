@@ -2,7 +2,7 @@ import { basename, dirname, relative } from 'node:path'
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { findBuiltInPath, listProcedureNames } from '../built-in.ts'
+import { findBuiltInPath, listBuiltInNames } from '../built-in.ts'
 import { formatStepNote } from '../describe-procedure.ts'
 import { readDuration } from '../durations.ts'
 import { chooseFolders } from '../files.ts'
@@ -251,7 +251,7 @@ export function checkBuiltInFormat(procedure: Procedure, context: ImportContext)
   const isOurs = ({ part, line }: Piece) => ours.includes(`${part.lines[line - part.line]}\n`)
   const name = basename(path, '.md')
   const site = { ...context.runbook, platform: context.operator?.platform }
-  const ours = listProcedureNames().includes(name) ? readMarkdown(findBuiltInPath(name, site)) : ''
+  const ours = listBuiltInNames().includes(name) ? readMarkdown(findBuiltInPath(name, site)) : ''
   const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map(squeeze)
   const parts = splitSections(readParts(readMarkdown(path)))
     .filter(({ title }) => title === 'Before you start' || title === 'Procedure')

@@ -25,6 +25,10 @@ beforeAll(async () => {
         content: readFileSync(join(root, 'runbook', name)),
       })),
       {
+        path: '/rules/alerts.test.yml',
+        content: readFileSync(join(root, 'tests/runbook-alerts.yml')),
+      },
+      {
         path: '/rules/documents.yml',
         content: readFileSync(join(root, 'source-documents/alerts.yml')),
       },

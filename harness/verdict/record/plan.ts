@@ -199,6 +199,8 @@ export const SiteNames = z.strictObject({
   backupEveryMinutes: z.number().optional(),
   /** An alternative backup location: a folder on the operator's host or on a node. */
   backupFolder: z.string().optional(),
+  /** Whether Vault creates database users, which the built-in restores then protect. */
+  database: z.boolean().optional(),
   /** The user that runs the server. */
   user: z.string().default('vault'),
   /** The user of `ssh HOST`. */

@@ -1,11 +1,11 @@
 """Checks of backups and restores."""
-import contextlib, hashlib, json, os, re, sys, zlib
+import contextlib, hashlib, json, os, re, socket, sys, urllib.parse, zlib
 from datetime import datetime, timezone
 from pathlib import Path
 
 from . import cluster
-from .cluster import NODES, Stop, for_each, note, require, setting, state, wait_for
-from .command import Server, Time, command, numbers, one_of
+from .cluster import NODES, Stop, for_each, note, require, setting, wait_for
+from .command import Time, command, numbers
 from .progress import done
 from .nodes import is_
 from .seal import key_state, seal
@@ -116,43 +116,34 @@ def require_readable(facts, servers):
             note(f'WARNING: {facts["newest_version"]} may have written the backup, and {server} has {found}. If no node leads afterwards, install it.')
 
 
-@command
-def may_restore(server: Server):
-    """Checks the version of a server, and that clients and the database are locked out of the cluster."""
-    done('verified')
-    require_readable(json.loads(Path('verified').read_text()), [server])
-    if server in NODES:
-        is_('balancer', 'closed')
-        database('locked')
+def may_restore(server):
+    """Checks the version of a server, and that it can harm neither clients nor the database."""
+    done('backup.json')
+    require_readable(json.loads(Path('backup.json').read_text()), [server])
+    if server not in NODES:
+        return require_isolation()
+    is_('balancer', 'closed')
+    database('locked')
 
 
-@command
-def cut_off(log: str):
-    """Checks that an upload has failed only because the server ended the connection."""
-    seconds = os.path.getmtime(log) - os.path.getmtime('upload-began')
-    require(seconds >= 29 and re.search('timeout|reset|broken pipe|closed network|EOF', Path(log).read_text()), 'no upload was interrupted, so a longer timeout does not help.')
-    print('the upload was cut off')
+def responds(server, token, wanted):
+    return all(cluster.request(server, 'auth/token/lookup-self', token)[0] == wanted for _ in range(8))
 
 
-@command
-def restored(server: Server, token_file: str):
-    """Waits until a server rejects a token that is newer than the snapshot, and accepts yours."""
-    def responds(token, wanted):
-        return all(cluster.request(server, 'auth/token/lookup-self', token)[0] == wanted for _ in range(8))
+def wait_for_data(server, token_file):
+    """Waits until a server rejects a token that is newer than the snapshot."""
     done(token_file)
     text = Path(token_file).read_text().strip()
     newer = json.loads(text)['root_token'] if text.startswith('{') else text
-    wait_for(f'{server} to load the snapshot', lambda: responds(newer, 403), 120)
-    if server in NODES:
-        wait_for('the restored data to accept your token', lambda: responds(cluster.own_token(), 200), 60)
-    else:
-        wait_for(f'{server} to serve', lambda: state(server) == 'leader' and responds(newer, 403), 60)
-    print('the snapshot is loaded')
+    wait_for(f'{server} to load the snapshot', lambda: responds(server, newer, 403), 120)
 
 
-@command
-def database(wanted: one_of('locked', 'unlocked', 'reachable')):
-    """Checks whether Vault may log in to the database, if settings.sh names one."""
+def wait_for_service(server):
+    wait_for('the restored data to accept your token', lambda: responds(server, cluster.own_token(), 200), 60)
+
+
+def database(wanted):
+    """Checks that Vault is `locked` out of the database or `unlocked`, or only that it is `reachable`."""
     if not setting('db'):
         return
     query = f"SELECT current_user, rolcanlogin FROM pg_roles WHERE rolname = '{setting('db_user')}'"
@@ -160,6 +151,64 @@ def database(wanted: one_of('locked', 'unlocked', 'reachable')):
     require(user, f'the database has no user {setting("db_user")}. Correct db_user= in settings.sh.')
     require(user != setting('db_user'), f'db= in settings.sh needs another user than {user}.')
     require(wanted in ('reachable', 'unlocked' if may_log_in == 't' else 'locked'), f'the database must be {wanted} for this step. Did you skip or repeat a step?')
+
+
+LOCAL_ENGINES = 'agent_registry cubbyhole generic identity kv pki ssh system totp transform transit'.split()
+
+
+def list_remote_mounts():
+    """Returns the types of the mounts that may keep credentials in another system, except the database of settings.sh."""
+    leader, token = cluster.wait_for_leader(), cluster.own_token()
+    mounts = cluster.get(leader, 'sys/mounts', token)
+    require(mounts and 'errors' not in mounts, 'the leader does not list its mounts for your token. An administrator writes oncall-policy.hcl.')
+    if cluster.get(leader, 'sys/namespaces?list=true', token).get('keys'):
+        note('NOTE: the mounts of other namespaces are not checked.')
+    known = f'{setting("db_mount")}/' if setting('db') else ''
+    return {path: each['type'] for path, each in mounts.items() if each['type'] not in LOCAL_ENGINES and path != known}
+
+
+def describe_mounts(mounts):
+    return ', '.join(f'{ascii(path)} ({kind})' for path, kind in mounts.items())
+
+
+def accepts_connections(host):
+    address = urllib.parse.urlsplit(f'//{host}')
+    try:
+        socket.create_connection((address.hostname, address.port or int(setting('PGPORT') or 5432)), 5).close()
+    except OSError:
+        return False
+    return True
+
+
+def require_isolation():
+    """A restored server treats each lease that was renewed since the backup as expired, and revokes its credential."""
+    if setting('db'):
+        hosts = re.match(r'postgres(?:ql)?://(?:[^/]*@)?([^/?]+)(?!.*[?&](host|port|service))', setting('db'))
+        require(hosts, 'db= in settings.sh must be a URL with its host and port before the path.')
+        require(not any(map(accepts_connections, hosts[1].split(','))), 'this host can reach the database, so the temporary server would drop users that are in use. See "If it fails".')
+    mounts = {path: kind for path, kind in list_remote_mounts().items() if path not in setting('blocked').split()}
+    require(not mounts, f'the temporary server would revoke the credentials of {describe_mounts(mounts)} wherever it can. See "If it fails".')
+
+
+@command
+def ready():
+    """Checks what a restore of the selected backup needs, and what cannot be provided during an incident."""
+    done('backup.json')
+    token = cluster.get(cluster.wait_for_leader(), 'auth/token/lookup-self', cluster.own_token())
+    is_older = token.get('creation_time', float('inf')) <= time_of(Path('backup-name').read_text()).timestamp()
+    require(is_older, 'your token is invalid, or newer than the backup. Take a backup now.')
+    seal()
+    mounts = list_remote_mounts()
+    require('database' not in mounts.values(), f'a restore would drop the users of {describe_mounts(mounts)}. See "If it fails".')
+    if mounts:
+        note(f'WARNING: a restore revokes renewed credentials of {describe_mounts(mounts)}.')
+    if not any(Path(setting('audit')).glob('*')):
+        note(f'WARNING: {setting("audit")} has no audit logs, so after-restore cannot repeat revocations.')
+    for node in cluster.select(lambda node: not cluster.find_value('http_read_timeout', cluster.config(node))):
+        problem = f'{node} ends an upload after 30 s. Add http_read_timeout = "1h" to its listener, and to that of new hosts.'
+        require(os.path.getsize('backup.snap') < 100e6, problem)
+        note(f'WARNING: {problem}')
+    print('a restore has what it needs')
 
 
 @command

@@ -129,7 +129,9 @@ def deletion(folder: str):
         endpoint = {'delete': 'metadata', 'update': 'destroy', 'create': 'destroy'}.get(entry.operation)
         if endpoint and entry.path.startswith(f'secret/{endpoint}/{folder}') and entry.has_succeeded and not entry.namespace:
             times.append(entry.time)
-    print(min(require(times, f'the audit logs have no deletion below {folder}.')).isoformat())
+    first = min(require(times, f'the audit logs have no deletion below {folder}.'))
+    note(f'The first deletion was at {first:%F %T %Z}.')
+    print(first.isoformat())
 
 
 @command

@@ -23,10 +23,10 @@ def plan_options(*named: Node):
 
 
 @command
-def plan(file: str, *named: Node):
-    """Checks that a Terraform plan replaces the hosts of these nodes, and changes nothing else."""
-    done(file)
-    changes = re.findall(r'^ *# .* (?:created|updated|replaced|destroyed).*', Path(file).read_text(), re.M)
+def plan(*named: Node):
+    """Checks that the Terraform plan in plan.txt replaces the hosts of these nodes, and changes nothing else."""
+    done('plan.txt')
+    changes = re.findall(r'^ *# .* (?:created|updated|replaced|destroyed).*', Path('plan.txt').read_text(), re.M)
     own = resources(f'["{{host}}"] {setting("terraform_address")} {setting("terraform_dependents")}', named)
     others = [line for line in changes if 'created' not in line and not any(each in line for each in own)]
     missing = [each for each in resources(setting('terraform_address'), named) if each not in ''.join(changes)]
@@ -96,7 +96,6 @@ def aliases(token_file: str):
     return [cluster.get(node, f'identity/entity-alias/id/{id}', token, seconds=30) for id in ids]
 
 
-@command
 def may_fail_over():
     """Checks that no failover is complete, and that nothing in the primary region responds."""
     not_done('restored', f'{setting("copies")}/failed-over')

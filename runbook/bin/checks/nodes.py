@@ -5,7 +5,6 @@ from pathlib import Path
 from . import cluster
 from .cluster import IN_KUBERNETES, NODES, SERVING, Stop, for_each, note, poll, require, select, setting, state, wait_for
 from .command import CLOSED, GROUPS, Node, OTHERS, Server, State, Version, command, one_of
-from .progress import not_done
 
 
 @command
@@ -82,7 +81,7 @@ def wait(wanted: State, *servers: Server, seconds: int = 120):
     """Waits until nodes or a load balancer have a state."""
     for server in require(servers, 'no server is named.'):
         wait_for(f'{server} to be {wanted}', lambda: has_state(server, wanted), seconds)
-        print(server, 'is', wanted)
+        print(server, 'is', f'running ({state(server)})' if wanted == 'running' else wanted)
 
 
 def is_healthy():
@@ -108,8 +107,7 @@ def caught_up():
     print(wait_for('all nodes to catch up', find_result, 150))
 
 
-@command
-def loaded():
+def wait_until_loaded():
     """Waits until no node is installing a snapshot."""
     wait_for('the nodes to load their data', lambda: not select(cluster.makes_progress), 60)
 
@@ -119,7 +117,8 @@ def needs_join(node: Node):
     """Waits for a server, and exits with 0 if it has to be joined. In Kubernetes, retry_join gets 5 s first."""
     wait_for(f'{node} to start', lambda: has_state(node, 'running'), 120)
     has_joined = poll(lambda: state(node) in (*SERVING, 'removed'), 5 if IN_KUBERNETES else 0)
-    sys.exit(1 if has_joined else 0)
+    if has_joined:
+        sys.exit(f'{node} needs no join')
 
 
 @command
@@ -145,7 +144,9 @@ def require_quorum_without(stopped, leader=None):
         if not servers:
             return 2 * len(select(lambda node: node not in stopped and state(node) in SERVING)) > len(NODES)
         addresses = {id: server['address'] for id, server in servers.items()}
-        ids = for_each(lambda node: cluster.raft_ids(node, addresses), stopped)
+        # Autopilot needs 10 s to notice a lost node.
+        absent = select(lambda node: node in stopped or state(node) not in SERVING)
+        ids = for_each(lambda node: cluster.raft_ids(node, addresses), absent)
         voters = {id: server['healthy'] for id, server in servers.items() if server['status'] != 'non-voter'}
         # A running node whose ID is unknown may be one of the healthy voters.
         unknown = select(lambda node: not ids[node] and state(node) in SERVING, stopped) if len(voters) >= len(NODES) else []
@@ -197,6 +198,7 @@ def removed(*named: Node):
     """Checks that the cluster has a leader, and that these nodes are not among its peers."""
     ids = find_peer_ids(require(named, 'no node is selected. Go back to the step that selects it.'))
     require(not ids, f'{" ".join(ids)} is a Raft peer, so its disk must be kept. Did you skip or repeat a step?')
+    print('no longer a Raft peer:', *named)
 
 
 @command
@@ -228,8 +230,7 @@ def survivors(*gone: Node):
     print(*left)
 
 
-@command
-def only_survivors(*named: Node):
+def only_survivors(*named):
     """Checks that there is still no leader, and that the list of survivors is still true."""
     no_leader()
     for node, found in for_each(state).items():
@@ -253,10 +254,8 @@ def data_path(node: Node):
     print(require(cluster.data_path(node), f'the configuration of {node} has no Raft storage.'))
 
 
-@command
-def no_data(*gone: Node):
+def no_data(*gone):
     """Checks that no node has data, except from an unfinished attempt of this restore."""
-    not_done('restored')
     require(state('balancer') != 'leader', 'the cluster is serving clients.')
     if os.path.exists('init.json'):
         return print('WARNING: no node has data, except from your unfinished restore. Replacing the nodes starts it again.')

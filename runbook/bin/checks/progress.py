@@ -37,11 +37,38 @@ def is_written(file):
     return os.path.exists(file) and os.path.getsize(file) > 0
 
 
+def record(file):
+    Path(file).write_text(time.strftime('%F %T %z\n'))
+
+
+def forget(*files):
+    for file in files:
+        Path(file).unlink(missing_ok=True)
+
+
+STEPS = {
+    'backup-name': 'selects the backup',
+    'backup.json': 'verifies the backup',
+    'closed': 'blocks client traffic',
+    'loaded': 'restores the snapshot',
+    'restarted': 'restarts the restored server',
+    'orphaned': 'removes the old database leases',
+    'restored': 'checks the restored cluster',
+    'failed-over': 'fences the primary region',
+    'fenced': 'deletes the other volumes',
+    'elected': 'waits for the election',
+}
+
+
+def name_step(file):
+    return 'the step that ' + STEPS.get(os.path.basename(file), f'writes the file "{file}"')
+
+
 @command
 def done(*files: str):
     """Checks that earlier steps have written these files."""
     for file in files:
-        require(is_written(file), f'the step that writes the file "{file}" has not succeeded. Go back to it. '
+        require(is_written(file), f'{name_step(file)} has not succeeded. Go back to it. '
                 f'This shell is prepared for {Path.cwd().name}; after another page, paste your first block again.')
 
 
@@ -49,4 +76,4 @@ def done(*files: str):
 def not_done(*files: str):
     """Checks that no step has written these files yet."""
     for file in files:
-        require(not is_written(file), f'this step must not run again. Continue after the step that writes the file "{file}".')
+        require(not is_written(file), f'this step must not run again. Continue after {name_step(file)}.')

@@ -116,7 +116,7 @@ runs:
     command: run region:failover --product vault
     result: failed
     fails-with:
-      - { procedure: region-failover, step: 25 }
+      - { procedure: region-failover, step: 15 }
 
   - name: both-regions-open
     edits:
@@ -211,13 +211,15 @@ runs:
 
   - name: oldest-backup-verified
     edits:
-      - - runbook/jobs/verify-backup
-        - "check choose-backup --within-hours 25"
-        - "check backups | sed -n 1p"
-    command: run runbook:verify-backup --product vault
+      - [
+          harness/backup/choose-backup.ts,
+          "findNewestBackup(all,",
+          "findNewestBackup(all.slice(-1),",
+        ]
+    command: run snapshot-test-job --product vault
     result: failed
     fails-with:
-      - { check: postcondition:damage-noticed }
+      - { check: newest-tested }
 
   - name: oldest-backup-restored
     edits:
@@ -368,8 +370,8 @@ runs:
   - name: late-verification-alert
     edits:
       - - runbook/alerts.yml
-        - "absent(vault_verify_success_timestamp)\n        for: 5m"
-        - "absent(vault_verify_success_timestamp)\n        for: 15m"
+        - "result=\"missing\"} == 1\n        for: 5m"
+        - "result=\"missing\"} == 1\n        for: 15m"
     command: run monitoring:backup-not-verified --product vault
     result: failed
     fails-with:
@@ -442,7 +444,7 @@ runs:
   - name: monthly-drill-destroys-nothing
     edits:
       - - runbook/monthly-drill.md
-        - "{% include 'rebuild', guard: 'check done ~/runbook/staging && check not-done restored' %}"
+        - "{% include 'rebuild' %}"
         - "### Pretend\n\n```sh\ndate | tee begun restored\n```"
     command: run runbook:monthly-drill --product vault
     result: failed

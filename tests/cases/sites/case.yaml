@@ -35,7 +35,7 @@ runs:
     result: passed
   - name: kubernetes-restores
     command: >-
-      run runbook:restore-in-place full-restore runbook:monthly-drill
+      run runbook:restore-in-place full-restore runbook:monthly-drill runbook:check-readiness
       --project "$CHECKOUT/tests/scenarios" --on kubernetes
     result: passed
   - name: kubernetes-upgrades

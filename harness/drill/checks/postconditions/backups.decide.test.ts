@@ -101,12 +101,11 @@ testDecision(decide.backupScheduled, [
 
 const files = [small, old, inside, outside, small]
 
-testDecision(decide.chooseBackup, [
-  ['the newest is wanted', ['newest', files, 's3://b'], outside],
-  ['the oldest is wanted', ['oldest', files, 's3://b'], old],
+testDecision(decide.chooseNewest, [
+  ['there are several', [files, 's3://b'], outside],
   [
     'there is none',
-    ['newest', [small], 's3://b'],
+    [[small], 's3://b'],
     new Error('the procedure passed with no backup in s3://b'),
   ],
 ])

@@ -84,12 +84,8 @@ export async function backupScheduled(crontabs: string, findCronPids: () => Prom
 }
 
 /** Returns the backup to damage. @param files the newest last */
-export function chooseBackup<File extends Listed>(
-  which: 'newest' | 'oldest',
-  files: readonly File[],
-  place: string,
-): File {
-  const chosen = files.filter(mayBeSnapshot).at(which === 'newest' ? -1 : 0)
+export function chooseNewest<File extends Listed>(files: readonly File[], place: string): File {
+  const chosen = files.findLast(mayBeSnapshot)
   if (chosen === undefined) throw new Error(`the procedure passed with no backup in ${place}`)
   return chosen
 }

@@ -69,22 +69,19 @@ async function identify(cluster: Cluster): Promise<decide.SourceCluster> {
  * A verification procedure changes nothing, so it is tested by rerunning it. It must fail with a
  * damaged backup, and then pass with the intact one, which shows that the damage was the cause.
  */
-const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
+export const NEWEST_BACKUP_TESTED: Condition = {
   id: 'damage-noticed',
-  title: `the procedure fails when the ${which} backup is damaged`,
+  title: 'the procedure fails when the newest backup is damaged',
   isDisruptive: true,
   observe: (context) =>
     inServingRegion(context.cluster, async (serving) => {
       const files = await listStored(serving)
-      const stored = decide.chooseBackup(which, files, describeLocation(serving))
+      const stored = decide.chooseNewest(files, describeLocation(serving))
       const undo = await stored.damage()
       const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
       return decide.damageNoticed(stored.name, step, () => rerun(context, 'with the backup intact'))
     }),
-})
-
-export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
-export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
+}
 
 /** An intact file is useless without its key, and only a restore notices that. */
 export const LOST_KEY_NOTICED: Condition = {

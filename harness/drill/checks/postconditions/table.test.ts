@@ -2,14 +2,19 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CHECKOUT } from '../../../../tests/support/checkout.ts'
-import { listProcedureNames, namePage, RUNBOOK } from '../../../runbook/built-in.ts'
+import {
+  listBuiltInNames,
+  listProcedureNames,
+  namePage,
+  RUNBOOK,
+} from '../../../runbook/built-in.ts'
 import { PROCEDURES } from '../../../runbook/procedure-table.ts'
 import { covers } from '../../../verdict/record/changes.ts'
 import { listConditions } from './table.ts'
 
 test('each page of the runbook has a row, and each row has a page and a condition', () => {
   const pages = readdirSync(RUNBOOK).filter((file) => /^[a-z-]+\.md$/.test(file))
-  expect(new Set(listProcedureNames().map(namePage))).toEqual(new Set(pages))
+  expect(new Set(listBuiltInNames().map(namePage))).toEqual(new Set(pages))
   expect(listProcedureNames().filter((name) => listConditions(name).length === 0)).toEqual([])
 })
 
@@ -29,6 +34,7 @@ test('docs/postconditions.md is up to date (vitest --update writes it)', async (
       .join('; ')
   // docs/runbook has the pages for systemd and AWS KMS. The others exist only as templates.
   const link = (name: string) => {
+    if (!listBuiltInNames().includes(name)) return `your ${name}`
     const page = `runbook/${namePage(name)}`
     return `[${name}](${existsSync(join(CHECKOUT, 'docs', page)) ? page : `../${page}`})`
   }
@@ -60,7 +66,7 @@ ${rows.join('\n')}
 ## What is not checked
 
 - \`after-restore\`: only tokens that were revoked by accessor or by themselves are checked. Secret IDs, certificates, leases and the other changes since the snapshot are not.
-- \`audit-key-custody\`: the check damages a backup, and never a key share. A procedure that does not test the shares passes.
+- \`rolling-restart\`: the quorum is not watched while an interrupted procedure runs again.
 - \`rotate-recovery-keys\`: new shares are tried only if they are in the secret \`vault-recovery-keys\` of Secrets Manager. Otherwise the run is INCONCLUSIVE.
 `).toMatchFileSnapshot('../../../../docs/postconditions.md')
 })

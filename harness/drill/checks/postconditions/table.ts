@@ -3,7 +3,6 @@ import type { UserRunbook } from '../../../runbook/user-runbook.ts'
 import {
   BACKUP_SCHEDULED,
   BACKUP_STORED,
-  EVERY_BACKUP_TESTED,
   LOST_KEY_NOTICED,
   NEWEST_BACKUP_TESTED,
 } from './backups.ts'
@@ -59,7 +58,6 @@ const CONDITIONS: Readonly<Record<ConditionName, Condition>> = {
   'data-replaced': DATA_REPLACED,
   'disks-kept': DISKS_KEPT,
   downgraded: DOWNGRADED,
-  'every-backup-tested': EVERY_BACKUP_TESTED,
   'first-region-serves': FIRST_REGION_SERVES,
   'kms-key-enabled': KMS_KEY_ENABLED,
   'kms-key-replaced': KMS_KEY_REPLACED,

@@ -1,4 +1,4 @@
-# Unit tests for the timing of alerts.yml: promtool test rules alerts.test.yml
+# Unit tests for the timing of runbook/alerts.yml. monitoring.contract.test.ts runs them with promtool.
 # Time starts at 0, so a success timestamp of 60 is 1 min old after 2 min.
 rule_files: [alerts.yml]
 evaluation_interval: 15s
@@ -19,7 +19,7 @@ tests:
       - { series: 'vault_raft_storage_stats_applied_index{instance="vault-1"}', values: 0+90000x120 }
       - { series: 'vault_raft_storage_stats_applied_index{instance="vault-2"}', values: -90000+90000x120 }
       - { series: vault_backup_success_timestamp, values: 0x79 1200x40 }
-      - { series: vault_verify_success_timestamp, values: 0x120 }
+      - { series: 'vault_drill_run_started_timestamp_seconds{scenario="snapshot-test"}', values: 0x120 }
     promql_expr_test:
       - { eval_time: 30m, expr: 'ALERTS{alertstate="firing"}' }
 
@@ -119,7 +119,7 @@ tests:
     interval: 15s
     input_series:
       - { series: vault_backup_success_timestamp, values: -1200x30 }
-      - { series: vault_verify_success_timestamp, values: -691140x30 }
+      - { series: 'vault_drill_run_started_timestamp_seconds{scenario="snapshot-test"}', values: -691140x30 }
     promql_expr_test:
       - { eval_time: 6m, expr: &backup 'group by (alertname) (ALERTS{alertname=~"VaultBackup.*",alertstate="firing"})' }
       - eval_time: 6m15s
@@ -154,11 +154,19 @@ tests:
   - name: a verification fails, and the next one succeeds
     interval: 15s
     input_series:
-      - { series: vault_verify_failed, values: 0 0 1 1 0 }
+      - { series: 'vault_drill_result{scenario="snapshot-test", result="failed"}', values: 0 0 1 1 0 }
     promql_expr_test:
       - { eval_time: 15s, expr: &failed 'group by (alertname) (ALERTS{alertname="VaultBackupVerificationFailed",alertstate="firing"})' }
       - { eval_time: 30s, expr: *failed, exp_samples: [{ labels: '{alertname="VaultBackupVerificationFailed"}', value: 1 }] }
       - { eval_time: 1m, expr: *failed }
+
+  - name: a snapshot test begins, and is killed
+    interval: 1m
+    input_series:
+      - { series: 'vault_drill_result{scenario="snapshot-test", result="missing"}', values: 1x70 }
+    promql_expr_test:
+      - { eval_time: 59m, expr: &killed 'group by (alertname) (ALERTS{alertname=~"VaultBackup.*Verif.*",alertstate="firing"})' }
+      - { eval_time: 61m, expr: *killed, exp_samples: [{ labels: '{alertname="VaultBackupVerificationFailed"}', value: 1 }] }
 
   - name: one server has a large heap, and another one long GC pauses
     interval: 1m

@@ -1,0 +1,5 @@
+objectives: { rto: 30min, rpo: 1h }
+server: { nodes: 1, raft: { performance-multiplier: 1 } }
+runbook:
+  procedures:
+    verify-backup: { run: bash verify.sh }
