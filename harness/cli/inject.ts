@@ -55,7 +55,11 @@ async function inject(name: string, target: string | undefined, { set }: Options
 }
 
 /** Names the procedure for a fault. Several faults together may need another one. */
-async function adviseRepair({ cluster, faults }: Sandbox, fault: PlannedFault, selector = ''): Promise<string> {
+async function adviseRepair(
+  { cluster, faults }: Sandbox,
+  fault: PlannedFault,
+  selector = '',
+): Promise<string> {
   const { scenarios } = await readCatalogue([], DEFAULT_PROJECT)
   const applicable = [...scenarios.values()].filter((each) => !findUnmetNeed(cluster.target, each))
   const name = findRepair(applicable, {

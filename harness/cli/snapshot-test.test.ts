@@ -243,5 +243,7 @@ test('a test with --binary loads no package of the drills', () => {
   const args = [...cli, 'snapshot', 'test', backup, '--binary', 'vault']
   const { stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' })
   expect(stdout).toContain('report.html')
-  expect([...new Set(stderr.match(/^\S+$/gm))].sort().join(' ')).toMatchInlineSnapshot(`"b4a chalk commander events-universal fast-fifo fast-string-truncated-width fast-string-width fast-wrap-ansi fastest-levenshtein parse-duration pend streamx tar-stream text-decoder yaml yauzl zod"`)
+  expect([...new Set(stderr.match(/^\S+$/gm))].sort().join(' ')).toMatchInlineSnapshot(
+    `"b4a chalk commander events-universal fast-fifo fast-string-truncated-width fast-string-width fast-wrap-ansi fastest-levenshtein parse-duration pend streamx tar-stream text-decoder yaml yauzl zod"`,
+  )
 })

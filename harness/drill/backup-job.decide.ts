@@ -37,12 +37,14 @@ export type AgedBackup = { readonly path: string; readonly ageMs: number }
  * Judges what a job has deleted from a history. It may thin the history out, but the backups must
  * still reach as far back as `retentionMs`, if they did before.
  * @param remaining the paths in the backup location after the job
- * @returns the check, or `undefined` if the job has deleted nothing
+ * @param isInS3 S3 cannot backdate an object, so a retention by its time deletes nothing
+ * @returns the check, or `undefined` if there is nothing to judge
  */
 export function checkRetention(
   history: readonly AgedBackup[],
   remaining: readonly string[],
   retentionMs: number | undefined,
+  isInS3 = false,
 ): EventBody | undefined {
   // A job may move or compress an older backup.
   const isKept = ({ path }: AgedBackup) =>
@@ -56,7 +58,11 @@ export function checkRetention(
       saw: 'no older backup could be made, as with a name that has no date',
     }
   }
-  if (removed.length === 0) return undefined
+  if (removed.length === 0 && retentionMs === undefined) return undefined
+  if (removed.length === 0) {
+    const saw = 'the job deleted nothing, and the older backups in S3 have only older names'
+    return isInS3 ? { ...about, outcome: 'not-checked', saw } : undefined
+  }
   const deleted = `the job deleted ${count(removed.length, 'older backup')}`
   if (retentionMs === undefined) {
     return { ...about, outcome: 'not-checked', saw: `${deleted}; set backups.retention` }

@@ -31,7 +31,8 @@ export class BackupJob {
     this.#firstMs = cluster.now()
     await work((backups) => history.push(...backups))
     const remaining = (await listStored(cluster)).map(({ path }) => path)
-    const check = checkRetention(history, remaining, this.#backups?.retentionMs)
+    const isInS3 = history.some(({ path }) => !path.startsWith('/'))
+    const check = checkRetention(history, remaining, this.#backups?.retentionMs, isInS3)
     if (check) events.add(check)
   }
 

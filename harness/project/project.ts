@@ -198,6 +198,7 @@ function resolveBackupNames({ backups: { location, every }, file = '' }: Project
     ...(prefix && { backupPrefix: prefix }),
     ...(every && { backupEveryMinutes: Math.ceil(every / 60_000) }),
     ...(!isUrl(location) && { backupFolder: folder }),
+    ...(!['s3', 'folder'].includes(detectStore(location) ?? '') && { isStoreMissing: true }),
   }
 }
 

@@ -212,7 +212,7 @@ export function unwrapCommand(command: ShellCommand): readonly ShellCommand[] {
   const letters = RUNNERS[name]
   if (letters === undefined) return [command]
   const rest = skipOptions(words, letters)
-  const start = rest.findIndex((word) => !/^\w+=/.test(word)) // skip `env NAME=value`
+  const start = rest.findIndex((word) => !/^(\w+=|\$\(cat )/.test(word)) // skip `env NAME=value $(cat FILE)`
   const own = start === -1 ? [] : rest.slice(name === 'timeout' ? start + 1 : start)
   return unwrapWords(command, own)
 }

@@ -179,8 +179,8 @@ function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Proced
     if (endless !== undefined) {
       throw new WrongInput(
         `${shortenPath(procedure.path)}:${step.line}: "${endless}" runs until a person stops it. ` +
-          `Add a substitution to the project file, such as "true", or the command with "&":\n` +
-          `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: "true"`,
+          `Add a substitution to the project file, such as "sleep 30" for a wait, or the command with "&":\n` +
+          `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: sleep 30`,
       )
     }
     const substitutions = [...(step.substitutions ?? []), ...applied]

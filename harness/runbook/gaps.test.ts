@@ -12,6 +12,9 @@ const NOTHING = {
   leftOut: [],
   lost: [],
   isCaRejected: false,
+  logins: [],
+  namespace: 'vault',
+  unknown: { host: false, user: false, manualWork: false },
 }
 const find = (step: Partial<EndedStep>) =>
   findGap({ ...NOTHING, why: FAILED, ...step }, DEFAULT_NAMES)
@@ -20,6 +23,7 @@ test.each([
   [{ unresolved: ['vault-1', 'hc-ping.com'] }, 'no host hc-ping.com'],
   [{ leftOut: ['.env'] }, 'names .env, which is not copied'],
   [{ isCaRejected: true }, 'a TLS handshake failed'],
+  [{ logins: ['auth/jobs/'] }, 'no auth method auth/jobs/'],
 ])('a step that fails silently after %j has no verdict, unless it succeeds', (seen, message) => {
   expect(find(seen)).toContain(message)
   expect(find({ ...seen, why: undefined })).toBeUndefined()
@@ -29,6 +33,25 @@ test('a file that the disaster has destroyed is no gap', () => {
   const output = 'open /root/vault.snap: no such file or directory'
   expect(find({ output })).toContain('runbook.setup')
   expect(find({ output, lost: ['/root/vault.snap'] })).toBeUndefined()
+})
+
+test.each([
+  ['host', 'dial tcp 127.0.0.1:8200: connect: connection refused', 'hosts: leader'],
+  ['user', "mkdir: cannot create directory '/var/log/a': Permission denied", '"sudo"'],
+  ['manualWork', 'failed to decompress snapshot: gzip: invalid header', '"commands"'],
+])('a failure is a gap only while the %s of its step is unknown', (what, output, advice) => {
+  expect(find({ output, unknown: { ...NOTHING.unknown, [what]: true } })).toContain(advice)
+  expect(find({ output })).toBeUndefined()
+})
+
+test('the namespace that a fault has deleted is no gap, and another one is', () => {
+  expect(find({ output: 'namespaces "vault" not found' })).toBeUndefined()
+  expect(find({ output: 'namespaces "bao" not found' })).toContain('global.namespace')
+})
+
+test('the warning of kubectl about a terminal is no prompt', () => {
+  const warning = 'Unable to use a TTY - input is not a terminal or the right kind of file'
+  expect(find({ output: `${warning}\nCode: 403` })).toBeUndefined()
 })
 
 test('a missing program is a gap even if the step goes on', () => {

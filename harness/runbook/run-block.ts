@@ -147,6 +147,10 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; needsToken?: true; s
     says: 'If this certificate has that path at your site, declare it in site.paths of the project file',
   },
   {
+    output: /"https?:\S+": (EOF|.*connection reset by peer)/,
+    says: 'If that is the load balancer, it had no node that passed its health check. It finds a new leader only after some checks; state yours in site.health-check',
+  },
+  {
     command: /^cd /,
     says: 'The sandbox has none of your folders. If this one exists at your site, create it in runbook.setup, or replace its path in runbook.substitutions of the project file',
   },

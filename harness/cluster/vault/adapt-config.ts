@@ -231,7 +231,10 @@ function listAdditions({ config, sandbox }: Context): [Replacement['reason'], Co
     if (lacks(folder.name)) additions.push(['sandbox', folder])
     additions.push(['sandbox', buildPluginBlock(plugin)])
   }
-  for (const device of buildAuditBlocks(sandbox).slice(1)) additions.push(['scenario', device])
+  const [usual, ...further] = buildAuditBlocks(sandbox)
+  // The drill reads the requests of procedures from the audit log.
+  if (usual && lacks('audit')) additions.push(['sandbox', usual])
+  for (const device of further) additions.push(['scenario', device])
   return additions
 }
 

@@ -8,6 +8,7 @@ export function listDifferences(cluster: ClusterOptions, { target, runbook }: Sy
   const caveats = [
     target.offers.includes('balancer') &&
       cluster.healthCheck === undefined &&
+      cluster.nodes !== 1 &&
       "outages include HAProxy's default health check (every 2 s, and only the leader gets traffic). To test yours, set site.health-check",
     Object.keys(runbook.procedures).length > 0 &&
       "your procedures run on hosts that trust the servers' CA, have all permissions, and give up on a lost host within 3 s; secret/ keeps 500 versions",

@@ -3,7 +3,7 @@
 import { parseAllDocuments } from 'yaml'
 import { readBash } from '../bash.ts'
 import { addNamedFiles, listNamedLeftOut, readProcedureTexts } from '../files.ts'
-import { describeLeftOut, describeMissingKind } from '../gaps.ts'
+import { adviseProgram, describeLeftOut, describeMissingKind } from '../gaps.ts'
 import { type Procedure, readMarkdown } from '../procedure.ts'
 import { PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
@@ -30,7 +30,7 @@ export function foreseeGaps(procedure: Procedure, runbook: UserRunbook): readonl
       (name) => /^\w[\w.+-]*$/.test(name) && !isKnown(name),
     )
     const lacks = (name: string) =>
-      `a script of this step calls "${name}", which the sandbox lacks. Add its Debian package to runbook.tools`
+      `a script of this step calls "${name}", which the sandbox lacks. ${adviseProgram(name)}`
     return [...files.map(describeLeftOut), ...programs.map(lacks)].map((says) => ({ line, says }))
   })
   return [...ofSteps, ...checkManifest(procedure.path, runbook).filter(({ stops }) => !stops)]
@@ -44,7 +44,7 @@ const listSetupTexts = ({ setup }: UserRunbook, folder: string): readonly string
 /** The API groups of Kubernetes itself have no domain, or one of these. */
 const BUILT_IN_GROUP = /^(\w+|[\w.]+(?<!gateway\.networking|snapshot\.storage)\.k8s\.io)(\/|$)/
 /** The repositories that `sandbox/kubernetes/local/pod-images.ts` serves. */
-const SERVED_IMAGE = /(^|\/)(vault-drill\/tools|aws-cli|busybox|vault|openbao)(:|@|$)/
+const SERVED_IMAGE = /(^|\/)((vault-drill\/tools|aws-cli|busybox)(:|@|$)|(vault|openbao):\d)/
 
 /** Reports each kind, image and Secret without which the Job of a manifest cannot start. */
 export function checkManifest(path: string, runbook: UserRunbook): readonly ImportFinding[] {
@@ -75,7 +75,16 @@ export function checkManifest(path: string, runbook: UserRunbook): readonly Impo
       line: locate(name),
       says: `the sandbox has no Secret ${name}. Create it with test values in runbook.setup`,
     }))
-  return [...kinds, ...images, ...secrets]
+  const { backupFolder } = runbook.names
+  const hasClaim = findValues(objects, 'persistentVolumeClaim').length > 0
+  const volumes = (hasClaim ? findValues(objects, 'mountPath') : [])
+    .filter((folder) => `${backupFolder}/`.startsWith(`${String(folder).replace(/\/$/, '')}/`))
+    .map((folder) => ({
+      line: locate(String(folder)),
+      says: `backups.location is in a volume of this Job, which a drill cannot read. Drill a copy that also uploads its snapshot with "aws s3 cp", and name that bucket as backups.location`,
+      stops: true,
+    }))
+  return [...kinds, ...images, ...volumes, ...secrets]
 }
 
 function listRequiredSecrets(objects: unknown): readonly string[] {

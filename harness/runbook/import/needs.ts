@@ -5,6 +5,7 @@ import { listSandboxAddresses } from '../../cluster/regions.ts'
 import { readBash, type ShellCommand, unwrapCommand, type Variable } from '../bash.ts'
 import { listProcedureNames } from '../built-in.ts'
 import { readProcedureTexts, resolveScriptPath } from '../files.ts'
+import { adviseProgram } from '../gaps.ts'
 import { ENVIRONMENT } from '../lint.ts'
 import type { Procedure, Step } from '../procedure.ts'
 import { hasNeed, hasRole } from '../procedure-table.ts'
@@ -183,7 +184,7 @@ function checkProgram(
   }
   const there = other
     ? `. A target with ${other} has it; choose one with --on`
-    : '. Add its Debian package to runbook.tools, or replace the command'
+    : `. ${adviseProgram(name)}`
   const says = `the sandbox has no "${name}"${there}`
   // A substitution matches the text as written, in which `text` may have had placeholders.
   const block = step.blocks.join('\n')

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { shellQuote } from '../../lib/quoted.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
@@ -30,7 +31,10 @@ export function proposeCommand(path: string, name: string): string | undefined {
   const text = readMarkdown(path)
   const file = /^[\w./-]+$/.test(name) ? name : shellQuote(name)
   if (YAML.test(path)) return JOB.test(text) ? undefined : `ansible-playbook -i INVENTORY ${file}`
-  if (text.startsWith('#!')) return `./${file.replace(/^\.\//, '')}`
+  // A deployment may set the mode of a script, which its repository lacks.
+  const [, interpreter] = /^#! ?(?:\S*\/env +)?(\S+)/.exec(text) ?? []
+  if (interpreter && (statSync(path).mode & 0o111) === 0) return `${basename(interpreter)} ${file}`
+  if (interpreter) return `./${file.replace(/^\.\//, '')}`
   if (path.endsWith('.py')) return `python3 ${file}`
   return /\.(ba)?sh$/.test(path) ? `bash ${file}` : undefined
 }

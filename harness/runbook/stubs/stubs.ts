@@ -12,7 +12,7 @@ import {
 import { maskSecrets } from '../../lib/secret.ts'
 import { getErrorMessage, isBug } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import { hasRejectedCa, type Observed } from '../gaps.ts'
+import { hasRejectedCa, listUnknownLogins, type Observed, UNKNOWN_LOGINS } from '../gaps.ts'
 import { openProcess, Terminal } from '../terminal.ts'
 import { createDeploymentState, type Deployments } from './applications.ts'
 import { createObservations, listUnresolved } from './observations.ts'
@@ -111,7 +111,13 @@ export class Stubs {
     return async (hasFailed) => {
       // Reading the logs also gives a late report of a lookup the time to arrive.
       const logs = hasFailed ? Object.values(await this.#cluster.logs()) : []
+      // A node that is down has no log to read.
+      const audit = hasFailed
+        ? await this.#cluster.filterAuditLogs(UNKNOWN_LOGINS).catch(() => '')
+        : ''
       return {
+        logins: listUnknownLogins(audit, begunMs),
+        namespace: this.#cluster.can.workloads?.namespace,
         programs: [...programs],
         unresolved: listUnresolved(lookups),
         isCaRejected: logs.some((log) => hasRejectedCa(log, begunMs)),

@@ -29,8 +29,10 @@ export function buildBalancerConfig(
   ip: string,
   nodes: readonly string[],
   names: NetworkNames,
-  check = DEFAULT_HEALTH_CHECK,
+  stated?: HealthCheck,
 ): string {
+  // With one node there is no leader to find, so the default is a plain proxy.
+  const check = stated ?? (nodes.length > 1 ? DEFAULT_HEALTH_CHECK : undefined)
   const { tls, publicTls, port, publicPort } = names
   const toNodes = tls ? ` ${publicTls ? 'check-ssl' : 'ssl'} verify none` : ''
   const servers = nodes.map(
@@ -52,7 +54,7 @@ defaults
     timeout connect 1s
     timeout client 1m
     timeout server 1m
-    ${formatHealthCheck(check)}${toNodes}
+    ${check ? formatHealthCheck(check) : 'default-server no-check'}${toNodes}
 
 frontend vault
     bind ${ip}:${publicPort}${terminatesTls(names) ? ` ssl crt ${BALANCER_CERTIFICATE}` : ''}
@@ -60,7 +62,7 @@ frontend vault
 
 backend leader
     option httpchk
-    http-check send meth GET uri /v1/sys/health${check.standbys ? '?standbyok=true' : ''}
+    http-check send meth GET uri /v1/sys/health${check?.standbys ? '?standbyok=true' : ''}
     http-check expect status 200
 ${servers.join('\n')}
 `

@@ -197,6 +197,8 @@ export const SiteNames = z.strictObject({
   s3Origins: Texts.optional(),
   /** `backups.every`, in whole minutes, for the built-in job and its alert. */
   backupEveryMinutes: z.number().optional(),
+  /** Set if `backups.location` is in a store that the sandbox does not emulate. */
+  isStoreMissing: z.boolean().optional(),
   /** An alternative backup location: a folder on the operator's host or on a node. */
   backupFolder: z.string().optional(),
   /** Whether Vault creates database users, which the built-in restores then protect. */

@@ -52,3 +52,32 @@ runs:
     command: *command
     result: failed
     fails-with: [{ procedure: backup, step: 1 }]
+  - name: login
+    edits:
+      - *env
+      - [
+          backup.sh,
+          ". ./.env",
+          &login ". ./.env; vault write auth/jobs/login role_id=a &> /dev/null || exit 1",
+        ]
+    command: *command
+    result: refused
+    prints: [the sandbox has no auth method auth/jobs/]
+  - name: login-provided
+    edits:
+      - - vault-drill.yaml
+        - "runbook:"
+        - |-
+          runbook:
+            setup: |
+              echo BUCKET=acme-snapshots > .env
+              vault auth enable -path=jobs approle
+              vault write auth/jobs/role/a role_id=a bind_secret_id=false token_bound_cidrs=0.0.0.0/0
+      - [backup.sh, ". ./.env", *login]
+    command: *command
+    result: passed
+  - name: meant-for-a-node
+    edits: [*env, [backup.sh, ". ./.env", ". ./.env; export VAULT_ADDR=https://127.0.0.1:8200"]]
+    command: *command
+    result: refused
+    prints: ['add "hosts: leader"']

@@ -3,7 +3,14 @@ about: >-
   The scenario "lease" shows that it does not with the guard.
 files: checkout
 runs:
-  - edits: [[runbook/bin/checks/backups.py, "not any(map(accepts_connections", "True or any(map(accepts_connections"]]
+  - edits:
+      [
+        [
+          runbook/bin/checks/backups.py,
+          "not any(map(accepts_connections",
+          "True or any(map(accepts_connections",
+        ],
+      ]
     command: run lease --project tests/scenarios --product vault
     result: failed
     fails-with: [{ check: user-kept }]

@@ -4,13 +4,25 @@ import { Unchecked } from '../check.ts'
 
 type Listed = Omit<BackupFile, 'open'>
 
+type Location = {
+  readonly place: string
+  readonly bucket: string
+  readonly prefix: string | undefined
+  readonly isStoreMissing?: boolean | undefined
+}
+
 /** Returns the files stored since `sinceSeconds`, below `prefix` if set. @throws if there is none */
 export function listAddedSince<File extends Listed>(
   sinceSeconds: number,
   files: readonly File[],
-  { place, bucket, prefix }: { place: string; bucket: string; prefix: string | undefined },
+  { place, bucket, prefix, isStoreMissing }: Location,
 ): readonly File[] {
   const added = files.filter(({ atSeconds }) => atSeconds >= sinceSeconds)
+  if (added.length === 0 && isStoreMissing) {
+    throw new Unchecked(
+      `the sandbox lacks your store, and nothing new is in ${place}. Let a stand-in upload there`,
+    )
+  }
   if (added.length === 0) throw new Error(`nothing new is in ${place}`)
   if (prefix === undefined) return added
   const location = `s3://${bucket}/${prefix}`

@@ -16,7 +16,7 @@ export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
   prepare({ cluster, events }) {
-    const prefix = cluster.names.backupPrefix
+    const { backupPrefix: prefix, isStoreMissing } = cluster.names
     const [begun, begunUtcMs] = [events.clock.now(), cluster.now()]
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
@@ -24,7 +24,12 @@ export const BACKUP_STORED: Condition = {
         const from = Math.max(begun, ofType(events.all, 'backups-aged').at(-1)?.from ?? 0)
         // The timestamps of archives and S3 objects have a resolution of one second.
         const begunSeconds = Math.floor((begunUtcMs + from - begun) / 1000)
-        const where = { place: describeLocation(serving), bucket: getBucket(serving), prefix }
+        const where = {
+          place: describeLocation(serving),
+          bucket: getBucket(serving),
+          prefix,
+          isStoreMissing,
+        }
         const added = decide.listAddedSince(begunSeconds, await listStored(serving), where)
         const source = await observe(serving, signal, () => identify(serving))
         const findProblem = (snapshot: Snapshot) =>

@@ -51,7 +51,7 @@ export function parseAuditLog(
       name: `${verb} ${fullPath.replace(/(?<=raft\/snapshot)-force$/, '')}`,
       isWrite: verb === 'write' || verb === 'delete',
       caller: entry.auth,
-      created: path.startsWith('auth/token/create') ? entry.response?.auth : undefined,
+      created: path.startsWith('auth/token/renew') ? undefined : entry.response?.auth,
       revokes: path.startsWith('auth/token/revoke') ? revoked : undefined,
       error: error
         ?.replaceAll(/^\d+ errors? occurred:|\*/g, '')

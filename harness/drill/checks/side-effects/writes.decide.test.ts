@@ -25,6 +25,7 @@ async function find(requests: readonly Request[], stored: Record<string, string>
 const CREATE = { name: 'write auth/token/create', created: ROOT }
 
 test.each<[string, Request[], Record<string, string>, string?]>([
+  ['a login', [{ name: 'write auth/a/login', created: {} }], { 'auth/a/login': 'an error' }],
   ['a quota that stays', [`write ${QUOTA}`], { [QUOTA]: 'new' }, 'changes settings'],
   ['a quota that is removed again', [`write ${QUOTA}`, `delete ${QUOTA}`], {}],
   ['a deleted quota', [`delete ${QUOTA}`], {}, 'removes settings'],

@@ -44,7 +44,7 @@ export type Server = {
 
 /**
  * A write is a lasting change if its path can be read afterwards, unless the path is known to have had
- * that value before. A login or an encryption cannot be read.
+ * that value before. An encryption cannot be read, and a login has its own rule.
  * @param requests the oldest first
  */
 export async function findLastingWrites(
@@ -58,7 +58,8 @@ export async function findLastingWrites(
   const changes: Change[] = []
   for (const [path, all] of Map.groupBy(toVault, ({ name }) => name.replace(/^\w+ /, ''))) {
     const isSecret = kvMounts.some((mount) => path.startsWith(mount) && path !== `${mount}config`)
-    if (isSecret || matchesAny(SKIPPED, path)) continue
+    const isLogin = all.every(({ created }) => created)
+    if (isSecret || isLogin || matchesAny(SKIPPED, path)) continue
     const [now, earlier] = [await read(path), listEarlier(path)]
     if (now !== undefined && !earlier.includes(now)) {
       changes.push({ verb: 'changes', part: 'settings', name: path })
