@@ -14,6 +14,7 @@ runbook:
   procedures:
     recover-secrets:
       file: DR.md#6.3
+      manual-time: 5min
       steps:
         "STEP 1: Identify deletion timestamp": { hosts: leader }
         "STEP 6: Verify recovery": { commands: "true" } # it calls the exchange
