@@ -108,3 +108,24 @@ testDecision(decide.certificateRenewed, [
     new NotYet('clients reject the certificate of b: CERT_HAS_EXPIRED'),
   ],
 ])
+
+const downtime = (node: string, from: number, to: number) => ({ node, from, to })
+
+testDecision(decide.quorumKept, [
+  [
+    'one node restarts after the other',
+    [
+      ['a', 'b', 'c'],
+      [downtime('a', 0, 500), downtime('b', 501, 900)],
+    ],
+    'at most 1 of 3 were down',
+  ],
+  [
+    'two are down at one moment',
+    [
+      ['a', 'b', 'c'],
+      [downtime('a', 0, 500), downtime('b', 500, 900)],
+    ],
+    new Error('the quorum was lost: a, b were down or sealed at the same time'),
+  ],
+])

@@ -17,8 +17,16 @@ export function nodesRestarted(begunMs: number, starts: ByNode<string | undefine
   return joinNames(starts)
 }
 
-/** @param out the most nodes that were down or sealed at the same time */
-export function quorumKept(nodes: readonly string[], out: readonly string[]): string {
+/** A period in which each probe found a node down or sealed, in milliseconds. */
+export type Downtime = { readonly node: string; readonly from: number; to: number }
+
+/** Checks that the nodes that were down at the same time were always a minority. */
+export function quorumKept(nodes: readonly string[], downtimes: readonly Downtime[]): string {
+  const listDownAt = (at: number) =>
+    nodes.filter((node) => downtimes.some((it) => it.node === node && it.from <= at && at <= it.to))
+  const [out = []] = downtimes
+    .map(({ from }) => listDownAt(from))
+    .sort((a, b) => b.length - a.length)
   if (out.length < nodes.length / 2) return `at most ${out.length} of ${nodes.length} were down`
   throw new Error(`the quorum was lost: ${out.join(', ')} were down or sealed at the same time`)
 }

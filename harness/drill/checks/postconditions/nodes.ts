@@ -31,17 +31,23 @@ export const QUORUM_KEPT: Condition = {
   title: 'a majority of the nodes was unsealed at all times',
   prepare({ cluster, isRepair, ended }) {
     if (isRepair || cluster.nodes.length === 1) return undefined
-    let worst: readonly string[] = []
-    const poll = async () => {
+    const downtimes: decide.Downtime[] = []
+    // Each node has its own loop, because a request to a stopping server can hang for seconds.
+    const poll = async (node: string) => {
+      let current: decide.Downtime | undefined
       while (!ended.aborted) {
-        const states = await mapNodes(cluster.nodes, (node) => isOut(cluster, node))
-        const out = cluster.nodes.filter((node) => states.get(node))
-        if (out.length > worst.length) worst = out
-        await sleep(100)
+        const asked = performance.now()
+        if (!(await isOut(cluster, node))) current = undefined
+        else if (current) current.to = asked
+        else {
+          current = { node, from: performance.now(), to: performance.now() }
+          downtimes.push(current)
+        }
+        await sleep(50)
       }
     }
-    void poll()
-    return async () => decide.quorumKept(cluster.nodes, worst)
+    for (const node of cluster.nodes) void poll(node)
+    return async () => decide.quorumKept(cluster.nodes, downtimes)
   },
 }
 
