@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest'
 
 const ROOT = join(import.meta.dirname, '../..')
 const checkout = mkdtempSync(join(tmpdir(), 'sandbox-'))
-for (const part of ['harness', 'runbook', 'compose', 'package.json']) {
+for (const part of ['harness', 'runbook', 'scenarios', 'compose', 'package.json']) {
   cpSync(join(ROOT, part), join(checkout, part), { recursive: true })
 }
 symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'))
