@@ -30,7 +30,7 @@ export default {
     uses: [runbook('writes-fail'), runbook('lift-rate-limit')],
     async repair(drill) {
       await checkStops(drill, 'writes-fail')
-      await drill.runProcedure('lift-rate-limit')
+      await drill.runProcedure('lift-rate-limit', { values: { quota: 'too-low' } })
     },
   }),
 

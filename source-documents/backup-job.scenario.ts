@@ -18,6 +18,7 @@ import { stops } from '../scenarios/support/failed-step.ts'
 const JOB = `${HOME}/runbook/jobs/backup`
 /** Prints the job's output only if it fails. */
 const QUIET_JOB = `log=$(${JOB} 2>&1) || echo "$log"`
+const LIST = 'aws s3 ls --recursive s3://$bucket | cut -c 32-'
 const COPIES = '/var/vault/backups'
 
 /** Runs a command on the operator's host as cron does, and returns its output. */
@@ -26,7 +27,7 @@ async function run({ cluster }: Drill, command: string): Promise<string> {
   return host.script(`PATH=${PATH}; { ${command}; } 2>&1 || true`, minutes(3))
 }
 
-const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/start.sh; check backups'`)
+const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/start.sh; ${LIST}'`)
 
 /** Lets a real cron run the line of the procedure once. Returns the exit status of the job. */
 async function runByCron(drill: Drill): Promise<string> {
@@ -190,7 +191,7 @@ async function breakJob(drill: Drill): Promise<void> {
   await drill.check('an encrypted backup can be decrypted', true, async () => {
     const steps = [
       '. ~/runbook/start.sh',
-      'aws s3 cp s3://$bucket/$(check backups | grep gpg) - | gpg --batch --decrypt > backup.snap',
+      `aws s3 cp s3://$bucket/$(${LIST} | grep gpg) - | gpg --batch --decrypt > backup.snap`,
       'check snapshot backup.snap',
     ]
     return /backup.snap is good/.test(await run(drill, `bash -c '${steps.join('; ')}'`))

@@ -40,7 +40,7 @@ const GROUPS = {
   Failover:
     'leader-crash leader-hangs step-down standby-loss balancer-lost host-lost pod-deleted drain',
   'Node and quorum loss': 'node-replacement quorum-loss disk-full out-of-memory service-manager',
-  'Operator mistakes': 'second-init data-file-locked node-id-changed incident',
+  'Operator mistakes': 'second-init data-file-locked incident',
   'Snapshot restore':
     'full-restore namespace-lost kubernetes-lost old-backup damaged-backup deleted-secrets',
   'Large data sets': 'large',
@@ -48,7 +48,7 @@ const GROUPS = {
   'Region failover': 'region',
   Network: 'network',
   'Reads at standbys': 'standby-reads',
-  'Seal, KMS and TLS': 'kms-outage manual-unseal seal transit certificate',
+  'Seal, KMS and TLS': 'kms-outage manual-unseal transit certificate',
   'Audit devices': 'audit-blocked',
   Upgrades: 'upgrade',
   'Routine procedures': 'runbook',

@@ -162,7 +162,7 @@ test('run takes a suite and names together', async () => {
 
 test.each([
   ['out-of-memory.scenario.ts', 'out-of-memory'],
-  ['seal.scenario.ts:to-kms', 'seal:to-kms'],
+  ['transit.scenario.ts:down', 'transit:down'],
 ])('run takes the path %s, as the shell completes it', async (path, name) => {
   const { stdout } = await drill('run', '--dry-run', join(ROOT, 'scenarios', path))
   expect(namesIn(stdout)).toEqual([name])

@@ -98,7 +98,6 @@ vault write secret/data/tenants/1 - <<< '{ "data": {} }'`
 const PROCEDURES: Readonly<Record<string, string>> = {
   'host-destroyed': 'replace-node',
   'data-file-damaged': 'replace-node',
-  'node-id-changed': 'restore-node-id',
   'second-init': 'two-clusters',
   'secrets-deleted': writeProcedure('write-back', WRITE_BACK),
   'job-fails': 'backup',
@@ -215,8 +214,7 @@ async function waitForRecovery(): Promise<void> {
 }
 
 async function injectAndWitness(kind: FaultKind): Promise<void> {
-  // Vault permanently removes a single node with an unknown ID, so its procedure cannot repair that.
-  await drill.inject(aim(kind, kind.name === 'node-id-changed' ? 'all' : undefined))
+  await drill.inject(aim(kind))
   const own = events.filter(({ type }) => type !== 'service-manager')
   expect(own).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
 }

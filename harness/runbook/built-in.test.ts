@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { TARGETS } from '../sandbox/targets.ts'
@@ -21,6 +22,16 @@ const SITES = TARGETS.flatMap(({ operator }) => {
   ]
 })
 
+/** Returns the names that `check … --help` lists. */
+function listChecks(...group: readonly string[]): readonly string[] {
+  const check = join(provideRunbook({}), 'bin/check')
+  const help = execFileSync('python3', ['-B', check, ...group, '--help'], { encoding: 'utf8' })
+  return help.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? []
+}
+
+const CHECKS = listChecks()
+const GROUPS = new Map(['may', 'until', 'nodes'].map((name) => [name, listChecks(name)]))
+
 describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => {
   const files = renderRunbook(site)
   const pages = [...files].filter(([file]) => file.endsWith('.md'))
@@ -42,11 +53,12 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
   })
 
   test('defines no function, and calls only checks that exist', () => {
-    const defined = [...files.values()].join().match(/(?<=@command\ndef )\w*[a-z]/g)
-    const called = scripts
+    const unknown = scripts
       .flatMap(({ commands }) => commands.filter(({ name }) => name === 'check'))
-      .map(({ words: [name = ''] }) => name.replaceAll('-', '_'))
-    expect(new Set(called).difference(new Set(defined))).toEqual(new Set())
+      .filter(({ words: [name = '', second = ''] }) => {
+        return !CHECKS.includes(name) || GROUPS.get(name)?.includes(second) === false
+      })
+    expect(unknown.map(({ words }) => words.join(' '))).toEqual([])
     expect(scripts.flatMap(({ functions }) => [...functions])).toEqual([])
   })
 
@@ -59,21 +71,20 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
     expect(problems).toEqual([])
   })
 
-  test('says on each page for a disaster what it needs, and what each step prints', () => {
-    const problems = procedures
-      .filter(({ path }) => FOR_DISASTERS.test(basename(path)))
-      .flatMap(({ path, steps }) => {
-        const page = files.get(basename(path)) ?? ''
-        const opening =
-          /^# .*\n\n- \*\*When.*\n- \*\*You need.*\n- \*\*Phases.*\n- \*\*Duration.* \d+ s /
-        const silent = steps.filter(({ blocks, expected }) => blocks.length > 0 && !expected)
-        return [
-          ...(opening.test(page) ? [] : ['no opening']),
-          ...silent.map(({ title }) => `no expectation: ${title}`),
-          ...(page.match(/check (not-)?done|date > \w+/g) ?? []),
-          ...(page.match(/```\n\n +Expected.*\*\*.*/g) ?? []), // a warning after its command
-        ].map((problem) => `${basename(path)}: ${problem}`)
-      })
+  test('says what each step prints, and on each page for a disaster what it needs', () => {
+    const opening =
+      /^# .*\n\n- \*\*When.*\n- \*\*You need.*\n- \*\*Phases.*\n- \*\*Duration.* \d+ s /
+    const problems = procedures.flatMap(({ path, steps }) => {
+      const name = basename(path)
+      const page = files.get(name) ?? ''
+      const silent = steps.filter(({ blocks, expected }) => blocks.length > 0 && !expected)
+      return [
+        ...(FOR_DISASTERS.test(name) && !opening.test(page) ? ['no opening'] : []),
+        ...silent.map(({ title }) => `no expectation: ${title}`),
+        ...(page.match(/date > \w+/g) ?? []), // a marker file
+        ...(page.match(/```\n\n +Expected.*\*\*.*/g) ?? []), // a warning after its command
+      ].map((problem) => `${name}: ${problem}`)
+    })
     expect(problems).toEqual([])
   })
 
@@ -94,6 +105,10 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
 
 test('a restore of the default site has at most 12 steps', () => {
   expect(findProcedure('restore-cluster').steps.length).toBeLessThanOrEqual(12)
+})
+
+test('check has at most 25 subcommands', () => {
+  expect(CHECKS.length).toBeLessThanOrEqual(25)
 })
 
 test('the settings of a copy come from the project', () => {

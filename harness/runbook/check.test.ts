@@ -93,7 +93,7 @@ const AUDIT: World = [
   ['journalctl', 'audit: dial tcp 10.0.0.7:514: i/o timeout'],
 ]
 const plan = (change: string) =>
-  `printf '# %s\\n' 'aws_instance.vault["vault-1"] will be replaced' '${change}' > plan.txt; check plan vault-1`
+  `printf '# %s\\n' 'aws_instance.vault["vault-1"] will be replaced' '${change}' > plan.txt; check may apply vault-1`
 const snapshot = (name: string) => `${CHECKOUT}/fixtures/snapshots/${name}.snap`
 const key = (KeyState: string): World => [['describe-key', { KeyMetadata: { KeyState } }]]
 const IN_PODS = 'platform=kubernetes check'
@@ -107,31 +107,31 @@ const RESOLVES: World = [['^resolve', '10.0.0.1']]
 
 // biome-ignore format: one row in each line
 test.each<[string, string, World, string | RegExp]>([
-  ['finds the lost node', 'check lost', ONE_LOST, '\nvault-3\nexit 0'],
-  ['refuses an unknown node', 'check lost vault3', ONE_LOST, /STOP: .*not one of.*\nexit 2/],
-  ['keeps the leader', 'check lost vault-1', ONE_LOST, 'STOP: vault-1 is the leader'],
-  ['keeps a node that the quorum needs', 'check lost vault-2', ONE_LOST, 'would have no quorum'],
-  ['does not wait for autopilot to notice a loss', 'check lost vault-2', [...states(200, 429, 0), ...voters(THREE)], 'would have no quorum'],
-  ['warns of a healthy node', 'check lost vault-2', HEALTHY, /WARNING.*exit 0/s],
-  ['counts a dead voter', 'check spare vault-2', [...SERVING, ...voters({ ...THREE, old: false })], 'no quorum'],
-  ['counts a node with an unknown ID', 'check spare vault-2', [...SERVING, ...voters({ a: true, b: true, c: false })], 'no quorum'],
+  ['finds the lost node', 'check nodes lost', ONE_LOST, '\nvault-3\nexit 0'],
+  ['refuses an unknown node', 'check nodes lost vault3', ONE_LOST, /STOP: .*not one of.*\nexit 2/],
+  ['keeps the leader', 'check nodes lost vault-1', ONE_LOST, 'STOP: vault-1 is the leader'],
+  ['keeps a node that the quorum needs', 'check nodes lost vault-2', ONE_LOST, 'would have no quorum'],
+  ['does not wait for autopilot to notice a loss', 'check nodes lost vault-2', [...states(200, 429, 0), ...voters(THREE)], 'would have no quorum'],
+  ['warns of a healthy node', 'check nodes lost vault-2', HEALTHY, /WARNING.*exit 0/s],
+  ['counts a dead voter', 'check may stop vault-2', [...SERVING, ...voters({ ...THREE, old: false })], 'no quorum'],
+  ['counts a node with an unknown ID', 'check may stop vault-2', [...SERVING, ...voters({ a: true, b: true, c: false })], 'no quorum'],
   ['reads IDs from the leader', 'check raft-ids vault-3', ONE_LOST, 'id-vault-3\nexit 0'],
-  ['keeps the disk of a peer', 'check removed vault-3', ONE_LOST, 'STOP: id-vault-3 is a Raft peer'],
-  ['sees that all follow the log', 'check caught-up', [...HEALTHY, ...indexes('0')], 'have caught up'],
-  ['does not trust autopilot alone', 'check caught-up', [...HEALTHY, ...indexes('2')], 'STOP: waited'],
-  ['sees a replayed removal', 'check caught-up', states(200, 429, 530), 'vault-3 has replayed'],
-  ['finds a standby that is behind', 'check behind', [...HEALTHY, ...indexes('3')], '\nvault-3\nexit 0'],
-  ['keeps two that are behind', 'check behind', [...HEALTHY, ...indexes('23')], 'STOP: the quorum needs'],
-  ['finds the survivor', 'check survivors', [...states(429, 501, 0), ...instances('terminated')], '\nvault-1\nexit 0'],
-  ['counts a stopped host', 'check survivors', [...states(429, 0, 0), ...instances('stopped')], 'STOP: most nodes'],
-  ['asks about an unlisted host', 'check survivors vault-2', [...states(429), ['describe-instances', []]], 'AWS does not list vault-3.'],
-  ['stops while clients are served', 'check survivors', [['balancer', [200, { initialized: true }]]], 'STOP: there is a leader'],
-  ['finds a dead voter', 'check survivors', vote('target="{Voter i-0a 10.0.0.9:8201}"'), 'exit 0'],
-  ['finds one in a JSON log', 'check survivors', vote('"target":{"ID":"old","Address":"old:8201"}'), 'exit 0'],
-  ['takes no node for one', 'check survivors', vote('target="{Voter x vault-3:8201}"'), 'STOP: most nodes'],
-  ['counts a bound volume', `${IN_PODS} survivors`, [...states(429), ...claims(1, 2)], 'STOP: most nodes'],
-  ['gives up a named volume', `${IN_PODS} survivors vault-2`, [...states(429), ...claims(1, 2)], '\nvault-1\nexit 0'],
-  ['notices the volume of no node', `${IN_PODS} survivors`, [...states(429), ...claims(7)], 'STOP: the PVC data-vault-7'],
+  ['keeps the disk of a peer', 'check until removed vault-3', ONE_LOST, 'STOP: id-vault-3 is a Raft peer'],
+  ['sees that all follow the log', 'check until caught-up', [...HEALTHY, ...indexes('0')], 'have caught up'],
+  ['does not trust autopilot alone', 'check until caught-up', [...HEALTHY, ...indexes('2')], 'STOP: waited'],
+  ['sees a replayed removal', 'check until caught-up', states(200, 429, 530), 'vault-3 has replayed'],
+  ['finds a standby that is behind', 'check nodes behind', [...HEALTHY, ...indexes('3')], '\nvault-3\nexit 0'],
+  ['keeps two that are behind', 'check nodes behind', [...HEALTHY, ...indexes('23')], 'STOP: the quorum needs'],
+  ['finds the survivor', 'check nodes survivors', [...states(429, 501, 0), ...instances('terminated')], '\nvault-1\nexit 0'],
+  ['counts a stopped host', 'check nodes survivors', [...states(429, 0, 0), ...instances('stopped')], 'STOP: most nodes'],
+  ['asks about an unlisted host', 'check nodes survivors vault-2', [...states(429), ['describe-instances', []]], 'AWS does not list vault-3.'],
+  ['stops while clients are served', 'check nodes survivors', [['balancer', [200, { initialized: true }]]], 'STOP: there is a leader'],
+  ['finds a dead voter', 'check nodes survivors', vote('target="{Voter i-0a 10.0.0.9:8201}"'), 'exit 0'],
+  ['finds one in a JSON log', 'check nodes survivors', vote('"target":{"ID":"old","Address":"old:8201"}'), 'exit 0'],
+  ['takes no node for one', 'check nodes survivors', vote('target="{Voter x vault-3:8201}"'), 'STOP: most nodes'],
+  ['counts a bound volume', `${IN_PODS} nodes survivors`, [...states(429), ...claims(1, 2)], 'STOP: most nodes'],
+  ['gives up a named volume', `${IN_PODS} nodes survivors vault-2`, [...states(429), ...claims(1, 2)], '\nvault-1\nexit 0'],
+  ['notices the volume of no node', `${IN_PODS} nodes survivors`, [...states(429), ...claims(7)], 'STOP: the PVC data-vault-7'],
   ['reads a generated ID', 'check peers-json vault-1', host('# node_id = "old"'), '"id": "a-uuid"'],
   ['reads a configured ID and address', 'check peers-json vault-1', host('node_id = "n1"\ncluster_addr = "https://10.0.0.1:9"'), '"n1", "address": "10.0.0.1:9"'],
   ['prefers the ID in the environment', 'check peers-json vault-1', host('node_id = "n1"', 'VAULT_RAFT_NODE_ID=e1'), '"id": "e1"'],
@@ -148,8 +148,8 @@ test.each<[string, string, World, string | RegExp]>([
   ['ends a wait at its limit', 'check wait serving vault-2', withLog(''), /STOP: waited 1\d\d s/],
   ['waits an hour for a loading node', 'check wait serving vault-2', withLog(LOADS), /STOP: waited 3\d{3} s/],
   ['names an endless join', 'check wait serving vault-2', withLog(ENDLESS), 'vault-2 gets one snapshot after'],
-  ['finds a log host that blocks', 'check slow-leader', [...AUDIT, ['/dev/tcp', '124']], 'STOP: vault-1 waits for'],
-  ['ignores one that has recovered', 'check slow-leader', [...AUDIT, ['/dev/tcp', '0']], 'exit 0'],
+  ['finds a log host that blocks', 'check nodes slow-leader', [...AUDIT, ['/dev/tcp', '124']], 'STOP: vault-1 waits for'],
+  ['ignores one that has recovered', 'check nodes slow-leader', [...AUDIT, ['/dev/tcp', '0']], 'exit 0'],
   ['accepts a plan with a DNS record', plan('record.vault["vault-1"] will be updated'), [], 'exit 0'],
   ['refuses a plan with another host', plan('aws_instance.vault["vault-2"] will be destroyed'), [], 'STOP: Terraform must'],
   ['refuses a plan with the KMS key', plan('aws_kms_key.unseal[0] must be replaced'), [], 'STOP: Terraform must'],
@@ -176,8 +176,17 @@ test.each<[string, string, World, string | RegExp]>([
   ['starts none without the list of mounts', 'check may start-temporary', [...SERVING, ['sys/mounts', [403, { errors: [] }]]], 'STOP: the leader does not list'],
   ['finds a token that is newer than the backup', 'date > backup.json; echo vault-snapshot-20260101-000000.snap > backup-name; check ready', [...SERVING, ['lookup-self', [200, { creation_time: 1767225601 }]]], 'STOP: your token is'],
   ['keeps the files of an unfinished restore', `${within('restore-cluster')} date > init.json; check finish; ls`, [], /STOP.*init.json/s],
-  ['does not choose between zones', 'check zone-id', [['route53', ['Z1', 'Z2']]], 'STOP: Route 53 has'],
-  ['refuses a path with its mount', 'check input secret secret/a', [], 'STOP: "secret/a" is not'],
+  ['refuses a folder with its mount', 'check deletion secret/a/', [], '"secret/a/" is not a folder'],
+  ['refuses a version without its patch', 'check may upgrade 2.0', [], /"2.0" is not a version.*\nexit 2/],
+  ['begins no failover without DNS', 'check may fail-over', RESOLVES, 'STOP: DNS has no address'],
+  ['keeps the secondary region until the primary one serves', 'date | tee restored $copies/failed-over; check may stop-secondary; ls $copies', [], /STOP: balancer must be leader.*\nfailed-over/],
+  ['rejects no log host that has recovered', 'check may reject-log-host', [...AUDIT, ['/dev/tcp', '0']], 'STOP: no node waits'],
+  ['starts no recovery mode without a copy of the data', 'echo vault-1 a > damage; check may enter-recovery', [], 'STOP: the step that copies the data'],
+  ['starts none beside a running server', 'echo vault-1 a | tee damage copied; check may enter-recovery', states(503), 'STOP: vault-1 must be unreachable'],
+  ['abandons no generated root token', `echo '"complete": true' > result.json; check may generate-token`, [], 'STOP: a root token is already'],
+  ['begins again after too few key shares', `echo '"complete": false' > result.json; check may generate-token`, [], 'exit 0'],
+  ['keeps the old shares current until the new ones are verified', 'echo failed > verification; check until in-force; check may promote-shares', [], /STOP.*\nSTOP: the step that verifies/],
+  ['keeps the file with the new shares until their copy is current', 'date | tee in-force emergency-token; check may shred-shares', [], 'STOP: the step that marks'],
 ])('check %s', async (_, command, world, expected) => {
   expect(await type(command, world)).toMatch(expected)
 })
@@ -207,11 +216,6 @@ test.each([
   )
 })
 
-const peerLog = (id: string): World => [
-  ...states(429, 0, 0),
-  ...host('node_id = "new"'),
-  ['journalctl', `initial configuration: servers="[{ID:${id} Address:vault-1:8201}]"`],
-]
 const leaseLog = (lease: string): World => [
   ...states(503, 503, 503),
   ['journalctl', `election won: term=3\nfailed to decode lease entry ${lease}: invalid`],
@@ -219,8 +223,6 @@ const leaseLog = (lease: string): World => [
 
 // biome-ignore format: one row in each line
 test.each([
-  ['changed-ids', peerLog('node.a-1'), 'vault-1 node.a-1\nexit 0'],
-  ['changed-ids', peerLog("a';id;'"), /^STOP: .*unusual ID.*\nexit 1/],
   ['damaged-lease', leaseLog('auth/token/create/h1'), 'vault-1 auth/token/create/h1\nexit 0'],
   ['damaged-lease', leaseLog('../../../core/keyring'), /^STOP: .*not a lease.*\nexit 1/],
 ])('check %s passes on only a harmless name from a server log (%#)', async (name, world, expected) => {
@@ -268,12 +270,16 @@ test.each([
   ['check start any', COPY, 'more than one cluster'],
   ['check start any', ['a leader 1 2 3', 'a standby', 'a leader 3 2 1'], 'exit 0'],
   ['check start any', ['b leader', '', ''], 'exit 0'],
-  ['check foreign', SECOND_INIT, '\nvault-3\nexit 0'],
-  ['check foreign', ['a leader', 'a standby', 'b leader 3'], 'STOP: most nodes'],
-  ['check foreign', ['a standby', 'b standby', 'b leader 2 3'], 'STOP: vault-1 is no Raft peer'],
-  ['check foreign', COPY, 'STOP: exactly one leader'],
-  ['check foreign', ['a leader 1 2 3', 'a standby', 'a leader'], 'are copies'],
-  ['check foreign vault-1', COPY, '\nvault-3\nexit 0'],
+  ['check nodes foreign', SECOND_INIT, '\nvault-3\nexit 0'],
+  ['check nodes foreign', ['a leader', 'a standby', 'b leader 3'], 'STOP: most nodes'],
+  [
+    'check nodes foreign',
+    ['a standby', 'b standby', 'b leader 2 3'],
+    'STOP: vault-1 is no Raft peer',
+  ],
+  ['check nodes foreign', COPY, 'STOP: exactly one leader'],
+  ['check nodes foreign', ['a leader 1 2 3', 'a standby', 'a leader'], 'are copies'],
+  ['check nodes foreign vault-1', COPY, '\nvault-3\nexit 0'],
 ])('"%s" with the nodes %j prints %j', async (command, nodes, expected) => {
   expect(await type(command, clusters(...nodes))).toContain(expected)
 })
@@ -281,7 +287,7 @@ test.each([
 const START = '. ~/runbook/start.sh restore-in-place'
 
 test('a second terminal can run no guarded step while the first one has the lock', async () => {
-  expect(await type(`${START}; (. ~/runbook/start.sh upgrade; check done)`)).toMatch(
+  expect(await type(`${START}; (. ~/runbook/start.sh upgrade; check may roll)`)).toMatch(
     /another terminal is changing the cluster: restore-in-place.*not prepared.*exit 1/s,
   )
 })

@@ -11,7 +11,7 @@ import { resolveRunbook } from './user-runbook.ts'
 test.each([
   ['start-nodes', 'shamir', [0, 20]],
   ['start-nodes', 'awskms', [1, undefined]],
-  ['migrate-seal', 'awskms', [0, 20]],
+  ['rotate-recovery-keys', 'awskms', [0, 20]],
 ] as const)(
   '%s with the seal %s begins with this step and its minutes: %j',
   (name, seal, first) => {

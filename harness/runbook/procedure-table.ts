@@ -118,7 +118,6 @@ const TABLE = {
     postcondition: ['many-writes-succeed'],
     changes: ['changes settings sys/quotas/*', 'removes settings sys/quotas/*'],
   },
-  'migrate-seal': { postcondition: ['seal-migrated', 'all-nodes-vote'] },
   'monthly-drill': { postcondition: ['all-disks-new', ...SERVES], changes: ['adds backups'] },
   'out-of-memory': { postcondition: ['nodes-started'] },
   'raise-trailing-logs': { postcondition: ['all-nodes-vote'], changes: ['changes raft-peers'] },
@@ -157,7 +156,6 @@ const TABLE = {
   },
   'restart-balancer': { postcondition: ['writes-succeed'] },
   'restore-key': { role: 'start', postcondition: ['kms-key-enabled', 'nodes-started'] },
-  'restore-node-id': { postcondition: ['nodes-started', 'disks-kept'] },
   'revoke-orphaned-credentials': { postcondition: ['orphans-dropped'] },
   'rotate-barrier-key': { postcondition: ['barrier-key-new'] },
   'rotate-kms-key': {

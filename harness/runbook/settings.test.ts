@@ -25,7 +25,7 @@ test.each([
   ['read -r first data < file', 'data'],
   ['export region=eu-west-1', 'region'],
   ['f() { local nodes; check status; }', 'nodes'],
-  ['f() { local bucket=a; check backups; }', 'bucket'],
+  ['f() { local bucket=a; check choose-backup; }', 'bucket'],
 ])('"%s" is refused', (command, name) => {
   expect(find(inOurFormat(command))).toThrow(`mine.md:8: the procedure overwrites "${name}"`)
 })

@@ -47,7 +47,7 @@ test('a limit is called a regression guard exactly where the project calls it so
   expect(wrong).toEqual([])
 })
 
-/** Scenarios that test no requirement of the documents. `seal` means each `seal:…`. */
+/** Scenarios that test no requirement of the documents. `large` means each `large:…`. */
 const BEYOND_THE_DOCUMENTS = [
   'applications:after-restore',
   'audit-blocked',
@@ -64,12 +64,10 @@ const BEYOND_THE_DOCUMENTS = [
   'load-slo:pki',
   'load-slo:transit',
   'monitoring:quiet',
-  'node-id-changed',
   'old-backup:nodes-lost',
   'out-of-memory',
   'runbook:check-readiness',
   'runbook:verify-backup',
-  'seal',
   'second-init',
   'transit',
   'standby-reads',

@@ -97,8 +97,4 @@ export default {
   'rotate-recovery-keys': interrupted('rotate-recovery-keys'),
   'rotate-barrier-key': interrupted('rotate-barrier-key'),
   'rotate-kms-key': interrupted('rotate-kms-key'),
-  'migrate-seal': {
-    ...interrupted('migrate-seal'),
-    cluster: { seal: 'awskms' },
-  },
 }

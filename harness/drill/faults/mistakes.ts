@@ -1,10 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import {
-  initializeLeader,
-  unseal,
-  waitForNodeHealth,
-  waitUntilNodeServes,
-} from '../../cluster/form-cluster.ts'
+import { initializeLeader, waitUntilNodeServes } from '../../cluster/form-cluster.ts'
 import { describeClusters, findClusters } from '../../cluster/membership.ts'
 import { minutes } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
@@ -96,43 +91,7 @@ const DATA_FILE_LOCKED: FaultKind<'logins'> = {
 
 const getDataFile = ({ paths }: Cluster): string => `${paths.data}/vault.db`
 
-const NODE_ID_CHANGED: FaultKind<'logins'> = {
-  needs: ['logins'],
-  name: 'node-id-changed',
-  affects: ['nodes'],
-  description:
-    'restarts a node with its data and another node ID, as after a change of node_id or the loss of the file node-id',
-  selectors: ['standby', 'all', '<node>'],
-  isRepairable: true,
-  prepare: startTools,
-  async inject(cluster, { on }) {
-    const { config, data } = cluster.paths
-    // Stop all nodes first: a Vault leader removes any node that contacts it with an unknown ID.
-    await each(on, cluster.process.stop)
-    await each(on, async (node) => {
-      const id = makeChangedId(node)
-      await (await cluster.rootShell(node)).script(`set -e
-        sed -i -E 's/^(\\s*node_id\\s*=\\s*)"[^"]*"/\\1"${id}"/' ${config}
-        [ ! -e ${data}/node-id ] || printf ${id} > ${data}/node-id`)
-      await cluster.server(node).start()
-      if (cluster.data.options.seal !== 'shamir') return
-      await waitForNodeHealth(cluster, node, 'sealed', undefined)
-      await unseal(cluster.vault(node), cluster.data.keys)
-    })
-  },
-  // A server logs its node ID each time it starts Raft. No API endpoint reports that ID.
-  witness: (cluster, { on }) =>
-    on.map((node) => async () => {
-      const ids = [...(await cluster.server(node).logs()).matchAll(/LocalID:\\*"([^"\\]+)/g)]
-      const id = ids.at(-1)?.[1] ?? 'unknown'
-      if (id !== makeChangedId(node)) throw new NotYet(`the Raft ID of ${node} is ${id}`)
-      return `${node} has started Raft as ${id}`
-    }),
-}
-
-const makeChangedId = (node: string): string => `renamed-${node}`
-
-export const MISTAKE_FAULTS = [SECOND_INIT, DATA_FILE_LOCKED, NODE_ID_CHANGED]
+export const MISTAKE_FAULTS = [SECOND_INIT, DATA_FILE_LOCKED]
 
 /**
  * Replaces a node (default: one standby) with an empty one, and initializes it. The load balancer
@@ -149,11 +108,3 @@ export const secondInit = <const S extends string>(selector?: Selector<S>): Faul
  */
 export const dataFileLocked = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(DATA_FILE_LOCKED, selector)
-
-/**
- * Restarts a node (default: one standby) with its data, but with a node ID that Raft does not know.
- * Only a procedure can repair this. Needs `logins`.
- * @example fault: nodeIdChanged('all')
- */
-export const nodeIdChanged = <const S extends string>(selector?: Selector<S>): Fault =>
-  aim(NODE_ID_CHANGED, selector)

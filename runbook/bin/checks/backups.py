@@ -33,18 +33,11 @@ def describe_backup(key):
 
 
 @command
-def backups():
-    """Lists the backups, the newest last."""
-    for key in list_backups():
-        print(key)
-
-
-@command
 def choose_backup(*, name: str = '', before: Time = None, within_hours: int = None, manual: bool = False):
     """Prints the named backup, or the newest one that meets the conditions."""
     keys = [key for key in list_backups() if name in ('', key) and (not before or time_of(key) < before) and (not manual or 'manual/' in key)]
     wanted = ' '.join(filter(None, [manual and 'manual', 'backup', name, before and f'before {before:%F %T} UTC']))
-    require(keys, f'{setting("bucket")} has no {wanted}. "check backups" lists all.')
+    require(keys, f'{setting("bucket")} has no {wanted}. "aws s3 ls --recursive s3://$bucket/$backup_prefix" lists all.')
     note(describe_backup(keys[-1]))
     require(not within_hours or age_minutes(keys[-1]) < 60 * within_hours, f'the newest {wanted} is older than {within_hours} h. See backup.md.')
     print(keys[-1])
@@ -62,8 +55,13 @@ def scan(stream, patterns=()):
 
 
 @command
-def snapshot(file: str):
-    """Checks a snapshot's checksums and its seal. Prints its seal configuration and its KMS keys as JSON."""
+def snapshot(file: str, *, stored_as: str = None):
+    """Checks a snapshot's checksums and its seal, and prints its facts as JSON. --stored-as also compares it with that S3 key."""
+    return read_snapshot(file) if stored_as is None else read_backup(file, stored_as)
+
+
+def read_snapshot(file):
+    """Returns the seal configuration, the KMS keys and the newest version of a snapshot."""
     import tarfile  # Most checks do not need it, and it is slow to load.
     patterns = [rb'arn:aws:kms:[a-z0-9-]+:\d+:key/(?:mrk-[0-9a-f]{32}|[0-9a-f-]{36})', rb'core/versions/\d+\.\d+\.\d+',
                 rb'core/seal-config.{1,4}?(\{"type"[^}]*\})']
@@ -91,17 +89,16 @@ def snapshot(file: str):
     return facts
 
 
-@command
-def backup(key: str):
-    """Checks that the files download and backup.snap are this backup, and can be restored. Prints its facts as JSON."""
-    done('download', 'backup.snap')
+def read_backup(file, key):
+    """The file `download` has the stored bytes, which may be encrypted."""
+    done('download', file)
     stored = cluster.aws('s3api', 'head-object', '--bucket', setting('bucket'), '--key', key)['Metadata']
-    with open('download', 'rb') as file:
-        require(scan(file)[0] == stored.get('sha256'), f'the download of {key} is not the file that was saved.')
+    with open('download', 'rb') as download:
+        require(scan(download)[0] == stored.get('sha256'), f'the download of {key} is not the file that was saved.')
     if setting('seal_type') == 'transit':
         with contextlib.redirect_stdout(sys.stderr):
             seal()
-    facts = {**snapshot('backup.snap'), 'version': stored.get('version', '')}
+    facts = {**read_snapshot(file), 'version': stored.get('version', '')}
     require_readable(facts, NODES)
     note(describe_backup(key))
     return facts

@@ -1,9 +1,8 @@
 """Registers the subcommands of `check`, and validates their arguments."""
-import argparse, re
+import argparse, inspect, re
 from datetime import datetime, timezone
 
-from .cluster import NODES, SERVING, note, require
-
+from .cluster import NODES, SERVING, note
 
 COMMANDS = {}
 CLOSED = ('unreachable', 'failing', 'sealed')
@@ -12,8 +11,41 @@ GROUPS = {'serving': SERVING, 'closed': CLOSED, 'running': (*SERVING, 'uninitial
 
 def command(function):
     """Registers a subcommand. Its docstring is the help, and its annotations validate the arguments."""
-    COMMANDS[function.__name__.strip('_').replace('_', '-')] = function
+    COMMANDS[function.__name__.replace('_', '-')] = function
     return function
+
+
+class Group(dict):
+    """A subcommand whose first argument selects a function, as in `check may destroy`."""
+    def __init__(self, summary, functions):
+        super().__init__(functions)
+        self.__doc__ = summary
+
+
+class Parser(argparse.ArgumentParser):
+    def error(self, message):
+        self.exit(2, f'STOP: {message}. See "{self.prog} --help".\n')
+
+
+def dispatch(program, summary, functions, arguments):
+    """Calls the function that the first argument names. A parameter without an annotation is a server."""
+    listing = '\n'.join(f'  {name:18} {each.__doc__ or ""}'.rstrip() for name, each in functions.items())
+    parser = Parser(program, description=summary, epilog=listing, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument('name', type=one_of(*functions), metavar='NAME')
+    name = parser.parse_args(arguments[:1]).name
+    function, program = functions[name], f'{program} {name}'
+    if isinstance(function, Group):
+        return dispatch(program, function.__doc__, function, arguments[1:])
+    parser, signature = Parser(program, description=function.__doc__), inspect.signature(function)
+    for each in signature.parameters.values():
+        validate = Server if each.annotation is each.empty else each.annotation
+        kind = {'action': 'store_true'} if validate is bool else {'type': validate}
+        if each.kind == each.KEYWORD_ONLY:
+            parser.add_argument(f'--{each.name.replace("_", "-")}', default=each.default, **kind)
+        else:
+            parser.add_argument(each.name, nargs='*' if each.kind == each.VAR_POSITIONAL else None, **kind)
+    bound = inspect.BoundArguments(signature, vars(parser.parse_args(arguments[1:])))
+    return function(*bound.args, **bound.kwargs)
 
 
 def one_of(*choices):
@@ -24,18 +56,19 @@ def one_of(*choices):
     return validate
 
 
+def matching(pattern, example):
+    def validate(text):
+        if not re.fullmatch(pattern, text):
+            raise argparse.ArgumentTypeError(f'"{text}" is not {example}')
+        return text
+    return validate
+
+
 OTHERS = ('balancer', 'primary-balancer', 'secondary-balancer', 'temporary', 'transit')
 Node = one_of(*NODES)
 Server = one_of(*NODES, *OTHERS)
 State = one_of(*GROUPS, *GROUPS['running'], 'unreachable')
-INPUTS = {
-    'version': (r'\d+\.\d+\.\d+([-+][\w.+-]+)?', '2.0.1'),
-    'number': (r'[1-9]\d*', '60'),
-    'size': (r'[1-9]\d*[KMGT]|[1-9]\d?%', '8G or 90%'),
-    'secret': (r'(?!secret/)([\w.@=-]+/)*[\w.@=-]+', 'tenants/a/key, without the mount'),
-    'folder': (r'(?!secret/)([\w.@=-]+/)+', 'tenants/a/, without the mount and with a final slash'),
-    'backup-name': (r'vault-snapshot|manual/vault-[a-z]+', 'vault-snapshot or manual/vault-manual'),
-}
+Folder = matching(r'(?!secret/)([\w.@=-]+/)+', 'a folder such as tenants/a/, without the mount and with a final slash')
 
 
 def Time(text):
@@ -53,16 +86,9 @@ def Time(text):
 
 
 def Version(text):
-    input_('version', text)
-    return re.split('[-+]', text)[0]
+    """Returns a version without the revision of its package."""
+    return re.split('[-+]', matching(r'\d+\.\d+\.\d+([-+][\w.+-]+)?', 'a version such as 2.0.1')(text))[0]
 
 
 def numbers(version):
     return [int(part) for part in re.findall(r'\d+', version)[:3]]
-
-
-@command
-def input_(kind: one_of(*INPUTS), text: str):
-    """Checks the format of a value that you have typed."""
-    pattern, example = INPUTS[kind]
-    require(re.fullmatch(pattern, text), f'"{text}" is not a {kind} such as {example}. Correct it, and repeat the step.')

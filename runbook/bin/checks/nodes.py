@@ -1,10 +1,9 @@
 """Checks of the states of the nodes, and of the quorum."""
 import json, os, re, sys
-from pathlib import Path
 
 from . import cluster
 from .cluster import IN_KUBERNETES, NODES, SERVING, Stop, for_each, note, poll, require, select, setting, state, wait_for
-from .command import CLOSED, GROUPS, Node, OTHERS, Server, State, Version, command, one_of
+from .command import CLOSED, GROUPS, Node, OTHERS, Server, State, command, one_of
 
 
 @command
@@ -15,40 +14,6 @@ def status():
         print(server, 'loading' if is_loading else found)
     if not cluster.is_one_cluster():
         note('WARNING: the nodes belong to more than one cluster. See two-clusters.md.')
-
-
-def is_down(node):
-    if state(node) not in ('unreachable', 'sealed'):
-        return False
-    if cluster.is_loading(node):
-        return note(f'{node} is loading its data, and must not be restarted.')
-    # It may have finished loading meanwhile. A sealed Shamir node needs only key shares.
-    return state(node) == 'unreachable' or state(node) == 'sealed' and setting('seal_type') != 'shamir'
-
-
-KINDS = {
-    'all': lambda node: True,
-    'standby': lambda node: state(node) == 'standby',
-    'not-serving': lambda node: state(node) not in SERVING,
-    'down': is_down,
-    'rejected': lambda node: state(node) in ('expired', 'untrusted'),
-    'endless-join': lambda node: cluster.joins_endlessly(node) and not cluster.follows_leader(node),
-}
-
-
-@command
-def nodes(kind: one_of(*KINDS), *, logged: str = None, not_version: Version = None, besides: str = ''):
-    """Prints the nodes that are: all, standby, not-serving, down (need a restart), rejected (bad certificate) or endless-join."""
-    for folder in {file.parent for file in Path('..').glob('*/copied*')} if kind == 'down' else []:
-        require((folder / 'replaced').exists() or (folder / 'fenced').exists(),
-                f'{folder.name}.md is unfinished, so nodes with their old data would form a second cluster.')
-
-    def matches(node):
-        return (node not in besides.split() and KINDS[kind](node)
-                and (not logged or logged in cluster.if_possible(cluster.log, node, 200))
-                and (not not_version or cluster.version(node) != not_version))
-    for node in select(matches):
-        print(node)
 
 
 @command
@@ -69,8 +34,7 @@ def has_state(server, wanted):
     return all(state(server) in GROUPS.get(wanted, [wanted]) for _ in range(requests))
 
 
-@command
-def is_(server: Server, wanted: State):
+def is_(server, wanted):
     """Checks the state of a node or of a load balancer now."""
     if not has_state(server, wanted):
         raise Stop(f'{server} must be {wanted} for this step, and is {state(server)}. Did you skip or repeat a step?')
@@ -96,7 +60,6 @@ def healthy():
     print(f'the cluster is healthy: {cluster.describe_states()}')
 
 
-@command
 def caught_up():
     """Waits until all nodes are healthy and apply the Raft log, or one has replayed its own removal."""
     def find_result():
@@ -157,7 +120,6 @@ def require_quorum_without(stopped, leader=None):
                    'See "Unhealthy voters" in replace-node.md.')
 
 
-@command
 def spare(*named: Node):
     """Checks that the cluster keeps its leader and its quorum without these nodes."""
     require(named, 'no node is selected. Go back to the step that selects it.')
@@ -167,19 +129,6 @@ def spare(*named: Node):
     require_quorum_without(named)
     for node in select(lambda node: state(node) in SERVING, named):
         note(f'WARNING: {node} is serving. Is it the right node?')
-
-
-@command
-def lost(*named: Node):
-    """Prints the named nodes, or else those that neither serve nor load data, if the cluster can spare them."""
-    cluster.wait_for_leader()
-    fine = (*SERVING, 'uninitialized') if IN_KUBERNETES else SERVING  # An empty pod only has to join.
-    found = named or select(lambda node: state(node) not in fine and not cluster.makes_progress(node) and state(node) not in fine)
-    if not found:
-        return note('nothing to replace')
-    spare(*found)
-    note(f'{cluster.describe_states()}\nto replace: {" ".join(found)}')
-    print(*found)
 
 
 def find_peer_ids(named):
@@ -193,41 +142,16 @@ def raft_ids(*named: Node):
     print(*find_peer_ids(named))
 
 
-@command
-def removed(*named: Node):
+def removed(*named):
     """Checks that the cluster has a leader, and that these nodes are not among its peers."""
     ids = find_peer_ids(require(named, 'no node is selected. Go back to the step that selects it.'))
     require(not ids, f'{" ".join(ids)} is a Raft peer, so its disk must be kept. Did you skip or repeat a step?')
     print('no longer a Raft peer:', *named)
 
 
-@command
 def no_leader():
     """Checks that no node leads, and that no client is served."""
     require(not cluster.find_leader() and state('balancer') != 'leader', 'there is a leader. See "If it fails".')
-
-
-def has_dead_voters(left):
-    """All nodes with data are running, and ask for the vote of a peer that is none of the nodes."""
-    logs = ''.join(cluster.if_possible(cluster.log, node, 100) for node in left)
-    asked = set(re.findall(r'failed to make requestVote.*target[^{]*\{[^}]*?([\w.-]+:\d+)"?\}', logs))
-    dead = [address for address in asked if not any(cluster.is_at(node, address) for node in NODES)]
-    for address in dead:
-        note(f'dead voter: {address}')
-    return dead and all(state(node) == 'standby' for node in left)
-
-
-@command
-def survivors(*gone: Node):
-    """Prints the nodes that still have their data, if they are too few for a quorum."""
-    # A leader needs some seconds to notice the loss, and a new pod to report that it is empty.
-    poll(lambda: not cluster.find_leader(), 30 * float(setting('slow')))
-    poll(lambda: not IN_KUBERNETES or 2 * len(cluster.nodes_with_data(gone)) < len(NODES), 60 * float(setting('slow')))
-    no_leader()
-    left = require(cluster.nodes_with_data(gone), 'no node has its data. See restore-cluster.md.')
-    require(2 * len(left) < len(NODES) or has_dead_voters(left), 'most nodes still have their data. See start-nodes.md.')
-    note(f'{cluster.describe_states()}\nwith data: {" ".join(left)}')
-    print(*left)
 
 
 def only_survivors(*named):

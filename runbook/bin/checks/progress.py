@@ -37,6 +37,15 @@ def is_written(file):
     return os.path.exists(file) and os.path.getsize(file) > 0
 
 
+def listed(file):
+    done(file)
+    return Path(file).read_text().split()
+
+
+def has_text(file, text):
+    return is_written(file) and text in Path(file).read_text()
+
+
 def record(file):
     Path(file).write_text(time.strftime('%F %T %z\n'))
 
@@ -57,6 +66,11 @@ STEPS = {
     'failed-over': 'fences the primary region',
     'fenced': 'deletes the other volumes',
     'elected': 'waits for the election',
+    'copied': 'copies the data',
+    'deleted': 'deletes the lease',
+    'stored': 'stores the escrow copy',
+    'in-force': 'verifies the new shares',
+    'promoted': 'marks the escrow copy as current',
 }
 
 
@@ -64,16 +78,14 @@ def name_step(file):
     return 'the step that ' + STEPS.get(os.path.basename(file), f'writes the file "{file}"')
 
 
-@command
-def done(*files: str):
+def done(*files):
     """Checks that earlier steps have written these files."""
     for file in files:
         require(is_written(file), f'{name_step(file)} has not succeeded. Go back to it. '
                 f'This shell is prepared for {Path.cwd().name}; after another page, paste your first block again.')
 
 
-@command
-def not_done(*files: str):
+def not_done(*files):
     """Checks that no step has written these files yet."""
     for file in files:
         require(not is_written(file), f'this step must not run again. Continue after {name_step(file)}.')

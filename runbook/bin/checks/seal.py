@@ -4,7 +4,7 @@ from pathlib import Path
 
 from . import cluster
 from .cluster import SERVING, for_each, require, setting, state
-from .command import Node, command, one_of
+from .command import command
 
 
 def key_state(key):
@@ -24,9 +24,11 @@ def require_seal_token(token, owner):
 
 
 @command
-def seal(*, type: one_of('awskms') = None):
-    """Checks that a node which restarts now can be unsealed."""
-    type = type or setting('seal_type')
+def seal(*, token_file: str = None):
+    """Checks that a node which restarts now can be unsealed. With --token-file, checks that token of a transit seal instead."""
+    if token_file:
+        return require_seal_token(Path(token_file).read_text().strip(), f'the file {token_file}')
+    type = setting('seal_type')
     if type == 'awskms':
         found = key_state(setting('seal_key'))
         require(found == 'Enabled', f'the KMS key {setting("seal_key")} is {found}. See restore-key.md.')
@@ -35,18 +37,6 @@ def seal(*, type: one_of('awskms') = None):
         for owner, token in (tokens or {'new hosts': read_stored_seal_token()}).items():
             require_seal_token(token, owner)
     print(f'the {type} seal is ready')
-
-
-@command
-def seal_token(file: str):
-    """Checks that the unsealing server accepts the token in a file."""
-    require_seal_token(Path(file).read_text().strip(), f'the file {file}')
-
-
-@command
-def seal_status(node: Node, field: one_of('sealed', 'type', 'migration')):
-    """Prints one field of a node's seal status."""
-    print(str(require(cluster.get(node, 'sys/seal-status'), f'{node} is unreachable.').get(field)).lower())
 
 
 @command

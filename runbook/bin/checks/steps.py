@@ -5,21 +5,17 @@ Both note the progress of a procedure in its working directory, so that no step 
 import os, shutil, time
 from pathlib import Path
 
-from . import backups, cluster, infrastructure, nodes
-from .cluster import IN_KUBERNETES, NODES, require, setting
-from .command import Server, command, one_of
-from .progress import done, forget, not_done, record
+from . import backups, cluster, diagnoses, infrastructure, nodes, upgrades
+from .cluster import IN_KUBERNETES, NODES, require, select, setting
+from .command import COMMANDS, Group, command
+from .progress import done, forget, has_text, listed, not_done, record
+from .seal import seal
 
 PROCEDURE = Path.cwd().name
 RESTORES = ('restore-cluster', 'restore-in-place', 'region-failover', 'region-failback', 'monthly-drill')
 FAILED_OVER = f'{setting("copies")}/failed-over'
 OF_FIRST_NODE = ('loaded', 'restarted', 'orphaned')  # These stages are lost with its disk.
 STAGING = os.path.expanduser('~/runbook/staging')
-
-
-def listed(file):
-    done(file)
-    return Path(file).read_text().split()
 
 
 def may_rebuild(*gone):
@@ -104,11 +100,30 @@ def may_install_peers():
     record('copied')
 
 
+def may_stop_secondary():
+    done('restored')
+    nodes.is_('balancer', 'leader')
+    infrastructure.dns()
+    forget(FAILED_OVER)
+
+
+def may_generate_token():
+    require(not has_text('result.json', '"complete": true'), 'a root token is already generated. Continue, so that it is revoked.')
+
+
+def is_stopped_after(stage):
+    """In recovery-mode, the first word of the file `damage` is the node that is repaired."""
+    done(stage)
+    nodes.is_(listed('damage')[0], 'unreachable')
+
+
 # The requirements of a guard come before its notes, because they raise Stop.
-GUARDS = {
+COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps before it have succeeded.', {
+    # Restores
     'select-backup': lambda: (not_done('restored'), forget('backup.json')),
     'download': lambda: (done('backup-name'), forget('backup.json', 'backup.snap')),
     'rebuild': may_rebuild,
+    'apply': infrastructure.plan,
     'save-state': may_save_state,
     'create-token': lambda: (done('emergency-token'), not_done('loaded')),
     'use-emergency-token': lambda: done('emergency-token'),
@@ -125,19 +140,43 @@ GUARDS = {
     'remove-leases': lambda: backups.database('locked'),
     'unlock-database': lambda: done('loaded' if PROCEDURE == 'region-failback' else 'orphaned'),
     'open': lambda: done('restored', *[FAILED_OVER] * (PROCEDURE == 'region-failover')),
+    'use-staging': lambda: (done(STAGING), not_done('begun')),
+    'report': lambda: done('restored'),
+    # Regions
+    'fail-over': lambda: (infrastructure.require_address(), infrastructure.may_fail_over()),
     'switch-dns': lambda: (done('restored'), nodes.is_('balancer', 'leader')),
+    'fail-back': lambda: (done(FAILED_OVER), infrastructure.require_address(), seal()),
+    'close-secondary': lambda: done('closed'),
+    'save-secondary': lambda: (done('closed'), nodes.is_('secondary-balancer', 'closed'), forget('backup.json')),
+    'stop-secondary': may_stop_secondary,
+    # Raft peers
+    'stop': nodes.spare,
+    'remove-foreign': lambda: done('to-replace'),
     'list-survivors': lambda: not_done('peers.json'),
     'stop-survivors': may_stop_survivors,
     'install-peers': may_install_peers,
+    'start-survivors': nodes.no_leader,
     'list-lost': lambda: done('elected'),
     'replace-nodes': may_replace_nodes,
-}
-
-
-@command
-def may(action: one_of(*GUARDS), *servers: Server):
-    """Checks that a step is safe now, and that the steps before it have succeeded."""
-    GUARDS[action](*servers)
+    # Recovery mode
+    'select-lease': lambda: not_done('copied'),
+    'stop-all': lambda: (done('damage'), nodes.no_leader()),
+    'enter-recovery': lambda: is_stopped_after('copied'),
+    'leave-recovery': lambda: (done('copied'), nodes.no_leader()),
+    'start-repaired': lambda: is_stopped_after('deleted'),
+    # Keys
+    'generate-token': may_generate_token,
+    'begin-rotation': lambda: (not_done('in-force'), forget('stored')),
+    'enter-old-shares': lambda: not_done('stored'),
+    'enter-new-shares': lambda: done('stored'),
+    'promote-shares': lambda: done('in-force'),
+    'shred-shares': lambda: done('promoted', 'emergency-token'),
+    # Others
+    'roll': lambda: (done('old-leader'), seal()),
+    'upgrade': upgrades.may_upgrade,
+    'downgrade': upgrades.may_downgrade,
+    'reject-log-host': lambda: require(select(diagnoses.find_blocking_host), 'no node waits for a log host.'),
+})
 
 
 def until_closed():
@@ -181,12 +220,17 @@ def until_restored(*missing):
 
 
 def until_elected():
-    done('peers.json')
+    done('deleted' if PROCEDURE == 'recovery-mode' else 'peers.json')
     print(cluster.wait_for('a leader', cluster.find_leader, 90), 'is the leader')
     record('elected')
 
 
-STAGES = {
+def until_in_force():
+    require(has_text('verification', 'verification successful'), 'the server has not verified the new shares.')
+    record('in-force')
+
+
+COMMANDS['until'] = Group('Waits until the command before it has taken effect, and notes that the later steps may run.', {
     'closed': until_closed,
     'replaced': until_replaced,
     'loaded': until_loaded,
@@ -195,17 +239,22 @@ STAGES = {
     'failed-over': lambda: (done('restored'), infrastructure.primary_gone(), record(FAILED_OVER)),
     'fenced': lambda: (nodes.no_leader(), record('fenced'), print('only the survivors have their volumes')),
     'elected': until_elected,
-}
-
-
-@command
-def until(stage: one_of(*STAGES), *servers: Server):
-    """Waits until the command before it has taken effect, and notes that the later steps may run."""
-    STAGES[stage](*servers)
+    'removed': nodes.removed,
+    'caught-up': nodes.caught_up,
+    'copied': lambda: (record('copied'), print('the data is copied')),
+    'deleted': lambda: (record('deleted'), print('the lease is deleted')),
+    'in-force': until_in_force,
+    'promoted': lambda: (record('promoted'), print('the escrow copy is current')),
+    'installed': upgrades.version,
+    'presented': infrastructure.presents,
+    'resolved': infrastructure.dns,
+    'job-ended': infrastructure.job,
+})
 
 
 FILES = ('backup-name download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
-         'restarted orphaned restored survivors peers.json fenced copied elected to-replace replaced').split()
+         'restarted orphaned restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
+         'attempt.json result.json verification stored in-force promoted before').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
 
 
@@ -215,8 +264,6 @@ def finish():
     if PROCEDURE in RESTORES:
         done('restored')
         nodes.is_('balancer', 'leader')
-        if PROCEDURE == 'region-failover':
-            infrastructure.dns()
         if PROCEDURE == 'region-failback':
             not_done(FAILED_OVER)
         else:
@@ -224,5 +271,7 @@ def finish():
     if PROCEDURE in KEPT and os.path.exists(KEPT[PROCEDURE][0]):
         file, name = KEPT[PROCEDURE]
         print(file, 'is kept as', shutil.move(file, f'{setting("copies")}/{name}-{time.strftime("%Y%m%d-%H%M%S", time.gmtime())}.snap'))
+    if PROCEDURE == 'monthly-drill':
+        print(f'restored in {os.path.getmtime("restored") - os.path.getmtime("begun"):.0f} s')
     forget(*FILES)
     print(PROCEDURE, 'is complete')

@@ -1,13 +1,11 @@
 """Checks of versions."""
-
 from . import cluster
-from .cluster import IN_KUBERNETES, for_each, poll, require, select, state, wait_for
-from .command import Node, Version, command, numbers
+from .cluster import IN_KUBERNETES, for_each, require, wait_for
+from .command import Node, Version, numbers
 from .seal import seal
 from .backups import choose_backup
 
 
-@command
 def version(wanted: Version, *nodes: Node):
     """Waits until nodes run a version."""
     for node in nodes:
@@ -15,7 +13,6 @@ def version(wanted: Version, *nodes: Node):
         print(node, 'runs', wanted)
 
 
-@command
 def may_upgrade(wanted: Version):
     """Checks that a version is not older, and that a manual backup was taken within 2 h of the upgrade's start."""
     versions = for_each(cluster.version).values()
@@ -24,14 +21,6 @@ def may_upgrade(wanted: Version):
     choose_backup(manual=True, within_hours=None if wanted in versions else 2)
 
 
-@command
-def stranded(wanted: Version):
-    """Prints one standby with the old version, if an interrupted upgrade has left no leader."""
-    if not poll(cluster.find_leader, 30):
-        print(*select(lambda node: state(node) == 'standby' and cluster.version(node) != wanted)[:1])
-
-
-@command
 def may_downgrade(wanted: Version):
     """Checks that this is the newest version that has been the leader."""
     history = cluster.get(cluster.wait_for_leader(), 'sys/version-history?list=true', cluster.own_token())

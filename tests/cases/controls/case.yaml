@@ -83,7 +83,7 @@ runs:
   - name: damaged-disk-kept
     edits:
       - [runbook/steps/replace-nodes.md, "{% include 'replace-hosts' %}", ""]
-      - [runbook/steps/replace-nodes.md, "check caught-up", "echo caught up"]
+      - [runbook/steps/replace-nodes.md, "check until caught-up", "echo caught up"]
       - [runbook/steps/replace-nodes.md, "check healthy", "echo the cluster is healthy"]
     command: run node-replacement:damaged-disk --product vault
     result: failed
@@ -204,6 +204,11 @@ runs:
       - - runbook/generate-root-token.md
         - "### Begin the generation {#begin}"
         - "### Skip the generation\n\n```sh\necho skip\n```\n\nIf it prints `skip`, go on with step 6.\n\n### Begin the generation {#begin}"
+      - [
+          runbook/generate-root-token.md,
+          "## If it fails",
+          "### End\n\n```sh\necho end\n```\n\n## If it fails",
+        ]
     command: run runbook:generate-root-token --product vault
     result: failed
     fails-with:
@@ -470,8 +475,8 @@ runs:
   - name: old-volumes-kept
     edits:
       - - runbook/recover-quorum.md
-        - "if check is $node uninitialized 2> /dev/null; then"
-        - "if true; then"
+        - $(check nodes not-empty --besides "$(cat survivors)")
+        - ""
     command: run quorum-loss:machines-return --product vault --on kubernetes
     result: failed
     fails-with:

@@ -5,7 +5,7 @@ batch: true
 runs:
   - name: shamir-repairs
     command: >-
-      run standby-loss incident:data-owner data-file-locked node-id-changed out-of-memory second-init
+      run standby-loss incident:data-owner data-file-locked out-of-memory second-init
       --project "$CHECKOUT/fixtures/projects/key-shares"
     result: passed
   - name: shamir-nodes

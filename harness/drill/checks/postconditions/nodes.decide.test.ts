@@ -70,29 +70,6 @@ testDecision(decide.versionInstalled, [
   ['there is no node', [up, new Map()], new NotYet('')],
 ])
 
-const shamir = { type: 'shamir', migration: false }
-const kms = { type: 'awskms', migration: false }
-
-testDecision(decide.wantedSeal, [
-  ['one is named', ['transit', undefined], 'transit'],
-  ['it was Shamir', ['', shamir], 'awskms'],
-  ['it was KMS', [undefined, kms], 'shamir'],
-])
-
-testDecision(decide.sealMigrated, [
-  ['all have the seal', ['awskms', mapOf({ a: kms, b: kms })], 'awskms'],
-  [
-    'one has the old seal',
-    ['awskms', mapOf({ a: kms, b: shamir })],
-    new NotYet('the seal of b is shamir'),
-  ],
-  [
-    'one still migrates',
-    ['awskms', mapOf({ a: { ...kms, migration: true } })],
-    new NotYet('a is still migrating'),
-  ],
-])
-
 const [old, renewed] = [{ fingerprint: '01' }, { fingerprint: '02' }]
 const before = mapOf({ a: old, b: old })
 const nothingNew = new NotYet('no new certificate is presented by a, b')

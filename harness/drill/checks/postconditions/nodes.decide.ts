@@ -4,7 +4,6 @@ import { Unchecked } from '../check.ts'
 import type { ProcedureRun } from './condition.ts'
 
 type ByNode<T> = ReadonlyMap<string, T>
-export type SealStatus = { readonly type: string; readonly migration: boolean }
 type Certificates = ByNode<{ fingerprint: string; problem?: string | undefined } | undefined>
 
 const joinNames = (nodes: Iterable<[string, unknown]>) =>
@@ -66,19 +65,6 @@ export function versionInstalled({ wanted, direction, before }: Goal, now: ByNod
     : before.some((old) => Math.sign(compareVersions(version, old)) === direction)
   if (isRight && others.length === 0) return version
   throw new NotYet([...now].map(([node, its]) => `${node} runs ${its}`).join(', '))
-}
-
-/** Returns the target of a seal migration. The default is KMS after Shamir, and else Shamir. */
-export const wantedSeal = (named: string | undefined, before: SealStatus | undefined): string =>
-  named || (before?.type === 'shamir' ? 'awskms' : 'shamir')
-
-/** Each node must have completed its migration to the wanted seal. */
-export function sealMigrated(wanted: string, statuses: ByNode<SealStatus>): string {
-  for (const [node, { type, migration }] of statuses) {
-    if (migration) throw new NotYet(`${node} is still migrating`)
-    if (type !== wanted) throw new NotYet(`the seal of ${node} is ${type}`)
-  }
-  return wanted
 }
 
 /** At least one node must present a new certificate, and clients must trust each new one. */

@@ -109,23 +109,6 @@ const versionIs = (title: string, direction: 1 | -1): Condition => ({
 export const UPGRADED = versionIs('all nodes run the new version', 1)
 export const DOWNGRADED = versionIs('all nodes run the old version', -1)
 
-export const SEAL_MIGRATED: Condition = {
-  id: 'seal-migrated',
-  title: 'all nodes have the new seal',
-  async prepare(context) {
-    const { cluster, values } = context
-    const fetchSeal = (name: string) =>
-      cluster.vault(name).call<decide.SealStatus>('GET', 'sys/seal-status')
-    const sample = values.seal ? undefined : await takeSample(context, () => fetchSeal('balancer'))
-    return async (signal) => {
-      const wanted = decide.wantedSeal(values.seal, await sample?.())
-      return eventually(cluster, signal, async () =>
-        decide.sealMigrated(wanted, await mapNodes(cluster.nodes, fetchSeal)),
-      )
-    }
-  },
-}
-
 export const CERTIFICATE_RENEWED: Condition = {
   id: 'certificate-renewed',
   title: 'the node presents a new certificate that clients trust',

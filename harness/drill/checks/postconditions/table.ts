@@ -23,7 +23,6 @@ import {
   NAMED_DISKS_NEW,
   NODES_RESTARTED,
   QUORUM_KEPT,
-  SEAL_MIGRATED,
   UPGRADED,
 } from './nodes.ts'
 import { noWriteRefused } from './requests.ts'
@@ -74,7 +73,6 @@ const CONDITIONS: Readonly<Record<ConditionName, Condition>> = {
   'revocations-repeated': REVOCATIONS_REPEATED,
   'roles-unlocked': ROLES_UNLOCKED,
   'root-token-generated': ROOT_TOKEN_GENERATED,
-  'seal-migrated': SEAL_MIGRATED,
   'seal-token-accepted': SEAL_TOKEN_ACCEPTED,
   'second-region-closed': SECOND_REGION_CLOSED,
   'second-region-serves': SECOND_REGION_SERVES,
