@@ -5,7 +5,7 @@ const DROP = { ofAll: 0.2, ofMount: 0.4 }
 
 type Change = { readonly kind: string; readonly was: number; readonly is: number }
 
-/** Describes the mounts that are gone, and large decreases in the number of items and policies. */
+/** Describes the mounts, keys and issuers that are gone, and large decreases in the number of items and policies. */
 export function findLosses(before: Inventory, after: Inventory): readonly string[] {
   const mounts = before.mounts.map((old) => {
     // A moved mount keeps its UUID. A recreated one keeps its path, but has lost its key material.
@@ -15,7 +15,9 @@ export function findLosses(before: Inventory, after: Inventory): readonly string
       after.mounts.find(({ path }) => !hasKeys && path !== undefined && path === old.path)
     const name = `the mount ${now?.path ?? old.path ?? `with the UUID ${old.id}`}`
     const isGone = !now && (countItems([old]) > 0 || (old.path !== undefined && after.hasAllMounts))
-    return { name, isGone, changes: compareCounts(old, now ?? { id: old.id, items: {} }) }
+    const kept = now?.keyIds && new Set(now.keyIds)
+    const lostKeys = kept ? (old.keyIds ?? []).filter((id) => !kept.has(id)).length : 0
+    return { name, isGone, lostKeys, changes: compareCounts(old, now ?? { id: old.id, items: {} }) }
   })
   const totals = ItemKind.options.flatMap((kind) => {
     const parts = mounts.flatMap(({ changes }) => changes).filter((each) => each.kind === kind)
@@ -26,9 +28,11 @@ export function findLosses(before: Inventory, after: Inventory): readonly string
   const policies = { kind: 'policies', was: before.policies, is: after.policies }
   return [
     ...describeDrops([...totals, policies], DROP.ofAll, ''),
-    ...mounts.flatMap(({ name, isGone, changes }) =>
-      isGone ? `${name} is gone` : describeDrops(changes, DROP.ofMount, ` in ${name}`),
-    ),
+    ...mounts.flatMap(({ name, isGone, lostKeys, changes }) => {
+      if (isGone) return `${name} is gone`
+      const drops = describeDrops(changes, DROP.ofMount, ` in ${name}`)
+      return drops[0] || !lostKeys ? drops : `${name} has lost ${lostKeys} of its keys and issuers`
+    }),
   ]
 }
 

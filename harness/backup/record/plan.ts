@@ -53,7 +53,7 @@ export type LocationPlan = z.infer<typeof LocationPlan>
 
 export const INVENTORY_RULES: Rules<Inventory> = {
   clusterId: 'name',
-  mounts: { ...names('id', 'path'), items: {} },
+  mounts: { ...names('id', 'path', 'keyIds'), items: {} },
 }
 
 export const EXPECTED_RULES: Rules<Expectations> = {

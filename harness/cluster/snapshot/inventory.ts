@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { z } from 'zod'
 import { list } from '../../verdict/record/files.ts'
 
@@ -46,10 +47,21 @@ export function classifyKey(key: string): ItemKind | undefined {
   return KINDS.find(([, pattern]) => pattern.test(key))?.[0]
 }
 
+/**
+ * Returns a short hash that identifies a transit key by its name, or a PKI key or issuer by its UUID.
+ * A transit key is recognized by its archive entry, because many engines have entries below `policy/`.
+ */
+export function identifyKey(mount: string, key: string): string | undefined {
+  const isKey = /^archive\/[\w.-]+$|^config\/(key|issuer)\/[0-9a-f-]{36}$/.test(key)
+  return isKey ? hash('sha256', `${mount}/${key}`).slice(0, 12) : undefined
+}
+
 const InventoryMount = z.strictObject({
   /** The mount's UUID. */
   id: z.string(),
   items: z.partialRecord(ItemKind, z.int()),
+  /** See {@link identifyKey}. Unset without keys, and if the snapshot has too many to record. */
+  keyIds: list(z.string()).optional(),
   /** The path, including the namespace. */
   path: z.string().optional(),
   /** The number of KV secrets of either version. */

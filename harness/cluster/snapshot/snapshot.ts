@@ -12,6 +12,7 @@ import {
   type Inventory,
   type InventoryMount,
   type ItemKind,
+  identifyKey,
   isWrittenByServer,
 } from './inventory.ts'
 import {
@@ -243,6 +244,8 @@ const LONGEST_ENTRY = 64 * 1024 * 1024
 /** The maximum key length of BoltDB, in which the servers store their entries. */
 const LONGEST_KEY = 32_768
 
+/** Beyond this number, keys and issuers are only counted, so that a record stays small. */
+const MAX_IDENTIFIED_KEYS = 20_000
 /** The memory limit for names of mounts, policies and plugins. It fits about 400,000 names. */
 const MAX_NAMES_BYTES = 64 * 1024 * 1024
 
@@ -265,6 +268,7 @@ class StateParser {
   /** The first parse error. It is reported late, so that a checksum error takes precedence. */
   #defect: string | undefined
   readonly #mounts = new Map<string, StoredMount>()
+  readonly #keys: { readonly mount: string; readonly id: string }[] = []
   readonly #system = new Map<string, Buffer | undefined>()
   readonly #size = { bytes: 0, entries: 0 }
   readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0, policies: 0 }
@@ -341,6 +345,8 @@ class StateParser {
     if (key.startsWith('packer/buckets/')) this.#counted.entityBytes += valueBytes
     if (isWrittenByServer(key)) return
     add(classifyKey(key))
+    const keyId = this.#keys.length <= MAX_IDENTIFIED_KEYS && identifyKey(id, key)
+    if (keyId) this.#keys.push({ mount: id, id: keyId })
     this.#counted.userEntries++
   }
 
@@ -362,6 +368,8 @@ class StateParser {
       throw new Malformed('its version is not a release number')
     }
     const mounts = [...this.#mounts.values()]
+    const identified = this.#keys.length > MAX_IDENTIFIED_KEYS ? [] : this.#keys
+    const byMount = Map.groupBy(identified, ({ mount }) => mount)
     return {
       // The storage path of the root key tells the products apart.
       product: system.has('core/root-key')
@@ -381,7 +389,12 @@ class StateParser {
           },
       mounts,
       inventory: {
-        mounts: mounts.map(({ id, items }) => ({ id, items })),
+        mounts: mounts.map(({ id, items }) => {
+          // Without entries of its engine, a mount with that folder is a KV store.
+          const keyIds =
+            items.keys || items.issuers ? byMount.get(id)?.map((key) => key.id) : undefined
+          return { id, items, ...(keyIds && { keyIds }) }
+        }),
         policies: this.#counted.policies,
       },
       policies: below('sys/policy/'),
