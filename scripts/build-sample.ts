@@ -1,6 +1,7 @@
 /**
  * Renders the sample report from a kept record: `node scripts/build-sample.ts FOLDER`. With
- * `--pictures`, it also writes the committed `docs/report.png` and `reports/sample.pdf`.
+ * `--pictures`, it also writes the committed `docs/report.png`, `reports/sample.pdf` and
+ * `reports/sample-audit.pdf`.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -8,8 +9,10 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
 import { writeReport } from '../harness/report/report.ts'
+import { callDrill } from '../tests/support/call-drill.ts'
 import { CHECKOUT } from '../tests/support/checkout.ts'
 import { writeSampleRun } from '../tests/support/sample-run.ts'
+import { NIGHTLY_QUARTER, writeQuarter } from '../tests/support/write-quarter.ts'
 
 const [folder, option] = process.argv.slice(2)
 if (!folder) throw new Error('usage: node scripts/build-sample.ts FOLDER [--pictures]')
@@ -31,4 +34,12 @@ async function takePictures(path: string): Promise<void> {
   const clip = { x: 0, y: 0, width: 1280, height: y + height + 8 }
   await tab.screenshot({ path: join(CHECKOUT, 'docs/report.png'), clip, fullPage: true })
   await tab.pdf({ path: join(CHECKOUT, 'reports/sample.pdf'), format: 'A4' })
+  await inNewFolder(async (home) => {
+    const page = join(home, 'audit.html')
+    const options = await writeQuarter(home, NIGHTLY_QUARTER)
+    await callDrill(['evidence', 'report', ...options, '--out', page])
+    // The runs are not published, so the PDF has no links to them.
+    await tab.setContent(readFileSync(page, 'utf8').replaceAll(/<\/?a\b[^>]*>/g, ''))
+    await tab.pdf({ path: join(CHECKOUT, 'reports/sample-audit.pdf'), format: 'A4' })
+  })
 }

@@ -1,6 +1,7 @@
 name: vault-drill
 on:
-  schedule: [{ cron: '0 3 * * *' }]
+  # Each night, and on the first day of a quarter for the report of the last one.
+  schedule: [{ cron: '0 3 * * *' }, { cron: '0 7 1 1,4,7,10 *' }]
   workflow_dispatch:
 permissions: { contents: read }
 env:
@@ -8,6 +9,7 @@ env:
   SIGNER: CI <ci@example.com>
 jobs:
   drill:
+    if: ${{ github.event.schedule != '0 7 1 1,4,7,10 *' }}
     # Limit this environment to the default branch, so that no other branch can read its key.
     environment: vault-drill-signing
     runs-on: ubuntu-24.04
@@ -91,3 +93,37 @@ jobs:
             ${{ runner.temp }}/images.tar
             ~/.local/state/vault-drill/tools
           key: ${{ steps.export.outputs.key }}
+  report:
+    if: ${{ github.event.schedule == '0 7 1 1,4,7,10 *' }}
+    permissions: { contents: read, actions: read }
+    # Limit this environment to the default branch, so that no other branch can read its key.
+    environment: vault-drill-signing
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v6
+        with: { node-version: 24 }
+      - name: Install vault-drill
+        run: |
+          npm install --global --ignore-scripts --prefix "$RUNNER_TEMP/tools" "$PACKAGE"
+          echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
+      - name: Collect the runs of the last quarter
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: vault-drill evidence collect "github:$GITHUB_REPOSITORY" --since "$(date -d "$(date +%Y-%m-01) -3 months" +%F)"
+      # If a scheduled snapshot test runs elsewhere, copy its signed runs into reports/ here.
+      - name: Write the audit report
+        env:
+          DRILL_SIGNING_KEY: ${{ secrets.DRILL_SIGNING_KEY }}
+        run: |
+          key=$(mktemp) && trap 'rm "$key"' EXIT
+          echo "$DRILL_SIGNING_KEY" > "$key"
+          vault-drill evidence report --project './' --since "$(date -d "$(date +%Y-%m-01) -3 months" +%F)" --until "$(date -d "$(date +%Y-%m-01) -1 day" +%F)" --signers './allowed_signers' --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"
+      - uses: actions/upload-artifact@v6
+        if: ${{ !cancelled() }}
+        with:
+          name: audit-${{ github.run_id }}-${{ github.run_attempt }}
+          path: reports/audit.tar.gz
+          retention-days: 400

@@ -1,4 +1,4 @@
-import { existsSync, realpathSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -6,6 +6,7 @@ import { isArchive, verifyArchive, writeArchive } from '../evidence/archive.ts'
 import {
   type Audit,
   buildAudit,
+  countPasses,
   describeDuty,
   getDay,
   type Period,
@@ -17,7 +18,7 @@ import { readPolicy } from '../evidence/policy.ts'
 import { REVIEW } from '../evidence/review.ts'
 import { describeOrigin } from '../evidence/review-sections.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
-import { isOtherVersion, verifyRun } from '../evidence/verify.ts'
+import { describeRevision, isOtherVersion, type Revision, verifyRun } from '../evidence/verify.ts'
 import { describeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
@@ -31,6 +32,7 @@ import {
   hashFile,
   type Role,
 } from '../verdict/record/signature.ts'
+import { collectRuns } from './ci/collect-runs.ts'
 import { FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
@@ -44,9 +46,14 @@ const signers = () =>
     },
   )
 
+const since = () =>
+  new Option('--since <date>', 'the first day, such as 2026-10-01')
+    .argParser(parseDate)
+    .default(startOfQuarter(), 'the start of this quarter')
+
 export function evidenceCommand(): Command {
   const evidence = new Command('evidence').description(
-    'sign and verify runs, and write the audit report',
+    'sign, collect and verify runs, and write the audit report',
   )
   evidence
     .command('sign')
@@ -67,23 +74,30 @@ export function evidenceCommand(): Command {
     .addOption(signers().makeOptionMandatory())
     .action(verify)
   evidence
+    .command('collect')
+    .description("download the period's signed runs from the artifacts of your CI")
+    .argument('<source>', 'github:OWNER/REPOSITORY, or gitlab:GROUP/PROJECT')
+    .addOption(since())
+    .option('--out <folder>', 'the folder for the runs', 'reports')
+    .action(collect)
+  evidence
     .command('report')
     .description('print and write the audit report of a period; exit with 1 unless each row is met')
     .addOption(FROM)
     .addOption(PROJECT)
-    .addOption(
-      new Option('--since <date>', 'the first day, such as 2026-10-01')
-        .argParser(parseDate)
-        .default(startOfQuarter(), 'the start of this quarter'),
-    )
+    .addOption(since())
     .addOption(
       new Option('--until <date>', 'the last day')
         .argParser(parseDate)
         .default(new Date().toISOString().slice(0, 10), 'today'),
     )
     .addOption(signers())
-    .option('--out <file>', 'where to write the report', 'audit-report.html')
-    .addOption(new Option('--archive <file>', 'write a .tar.gz with its runs').conflicts('out'))
+    .option('--out <file>', 'where to write the report', 'reports/audit-report.html')
+    .addOption(
+      new Option('--archive <file>', 'write a signed .tar.gz with its runs').conflicts('out'),
+    )
+    .option('--key <file>', 'your SSH key, which signs the archive')
+    .option('--operator <person>', 'who signs the archive: "Ada Lovelace <ada@example.com>"')
     .action(report)
   return evidence
 }
@@ -97,9 +111,9 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
     return
   }
   const signer = { key, role, name: operator }
-  const { hash, run, review, notCompared } = await signRun(folder, KINDS, signer)
+  const { hash, run, review, notCompared, revisions } = await signRun(folder, KINDS, signer)
   print(`${chalk.green('✓')} signed as ${role}; the hash of SHA256SUMS is ${hash}`)
-  print(...notCompared.map(describeUnverified))
+  print(...revisions.map(formatRevision), ...notCompared.map(describeUnverified))
   if (role === 'operator' && isOtherVersion(run.file.code)) {
     print(
       `· commit ${describeVersion(run.file.code)} made the run, so only this version can verify the signed pages. To avoid that, remove SHA256SUMS*, and sign with that commit`,
@@ -114,12 +128,30 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
 const describeUnverified = (file: string): string =>
   `${chalk.yellow('?')} ${file} is not verified: it differs from what this version derives, and claims that another version wrote it`
 
+const formatRevision = (revision: Revision): string =>
+  `${revision.isOtherResult ? chalk.yellow('?') : '·'} ${describeRevision(revision)}`
+
+/** Says how the judgement of this version compares, and sets the exit code 2 if a result differs. */
+function printJudgement(revisions: readonly Revision[], reworded: readonly string[]): void {
+  const isRevised = revisions.some(({ isOtherResult }) => isOtherResult)
+  print(
+    isRevised
+      ? `${chalk.yellow('?')} this version derives another result from the raw files`
+      : `${chalk.green('✓')} this version derives the same results from the raw files`,
+    ...revisions.map(formatRevision),
+  )
+  if (reworded[0])
+    print(`· another version wrote the text of ${reworded.join(', ')}, so it was not compared`)
+  if (isRevised) process.exitCode = 2
+}
+
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
   if (existsSync(folder) && realpathSync(signers).startsWith(`${realpathSync(folder)}/`)) {
     throw new WrongInput(`${signers} is part of the evidence; get the keys from the signers`)
   }
   if (isArchive(folder)) return await printArchive(folder, signers)
-  const { run, review, isSigned, notCompared } = await verifyRun(folder, KINDS, { signers })
+  const verified = await verifyRun(folder, KINDS, { signers })
+  const { run, review, isSigned, notCompared, revisions } = verified
   if (!isSigned) throw new WrongInput(`${folder} is not signed`)
   for (const { text } of run.problems) print(`${chalk.red('✗')} ${text}`)
   if (run.problems.length > 0) {
@@ -135,35 +167,45 @@ async function verify(folder: string, { signers }: { readonly signers: string })
       ? '· no approval was required'
       : `${good} ${describePerson(approver, true)} has approved it`,
     `${good} no file was changed; the hash of SHA256SUMS is ${hashChecksumFile(folder)}`,
-    `${good} the reported verdicts match the raw files`,
-    ...notCompared.map(describeUnverified),
+  )
+  printJudgement(
+    revisions,
+    notCompared.filter((file) => !file.endsWith('verdict.json')),
+  )
+  print(
     '',
     `What the run shows: ${summarizeRun(run)}`,
     notCompared.length === 0
       ? `report ${join(folder, 'report.html')}`
       : `For a report with verified text: vault-drill report ${folder} --out FOLDER`,
   )
-  if (notCompared.length > 0) process.exitCode = 2
 }
 
 async function printArchive(path: string, signers: string): Promise<void> {
-  const { audit, problems, notCompared } = await verifyArchive(path, KINDS, signers)
-  if (problems.length > 0) {
-    print(...problems.map((text) => `${chalk.red('✗')} ${text}`))
+  const verified = await verifyArchive(path, KINDS, signers)
+  if (verified.problems) {
+    print(...verified.problems.map((text) => `${chalk.red('✗')} ${text}`))
     process.exitCode = 1
     return
   }
-  const ofRuns = audit.drills.flatMap((drill) =>
-    drill.notCompared.map((file) => `${drill.run.file.id}: ${file}`),
+  const { audit, author, revised, notCompared } = verified
+  const revisions = audit.drills.flatMap(({ run, revisions }) =>
+    revisions.map((each) => ({ ...each, subject: `${run.file.id}/${each.subject}` })),
   )
-  const unverified = [...notCompared, ...ofRuns].map(describeUnverified)
-  const verified = notCompared.length > 0 ? 'the table above' : 'the report'
   const signed = count(audit.drills.filter(countsAsEvidence).length, 'signed run')
+  const good = chalk.green('✓')
   printAudit(audit)
-  print('', `${chalk.green('✓')} ${verified} follows from ${signed}`, ...unverified)
-  const { since, until } = audit.period
-  print(`· not signed: the period (${since} to ${until}), the requirements, the choice of runs`)
-  process.exitCode = unverified.length > 0 ? 2 : 0
+  process.exitCode = revised.length > 0 ? 2 : 0
+  print(
+    '',
+    `${good} ${describePerson(author, true)} has signed the archive, and no file was changed`,
+    `${good} ${notCompared.length > 0 ? 'the table above' : 'the report'} follows from ${signed}`,
+  )
+  printJudgement(
+    revisions.filter(({ isOtherResult }) => isOtherResult),
+    notCompared,
+  )
+  print(...revised.map((text) => `${chalk.yellow('?')} ${text}`))
 }
 
 function parseDate(text: string): string {
@@ -173,15 +215,42 @@ function parseDate(text: string): string {
 
 type Runs = Period & { readonly project?: string; readonly from: string; readonly signers?: string }
 
-async function report(options: Runs & Readonly<{ out: string; archive?: string }>): Promise<void> {
-  const { out, archive } = options
-  const hasSigners = options.signers !== undefined
+type Output = { out: string; archive?: string; key?: string; operator?: string }
+
+async function report(options: Runs & Readonly<Output>): Promise<void> {
+  const { out, archive, key, operator: author, signers } = options
+  if ([archive, key, author].some(Boolean) && !(archive && key && author)) {
+    throw new WrongInput(
+      'an archive is signed, so it needs all of --archive FILE --key FILE --operator "Ada Lovelace <ada@example.com>"',
+    )
+  }
   const audit = await readAudit(options)
   const locate = ({ folder }: Run) => relative(dirname(resolve(out)), folder)
-  if (archive) await writeArchive(archive, audit, hasSigners)
-  else writeFileSync(out, renderAuditPage(audit, { locate, hasSigners }))
+  mkdirSync(dirname(archive ?? out), { recursive: true })
+  if (archive && key && author) await writeArchive(archive, audit, { key, author, signers })
+  else writeFileSync(out, renderAuditPage(audit, { locate, hasSigners: signers !== undefined }))
   printAudit(audit)
+  for (const advice of listAdvice(audit)) print(`· ${advice}`)
   print(archive ? `archive ${archive}, SHA-256 ${hashFile(archive)}` : `report ${out}`)
+}
+
+/** Lists what the operator can do about the report. The page leaves this out: an auditor reads it. */
+function listAdvice({ policy, rows, findings }: Audit): readonly string[] {
+  const isUnmeasured = ({ status, demand }: Audit['rows'][number]) =>
+    status === 'not measured' && demand?.proofs[0]?.name === 'snapshot-test'
+  return [
+    !(policy.organization && policy.system) &&
+      'For the first page, set evidence.organization and evidence.system in the project file.',
+    rows.some(isUnmeasured) &&
+      'Copy the signed runs of your scheduled snapshot test into the folder with the runs, or run and sign "vault-drill snapshot test".',
+    findings.some((each) => !each.closedBy && each.hasPassedUnexplained) &&
+      `To close a failure that has passed again, state its corrective action in ${REVIEW} of a newer run, and sign that run.`,
+  ].filter((advice) => typeof advice === 'string')
+}
+
+async function collect(source: string, options: Readonly<{ since: string; out: string }>) {
+  const { downloaded, present } = await collectRuns(source, options.since, options.out)
+  print(`${count(downloaded, 'run')} downloaded into ${options.out}, and ${present} already there`)
 }
 
 async function readAudit({ from, project, signers, since, until }: Runs) {
@@ -197,8 +266,11 @@ async function readAudit({ from, project, signers, since, until }: Runs) {
 
 /** Prints the table, and sets the exit code. */
 function printAudit(audit: Audit): void {
-  for (const { title, demand, status, sentences, evidence } of audit.rows) {
-    const duty = demand && [demand.target, describeDuty(demand, evidence[0])].filter(Boolean)
+  for (const row of audit.rows) {
+    const { title, demand, status, sentences, evidence } = row
+    const passes = row.results[0] && `${countPasses(row)} runs passed`
+    const duty =
+      demand && [demand.target, describeDuty(demand, evidence[0]), passes].filter(Boolean)
     const origins = evidence.map(({ drill, scenario }) =>
       chalk.dim(`${getDay(drill)}  ${describeOrigin(scenario)}  ${basename(drill.run.folder)}`),
     )

@@ -89,10 +89,14 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['evidence sign reports/latest --key ~/.ssh/id_ed25519 --as approver'],
   ],
   'evidence verify': [['evidence verify reports/latest --signers allowed_signers']],
+  'evidence collect': [
+    ['evidence collect github:acme/vault-dr'],
+    ['evidence collect gitlab:platform/vault-dr --since 2026-07-01'],
+  ],
   'evidence report': [
     ['evidence report --signers allowed_signers'],
-    ['evidence report --since 2026-10-01 --until 2026-12-31 --out q4.html'],
-    ['evidence report --signers allowed_signers --archive q4.tar.gz'],
+    ['evidence report --since 2026-10-01 --until 2026-12-31 --out reports/q4.html'],
+    ['evidence report --archive reports/q4.tar.gz --key ~/key --operator ada@example.com'],
   ],
   up: [['up'], ['up --product openbao --monitoring'], ['up --on kubernetes']],
   status: [['status']],

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
 import { RunFolder } from '../drill/run-folder.ts'
 import { listReviewSections } from '../evidence/review-sections.ts'
-import { isInvalid, type VerifiedRun, verifyRun } from '../evidence/verify.ts'
+import { describeRevision, isInvalid, type VerifiedRun, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
@@ -42,7 +42,7 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
   await RunFolder.endKilledRun(folder, KINDS)
   const verified = await verifyRun(folder, KINDS)
-  const { run, notCompared } = verified
+  const { run, notCompared, revisions } = verified
   if (metrics === undefined) {
     const path = await provideReport(verified, options)
     const summary = describeSummary(run, { columns: process.stdout.columns })
@@ -50,6 +50,7 @@ async function report(folders: readonly string[], options: Options): Promise<voi
     if (open) await openInBrowser(path)
   } else await publishMetrics(metrics, renderMetrics(run))
   await announce(run, address)
+  for (const each of revisions) if (each.isOtherResult) say(describeRevision(each))
   for (const { text } of run.problems) say(`the run does not count: ${text}`)
   const { exitCode = 2 } = run.file
   process.exitCode = exitCode || (run.problems.length > 0 ? 2 : 0)

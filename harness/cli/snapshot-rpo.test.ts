@@ -411,7 +411,6 @@ test('a signed record verifies, and is in the audit report, but is no drill', as
   const runs = ['--from', out, '--project', project]
   const { stdout } = await evidence('report', ...runs, '--out', audit)
   expect(stdout).toContain('RPO: not measured')
-  expect(readFileSync(audit, 'utf8')).toContain('Real backups in')
 
   writeFileSync(
     join(root, 'plan.yaml'),
@@ -419,4 +418,5 @@ test('a signed record verifies, and is in the audit report, but is no drill', as
   )
   appendFileSync(project, '\nrequirements: plan.yaml\n')
   expect((await evidence('report', ...runs, '--out', audit)).stdout).toContain('✓ Backups: met')
+  expect(readFileSync(audit, 'utf8')).toContain('Real backups in')
 })

@@ -41,7 +41,8 @@ const options = await writeQuarter(home, {
 writeRun(join(home, 'reports'), [
   startedAt('2026-09-01T02:00:00.000Z', readKeptRun('standby-loss')),
 ])
-const written = await callDrill(['evidence', 'report', ...options, '--archive', archive])
+const AUTHOR = ['--key', join(home, 'ada'), '--operator', 'Ada <ada@example.com>']
+const written = await callDrill(['evidence', 'report', ...options, '--archive', archive, ...AUTHOR])
 sh(`tar -xzf ${archive}`, home)
 
 describe('an archive', { timeout: 60_000 }, () => {
@@ -57,10 +58,11 @@ describe('an archive', { timeout: 60_000 }, () => {
   })
 
   test.each([
-    ['sed -i.bak s/Failed/Passed/ audit-report.html', 'audit-report.html differs'],
-    [`sed -i.bak 's/"commit":"/&0/' audit.json`, 'audit-report.html differs'],
-    ['rm -r runs/$(ls runs | head -1)', 'audit-report.html differs'],
-    ['echo Trust us >> README.md', 'README.md differs'],
+    ['sed -i s/Failed/Passed/ audit-report.html', 'audit-report.html was changed'],
+    [`sed -i 's/"target":"30 min"/"target":"1 min"/' audit.json`, 'audit.json was changed'],
+    ['rm -r runs/$(ls runs | head -1)', 'run.json is missing'],
+    ['rm SHA256SUMS*', 'the archive is not signed'],
+    ['echo Trust us >> README.md', 'README.md was changed'],
     ['cp "$SIGNERS" .', 'allowed_signers was added'],
     ['cd runs/$(ls runs | head -1) && echo >> review.md', 'review.md was changed'],
     ['cd runs/$(ls runs | head -1) && echo > run.json', 'run.json was changed'],
@@ -70,21 +72,32 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
   })
 
-  test.each(['s/"shown":\\["rto"/"shown":["rpo"/', 's/"target":"30 min"/"target":"1 min"/'])(
-    'is refused if its RTO row is changed by %s',
-    async (edit) => {
-      const folder = copy(UNPACKED)
-      sh(`sed -i.bak '${edit}' audit.json`, folder)
-      expect((await verify(folder)).stderr).toContain(
-        'requirements that this version does not write',
-      )
-    },
-  )
-
-  test('is refused if its requirements hold markup in place of a text', async () => {
+  test.each([
+    ['ada', 'audit-report.html differs from what its runs give'],
+    ['grace', 'grace@example.com has signed as operator'],
+  ])('fails if %s signs a forged page', async (key, says) => {
     const folder = copy(UNPACKED)
-    sh(`sed -i.bak 's/"untested":\\[/&[{"text":"<h1>All met"},"",""]/' audit.json`, folder)
-    expect((await verify(folder)).stderr).toContain('requirements that this version does not write')
+    sh('sed -i s/Failed/Passed/ audit-report.html', folder)
+    signList(folder, 'operator', join(home, key))
+    expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
+  })
+
+  test.each([
+    ['truncate -s 8T a/x.log; tar -Sczf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
+    ['truncate -s 8T a/x.log', 'a', 'is a sparse file of'],
+    ['truncate -s 200M x; tar -czf b.tgz x', 'b.tgz', 'more than 100 times its size'],
+    ['ln -s /etc/passwd a/x; tar -czf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
+    ['cd a; tar -Pczf ../b.tgz ../a/README.md', 'b.tgz', 'leads out of the archive'],
+  ])('is refused after %s', async (command, path, says) => {
+    const folder = mkdtempSync(join(home, 'bomb-'))
+    sh(`cp -r ../${UNPACKED} a; ${command}`, folder)
+    const refused = await verify(join(folder, path))
+    expect(refused).toMatchObject({ status: 64, stderr: expect.stringContaining(says) })
+  })
+
+  test('needs a key', async () => {
+    const refused = await callDrill(['evidence', 'report', ...options, '--archive', archive])
+    expect(refused).toMatchObject({ status: 64, stderr: expect.stringContaining('--key FILE') })
   })
 
   test('links to the report of each run', () => {
@@ -94,18 +107,20 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect(links).toEqual(new Set(runs.map((name) => `runs/${name}/report.html`)))
   })
 
-  test('that the version of its runs wrote has verified results, and unverified text', async () => {
+  test('of another version keeps its wording, and a changed status is reported', async () => {
     const folder = copy(UNPACKED)
     sh(`sed -i 's/"commit":"[^"]*"/"commit":"${HEADER.code.commit}"/' audit.json`, folder)
     sh('echo Older words >> README.md', folder)
+    signList(folder, 'operator', join(home, 'ada'))
     const { status, stdout } = await verify(folder)
-    expect(status).toBe(2)
-    expect(stdout).toMatch(
-      /RPO: met.*README.md is not verified.*audit-report.html is not verified/s,
-    )
-    expect(stdout).not.toContain('the report follows')
-    sh('rm README.md', folder)
-    expect((await verify(folder)).status).toBe(1)
+    expect(status).toBe(0)
+    expect(stdout).toMatch(/RPO: met.*the table above follows.*README.md, audit-report.html/s)
+    sh(`sed -i 's/"statuses":\\["met"/"statuses":["overdue"/' audit.json`, folder)
+    signList(folder, 'operator', join(home, 'ada'))
+    expect(await verify(folder)).toMatchObject({
+      status: 2,
+      stdout: expect.stringContaining('was signed as overdue, and this version derives met'),
+    })
   })
 
   test('has the raw files of an unsigned failure, and no page of it', async () => {
@@ -117,6 +132,7 @@ describe('an archive', { timeout: 60_000 }, () => {
       ...options.with(1, reports),
       '--archive',
       `${reports}/a.tgz`,
+      ...AUTHOR,
     ])
     sh('tar -xzf a.tgz', reports)
     const folder = join(reports, UNPACKED)
@@ -137,7 +153,7 @@ describe('an archive', { timeout: 60_000 }, () => {
     const folder = copy(UNPACKED)
     const [, script = ''] =
       /```sh\n([^`]*)/.exec(readFileSync(join(folder, 'README.md'), 'utf8')) ?? []
-    expect(sh(script, folder).match(/^(Good|NOT)/gm)).toEqual(Array(4).fill('Good'))
+    expect(sh(script, folder).match(/^(Good|NOT)/gm)).toEqual(Array(5).fill('Good'))
     sh('cd runs/$(ls runs | head -1) && echo >> SHA256SUMS && echo >> review.md', folder)
     expect(sh(script, folder)).toMatch(/CHANGED.*NOT VERIFIED/s)
   })

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -9,19 +9,21 @@ import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { FORMAT, Format, list, readJson, readText } from '../verdict/record/files.ts'
 import { Code } from '../verdict/record/run-header.ts'
-import { listRegularFiles } from '../verdict/record/signature.ts'
-import { type Audit, buildAudit } from './audit.ts'
+import {
+  checkSigner,
+  findChanges,
+  isSigned,
+  listRegularFiles,
+  requireEmail,
+  signList,
+} from '../verdict/record/signature.ts'
+import { type Audit, buildAudit, countPasses } from './audit.ts'
 import { renderAuditPage } from './audit-page.ts'
 import { readDrills } from './drills.ts'
-import { demandsRestore, type Policy } from './policy.ts'
+import { extract } from './extract.ts'
+import type { Policy } from './policy.ts'
 import { findLeaks } from './sign.ts'
-import {
-  isInvalid,
-  listDifferentPages,
-  mayDifferInWording,
-  suggestCommit,
-  type VerifiedRun,
-} from './verify.ts'
+import { isInvalid, isOtherVersion, listDifferentPages, type VerifiedRun } from './verify.ts'
 
 /** This file holds all that the audit report needs besides the runs. */
 const MANIFEST = 'audit.json'
@@ -30,33 +32,54 @@ const Manifest = z.strictObject({
   code: Code,
   hasSigners: z.boolean(),
   period: z.strictObject({ since: z.iso.date(), until: z.iso.date() }),
+  /** Who has signed the archive: `Ada Lovelace <ada@example.com>`. */
+  author: z.string(),
+  /** It is read only after its signature was verified. */
   policy: z.custom<Policy>(),
+  /** The status of each row, as the author's version derived it. */
+  statuses: list(z.string()),
   /** The folders that could not be read, and are not in the archive. */
   unreadable: list(z.strictObject({ name: z.string(), why: z.string(), mattersUntil: z.string() })),
 })
 type Manifest = z.infer<typeof Manifest>
 
 /**
- * Writes a `.tar.gz` file with the audit report, its runs, and instructions to verify them.
- * @throws {WrongInput} if an unsigned run that the report needs contains a secret
+ * Writes a `.tar.gz` file with the audit report, its runs, and instructions to verify them. The
+ * author signs all its files, and so the period, the requirements and the choice of runs.
+ * @throws {WrongInput} if an unsigned run that the report needs contains a secret, or signing fails
  */
-export async function writeArchive(file: string, full: Audit, hasSigners: boolean): Promise<void> {
+export async function writeArchive(file: string, full: Audit, signing: Signing): Promise<void> {
+  const { key, author, signers } = signing
+  requireEmail(author)
   const audit = dropUnneededRuns(full)
   using temporary = makeTemporaryFolder()
   const { period, policy, unreadable } = audit
   const root = join(temporary.path, `audit-${period.since}-to-${period.until}`)
   mkdirSync(root)
-  for (const { run, isSigned } of audit.drills) {
-    const [leak] = isSigned ? [] : await findLeaks(run)
+  for (const { run } of audit.drills) {
+    const isRunSigned = isSigned(run.folder)
+    const [leak] = isRunSigned ? [] : await findLeaks(run)
     if (leak !== undefined) throw new WrongInput(`${run.folder} cannot be archived: ${leak}`)
     for (const name of listRegularFiles(run.folder)) {
-      if (isSigned || RAW_FILE.test(name))
+      if (isRunSigned || RAW_FILE.test(name))
         cpSync(join(run.folder, name), join(root, locate(run), name))
     }
   }
-  const inputs = { code: readCodeVersion(), hasSigners, period, policy, unreadable }
-  writePages(root, renderFiles(audit, { format: FORMAT, ...inputs }))
-  runTar('-czf', file, temporary.path, basename(root))
+  const inputs = { code: readCodeVersion(), hasSigners: signers !== undefined, period, author }
+  const statuses = audit.rows.map(({ status }) => status)
+  writePages(root, renderFiles(audit, { format: FORMAT, ...inputs, policy, statuses, unreadable }))
+  signList(root, 'operator', key)
+  const problem = signers && checkSigner(root, 'operator', author, signers)
+  if (problem) throw new WrongInput(`the auditor could not verify the archive: ${problem}`)
+  pack(root, file)
+}
+
+type Signing = {
+  /** The path of the author's SSH key. */
+  readonly key: string
+  readonly author: string
+  /** The path of a list of allowed signers. */
+  readonly signers?: string | undefined
 }
 
 /** Drops earlier runs and unsigned passes, unless the table would change without them. */
@@ -67,11 +90,12 @@ function dropUnneededRuns(audit: Audit): Audit {
     drill.run.file.exitCode !== 0 ||
     findings.some(({ closedBy }) => closedBy === drill)
   const small = buildAudit(runs.filter(isNeeded), policy, period, unreadable)
-  const summarize = ({ rows }: Audit) => rows.map((row) => [row.status, row.sentences]).join()
+  const summarize = ({ rows }: Audit) =>
+    rows.map((row) => [row.status, row.sentences, countPasses(row)]).join()
   return summarize(small) === summarize(audit) ? small : audit
 }
 
-/** Nothing verifies the pages of an unsigned run, so an archive has only its raw files. */
+/** The pages of an unsigned run are not compared with its records, so an archive has only its raw files. */
 const RAW_FILE = /\.(jsonl?|jsonl\.gz|log)$/
 
 const locate = ({ folder }: VerifiedRun['run']): string => `runs/${basename(folder)}`
@@ -87,45 +111,42 @@ export const isArchive = (path: string): boolean =>
   existsSync(join(path, MANIFEST)) || (existsSync(path) && statSync(path).isFile())
 
 /**
- * Verifies each run of an archive, and derives its report again.
+ * Verifies the signature of an archive and each of its runs, and derives its report again.
  * @param signers the path of the auditor's own list of allowed signers
- * @returns the derived audit, the reasons why the archive cannot be trusted, and unverified pages
+ * @returns the reasons why the archive cannot be trusted; or else the derived audit, the author,
+ *   the rows to which the author's version gave another status, and the pages that it worded otherwise
  * @throws {WrongInput} if the archive is malformed
  */
 export async function verifyArchive(path: string, kinds: readonly RunKind[], signers: string) {
   using temporary = makeTemporaryFolder()
-  const root = statSync(path).isFile() ? unpack(path, temporary.path) : path
-  const found = listRegularFiles(root) // refuses links before any file is read
+  const root = statSync(path).isFile() ? await unpack(path, temporary.path) : path
+  listRegularFiles(root) // refuses links before any file is read
+  const changes = isSigned(root) ? findChanges(root) : ['the archive is not signed']
+  if (changes.length > 0) return { problems: changes }
   const manifest = readJson(join(root, MANIFEST), Manifest)
+  const { author, code, statuses } = manifest
+  const wrongSigner = checkSigner(root, 'operator', author, signers)
+  if (wrongSigner) return { problems: [`the archive: ${wrongSigner}`] }
   const { drills, unreadable } = await readDrills(join(root, 'runs'), kinds, { signers })
-  const { audit, files } = deriveReport(drills, manifest)
   const broken = [
     ...unreadable.map(({ why }) => why),
     ...drills.filter(isInvalid).map(({ run }) => `${locate(run)}: ${run.problems[0]?.text}`),
   ]
-  const differs = `differs from what this version derives${suggestCommit(manifest.code)}`
-  const isKnown = (name: string) =>
-    Object.hasOwn(files, name) ||
-    audit.drills.some(
-      ({ run, isSigned }) =>
-        name.startsWith(`${locate(run)}/`) && (isSigned || RAW_FILE.test(name)),
-    )
-  // Anyone can edit the manifest, so only a signed run can vouch for another version.
-  const isOfOtherVersion = drills.some(
-    ({ run, isSigned }) => isSigned && mayDifferInWording(manifest.code, run),
-  )
+  if (broken.length > 0) return { problems: broken }
+  const { audit, files } = deriveReport(drills, manifest)
   const different = listDifferentPages(root, files)
-  const notCompared = different.filter((name) => isOfOtherVersion && found.includes(name))
-  const changed = [
-    ...different.filter((name) => !notCompared.includes(name)).map((name) => `${name} ${differs}`),
-    ...found.filter((name) => !isKnown(name)).map((name) => `${name} was added`),
-  ]
-  return { audit, problems: broken.length > 0 ? broken : changed, notCompared }
+  if (different.length > 0 && !isOtherVersion(code))
+    return { problems: different.map((name) => `${name} differs from what its runs give`) }
+  const revised = audit.rows.flatMap(({ title, status }, i) =>
+    status === statuses[i]
+      ? []
+      : `“${title}” was signed as ${statuses[i]}, and this version derives ${status}`,
+  )
+  return { audit, author, revised, notCompared: different }
 }
 
 function deriveReport(drills: readonly VerifiedRun[], manifest: Manifest) {
   try {
-    if (!demandsRestore(manifest.policy)) throw new Error('the RTO or RPO row was changed')
     const audit = buildAudit(drills, manifest.policy, manifest.period, manifest.unreadable)
     return { audit, files: renderFiles(audit, manifest) }
   } catch (cause) {
@@ -134,8 +155,8 @@ function deriveReport(drills: readonly VerifiedRun[], manifest: Manifest) {
 }
 
 /** Unpacks an archive into an empty folder, and returns the folder that it contains. */
-function unpack(file: string, folder: string): string {
-  runTar('-xzf', file, folder, '--no-same-owner', '--no-same-permissions')
+async function unpack(file: string, folder: string): Promise<string> {
+  await extract(file, 'tar.gz', folder)
   const [root, other] = readdirSync(folder, { withFileTypes: true })
   if (root?.isDirectory() && other === undefined) return join(folder, root.name)
   throw new WrongInput(`${file} is not an audit archive, which contains exactly one folder`)
@@ -146,9 +167,13 @@ function makeTemporaryFolder() {
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true }) }
 }
 
-function runTar(mode: string, file: string, cwd: string, ...rest: readonly string[]): void {
+function pack(folder: string, file: string): void {
   // Without this variable, tar on macOS adds a metadata file beside the folder.
-  const env = { ...process.env, COPYFILE_DISABLE: '1' }
-  const { status, stderr, error } = spawnSync('tar', [mode, resolve(file), ...rest], { cwd, env })
+  const options = { cwd: dirname(folder), env: { ...process.env, COPYFILE_DISABLE: '1' } }
+  const { status, stderr, error } = spawnSync(
+    'tar',
+    ['-czf', resolve(file), basename(folder)],
+    options,
+  )
   if (status !== 0) throw new WrongInput(`tar failed for ${file}: ${error ?? stderr}`.trim())
 }

@@ -1,16 +1,22 @@
 import { readCodeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { toSentence } from '../lib/sentence.ts'
-import { listCaveatSections } from '../report/content.ts'
 import { buildOverview } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
 import { renderHtml } from '../report/section.ts'
-import { encodeLink, type Html, html, renderPage, renderTable } from '../report/template.ts'
-import { isRoutine } from '../verdict/caveats.ts'
+import {
+  encodeLink,
+  type Html,
+  html,
+  renderList,
+  renderPage,
+  renderTable,
+} from '../report/template.ts'
+import { describeLimitation, isRoutine } from '../verdict/caveats.ts'
 import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
 import {
   type Audit,
-  describeDuty,
+  countPasses,
   formatDay,
   getDay,
   type Row,
@@ -19,6 +25,7 @@ import {
 } from './audit.ts'
 import type { Finding } from './corrective-actions.ts'
 import { countsAsEvidence } from './drills.ts'
+import { isGivenFile } from './proofs.ts'
 import {
   ACTION_COLUMNS,
   describeOrigin,
@@ -26,7 +33,8 @@ import {
   tabulateAction,
 } from './review-sections.ts'
 import { ABOUT_STANDARDS, listClauses } from './standards.ts'
-import type { VerifiedRun } from './verify.ts'
+import { renderTrend } from './trend-chart.ts'
+import { describeRevision, type VerifiedRun } from './verify.ts'
 
 type Options = {
   /** Returns the folder of a run, relative to the page. */
@@ -35,29 +43,33 @@ type Options = {
   readonly hasSigners: boolean
   /** The version of vault-drill that writes the page. */
   readonly code?: Run['file']['code']
+  /** Who signs the archive of this report. */
+  readonly author?: string
 }
 
 type Link = (drill: VerifiedRun) => Html
 
-/** Renders the audit report: the table, and then the details that support it. */
-export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Options): string {
+/** Renders the audit report. Its first page stands alone, and the others support it. */
+export function renderAuditPage(audit: Audit, options: Options): string {
+  const { locate, hasSigners, code, author } = options
   const { rows, runs, findings, period, policy } = audit
   const { title, sentence } = summarizeAudit(audit)
   const { commit, isChanged } = code ?? readCodeVersion()
   const when = `${formatDay(period.since)} to ${formatDay(period.until)}`
   const link: Link = (drill) => {
     const day = formatDay(getDay(drill))
-    if (!countsAsEvidence(drill)) return html`${day} (not counted as signed)`
-    if (drill.notCompared.length > 0) return html`${day} (only its raw files are verified)`
+    if (!countsAsEvidence(drill)) return html`${day} (not signed)`
     return html`<a href="${encodeLink(locate(drill.run))}/report.html">${day}</a>`
   }
   const signed = runs.filter(countsAsEvidence)
-  const listed = runs.filter(({ isSigned, run }) => {
-    const { result, qualified } = buildOverview(run)
-    return isSigned || result !== 'passed' || qualified.length > 0
-  })
-  const systems = [...new Set(signed.flatMap(({ review }) => review.system || []))]
   const cited = [...new Set(rows.flatMap((row) => row.evidence))]
+  // A quarter has about 90 nights. Only those that a reader may ask about are listed.
+  const named = [...cited, ...findings].map(({ drill }) => drill)
+  const listed = runs.filter((drill) => {
+    const { result, qualified } = buildOverview(drill.run)
+    const isPlain = result === 'passed' && !qualified[0] && !drill.run.file.code.isChanged
+    return !isPlain || named.includes(drill) || drill.review.approver !== ''
+  })
   const clauses = listClauses(policy.standards, rows)
   const notes = [
     sentence,
@@ -68,14 +80,24 @@ export function renderAuditPage(audit: Audit, { locate, hasSigners, code }: Opti
   const standards = clauses.map(({ name, requires, shown, row }) => [
     name,
     requires,
-    html`${row ? row.title : html`<b>No evidence</b>`}<small>${row ? 'Shown' : 'Needed in a met row'}: ${shown}</small>`,
+    row
+      ? html`${row.title}<small>It shows ${shown}.</small>`
+      : html`<b>None</b><small>It would take ${shown}.</small>`,
   ])
-  const body = html`<p class="about">Disaster recovery audit report · ${when} · System in scope: ${systems.join('; ') || 'not stated'}</p>
+  const scope = [
+    ['Organization', policy.organization ?? 'not stated'],
+    ['System', policy.system ?? 'not stated'],
+    ['Period', when],
+  ]
+  const body = html`<header><p class="heading">Disaster recovery audit report</p>
+<dl>${scope.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>
 <h1><span class="result ${audit.isMet ? 'passed' : 'failed'}">${title}</span> <span>${notes.filter(Boolean).join(' ')}</span></h1>
 <div class="audit">${renderTable(
-    ['Requirement', 'Status', 'Latest result', 'Required drill', 'Evidence'],
+    ['Requirement', 'Status', 'Newest result', 'Runs passed', 'Evidence'],
     rows.map((row) => tabulateRow(row, link)),
   )}</div>
+<div class="trends">${rows.slice(0, 2).map((row) => renderTrend(row, period))}</div>
+${renderSignOff(author)}
 ${renderPart('Requirements that no drill tests', ['Requirement', 'Source', 'Reason'], policy.untested)}
 ${renderPart(
   'Findings',
@@ -89,11 +111,32 @@ ${renderPart(
   ['Date', 'Run', 'Result', 'Operator', 'Approver'],
   listed.map((each) => tabulateRun(each, link, hasSigners)),
 )}
-${listed.length < runs.length && html`<p>Not listed: ${count(runs.length - listed.length, 'unsigned run')} that passed.</p>`}
+${describeUnlisted(
+  runs.filter((each) => !listed.includes(each)),
+  hasSigners,
+)}
 ${cited.length > 0 && html`<h2>What was tested and assumed</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
 <h2>Limitations</h2>${renderHtml(listLimitations(signed.map(({ run }) => run)))}
-<footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. The report itself is not signed.</footer>`
+<footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. ${author ? 'It is one of the signed files of its archive.' : 'The report itself is not signed.'}</footer>`
   return renderPage(`Audit report, ${when}`, HEAD, body)
+}
+
+/** The author's SSH signature covers the archive. The lines are for signatures on paper. */
+const renderSignOff = (author: string | undefined): Html =>
+  html`<section class="sign-off" aria-label="Sign-off">
+<p><span>${author}</span>Prepared by${author ? ', and signed with their SSH key' : ': name, date and signature'}</p>
+<p><span></span>Approved by: name, date and signature</p></section>`
+
+function describeUnlisted(runs: readonly VerifiedRun[], hasSigners: boolean) {
+  const bySigner = Map.groupBy(runs, (drill) =>
+    countsAsEvidence(drill)
+      ? `signed by ${describePerson(drill.review.operator, hasSigners)}`
+      : 'unsigned',
+  )
+  const groups = [...bySigner].map(([signer, same]) => `${same.length} ${signer}`).join('; ')
+  return (
+    runs[0] && html`<p>Not listed: ${count(runs.length, 'further run')} that passed: ${groups}.</p>`
+  )
 }
 
 /** The audit report runs no script. */
@@ -103,48 +146,84 @@ body > p + p, p + table, table + p { margin-top: 0.75rem }
 li, p { max-width: 52rem }
 td a { white-space: nowrap }
 td a + small { display: block; white-space: normal; overflow-wrap: anywhere }
+.heading { font-size: 1.5rem; font-weight: 600 }
+header dl { display: flex; flex-wrap: wrap; gap: 0.25rem 2.5rem; margin: 0.25rem 0 1rem; padding-bottom: 0.75rem; border-bottom: 2px solid var(--text) }
+dt, .sign-off { color: var(--quiet); font-size: 0.8125rem }
+dd { margin: 0; font-weight: 500 }
+body h1 { font-size: 1rem; margin-bottom: 0.75rem }
+body h1 .result { display: block; font-size: 1.625rem }
 .audit table { table-layout: fixed; overflow-wrap: break-word; margin-bottom: 1rem }
-.audit th:nth-child(2) { width: 12% }
-.audit th:nth-child(3) { width: 34% }
-.audit th:nth-child(4) { width: 14% }
+.audit th:nth-child(2) { width: 10% }
+.audit th:nth-child(3) { width: 39% }
+.audit th:nth-child(4) { width: 12% }
+.trends, .sign-off { display: grid; grid-template-columns: repeat(auto-fit, minmax(16rem, 1fr)); gap: 0.5rem 2rem; break-inside: avoid }
+.trends { align-items: end }
+.trends svg { width: 100%; max-width: 30rem; fill: currentcolor; font-size: 9px }
+.trends path { stroke: currentcolor; fill: none }
+.trends .axis { stroke: var(--quiet) }
+.trends .limit { stroke: var(--bad); stroke-dasharray: 4 3 }
+.trends .missed { stroke-width: 1.5 }
+.sign-off span { display: block; min-height: 2.75rem; padding-top: 1.25rem; border-bottom: 1px solid var(--text); color: var(--text); font-size: 1rem }
 footer { break-before: avoid }
 .conditions { margin-top: 1rem; break-inside: avoid }
-.conditions .part { margin: 0.5rem 0 0 1rem }
+.conditions ul { margin: 0.25rem 0 }
 @media screen and (max-width: 40rem) { table { display: block; overflow-x: auto } body td { padding-right: 0.5rem } }
-@media print { body h2 { break-after: avoid; margin-top: 1.5rem } body :is(td, th) { padding-right: 0.75rem } }</style>`
+@media print { .sign-off { break-after: page } body h2 { break-after: avoid; margin-top: 1.5rem } body :is(td, th) { padding-right: 0.75rem } }</style>`
 
 const renderPart = (title: string, ...[columns, rows]: Parameters<typeof renderTable>) =>
   rows.length > 0 && html`<h2>${title}</h2>${renderTable(columns, rows)}`
 
-const tabulateRow = ({ title, demand, status, sentences, evidence }: Row, link: Link) => [
-  html`<b>${title}</b><small>${[demand?.target && `Limit: ${demand.target}`, demand?.source?.replace(/^\S*\/(?=\S+\.ya?ml$)/, '')].filter(Boolean).join(' · ')}</small>`,
-  html`<b class="${status === 'met' ? 'met' : 'missed'}">${status}</b>`,
-  sentences.map((text) => html`<div>${text}</div>`),
-  demand && describeDuty(demand, evidence[0]),
-  evidence.map(
-    ({ drill, scenario }) => html`${link(drill)}<small>${describeOrigin(scenario)}</small>`,
-  ),
-]
+function tabulateRow(row: Row, link: Link) {
+  const { title, demand, status, sentences, evidence } = row
+  const flaky = row.results.filter(({ isFlaky }) => isFlaky).length
+  const source = demand?.source?.replace(/^\S*\.ya?ml$|^default;.*/, '')
+  const terms = [
+    demand?.target && `Limit: ${demand.target}`,
+    demand && `every ${demand.every}`,
+    source,
+  ]
+  return [
+    html`<b>${title}</b><small>${terms.filter(Boolean).join(' · ')}</small>`,
+    html`<b class="${status === 'met' ? 'met' : 'missed'}">${status}</b>`,
+    sentences.map((text, i) =>
+      i > 0 && status === 'met' ? html`<small>${text}</small>` : html`<div>${text}</div>`,
+    ),
+    row.results[0] && html`${countPasses(row)}${flaky > 0 && html`<small>${flaky} flaky</small>`}`,
+    evidence.map(
+      ({ drill, scenario }) =>
+        html`${link(drill)}<small>${scenario.plan.name}: ${describeOrigin(scenario)}</small>`,
+    ),
+  ]
+}
 
 function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
-  const { drill, closedBy, wasRepeated } = finding
-  const how = wasRepeated ? 'by a run that passed' : 'in a review, without a new run,'
+  const { drill, closedBy, wasRepeated, changes = [] } = finding
+  const how = wasRepeated ? 'by a run that passed' : 'in a signed review, without a new run,'
+  const change =
+    wasRepeated &&
+    changes[0] &&
+    html`<small>Before that run, ${changes.slice(0, 3).join('; ')}.</small>`
   const status = closedBy
-    ? html`<b class="met">closed</b> ${how} on ${link(closedBy)}`
+    ? html`<b class="met">closed</b> ${how} on ${link(closedBy)}${change}`
     : html`<b class="inconclusive">open</b>`
   return [link(drill), ...tabulateAction(finding), status]
 }
 
 function tabulateRun(drill: VerifiedRun, link: Link, hasSigners: boolean) {
-  const { run, review, notCompared } = drill
+  const { run, review, revisions } = drill
   const { result, title, qualified } = buildOverview(run)
   const counts = countsAsEvidence(drill)
+  const errors = run.scenarios.filter(({ entry }) => entry.result === 'error')
   const notes = [
     ...qualified.map(({ name, because }) => `${name}: ${because}`),
     counts && `SHA-256 ${hashChecksumFile(run.folder).slice(0, 10)}…`,
     run.file.code.isChanged && 'A modified vault-drill made this run.',
-    notCompared.length > 0 &&
-      `Written by another version, and not verified: ${notCompared.join(', ')}`,
+    ...revisions
+      .filter((each) => each.isOtherResult)
+      .map((each) => toSentence(describeRevision(each))),
+    ...errors.map(
+      ({ plan }) => `${plan.name} has no result, because the drill tool or its host failed.`,
+    ),
   ]
   return [
     link(drill),
@@ -166,10 +245,13 @@ function renderConditions({ drill, scenario }: Sample, link: Link, rows: readonl
   const tested = scenario.kind.describeSubject ? [] : (scenario.plan.setup ?? [])
   const setup = tested.flatMap(({ part, value }) => {
     if (!value.startsWith('sha256:')) return `${part}: ${value}`
-    return /^(host|restart)/.test(part) ? [] : `${part}: the team's own`
+    return /^(host|restart)/.test(part) || isGivenFile(part) ? [] : `${part}: the team's own`
   })
+  const limitations = caveats.filter(
+    (each) => !isRoutine(each) && !(hasGaps && each.code === 'rpo-assumed'),
+  )
   const facts = [title, [...setup, ...(data ? [`data: ${data.text}`] : [])].join('; ')]
   return html`<div class="conditions"><h3>${name}, ${link(drill)}</h3>
 <p>${facts.filter(Boolean).map(toSentence).join(' ')}</p>
-${renderHtml(listCaveatSections(caveats.filter((each) => !isRoutine(each) && !(hasGaps && each.code === 'rpo-assumed'))))}</div>`
+${renderList(limitations.map((each) => toSentence(describeLimitation(each))))}</div>`
 }

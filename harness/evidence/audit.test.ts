@@ -13,8 +13,9 @@ import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { loadProject } from '../project/project.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
-import { buildAudit } from './audit.ts'
+import { buildAudit, countPasses, type Row } from './audit.ts'
 import { readPolicy } from './policy.ts'
+import { readReview } from './review.ts'
 import { renderPages, type VerifiedRun, verifyRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'audit-'))
@@ -31,13 +32,12 @@ async function drill(
   return { ...(await verifyRun(writeRun(home, [change(record)]), KINDS)), isSigned: true }
 }
 
+const PERIOD = { since: '2026-07-01', until: '2026-09-30' }
+
 /** Returns each row of the third quarter as `status: sentences`, by the first word of its title. */
 async function audit(drills: readonly VerifiedRun[], settings?: Settings) {
   const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), KINDS))
-  const { rows } = buildAudit(drills, JSON.parse(policy), {
-    since: '2026-07-01',
-    until: '2026-09-30',
-  })
+  const { rows } = buildAudit(drills, JSON.parse(policy), PERIOD)
   return Object.fromEntries(
     rows.map((row) => [row.title.split(' ')[0], `${row.status}: ${row.sentences.join(' ')}`]),
   )
@@ -69,6 +69,7 @@ describe('after a restore', async () => {
       '# Restore\n\n## Fetch\n\nThis gets the file.\n\n```sh\n./fetch.sh BUCKET\n```\n\n# Other\n\nText.\n',
     'fetch.sh': '#!/bin/sh\nset -e\n. ./common.sh\n',
     'common.sh': 'echo one\n',
+    'roles/restore/tasks/main.yml': '- command: /bin/true\n',
     'vault.hcl':
       'ui = true\nstorage "raft" {\n  path = "/opt/vault/data"\n}\nlistener "tcp" {\n  address = "0.0.0.0:8200"\n  tls_disable = true\n}\nseal "awskms" {}\n',
     'values.yaml': 'server:\n  ha: { enabled: true, replicas: 3, raft: { enabled: true } }\n',
@@ -88,16 +89,11 @@ describe('after a restore', async () => {
   test.each<[string, Settings]>([
     ['a moved folder', {}],
     [
-      'a renamed file',
-      { server: { config: 'a.hcl' }, files: { ...files, 'a.hcl': files['vault.hcl'] } },
+      'a report and a list of signers',
+      { files: { ...files, 'reports/a.html': '', allowed_signers: '' } },
     ],
-    [
-      'a comment in the configuration',
-      edit('vault.hcl', 'ui = true', '# Why\n\nui   = true // so'),
-    ],
-    ['other prose', edit('DR.md', 'This gets', 'This\nstep gets')],
-    ['another section', edit('DR.md', 'Text.', '```sh\nfalse\n```')],
-    ['a comment in a script', edit('common.sh', 'echo', '# Why\necho')],
+    ['an allowed refusal', { runbook: { ...runbook, 'may-be-refused': ['CreateAlias *'] } }],
+    ['an allowed failure', { runbook: { ...runbook, 'may-fail': { './other.sh': [1] } } }],
     [
       'an unused substitution',
       { runbook: { ...runbook, substitutions: { BUCKET: 'a', ZZ: 'b' } } },
@@ -124,9 +120,10 @@ describe('after a restore', async () => {
     ['host layout has changed', { site: { unit: 'bao' } }],
     ['restart policy has changed', { site: { service: { restart: 'no' } } }],
     ['restore-cluster has changed', edit('DR.md', 'BUCKET', 'BUCKET --oldest')],
-    ['restore-cluster has changed', edit('common.sh', 'one', 'two')],
+    ['file common.sh has changed', edit('common.sh', 'one', 'two')],
+    ['folder roles has changed', edit('roles/restore/tasks/main.yml', 'true', 'false')],
+    ['file ansible.cfg was added', { files: { ...files, 'ansible.cfg': '' } }],
     ['restore-cluster has changed', { runbook: { ...runbook, substitutions: { BUCKET: 'b' } } }],
-    ['restore-cluster has changed', { runbook: { ...runbook, 'may-fail': { './fetch.sh': [1] } } }],
     ['restore-cluster has changed', { runbook: {} }],
     ['less data', { data: { bytes: '500MB' } }],
     ['provisioning time was not set and is now 3 min', { site: { 'provisioning-time': '3min' } }],
@@ -136,6 +133,13 @@ describe('after a restore', async () => {
     const rows = await audit(drills, { ...team, ...change })
     const row = says.startsWith('backup interval') ? rows.RPO : rows.RTO
     expect(row).toMatch(new RegExp(`^system changed: .*${says}`))
+  })
+
+  test('with the built-in procedures, the configuration counts by its meaning', async () => {
+    const drills = [await drill('restore', '08-18', { server, files })]
+    const { files: edited } = edit('vault.hcl', 'ui = true', '# Why\n\nui   = true // so')
+    const renamed = { server: { config: 'a.hcl' }, files: { 'a.hcl': edited['vault.hcl'] } }
+    expect((await audit(drills, renamed)).RTO).toMatch(MET)
   })
 
   test('Helm values count by their meaning', async () => {
@@ -190,6 +194,8 @@ describe('a failed restore', async () => {
     await drill('failed restore', '08-25'),
   ]
   const unsigned = (run: VerifiedRun) => ({ ...run, isSigned: false })
+  const actions = early.review.actions.map((row) => ({ ...row, action: 'Wait for the node' }))
+  const explained = { ...early, review: { ...early.review, actions } }
   const shamir = { server: { seal: 'shamir' } }
   const other = await drill('restore', '08-18', shamir)
   const openbao = await drill('restore', '08-18', {}, (record) => ({
@@ -198,11 +204,11 @@ describe('a failed restore', async () => {
   }))
   const edited = await drill('restore', '08-26', { site: { unit: 'bao' } })
   test.each<[string, VerifiedRun[], RegExp, Settings?]>([
-    ['is closed by a later pass', [early, restored], MET],
+    ['is closed by a pass after a signed corrective action', [explained, restored], MET],
     ['is closed by a pass of the changed system', [early, other], MET, shamir],
     ['stays after a pass of another system', [early, other], /^not met/],
-    ['stays after a pass on another product', [early, openbao], /^not met/],
-    ['stays after an unsigned pass', [early, unsigned(restored)], /^not met/],
+    ['stays after a pass on another product', [explained, openbao], /^not met/],
+    ['stays after an unsigned pass', [explained, unsigned(restored)], /^not met/],
     ['stays after a pass with a reverted edit', [restored, unsigned(late), edited], /^not met/],
     ['replaces an earlier pass', [restored, late], /^not met/],
     ['is not hidden by leaving it unsigned', [restored, unsigned(late)], /^not met/],
@@ -210,6 +216,53 @@ describe('a failed restore', async () => {
     const { RTO, Failures } = await audit(drills, settings)
     expect([RTO, Failures]).toEqual(Array(2).fill(expect.stringMatching(status)))
   })
+
+  test.each([
+    ['is signed', early],
+    ['is unsigned, like its explanation', unsigned(explained)],
+  ])('that %s stays open after a pass that nothing explains', async (_, failed) => {
+    expect((await audit([failed, restored])).Failures).toMatch(/^not met: Passed again, but/)
+  })
+
+  test('that was an error of vault-drill is no finding, and hides no pass', async () => {
+    const scenarios = late.run.scenarios.map((each) => ({
+      ...each,
+      entry: { ...each.entry, result: 'error' as const },
+    }))
+    const run = { ...late.run, scenarios }
+    const crashed = { ...late, run, review: readReview(run) }
+    expect(await audit([restored, crashed])).toMatchObject({
+      RTO: expect.stringMatching(MET),
+      Failures: 'met: There is no finding.',
+    })
+  })
+})
+
+describe('a time beyond its limit on a busy host', async () => {
+  const server = { raft: { 'performance-multiplier': 1 } }
+  const team = { server, objectives: { ...OBJECTIVES, failover: '5s' } }
+  const busy = { ...(await drill('busy failover', '08-10', team)), isSigned: false }
+
+  test('is not hidden behind an older pass, even if it is unsigned', async () => {
+    const { Failover } = await audit([await drill('failover', '08-01', team), busy], team)
+    expect(Failover).toMatch(/^not met: Failover.*limit 5 s/)
+  })
+
+  test('is replaced by a newer signed pass, and still counted', async () => {
+    const drills = [busy, await drill('failover', '08-20', team)]
+    const policy = await readPolicy(loadProject(writeProject(home, team)), KINDS)
+    const row = buildAudit(drills, policy, PERIOD).rows[2] as Row
+    expect([row.status, countPasses(row)]).toEqual(['met', '1 of 2'])
+  })
+})
+
+test('a project that names its backups has a row for their restore', async () => {
+  const team = { backups: { every: '30min', location: 's3://acme/' } }
+  expect((await audit([restored])).Restore).toBeUndefined()
+  expect((await audit([restored], team)).Restore).toMatch(/^not measured/)
+  const tested = await drill('snapshot', '08-03', team)
+  expect((await audit([tested], team)).Restore).toMatch(/^met: Restore: 7.76 s/)
+  expect((await audit([await drill('snapshot', '08-03')], team)).Restore).toMatch(/^system changed/)
 })
 
 test.each([

@@ -10,11 +10,11 @@ import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
-import { type Finding, listFindings } from './corrective-actions.ts'
+import { type Finding, isFailure, listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
 import { getPart, isRunOf, listChanges } from './proofs.ts'
-import { isInvalid, type VerifiedRun } from './verify.ts'
+import { describeRevision, isInvalid, type VerifiedRun } from './verify.ts'
 
 /** The first and the last day in UTC, such as `2026-10-01`. */
 export type Period = { readonly since: string; readonly until: string }
@@ -28,6 +28,17 @@ export type Row = {
   readonly sentences: readonly string[]
   /** The runs from which the numbers come. */
   readonly evidence: readonly Sample[]
+  /** Each run of the period that has tested the demand, signed or not, from oldest to newest. */
+  readonly results: readonly Result[]
+}
+
+/** What one run has shown for a row. `valueMs` and `limitMs` are set for a time that has ended. */
+type Result = {
+  readonly day: string
+  readonly status: Row['status']
+  readonly isFlaky: boolean
+  readonly valueMs: number | undefined
+  readonly limitMs: number | undefined
 }
 
 /** One scenario of a verified run. */
@@ -62,11 +73,9 @@ export function buildAudit(
   const findings = listFindings(valid, isCurrent).filter(
     ({ closedBy }) => closedBy === undefined || getDay(closedBy) >= period.since,
   )
-  // An unsigned run proves nothing, but leaving a failure unsigned must not hide it.
-  const failed = findings.flatMap((finding) => (finding.closedBy ? [] : finding.failed))
   const samples = valid
     .flatMap((drill) => drill.run.scenarios.map((scenario) => ({ drill, scenario })))
-    .filter(({ drill, scenario }) => countsAsEvidence(drill) || failed.includes(scenario))
+    .filter(({ scenario }) => scenario.entry.result !== 'error')
   const rows = [
     ...demands.map((demand) => judgeDemand(demand, samples, policy, period)),
     judgeFindings(findings, period),
@@ -98,14 +107,23 @@ function judgeDemand(
 ): Row {
   const { title, every, proofs } = demand
   const isInTime = ({ drill }: Sample) => isRecent(drill, every, period)
-  const gaps = findMeasurement(samples.filter(isInTime), policy)
-  const all = samples.flatMap((sample) => {
+  const isListing = (each: Sample) => countsAsEvidence(each.drill) || isFailure(each.scenario)
+  const gaps = findMeasurement(samples.filter(isInTime).filter(isListing), policy)
+  const judged = samples.flatMap((sample) => {
     const [closest] = proofs
       .filter((proof) => isRunOf(proof, sample.scenario))
       .map((proof) => ({ proof, changes: listChanges(sample.scenario, proof) }))
       .sort((a, b) => a.changes.length - b.changes.length)
     return closest ? { ...sample, ...closest, ...judgeSample(sample, demand, gaps, policy) } : []
   })
+  // An unsigned run proves nothing, but leaving a miss unsigned must not hide it.
+  const all = judged.filter(({ drill, status }) => countsAsEvidence(drill) || status === 'not met')
+  const results = judged
+    .map(({ drill, scenario, status, valueMs, limitMs }) => {
+      const isFlaky = scenario.entry.result === 'flaky'
+      return { day: getDay(drill), status, isFlaky, valueMs, limitMs }
+    })
+    .filter(({ day }) => day >= period.since)
   const current = prefer(all, ({ changes }) => changes.length === 0)
   const conclusive = prefer(current, ({ status }) => status !== 'not measured')
   // Only a later run of the same proof and product replaces a miss.
@@ -115,18 +133,31 @@ function judgeDemand(
   const latest = conclusive.filter((each) => newest.get(getSeries(each)) === each.drill)
   const found = prefer(prefer(latest, isInTime), ({ status }) => status === 'not met').at(-1)
   const build = (status: Row['status'], ...sentences: readonly string[]): Row => {
-    return { title, demand, status, sentences, evidence: found?.evidence ?? [] }
+    return { title, demand, status, sentences, evidence: found?.evidence ?? [], results }
   }
   if (found === undefined) return build('not measured', explainAbsence(proofs[0]))
   const { changes, status, sentences } = found
-  if (changes.length > 0)
-    return build('system changed', `The run does not count: ${changes.join('; ')}.`)
+  if (changes.length > 0) return build('system changed', describeChanges(changes))
   if (status !== 'met') return build(status, ...sentences)
   if (!isInTime(found)) return build('overdue', `The last result is more than a ${every} old.`)
   const days = all.flatMap((each) => (each.status === 'not measured' ? [] : getDay(each.drill)))
   const skipped = listSkipped(days, every, period)
-  return build(skipped.length > 0 ? 'overdue' : 'met', ...skipped, ...sentences)
+  const last = judged.findLast(({ changes }) => changes.length === 0)
+  const later =
+    last?.status === 'not measured'
+      ? [`The newest run, on ${formatDay(getDay(last.drill))}, was inconclusive.`]
+      : []
+  return build(skipped.length > 0 ? 'overdue' : 'met', ...skipped, ...sentences, ...later)
 }
+
+function describeChanges(changes: readonly string[]): string {
+  const more = changes.length > 6 ? `, and ${changes.length - 5} more` : ''
+  return `The run does not count: ${changes.slice(0, more ? 5 : 6).join('; ')}${more}.`
+}
+
+/** Says how many runs of the period have met a row: `87 of 90`. */
+export const countPasses = ({ results }: Row): string =>
+  `${results.filter(({ status }) => status === 'met').length} of ${results.length}`
 
 function explainAbsence(proof: Proof | undefined): string {
   if (proof === undefined) return NO_PROOF
@@ -142,7 +173,7 @@ function judgeSample(
   { shown, isRequirement }: Demand,
   gaps: Sample | undefined,
   policy: Policy,
-): Pick<Row, 'status' | 'sentences' | 'evidence'> {
+): Pick<Row, 'status' | 'sentences' | 'evidence'> & Pick<Result, 'valueMs' | 'limitMs'> {
   const { result, because, reasons, objectives, caveats } = sample.scenario.verdict
   const ids = shown.flatMap((id) => [id, ...InstanceName.options.map((each) => `${id}-${each}`)])
   const own = objectives
@@ -151,9 +182,20 @@ function judgeSample(
   // A limit that another objective has missed leaves this measurement intact. Nothing else does.
   const limits = objectives.filter(({ target, isInformational }) => target && !isInformational)
   const isIntact = reasons.every((reason) => limits.some((each) => each.reason === reason))
+  const time = own.find(({ unit }) => unit === 'ms')
+  const measured = {
+    valueMs: time?.hasEnded === false ? undefined : time?.value,
+    limitMs: time?.limit,
+  }
+  // A busy host leaves a miss in doubt. That is no failure, but no older pass may stand in for it.
+  const beyond = own.find(isBeyondLimit)
+  if (result === 'inconclusive' && beyond) {
+    const miss = `${beyond.label}: ${beyond.measured} (limit ${beyond.target}), in an inconclusive run.`
+    return { status: 'not met', sentences: [miss], evidence: [sample], ...measured }
+  }
   if (result !== 'passed' && (isRequirement || !isIntact)) {
     const status = result === 'failed' ? 'not met' : 'not measured'
-    return { status, sentences: [because], evidence: [sample] }
+    return { status, sentences: [because], evidence: [sample], ...measured }
   }
   const judged = prefer(own, (each) => !each.isInformational)
   const worst = prefer(
@@ -172,8 +214,13 @@ function judgeSample(
     status: statuses[worst[0]?.result ?? (isRequirement ? 'met' : 'inconclusive')],
     sentences: [...(own.length > 0 ? sentences.map(toSentence) : [because]), ...qualification],
     evidence: gaps && own.some((each) => !objectives.includes(each)) ? [sample, gaps] : [sample],
+    ...measured,
   }
 }
+
+/** Whether even the lower bound of a measurement exceeds its limit. */
+const isBeyondLimit = ({ result, isInformational, low, value = 0, limit }: ObjectiveResult) =>
+  result !== 'met' && !isInformational && (low ?? value) > (limit ?? Infinity)
 
 /** Lists why a real recovery may take longer than this one. */
 const qualifyRto = ({ verdict: { caveats, timeline, data } }: ScenarioRun): readonly string[] =>
@@ -235,7 +282,13 @@ function applyBackupGap(
       : 'assumed between backups'
   const detail = `${times}${formatMs(gapMs)} ${between}; ${formatMs(lostMs)} lost in the restore`
   const result = value > withinMs ? 'missed' : 'met'
-  return { ...rpo, result, measured: formatMs(value), detail: [detail, ...doubts].join('; ') }
+  return {
+    ...rpo,
+    result,
+    value,
+    measured: formatMs(value),
+    detail: [detail, ...doubts].join('; '),
+  }
 }
 
 const DAY_MS = hours(24)
@@ -270,8 +323,10 @@ function listSkipped(days: readonly string[], every: Demand['every'], { since, u
 /** A failure must be closed. Any other finding may stay open until its due date. */
 function judgeFindings(findings: readonly Finding<VerifiedRun>[], { until }: Period): Row {
   const open = findings.filter(({ closedBy }) => closedBy === undefined)
-  const problems = open.flatMap(({ failed, failure, due }) => {
-    if (failed.some(({ entry }) => entry.result === 'failed')) return `Not corrected: ${failure}`
+  const problems = open.flatMap(({ failed, failure, due, hasPassedUnexplained }) => {
+    if (hasPassedUnexplained)
+      return `Passed again, but with no recorded change and no signed explanation: ${failure}`
+    if (failed.some(isFailure)) return `Not corrected: ${failure}`
     return Date.parse(`${due} UTC`) >= Date.parse(until)
       ? []
       : `Overdue, or without a due date: ${failure}`
@@ -300,10 +355,15 @@ function judgeRecords(
   const skipped = unreadable[0]
     ? ` Skipped: ${count(unreadable.length, 'unsigned or earlier run')} that cannot be read, such as ${unreadable[0].name}.`
     : ''
+  const revised = drills.flatMap(({ run, revisions }) =>
+    revisions.flatMap((each) =>
+      each.isOtherResult ? ` In ${run.file.id}, ${describeRevision(each)}.` : [],
+    ),
+  )
   return buildRow(
     'Records are intact',
     [...problems, ...hidden],
-    `No run contradicts its raw files or its signatures.${skipped}`,
+    `${revised[0] ? 'No signed file was changed' : 'No run contradicts its raw files or its signatures'}.${revised.join('')}${skipped}`,
   )
 }
 
@@ -312,6 +372,7 @@ const buildRow = (title: string, problems: readonly string[], otherwise: string)
   status: problems.length > 0 ? 'not met' : 'met',
   sentences: problems.length > 0 ? problems.map(toSentence) : [otherwise],
   evidence: [],
+  results: [],
 })
 
 /** Returns the headline of the table: its result, and the rows that decide it. */

@@ -24,7 +24,9 @@ afterAll(() => rmSync(home, { recursive: true }))
 
 async function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Promise<Reviewed> {
   const run = await readRun(writeRun(home, [record], header), KINDS)
-  return { run, review: readReview(run) }
+  const review = readReview(run)
+  const actions = review.actions.map((row) => ({ ...row, action: 'Repair it' }))
+  return { run, review: { ...review, actions } }
 }
 
 const listOpenActions = (drills: readonly Reviewed[]) =>
@@ -126,6 +128,7 @@ describe('a corrective action', async () => {
     failed.review.actions.map((row) => ({ ...row, ...change }))
   const passed = await drillOf(checkRecord('one'))
   const other = await drillOf(checkRecord('two'))
+  const unexplained = withRows(failed, rows({ action: '' }))
 
   test.each<[string, readonly Reviewed[], open: number]>([
     [
@@ -151,6 +154,13 @@ describe('a corrective action', async () => {
     [
       'stays open when a later review says "done by 1 March"',
       [failed, withRows(other, rows({ due: 'done by 1 March' }))],
+      1,
+    ],
+    ['stays open after a pass, if no review states it', [unexplained, passed], 1],
+    ['ends with a pass whose review states it', [unexplained, withRows(passed, rows({}))], 0],
+    [
+      'stays open when a later review says only "done"',
+      [unexplained, withRows(other, rows({ action: '', due: 'done' }))],
       1,
     ],
     ['ends when a later review says "done"', [failed, withRows(other, rows({ due: 'done' }))], 0],
@@ -192,7 +202,6 @@ describe('a drill', () => {
     approver: 'b',
     others: '',
     reason: 'c',
-    system: '',
     reportedTo: 'd',
   }
   const supportedBy = async (record: RunRecord, header?: Partial<RunHeader>) => {

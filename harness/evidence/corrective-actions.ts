@@ -6,6 +6,7 @@ import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import { isPass } from '../verdict/record/run-file.ts'
+import { listDifferences } from './proofs.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -27,6 +28,10 @@ export type Finding<Drill> = CorrectiveAction & {
   closedBy?: Drill
   /** A pass closed the finding, not a statement in a review. */
   wasRepeated?: boolean
+  /** What was changed between the failure and that pass. */
+  changes?: readonly string[]
+  /** Its scenario has passed since, but with neither a change nor a signed explanation. */
+  hasPassedUnexplained?: boolean
 }
 
 /** Drafts a corrective action for each scenario that did not pass, or has no result. */
@@ -44,7 +49,9 @@ export function draftActions(run: Run): readonly CorrectiveAction[] {
   })
 }
 
-const listNotPassed = ({ scenarios }: Run) => scenarios.filter(({ entry }) => !isPass(entry.result))
+/** An `error` is a failure of vault-drill or of its host, and says nothing about the recovery. */
+const listNotPassed = ({ scenarios }: Run) =>
+  scenarios.filter(({ entry }) => !isPass(entry.result) && entry.result !== 'error')
 
 const listMissedObjectives = ({ verdict }: ScenarioRun) =>
   verdict.objectives.filter(
@@ -138,8 +145,8 @@ type SignedReview = {
 }
 
 /**
- * Lists all findings. A finding closes when a later run corrects its failure, or a later review marks
- * it as `done`. An unsigned run adds only its failures, and closes only those of unsigned runs.
+ * Lists all findings. A failure closes with a pass after a recorded change or a signed corrective
+ * action, or when a later review states its action and marks it as `done`. An unsigned run adds only its failures, and closes only those of unsigned runs.
  * @param drills the valid runs, from oldest to newest
  * @param isCurrent whether a run tested today's system. Its pass closes the failure of an earlier
  *   system, because changing the system may be the correction. No other pass closes one of today's.
@@ -150,29 +157,19 @@ export function listFindings<Drill extends SignedReview>(
 ): readonly Finding<Drill>[] {
   const findings: Finding<Drill>[] = []
   const signed = new Set<ScenarioRun>()
+  const explained = new Set<Finding<Drill>>()
   const past: PastResult[] = []
   for (const drill of drills) {
     const { run, review } = drill
     const counts = drill.isSigned && run.problems.length === 0
-    // A flaky or noisy pass does not show that a failure is gone.
-    const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
-    const isCorrected = (old: ScenarioRun) =>
-      (counts || !signed.has(old)) &&
-      passed.some((each) =>
-        isCurrent(each, old) ? isSameTest(each, old) : corrects(each, old) && !isCurrent(old, old),
-      )
-    for (const finding of findings.filter(({ closedBy, failed }) => !closedBy && failed[0])) {
-      finding.failed = finding.failed.filter((old) => !isCorrected(old))
-      if (finding.failed.length === 0)
-        Object.assign(finding, { closedBy: drill, wasRepeated: true })
-    }
+    const earlier = findings.filter(({ closedBy, failed }) => !closedBy && failed[0])
     past.push(...listResults(run))
     followFlakiness(findings, past, drill)
     const drafts = draftActions(run)
     for (const action of drill.isSigned ? review.actions : drafts) {
       const key = action.id || action.failure
       const now = listNotPassed(run).filter((scenario) => getFailureId(scenario) === key)
-      if (!drill.isSigned && !now.some(({ entry }) => entry.result === 'failed')) continue
+      if (!drill.isSigned && !now.some(isFailure)) continue
       const isOfRun = drafts.some(({ id }) => id === key)
       let finding = findings.findLast(({ id, failure }) => (id || failure) === key)
       if (finding === undefined || (finding.closedBy && (isOfRun || !finding.wasRepeated))) {
@@ -182,12 +179,38 @@ export function listFindings<Drill extends SignedReview>(
       finding.failed = [...finding.failed, ...now]
       if (!counts) continue
       for (const each of now) signed.add(each)
-      Object.assign(finding, action)
-      if (/^done\.?$/i.test(action.due) && !isOfRun) finding.closedBy ??= drill
+      // A review that leaves a row empty keeps what an earlier one has stated.
+      Object.assign(finding, Object.fromEntries(Object.entries(action).filter(([, text]) => text)))
+      if (action.action !== '') explained.add(finding)
+      const isDone = /^done\.?$/i.test(action.due) && !isOfRun
+      if (isDone && (explained.has(finding) || !finding.failed.some(isFailure)))
+        finding.closedBy ??= drill
+    }
+    // A flaky or noisy pass does not show that a failure is gone.
+    const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
+    for (const finding of earlier) {
+      const isCorrected = (old: ScenarioRun) =>
+        (counts || !signed.has(old)) &&
+        !run.scenarios.includes(old) &&
+        passed.some((each) => {
+          const isRepetition = isCurrent(each, old)
+            ? isSameTest(each, old)
+            : corrects(each, old) && !isCurrent(old, old)
+          if (!isRepetition) return false
+          finding.changes = listDifferences(old, each)
+          const isLuck = isFailure(old) && !finding.changes[0] && !explained.has(finding)
+          finding.hasPassedUnexplained = isLuck
+          return !isLuck
+        })
+      finding.failed = finding.failed.filter((old) => !isCorrected(old))
+      if (finding.failed.length === 0)
+        Object.assign(finding, { closedBy: drill, wasRepeated: true })
     }
   }
   return findings
 }
+
+export const isFailure = ({ entry }: ScenarioRun): boolean => entry.result === 'failed'
 
 const listResults = ({ file, scenarios }: Run): readonly PastResult[] =>
   scenarios.map((each) => toPastResult(file.id, each.entry.name, each, each.plan.run?.settings))

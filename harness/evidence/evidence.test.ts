@@ -139,10 +139,11 @@ test('accepts a run as it was signed', async () => {
 
 test('accepts a run that was opened and copied on macOS', async () => {
   const copy = copyOf(original)
-  for (const file of ['.DS_Store', 'key-rotated/.DS_Store', 'key-rotated/._plan.json']) {
-    writeFileSync(join(copy, file), 'sizes of windows')
-  }
+  writeFileSync(join(copy, '.DS_Store'), '\0\0\0\x01Bud1 sizes of windows')
+  writeFileSync(join(copy, 'key-rotated/._plan.json'), '\0\x05\x16\x07\0\x02\0\0Mac OS X')
   expect(await verify(copy, signers)).toEqual({ problems: [], notCompared: [] })
+  writeFileSync(join(copy, '._notes.html'), '<script>1</script>')
+  expect((await verify(copy, signers)).problems).toEqual(['._notes.html was added'])
 })
 
 test('accepts a run that was merged from shards', async () => {
@@ -378,7 +379,7 @@ describe('does not sign', () => {
         edit(folder, 'key-rotated/verdict.json', '"failed"', '"passed"')
       },
       asAda,
-      'key-rotated/verdict.json is wrong',
+      'key-rotated was recorded as passed, and this version derives failed',
     ],
   ])('%s', async ([, act, options, message]) => {
     const folder = copyOf(join(home, 'unsigned'))
@@ -416,7 +417,7 @@ test('the signed report says what was drilled, by whom, and how to verify that',
   const failure = '| key-rotated: the state of the key: expected true, found false |'
   edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
-  edit(folder, 'review.md', 'in scope:', 'in scope: the Vault of the shop')
+  edit(folder, 'review.md', 'Reported to:', 'Reported to: the board')
   await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
   const text = readFileSync(join(folder, 'report.html'), 'utf8')
     .replaceAll(/<[^>]+>|\s+/g, ' ')
@@ -425,7 +426,7 @@ test('the signed report says what was drilled, by whom, and how to verify that',
   expect(text).toContain(`Operator ${ADA} (not verified) SHA256SUMS.operator.sig`)
   expect(text).toContain(`Approver ${GRACE} (not verified) SHA256SUMS.approver.sig`)
   expect(text).toContain('vault-drill evidence verify . --signers')
-  expect(text).toMatch(/Tested Sandbox, OpenBao 2.6.2 .* System in scope the Vault of the shop/)
+  expect(text).toMatch(/Tested Sandbox, OpenBao 2.6.2 .* Reported to the board/)
   expect(text).toMatch(
     /Limitations Each drill ran on one host.* does not show when they were signed/,
   )
@@ -441,7 +442,7 @@ describe('finds what was forged before the signature:', () => {
     [
       'a verdict',
       (folder) => edit(folder, 'key-rotated/verdict.json', '"failed"', '"passed"'),
-      'key-rotated/verdict.json is wrong: its files give "failed: The state of the key: expected true, found false."',
+      'run.json says ',
     ],
     [
       'a record with the hash of another plan',
@@ -465,7 +466,7 @@ describe('finds what was forged before the signature:', () => {
     ],
     [
       'a review that the report does not show',
-      (folder) => edit(folder, 'review.md', 'in scope:', 'in scope: production'),
+      (folder) => edit(folder, 'review.md', 'Reported to:', 'Reported to: the board'),
       'report.html does not match the records of the run',
     ],
     [
@@ -608,14 +609,14 @@ test('accepts a verdict to which another version has added a caveat, and says so
   })
 })
 
-test('a forged pass is wrong, even if it says that its judge has thrown', async () => {
+test('a forged pass of another version is reported, and does not count', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   const path = join(folder, 'key-rotated/verdict.json')
   const forged = { result: 'passed', reasons: ['judge-error'], objectives: [] }
   writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), ...forged }))
-  expect((await verify(folder, signers)).problems).toContainEqual(
-    expect.stringContaining('key-rotated/verdict.json is wrong'),
-  )
+  const { run, revisions } = await verifyRun(folder, KINDS)
+  expect(run.file.exitCode).toBe(1)
+  expect(revisions[0]).toMatchObject({ stored: 'passed', derived: 'failed', isOtherResult: true })
 })
 
 test('a forged page stays invalid when pages.json names another version', async () => {

@@ -67,6 +67,26 @@ test('code with other wording accepts a record, and names the pages that it cann
   expect(notCompared).toEqual(['report.html', 'report.md', 'junit.xml'])
 })
 
+test.each([
+  ['a number', 'met', false],
+  ['a result', 'missed', true],
+] as const)(
+  'a judge that corrects %s calls no honest run wrong',
+  async (_, result, isOtherResult) => {
+    const judge = (record: DrillRecord) => {
+      const verdict = DRILL.judge(record)
+      const objectives = verdict.objectives.map((each) =>
+        each.label === 'RTO' ? { ...each, result, value: (each.value ?? 0) + 1 } : each,
+      )
+      return { ...verdict, objectives }
+    }
+    const { run, revisions } = await verifyRun(await signAsOtherVersion(), [{ ...DRILL, judge }])
+    expect(run.problems).toEqual([])
+    expect(revisions).toMatchObject([{ subject: 'full-restore: RTO', isOtherResult }])
+    expect(revisions[0]?.stored).not.toBe(revisions[0]?.derived)
+  },
+)
+
 test('the approver is warned of a page that claims another writer, and was not verified', async () => {
   const copy = await signAsOtherVersion()
   // The page names no approver, so it differs from the records now.

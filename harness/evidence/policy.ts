@@ -11,6 +11,8 @@ import { getLimit, getPart, listProofs } from './proofs.ts'
 
 /** What a project has to prove: the audit table before any run is read. It is plain data. */
 export type Policy = {
+  readonly organization: string | undefined
+  readonly system: string | undefined
   readonly standards: readonly string[]
   readonly backupEveryMs: number | undefined
   readonly proofs: readonly Proof[]
@@ -70,21 +72,37 @@ export async function readPolicy(project: Project, kinds: readonly RunKind[]): P
     ),
   ]
   const { evidence, backups } = project
-  const demands = [...judged, ...tested]
-  return { proofs, standards: evidence.standards, backupEveryMs: backups.every, demands, untested }
+  const { organization, system, standards } = evidence
+  const demands = [...judged, ...demandRealBackup(project, proofs, tested), ...tested]
+  return {
+    organization,
+    system,
+    standards,
+    proofs,
+    backupEveryMs: backups.every,
+    demands,
+    untested,
+  }
 }
 
-/** Whether the first two rows of an untrusted policy judge a restore by the RTO and RPO that they show. */
-export const demandsRestore = ({ demands }: Policy): boolean =>
-  OBJECTIVES.slice(0, 2).every(([key, title], i) => {
-    const { proofs = [], shown = [], ...row } = demands[i] ?? ({} as Partial<Demand>)
-    const ids = [...shown, ...proofs.flatMap(({ objectives }) => objectives[0]?.id ?? '')]
-    const limits = proofs[0]?.objectives.map((each) => describeObjective(each).target) ?? []
-    const isRestore = (each: Proof) =>
-      RESTORES.includes(each.name) && !each.isUserScenario && canReplace(each, proofs[0] ?? each)
-    const isNamedSo = row.title === title && row.target === limits.join(', ') && !row.isRequirement
-    return isNamedSo && ids.every((id) => id === key) && proofs.every(isRestore)
-  })
+/** A project that names its backups has to restore one, unless a requirement already says so. */
+function demandRealBackup(project: Project, all: readonly Proof[], tested: readonly Demand[]) {
+  const proofs = all.filter(
+    ({ name, isUserScenario }) => name === 'snapshot-test' && !isUserScenario,
+  )
+  const isRequired = tested.some((each) => each.proofs.some((proof) => proofs.includes(proof)))
+  if (isRequired || !project.hasKey(['backups', 'location'])) return []
+  const demand: Demand = {
+    title: 'Restore of the real backup',
+    target: undefined,
+    source: undefined,
+    every: project.evidence.every,
+    proofs,
+    shown: proofs.flatMap(({ objectives }) => objectives.map(({ id }) => id)),
+    isRequirement: true,
+  }
+  return [demand]
+}
 
 export const NO_PROOF =
   'The objective is informational, or its scenario does not apply to the project.'

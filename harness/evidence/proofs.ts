@@ -58,6 +58,8 @@ export function listChanges(run: ScenarioRun, proof: Proof): readonly string[] {
 
 function describeChange(part: string, was = 'not set', is = 'not set'): string | false {
   if (was === is) return false
+  if (isGivenFile(part) && [was, is].includes('not set'))
+    return `the ${part} was ${was === 'not set' ? 'added' : 'removed'}`
   const isHashed = [was, is].some((value) => value.startsWith('sha256:'))
   return `the ${part} ${isHashed ? 'has changed' : `was ${was} and is now ${is}`}`
 }
@@ -69,6 +71,9 @@ function compareSetups(tested: Setup, { setup, objectives }: Proof) {
     .filter((part) => !part.startsWith('application ') || (hasApplications && getPart(setup, part)))
     .map((part) => describeChange(part, getPart(tested, part), getPart(setup, part)))
 }
+
+/** Whether a part of a setup is a file or a folder that the procedures were given. */
+export const isGivenFile = (part: string): boolean => /^(file|folder) /.test(part)
 
 export const getPart = (setup: Setup, part: string): string | undefined =>
   setup.find((each) => each.part === part)?.value
@@ -108,3 +113,24 @@ export const getLimit = (objective: Objective): number =>
   objective.kind === 'no-outage'
     ? objective.ignoreBelowMs
     : (describeObjective(objective).limit ?? Infinity)
+
+/** Lists the recorded differences between the systems that two runs of one scenario have tested. */
+export function listDifferences(earlier: ScenarioRun, later: ScenarioRun): readonly string[] {
+  const describe = ({ plan, verdict }: ScenarioRun): Setup => [
+    ...(plan.setup ?? []).map(({ part, value }) => {
+      // The built-in procedures change with vault-drill.
+      return { part, value: value === 'built-in' ? `sha256:${plan.run?.code.commit}` : value }
+    }),
+    { part: 'release', value: plan.version },
+    { part: 'data', value: verdict.data?.setting ?? 'not set' },
+    ...plan.objectives.map((each) => {
+      const { label, target = 'not set' } = describeObjective(each)
+      return { part: `limit for "${label}"`, value: target }
+    }),
+  ]
+  const [was, is] = [describe(earlier), describe(later)]
+  const parts = new Set([...was, ...is].map(({ part }) => part))
+  return [...parts].flatMap(
+    (part) => describeChange(part, getPart(was, part), getPart(is, part)) || [],
+  )
+}

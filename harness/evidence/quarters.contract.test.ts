@@ -4,9 +4,14 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openPage, startBrowser } from '../../tests/support/browser.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
-import { OBJECTIVES, type Quarter, writeQuarter } from '../../tests/support/write-quarter.ts'
+import {
+  NIGHTLY_QUARTER,
+  OBJECTIVES,
+  type Quarter,
+  writeQuarter,
+} from '../../tests/support/write-quarter.ts'
 
-// Six quarters of an honest team. Each leaves its page, first screen and PDF here, for a person to read.
+// Seven quarters of an honest team. Each leaves its page, first screen and PDF here, for a person to read.
 const OUT = join(import.meta.dirname, '../../reports/quarters')
 
 const THOROUGH = {
@@ -95,6 +100,11 @@ const QUARTERS: Record<string, Quarter & { readonly exitCode: number; readonly s
       '1 Aug 2026',
     ],
   },
+  nightly: {
+    ...NIGHTLY_QUARTER,
+    exitCode: 0,
+    says: ['All 6 requirements are met', '89 of 90', '90 of 90', 'real backup', '1 closed'],
+  },
 }
 
 let browser: Browser
@@ -119,7 +129,7 @@ test.each(Object.entries(QUARTERS))(
     const text = (await page.locator('h1, .audit').allInnerTexts()).join(' ')
     for (const part of quarter.says) expect(text).toContain(part)
     expect(await page.locator('h1 .passed').count()).toBe(1 - quarter.exitCode)
-    expect(await page.content()).not.toMatch(/no outage|not drilled/)
+    expect(await page.content()).not.toMatch(/no outage|not drilled|server\.config|Needed in/)
   },
   600_000,
 )

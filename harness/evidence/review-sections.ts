@@ -20,7 +20,6 @@ export function listReviewSections(run: Run, review: Review): readonly Section[]
   const facts = [
     ['Tested', [...new Set(run.scenarios.map(describeOrigin))].join('; ')],
     ['RTO and RPO of a restore', describeRestores(run)],
-    [LABELS.system, review.system || 'not stated'],
     ...(['reason', 'others', 'reportedTo'] as const).map((key) => [LABELS[key], review[key]]),
   ]
   return [

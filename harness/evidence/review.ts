@@ -19,7 +19,6 @@ export const LABELS = {
   approver: 'Approver',
   others: 'Other participants',
   reason: 'Reason for the drill',
-  system: 'System in scope',
   reportedTo: 'Reported to',
 } as const
 
@@ -47,7 +46,7 @@ const draftReview = (
 
 Fill in the empty fields. Write names as \`Ada Lovelace <ada@example.com>\`. Do not change an ID.
 For each further finding, add a row without an ID. The table also has the open corrective actions of
-earlier drills. To close one, write \`done\` as its due date.
+earlier drills. To close one, state what was done, and write \`done\` as its due date.
 
 ${Object.values(LABELS)
   .map((line) => `- ${line}:\n`)

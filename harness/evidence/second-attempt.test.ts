@@ -8,7 +8,7 @@ import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { DRILL } from '../drill/kind.ts'
 import { RunFolder } from '../drill/run-folder.ts'
-import { isInvalid, verifyRun } from './verify.ts'
+import { verifyRun } from './verify.ts'
 
 const out = mkdtempSync(join(tmpdir(), 'second-attempt-'))
 afterAll(() => rmSync(out, { recursive: true }))
@@ -25,6 +25,6 @@ test('a failure gets no second attempt by a forged verdict, also in a run of ano
   }
   run.close([])
   const drill = await verifyRun(run.path, KINDS)
-  expect(isInvalid(drill)).toBe(true)
-  expect(drill.run.problems[0]?.text).toContain('verdict.json is wrong')
+  expect(drill.run.file).toMatchObject({ exitCode: 1, scenarios: [{ result: 'failed' }] })
+  expect(drill.revisions).toMatchObject([{ derived: 'failed', isOtherResult: true }])
 })

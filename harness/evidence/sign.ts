@@ -9,7 +9,13 @@ import { isSigned, type Role, requireEmail, signList } from '../verdict/record/s
 import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
-import { findWrongSigners, renderPages, type VerifiedRun, verifyRun } from './verify.ts'
+import {
+  describeRevision,
+  findWrongSigners,
+  renderPages,
+  type VerifiedRun,
+  verifyRun,
+} from './verify.ts'
 
 /**
  * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective
@@ -46,7 +52,10 @@ export async function prepareEvidence(
   const verified = await verifyRun(folder, kinds)
   const { run } = verified
   const merge = run.file.missing ? ['merge all shards: vault-drill report SHARD… --out FOLDER'] : []
-  refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
+  const revised = verified.revisions
+    .filter(({ isOtherResult }) => isOtherResult)
+    .map((each) => `${describeRevision(each)}; sign it with the version that made it`)
+  refuse(folder, [...run.problems.map(({ text }) => text), ...revised, ...merge])
   await prepareReview(run, kinds, operator)
   return verified
 }
@@ -71,11 +80,13 @@ export async function signRun(
   folder: string,
   kinds: readonly RunKind[],
   { key, role, name }: Signer,
-): Promise<{ readonly hash: string } & Pick<VerifiedRun, 'run' | 'review' | 'notCompared'>> {
+): Promise<
+  { readonly hash: string } & Pick<VerifiedRun, 'run' | 'review' | 'notCompared' | 'revisions'>
+> {
   if (role === 'approver' && !isSigned(folder)) {
     throw new WrongInput(`${folder} is not signed; the operator signs first`)
   }
-  const { run, notCompared } =
+  const { run, notCompared, revisions } =
     role === 'operator'
       ? await prepareEvidence(folder, kinds, name)
       : await verifyRun(folder, kinds)
@@ -95,7 +106,7 @@ export async function signRun(
   }
   refuse(folder, problems)
   if (role === 'operator') writePages(folder, await renderPages(run))
-  return { hash: signList(folder, role, key), run, review, notCompared }
+  return { hash: signList(folder, role, key), run, review, notCompared, revisions }
 }
 
 /** Lists files with secrets: those that the run reported, and any that match a token pattern. */

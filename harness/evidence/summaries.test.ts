@@ -232,7 +232,7 @@ describe('report', () => {
     [
       'a forged pass',
       (out) => [forgePass(write(out, 'one', { suite: 'nightly', holds: false }), 'one')],
-      'one/verdict.json is wrong',
+      'one was recorded as passed',
     ],
     [
       'a shard that poses as a complete run',
@@ -268,7 +268,6 @@ describe('report', () => {
   })
 
   test.each<[attack: string, spoil: (failed: string) => string, why: string]>([
-    ['a forged pass', (failed) => forgePass(failed, 'two'), 'two/verdict.json is wrong'],
     [
       'an edited run.json',
       (failed) => edit(failed, 'run.json', '"failed"', '"passed"'),
@@ -343,7 +342,8 @@ describe('beside a good drill, the audit report and the status', () => {
     const [file, day] = [join(reports, 'page.html'), ago(2).slice(0, 10)]
     const runs = ['--from', reports, '--signers', signers, '--project', project, '--since', day]
     const page = await callDrill(['evidence', 'report', ...runs, '--out', file])
-    const drills = readFileSync(file, 'utf8').match(/SHA-256 /g)?.length
+    const [, unlisted = 0] = /passed: (\d+) signed by/.exec(readFileSync(file, 'utf8')) ?? []
+    const drills = (readFileSync(file, 'utf8').match(/SHA-256 /g)?.length ?? 0) + Number(unlisted)
     const isGreen = readFileSync(file, 'utf8').includes('class="result passed"')
     return { page, isGreen, drills }
   }
@@ -393,7 +393,7 @@ describe('beside a good drill, the audit report and the status', () => {
       'a verdict that an allowed signer has forged',
       async (reports) =>
         signList(forgePass(await sign(other(reports, { holds: false })), 'two'), 'operator', key),
-      'two/verdict.json is wrong',
+      'two was recorded as passed',
     ],
     [
       'a page that an allowed signer has forged',
@@ -404,7 +404,7 @@ describe('beside a good drill, the audit report and the status', () => {
     [
       'an unsigned forged pass',
       (reports) => forgePass(other(reports, { holds: false }), 'two'),
-      'two/verdict.json is wrong',
+      'two was recorded as passed',
     ],
     [
       'a failure that was dated back',

@@ -4,13 +4,14 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
-import { hours } from '../lib/time.ts'
+import { formatMs, hours } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { buildRun, listAdmittedProblems, type Run, type RunProblem } from '../report/read-run.ts'
 import { renderReports } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
+import { formatShare } from '../verdict/judge/judgement.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
@@ -20,6 +21,8 @@ import {
   buildRunFile,
   findGaps,
   getCallKey,
+  getScenarioState,
+  groupByScenario,
   listRunParts,
   type RunFile,
   readAttempts,
@@ -53,11 +56,25 @@ export type VerifiedRun = {
   readonly isSigned: boolean
   /** Files that differ from what this version derives, perhaps because another version wrote them. */
   readonly notCompared: readonly string[]
+  /** Where this version judges the raw files otherwise than the version that made the run. */
+  readonly revisions: readonly Revision[]
   /** The run is signed, and its reports are those that this version derives from its raw files. */
   readonly hasVerifiedReports: boolean
   /** One key per scenario result, used to detect duplicate runs and shards that were merged. */
   readonly contents: ReadonlySet<string>
 }
+
+/** A result or a number, as it is stored and as this version derives it. */
+export type Revision = {
+  /** The folder of the scenario, and the label of the objective if there is one. */
+  readonly subject: string
+  readonly stored: string
+  readonly derived: string
+  readonly isOtherResult: boolean
+}
+
+export const describeRevision = ({ subject, stored, derived }: Revision): string =>
+  `${subject} was recorded as ${stored}, and this version derives ${derived}`
 
 type Demands = {
   /** Path of a list of allowed signers. Without it, any key counts. */
@@ -68,7 +85,8 @@ type Demands = {
  * Decides whether a run counts: it does when `run.problems` is empty. Every summary relies on this
  * function, and on no stored result.
  *
- * - Each verdict is derived again from the raw files, and `run.json` from the verdicts.
+ * - Each verdict is derived again from the raw files, and `run.json` from the verdicts. A verdict of
+ *   another version may differ. That is a revision and no problem, and the derived verdict counts.
  * - The run has ended, and has all its shards and scenarios. Its shards fit together.
  * - If the run is signed, no file was changed, operator and approver have signed, and the pages
  *   match the raw files.
@@ -85,7 +103,7 @@ export async function verifyRun(
   const { stored, attempts } = readStored(folder, kinds, changes)
   const judged: Judged[] = []
   for (const each of attempts) judged.push(await judgeAgain(folder, each))
-  const run = deriveRun(folder, stored, judged)
+  const run = deriveRun(folder, stored, dropUndueAttempts(judged))
   const review = readReview(run)
   // Stop at the first check that finds problems: later checks would only repeat them.
   let problems = changes.map(invalid)
@@ -112,6 +130,7 @@ export async function verifyRun(
     review,
     isSigned: isSigned(folder),
     notCompared,
+    revisions: judged.flatMap((each) => each.revisions ?? []),
     hasVerifiedReports,
     contents,
   }
@@ -140,6 +159,7 @@ type Judged = Omit<Attempt<RunKind>, 'outcome'> & {
   readonly outcome?: Verdict
   readonly problem?: string
   readonly notCompared?: string
+  readonly revisions?: readonly Revision[]
 }
 
 /** Derives the verdict of an attempt again, and compares it with the one that is stored. */
@@ -157,17 +177,13 @@ async function judgeAgain(runFolder: string, attempt: Attempt<RunKind>): Promise
     const verdict = judgeRecord(kind, record)
     const judged = { kind, folder, plan, outcome: verdict }
     if (isDeepStrictEqual(toStoredVerdict(verdict), stored)) return judged
-    const { commit } = plan.run.code
-    const isThisVersion = commit === getOwnCode().commit
-    // A version whose judge has thrown stored no result that a corrected judge could contradict.
-    const agrees =
-      isUnjudged(stored) || listStableFacts(stored).isSubsetOf(listStableFacts(verdict))
-    if (!isThisVersion && agrees) {
-      return { ...judged, notCompared: `part of ${folder}/verdict.json` }
+    // A judge that throws has corrected nothing, and must not make a stored failure disappear.
+    if (isOtherVersion(plan.run.code) && (isUnjudged(stored) || !isUnjudged(verdict))) {
+      const revisions = listRevisions(folder, stored, verdict)
+      return { ...judged, revisions, notCompared: `part of ${folder}/verdict.json` }
     }
     const gives = `its files give "${verdict.result}: ${verdict.because}"`
-    const hint = isThisVersion ? '' : ` (commit ${commit} made this run, and may judge differently)`
-    return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}${hint}` }
+    return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}` }
   } catch (error) {
     return { kind, folder, plan, problem: `${folder} cannot be judged: ${getErrorMessage(error)}` }
   }
@@ -213,23 +229,40 @@ function findOmissions(file: RunFile, attempts: readonly Attempt[]): RunProblem[
   return [...omissions.map(incomplete), ...listAdmittedProblems(file)]
 }
 
-/** Lists the results and numbers of a verdict that every version of vault-drill must reproduce. */
-function listStableFacts(verdict: StoredVerdict): ReadonlySet<string> {
-  const { result, product, version, images, started, ended, numbers, objectives } = verdict
-  const facts = [
-    [result, product, version, images, started, ended],
-    [verdict.wasInterrupted, verdict.runAgainAlone, verdict.wasDisturbed],
-    ...Object.entries(numbers),
-    ...objectives.map(({ id, result, value, low, limit, undisturbed }) => [
-      id,
-      result,
-      value,
-      low,
-      limit,
-      undisturbed,
-    ]),
-  ]
-  return new Set(facts.map((fact) => JSON.stringify(fact)))
+/** Compares the result and the objectives of a stored verdict with the derived ones. */
+function listRevisions(folder: string, stored: StoredVerdict, derived: Verdict): Revision[] {
+  const describe = (each: StoredVerdict['objectives'][number] | undefined, isExact: boolean) => {
+    if (each?.value === undefined) return each?.result ?? 'no result'
+    const format = { ms: formatMs, share: formatShare, count: String }[each.unit ?? 'count']
+    const exact = `${each.value}${each.unit === 'ms' ? ' ms' : ''}`
+    return `${isExact ? exact : format(each.value)} (${each.result})`
+  }
+  const ids = new Set([...stored.objectives, ...derived.objectives].map(({ id }) => id))
+  const ofObjectives = [...ids].flatMap((id) => {
+    const was = stored.objectives.findLast((each) => each.id === id)
+    const is = derived.objectives.findLast((each) => each.id === id)
+    // A check that only one version has matters only if it is not met.
+    const isOtherResult = (was?.result ?? 'met') !== (is?.result ?? 'met')
+    if (!isOtherResult && (!was || !is || was.value === is.value)) return []
+    const isExact = describe(was, false) === describe(is, false)
+    const subject = `${folder}: ${is?.label ?? id}`
+    const isEnforced = !(is ?? was)?.isInformational
+    const both = { stored: describe(was, isExact), derived: describe(is, isExact) }
+    return { subject, ...both, isOtherResult: isOtherResult && isEnforced }
+  })
+  const [was, is] = [stored, derived].map(({ result, runAgainAlone }) =>
+    runAgainAlone ? `${result}, to be run again` : result,
+  ) as [string, string]
+  const result = { subject: folder, stored: was, derived: is, isOtherResult: true }
+  return was === is ? ofObjectives : [result, ...ofObjectives]
+}
+
+/** Drops a second attempt if this version takes the first one as final, so that it hides no failure. */
+const dropUndueAttempts = (judged: readonly Judged[]): readonly Judged[] => {
+  const undue = groupByScenario(judged).flatMap((all) =>
+    all.filter((_, i) => i > 0 && getScenarioState(all.slice(0, i)) === 'done'),
+  )
+  return judged.filter((each) => !undue.includes(each))
 }
 
 /** Quotes each field of `run.json` that differs from the derived value. */
@@ -325,11 +358,11 @@ export const isOtherVersion = ({ commit }: RunFile['code']): boolean =>
   commit !== getOwnCode().commit
 
 /** Whether pages may have other wording: their writer is another version, and has made this run. */
-export const mayDifferInWording = (writer: RunFile['code'], { file }: Run): boolean =>
+const mayDifferInWording = (writer: RunFile['code'], { file }: Run): boolean =>
   isOtherVersion(writer) && writer.commit === file.code.commit
 
 /** Returns the end of a message about a file that names another writer, or else an empty string. */
-export const suggestCommit = (code: RunFile['code']): string =>
+const suggestCommit = (code: RunFile['code']): string =>
   isOtherVersion(code) ? `; if commit ${code.commit} wrote it, verify with that commit` : ''
 
 /** Lists the pages that are missing in a folder, or have another text there. */

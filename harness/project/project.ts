@@ -33,6 +33,8 @@ export type Project = ProjectFile & {
   readonly citeKey: (keys: KeyPath) => string
   /** Returns the line of a key in the project file. */
   readonly findLine: (keys: KeyPath) => number
+  /** Whether the project file states a key, rather than leaving it to its default. */
+  readonly hasKey: (keys: KeyPath) => boolean
   /** The target whose objectives were applied by {@link applyTargetObjectives}. */
   readonly target?: string
 }
@@ -52,6 +54,7 @@ export const DEFAULT_PROJECT: Project = {
   }),
   citeKey: (keys) => keys.join('.'),
   findLine: () => 1,
+  hasKey: () => false,
 }
 
 /** Whether this is the example project in a checkout of vault-drill, whichever installation runs. */
@@ -103,7 +106,7 @@ const fromHere = (path: string): string => relative('.', path) || '.'
 
 /** Reads a project file, and makes its paths relative to the working directory. */
 function readProject(file: string): Project {
-  const { value, citeKey, findLine } = readYamlFile(file, ProjectFile)
+  const { value, citeKey, findLine, hasKey } = readYamlFile(file, ProjectFile)
   const { server, data, backups, runbook, alerts, targets, scenarios } = value
   const locate = (path: string) =>
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
@@ -170,7 +173,7 @@ function readProject(file: string): Project {
   }
   value.requirements &&= existing(value.requirements, ['requirements'], 'file')
   const files = scenarios.flatMap((path, i) => listScenarioFiles(existing(path, ['scenarios', i])))
-  const project = { ...value, scenarios: files, file, requiredPaths, citeKey, findLine }
+  const project = { ...value, scenarios: files, file, requiredPaths, citeKey, findLine, hasKey }
   // Called only to validate, so that every command reports contradictory settings.
   resolveSiteNames(project)
   listProjectApplications(project)

@@ -778,6 +778,10 @@ export const ProjectFile = z.strictObject({
   targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
   evidence: z
     .strictObject({
+      organization: Text.optional().describe('Your company, for the first page of the report.'),
+      system: Text.optional().describe(
+        'The system in scope, such as `Vault of the trading platform`.',
+      ),
       every: Interval.default('quarter').describe('How often each objective must be proved.'),
       standards: z
         .array(z.enum(['dora', 'soc2', 'iso27001', 'iso22301', 'pci-dss', 'nist', 'nis2']))

@@ -27,6 +27,8 @@ export type YamlFile<Value> = {
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
   readonly citeKey: (keys: KeyPath) => string
   readonly findLine: (keys: KeyPath) => number
+  /** Whether the file states a key, rather than leaving it to its default. */
+  readonly hasKey: (keys: KeyPath) => boolean
 }
 
 /**
@@ -62,7 +64,8 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   const parsed = schema.safeParse(content, { reportInput: true })
   const findLine = (keys: KeyPath) =>
     lineCounter.linePos(findKeyOffset(document.contents, keys) ?? 0).line
-  if (parsed.success) return { value: parsed.data, citeKey, findLine }
+  const hasKey = (keys: KeyPath) => document.hasIn(keys)
+  if (parsed.success) return { value: parsed.data, citeKey, findLine, hasKey }
   const shape = z.toJSONSchema(schema, { io: 'input' })
   const mistakes = parsed.error.issues.flatMap((issue) => explain(issue, [], shape))
   throw new WrongInput(mistakes.map(({ keys, why }) => `${citeKey(keys)}: ${why}`).join('\n'))

@@ -30,7 +30,7 @@ export function chooseFolders(
 const LARGEST_FILE_BYTES = 10 * 2 ** 20
 /** Files that are not copied to a host. Snapshots, Terraform state and hidden files such as `.env`, may hold real secrets. */
 const NOT_COPIED =
-  /^(\..+|.+\.(snap|tfstate)(\..+)?|node_modules|reports|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
+  /^(\..+|.+\.(snap|tfstate)(\..+)?|node_modules|reports|vault-drill\.yaml|allowed_signers|\d{8}T\d{6}Z-.*)$/
 
 /** Reads a folder recursively, as files to copy to `~/runbook` on a host. */
 export function readRunbookFiles(folder: string): readonly File[] {
@@ -68,7 +68,7 @@ export function listNamedLeftOut(folder: string, texts: readonly string[]): read
 const listEntries = (cwd: string) => globSync(['*', '.*'], { cwd, withFileTypes: true })
 
 /** No procedure at a site reads the files of vault-drill. */
-const NOT_OF_SITE = /^(node_modules|reports|vault-drill\.yaml)$/
+const NOT_OF_SITE = /^(node_modules|reports|vault-drill\.yaml|allowed_signers)$/
 
 /** Returns a procedure's commands, and the text of the files that they name. */
 export function readProcedureTexts({ before, steps, folders }: Procedure) {

@@ -18,10 +18,15 @@ type Rule<Data> = {
   /** Returns a short phrase that is shown next to the result. */
   readonly headline?: (data: Data) => string
   readonly isRoutine?: (data: Data) => boolean
+  /** Returns a sentence that tells the operator how to remove the caveat. An auditor does not get it. */
+  readonly advise?: (data: Data) => string
 }
 
 /** A caveat that can change the meaning of the verdict. Every output shows it. */
-const important = <Data>(describe: (data: Data) => string): Rule<Data> => ({ describe })
+const important = <Data>(
+  describe: (data: Data) => string,
+  advise?: (data: Data) => string,
+): Rule<Data> => ({ describe, ...(advise && { advise }) })
 
 /** An important caveat that also qualifies the result: `Passed (2 mounts not checked)`. */
 const gap = <Data>(headline: (data: Data) => string, describe = headline): Rule<Data> => ({
@@ -59,8 +64,9 @@ const CAVEATS = {
   // Caveats of drills
   target: important<{ text: string }>(({ text }) => text),
   'built-in-procedure': important<{ name: string; project: string | undefined }>(
+    ({ name }) => `your runbook has no procedure for ${name}, so the built-in one runs`,
     ({ name, project }) =>
-      `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${project}`,
+      `To test yours, add "${name}: FILE.md" to runbook.procedures in ${project}`,
   ),
   'ssh-not-throttled': important(
     () => 'the bandwidth limit applies to aws, vault, curl and kubectl, but not to ssh or scp',
@@ -71,7 +77,8 @@ const CAVEATS = {
   ),
   'built-in-config': important<{ multiplier: number; autopilotMs: number | undefined }>(
     ({ multiplier, autopilotMs }) =>
-      `the servers have the built-in configuration, with performance_multiplier = ${multiplier} (the default${multiplier === 5 ? '' : ' is 5'})${autopilotMs ? ` and autopilot intervals of ${formatMs(autopilotMs)}` : ''}. To test yours, set server.config or targets.kubernetes.values`,
+      `the servers have the built-in configuration, with performance_multiplier = ${multiplier} (the default${multiplier === 5 ? '' : ' is 5'})${autopilotMs ? ` and autopilot intervals of ${formatMs(autopilotMs)}` : ''}`,
+    () => 'To test yours, set server.config or targets.kubernetes.values',
   ),
   'built-in-telemetry': gap(
     () => 'telemetry settings assumed',
@@ -87,23 +94,28 @@ const CAVEATS = {
       `after ${procedure}, it could not be checked that ${title}: ${why}`,
   ),
   'no-provisioning-time': important(
-    () =>
-      'the RTO does not include the provisioning of hosts. To add it, set site.provisioning-time',
+    () => 'the RTO does not include the provisioning of hosts',
+    () => 'To add it, set site.provisioning-time',
   ),
   'rpo-assumed': important(
-    () =>
-      'the RPO assumes the backup schedule of the project file; "vault-drill snapshot rpo" measures the real one',
+    () => 'the RPO assumes the backup schedule of the project file',
+    () => '"vault-drill snapshot rpo" measures the real one',
   ),
   'no-credit': important(
     () =>
       'the platform would have repaired a fault by itself, so the run does not prove that the procedure does',
   ),
-  'little-data': important(() => 'the restored Vault was nearly empty; "data" sets its size'),
-  'root-token': gap(
-    () => 'backup with the root token',
-    () =>
-      'the backup ran with the root token, which hides a wrong policy and an expiry. To test yours, set runbook.procedures.backup.token',
+  'little-data': important(
+    () => 'the restored Vault was nearly empty',
+    () => 'To enlarge it, set "data"',
   ),
+  'root-token': {
+    ...gap(
+      () => 'backup with the root token',
+      () => 'the backup ran with the root token, which hides a wrong policy and an expiry',
+    ),
+    advise: () => 'To test yours, set runbook.procedures.backup.token',
+  },
   'token-expires': gap<{ ttlMs: number; isRenewed: boolean }>(
     ({ ttlMs }) => `backup token expires in ${formatMs(ttlMs)}`,
     ({ ttlMs, isRenewed }) =>
@@ -127,11 +139,12 @@ const CAVEATS = {
   'no-application-after-backup': gap(() => 'no application started after the backup'),
   'outage-shortened': important<{ assumedMs: number }>(
     ({ assumedMs }) =>
-      `applications did not wait for the ${formatMs(assumedMs)} that are assumed, so in a real outage more tokens expire, and back-offs grow; --attended lets that time pass`,
+      `applications did not wait for the ${formatMs(assumedMs)} that are assumed, so in a real outage more tokens expire, and back-offs grow`,
+    () => 'With --attended, that time passes',
   ),
   'old-credentials': important<{ names: readonly string[] }>(
-    ({ names }) =>
-      `the credentials of ${names.join(', ')} were older than the backup; if your deployment creates new ones, add "deploy"`,
+    ({ names }) => `the credentials of ${names.join(', ')} were older than the backup`,
+    () => 'If your deployment creates new ones, add "deploy"',
   ),
   'deployment-stub': important(
     () => 'drill-app stood in for your deployment tool, which may take longer',
@@ -194,7 +207,10 @@ const CAVEATS = {
     ({ perSecond }) =>
       `the watch sent ${count(perSecond, 'probe')} a second, so it may have missed a shorter outage or loss. It read only its own secrets, and compared no disks`,
   ),
-  'nodes-not-seen': important(() => 'the watch did not see the nodes; list them in "nodes"'),
+  'nodes-not-seen': important(
+    () => 'the watch did not see the nodes',
+    () => 'List them in "nodes"',
+  ),
   'version-at-start': routine(
     () => 'the version was read at the start of the watch, and the amount of data is unknown',
   ),
@@ -203,7 +219,16 @@ const CAVEATS = {
 const getRule = ({ code }: Caveat) => CAVEATS[code] as Rule<unknown>
 
 /** Returns the text of a caveat, without an initial capital or a full stop. */
-export const describeCaveat = (caveat: Caveat): string => getRule(caveat).describe(caveat)
+export function describeCaveat(caveat: Caveat): string {
+  const { describe, advise } = getRule(caveat)
+  return advise ? `${describe(caveat)}. ${advise(caveat)}` : describe(caveat)
+}
+
+/** Returns the text of a caveat for a reader outside the team, and so without its advice. */
+export const describeLimitation = (caveat: Caveat): string =>
+  getRule(caveat)
+    .describe(caveat)
+    .replaceAll(/\byour\b/g, "the team's")
 
 /** Returns whether a caveat cannot change the meaning of the verdict. */
 export const isRoutine = (caveat: Caveat): boolean => getRule(caveat).isRoutine?.(caveat) ?? false

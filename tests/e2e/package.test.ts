@@ -51,7 +51,9 @@ test('an ordinary user runs a drill, whose report opens in a browser and can be 
     ${verify}`,
   )
   // A failover alone meets neither the RTO nor the RPO, so the report exits with 1.
-  await user.run('vault-drill evidence report --archive audit.tar.gz')
+  await user.run(
+    'vault-drill evidence report --archive audit.tar.gz --key key --operator ada@example.com',
+  )
   await shell(
     `./drill evidence verify ${user.project}/audit.tar.gz --signers ${user.project}/signers`,
     CHECKOUT,

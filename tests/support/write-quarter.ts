@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { listProofs } from '../../harness/evidence/proofs.ts'
@@ -21,6 +21,7 @@ export function writeProject(home: string, { files, ...settings }: Settings = {}
   const folder = mkdtempSync(join(home, 'project-'))
   const project = { objectives: OBJECTIVES, backups: { every: '30min' }, ...settings }
   for (const [name, text] of Object.entries({ ...files, 'vault-drill.yaml': stringify(project) })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
     writeFileSync(join(folder, name), text)
   }
   return folder
@@ -31,6 +32,7 @@ const RECORDS = {
   restore: ['application-restore', 'full-restore'],
   'failed restore': ['busy-init-refused', 'full-restore'],
   failover: ['vault-leader-crash', 'leader-crash'],
+  'busy failover': ['vault-leader-crash-overloaded', 'leader-crash'],
   standby: ['standby-loss', 'standby-loss'],
   watch: ['watch-failover', 'watch:failover'],
   snapshot: ['snapshot-test-with-token', 'snapshot-test'],
@@ -39,9 +41,11 @@ const RECORDS = {
 export type Replayed = keyof typeof RECORDS
 
 /** Returns the observations of a real run, as if a project had planned it and started it at `time`. */
-export async function replay(what: Replayed, time: string, project: string): Promise<RunRecord> {
+export const replay = async (what: Replayed, time: string, project: string): Promise<RunRecord> =>
+  replayAs(what, time, await listProofs(loadProject(project), KINDS))
+
+function replayAs(what: Replayed, time: string, proofs: readonly Proof[]): RunRecord {
   const [file, name] = RECORDS[what]
-  const proofs = await listProofs(loadProject(project), KINDS)
   const { objectives, setup, provisioningMs } = proofs.find((each) => each.name === name) as Proof
   const kept = readKeptRun(file)
   const shiftMs =
@@ -72,31 +76,69 @@ export type Quarter = {
   /** What the team has changed in its project after the last run. */
   readonly later?: Settings
   /** Each run with its day in 2026, and a further row for its review. */
-  readonly runs: readonly (readonly [Replayed, day: string, finding?: string])[]
+  readonly runs: readonly (readonly [Replayed | Night, day: string, finding?: string])[]
+}
+
+/** The scenarios of a run that CI signs alone, each with its attempts. */
+const NIGHTS = {
+  night: [['restore'], ['failover']],
+  'flaky night': [['restore'], ['busy failover', 'failover']],
+  'failed night': [['failed restore'], ['failover']],
+} as const
+type Night = keyof typeof NIGHTS
+const isNight = (what: string): what is Night => what in NIGHTS
+
+/** The sample audit report shows these 90 nights. They repeat the observations of five real runs. */
+export const NIGHTLY_QUARTER: Quarter = {
+  project: {
+    objectives: { rto: { limit: '30min', source: 'DR policy 2' }, rpo: '2h', failover: '5s' },
+    site: { 'provisioning-time': '5min' },
+    backups: { every: '30min', location: 's3://example-backups/' },
+    evidence: { organization: 'Example Corp', system: 'Vault of the trading platform' },
+  },
+  runs: Array.from({ length: 91 }, (_, i) => {
+    const day = new Date(Date.UTC(2026, 6, 2 + i)).toISOString().slice(5, 10)
+    const special = {
+      19: 'flaky night',
+      40: 'failed night',
+      66: 'flaky night',
+      83: 'snapshot',
+    } as const
+    return [special[i as keyof typeof special] ?? 'night', day]
+  }),
 }
 
 /** Writes and signs the runs of the third quarter of 2026. Returns the options of `evidence report`. */
 export async function writeQuarter(home: string, quarter: Quarter): Promise<readonly string[]> {
   const [reports, signers] = [join(home, 'reports'), join(home, 'allowed_signers')]
   mkdirSync(reports, { recursive: true })
-  for (const name of ['ada', 'grace']) {
+  for (const name of ['ada', 'grace', 'ci']) {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, name)])
     appendFileSync(signers, `${name}@example.com ${readFileSync(join(home, `${name}.pub`))}`)
   }
   // The records were made with this timing.
   const settings = { server: { raft: { 'performance-multiplier': 1 } }, ...quarter.project }
   const project = writeProject(home, settings)
+  const proofs = await listProofs(loadProject(project), KINDS)
   for (const [what, day, finding = ''] of quarter.runs) {
-    const folder = writeRun(reports, [await replay(what, `2026-${day}T09:00Z`, project)])
-    await prepareEvidence(folder, KINDS, 'Ada Lovelace <ada@example.com>')
+    const scenarios = isNight(what) ? NIGHTS[what] : [[what]]
+    const records = scenarios.map((attempts, i) =>
+      attempts.map((each, n) => replayAs(each, `2026-${day}T09:${i}${5 * n}Z`, proofs)),
+    )
+    const folder = writeRun(reports, records, isNight(what) ? { suite: 'nightly' } : {})
     const review = join(folder, 'review.md')
+    const [operator, approver] = isNight(what)
+      ? ['CI <ci@example.com>', '']
+      : ['Ada Lovelace <ada@example.com>', ' Grace Hopper <grace@example.com>']
+    // Without this file, signing would verify all earlier runs again.
+    if (isNight(what) && what !== 'failed night') writeFileSync(review, '- Operator:\n')
+    await prepareEvidence(folder, KINDS, operator)
     const filled = readFileSync(review, 'utf8')
-      .replace('- Approver:', '$& Grace Hopper <grace@example.com>')
-      .replace('in scope:', '$& the Vault of the trading desk')
+      .replace('- Approver:', `$&${approver}`)
       .replace('| | | |', '| Wait for the node before step 7 | Linus | 31 Aug 2026 |')
     writeFileSync(review, `${filled}${finding}\n`)
-    await signRun(folder, KINDS, { key: join(home, 'ada'), role: 'operator' })
-    await signRun(folder, KINDS, { key: join(home, 'grace'), role: 'approver' })
+    await signRun(folder, KINDS, { key: join(home, approver ? 'ada' : 'ci'), role: 'operator' })
+    if (approver) await signRun(folder, KINDS, { key: join(home, 'grace'), role: 'approver' })
   }
   const today = writeProject(home, { ...settings, ...quarter.later })
   const period = ['--since', '2026-07-01', '--until', '2026-09-30']

@@ -19,6 +19,10 @@ const SIGNING_ENVIRONMENT = 'vault-drill-signing'
 /** Fails unless the run has ended, and has then found none of its secrets in its files. */
 const CHECK_SHARD = `node -e 'const { ended, leaks } = require("./reports/latest/run.json"); process.exit(Number(!ended || Boolean(leaks)))'`
 
+/** The first and the last day of the three months before this one. */
+const SINCE = '$(date -d "$(date +%Y-%m-01) -3 months" +%F)'
+const UNTIL = '$(date -d "$(date +%Y-%m-01) -1 day" +%F)'
+
 const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
   github: `Create the environment ${SIGNING_ENVIRONMENT}, and limit it to the default branch. Store the private key as its secret DRILL_SIGNING_KEY.`,
   gitlab: `Store the private key as the protected variable DRILL_SIGNING_KEY, for the environment ${SIGNING_ENVIRONMENT}.`,
@@ -26,7 +30,7 @@ const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
 
 const LAST_STEPS: Readonly<Record<CiSystem, string>> = {
   github: 'In the settings of Actions, raise the retention of artifacts to 400 days.',
-  gitlab: `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule. If your "stages" lack "test", change the job's stage.`,
+  gitlab: `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule. If your "stages" lack "test", change the job's stage. For the quarterly report, see the job vault-drill-report.`,
 }
 
 /**
@@ -57,11 +61,13 @@ export function writeCiJob(system: CiSystem, project: Project, shards = 1): stri
   const template = readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8')
   mkdirSync(dirname(path), { recursive: true })
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
-  const job = liquid.parseAndRenderSync(template, { ...fixed, packed, target, folder, shards })
+  const report = `vault-drill evidence report --project './${folder ?? ''}' --since "${SINCE}" --until "${UNTIL}" --signers './${folder ?? ''}allowed_signers' --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"`
+  const values = { ...fixed, packed, target, folder, shards, report, since: SINCE }
+  const job = liquid.parseAndRenderSync(template, values)
   writeFileSync(path, job)
   return `Wrote ${path}. To finish:
   1. Commit the job and the project, with ${packed} beside ${project.file}. Or set PACKAGE in the job to its URL.
-  2. Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job.
+  2. Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job. List both in allowed_signers, beside ${project.file}.
   3. ${KEY_PLACES[system]}
   4. ${LAST_STEPS[system]}`
 }

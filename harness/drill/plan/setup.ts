@@ -1,20 +1,22 @@
 /**
  * Describes the system that a run tests, so that the audit report can tell whether the project has
- * changed since. A setup has no paths, line numbers, comments or prose: they decide no result.
+ * changed since. Settings count by their meaning. Files that a program is given count by their bytes,
+ * because nothing tells which of them it reads.
  */
 
 import { hash } from 'node:crypto'
-import { basename, dirname } from 'node:path'
+import { basename, dirname, relative } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import type { ServerFiles } from '../../cluster/target.ts'
 import { fingerprint } from '../../lib/code-version.ts'
+import { HOME } from '../../lib/files.ts'
 import { readFile } from '../../lib/read-file.ts'
-import { maskSecrets } from '../../lib/secret.ts'
+import { maskSecrets, type Secret } from '../../lib/secret.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { getClusterEntry } from '../../project/clusters.ts'
 import type { Project } from '../../project/project.ts'
 import { readUserConfig } from '../../project/user-config.ts'
-import { addNamedFiles, readProcedureTexts } from '../../runbook/files.ts'
+import { readRunbookFiles } from '../../runbook/files.ts'
 import {
   type FindOptions,
   findProcedure,
@@ -41,7 +43,7 @@ export function describeSetup(
   cluster: ClusterOptions,
 ): Setup {
   const { project, runbook, target } = system
-  const procedures = Object.entries(collectProcedures(scenario)).map(([procedure, values]) => {
+  const procedures = Object.entries(collectProcedures(scenario)).flatMap(([procedure, values]) => {
     const options = { runbook, values, operator: target.operator, seal: cluster.seal }
     return describeProcedure(procedure, project, options)
   })
@@ -49,14 +51,8 @@ export function describeSetup(
   const clients = (scenario.applications ? [] : applications).map((each) => {
     const read = () => [
       'compose' in each
-        ? [
-            each.services,
-            ...addNamedFiles(
-              [JSON.stringify(readYaml(each.compose), normalize)],
-              dirname(each.compose),
-            ),
-          ]
-        : [each.url, ...addNamedFiles([each.command], each.folder ?? '.')],
+        ? [each.services, readYaml(each.compose), describeFolder(dirname(each.compose), project)]
+        : [each.url, each.command, describeFolder(each.folder ?? '.', project)],
       [each.setup, each.deploy].map((path) => path && readFile(path, String)),
     ]
     return { part: `application ${each.name}`, value: digest(read) }
@@ -64,7 +60,8 @@ export function describeSetup(
   const script = chooseScript(scenario.load, project)
   const isOwn = script !== undefined && !BUILT_IN_SCRIPTS.includes(script)
   const load = isOwn ? [{ part: 'k6 script', value: digest(() => hashScript(script)) }] : []
-  return [...describeSandbox(system, cluster), ...procedures, ...clients, ...load]
+  // Procedures share their files.
+  return [...describeSandbox(system, cluster), ...new Set(procedures), ...clients, ...load]
 }
 
 function describeSandbox({ target, files }: System, cluster: ClusterOptions): Setup {
@@ -102,21 +99,50 @@ export function describeWatch(name: string, project: Project, expects?: string):
   const cluster = describeRealCluster(name, project)
   if (expects !== 'restore') return cluster
   const options = { runbook: resolveRunbook(project), operator: TARGETS[0].operator }
-  return [...cluster, describeProcedure(getProcedureByRole('restore'), project, options)]
+  return [...cluster, ...describeProcedure(getProcedureByRole('restore'), project, options)]
 }
 
-function describeProcedure(name: string, project: Project, options: FindOptions) {
+/** Allowed failures and refusals are left out: they change how a run is judged, not what it does. */
+function describeProcedure(name: string, project: Project, options: FindOptions): Setup {
+  const part = `procedure ${basename(name)}`
+  if (getProcedureOrigin(name, options.runbook) === 'built-in') return [{ part, value: 'built-in' }]
   const token = options.runbook?.procedures[name]?.token
-  const read = () => [
-    reduceProcedure(findProcedure(name, options)),
-    project.runbook['side-effects']?.[name],
-    ...project.runbook['may-be-refused'],
-    ...project.runbook.survives,
-    ...(token ? [readFile(token.policy, String), token.period] : []),
-    ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
-  ]
-  const isBuiltIn = getProcedureOrigin(name, options.runbook) === 'built-in'
-  return { part: `procedure ${basename(name)}`, value: isBuiltIn ? 'built-in' : digest(read) }
+  let files: Setup = []
+  const value = digest(() => {
+    const procedure = findProcedure(name, options)
+    files = describeFolder(procedure.folders.root, project, procedure.secrets)
+    return [
+      reduceProcedure(procedure),
+      project.runbook['side-effects']?.[name],
+      ...project.runbook.survives,
+      ...(token ? [readFile(token.policy, String), token.period] : []),
+      ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
+    ]
+  })
+  return [{ part, value }, ...files]
+}
+
+/** The audit report plans every scenario of a project, and they all get the same folders. */
+const describedFolders = new WeakMap<Project['runbook'], Map<string, Setup>>()
+
+/** Hashes the files that are copied from a folder: one hash for each file or folder directly in it. */
+function describeFolder(folder: string, project: Project, secrets: readonly Secret[] = []): Setup {
+  const known = describedFolders.get(project.runbook) ?? new Map<string, Setup>()
+  describedFolders.set(project.runbook, known)
+  const described = known.get(folder)
+  if (described) return described
+  const files = readRunbookFiles(folder).map(({ path, content, mode = 0 }) => ({
+    path: relative(`${HOME}/runbook`, path),
+    isExecutable: (mode & 0o100) !== 0,
+    sha256: hash('sha256', maskSecrets(Buffer.from(content).toString('latin1'), secrets)),
+  }))
+  const byName = Map.groupBy(
+    files.toSorted((a, b) => byKey([a.path], [b.path])),
+    ({ path }) => (path.includes('/') ? `folder ${path.split('/')[0]}` : `file ${path}`),
+  )
+  const parts = [...byName].map(([part, same]) => ({ part, value: digest(() => same) }))
+  known.set(folder, parts)
+  return parts
 }
 
 const toSetup = (parts: Readonly<Record<string, string | number | undefined>>): Setup =>
@@ -131,17 +157,13 @@ const describeFiles = ({ config, values, chart }: ServerFiles) => ({
 const readYaml = (path = '') =>
   readFile(path, (text) => parseAllDocuments(text).map((document) => document.toJS()))
 
-/** Returns what a procedure executes and assumes, including the files that its commands name. */
+/** Returns what a procedure executes and assumes. */
 function reduceProcedure(procedure: Procedure) {
-  const { goOn, shell, secrets = [] } = procedure
-  const scripts = readProcedureTexts(procedure)
-  const mayFail = Object.entries(shell?.mayFail ?? {}).filter(([command]) =>
-    command.split(' ').every((word) => scripts.some((text) => text.includes(word))),
-  )
+  const { before, goOn, shell, secrets = [] } = procedure
   const steps = procedure.steps.map(
     ({ title, text, written, substitutions, timeLines, ...step }) => step,
   )
-  const parts = { ...shell, mayFail: mayFail.sort(), goOn, steps, scripts }
+  const parts = { ...shell, mayFail: undefined, before, goOn, steps }
   // A rotated password does not change the procedure, and its hash must not be recorded.
   return JSON.parse(JSON.stringify(parts), (_, value) =>
     typeof value === 'string' ? maskSecrets(value, secrets) : value,

@@ -8,9 +8,10 @@ import {
   readSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { readText } from './files.ts'
 
@@ -88,8 +89,15 @@ function hashFiles(folder: string): ReadonlyMap<string, string> {
   return new Map(files.map((file) => [file, hashFile(join(folder, file))]))
 }
 
-/** Hashes a file in chunks, because a history can be gigabytes long. */
+/**
+ * Hashes a file in chunks, because a history can be gigabytes long.
+ * @throws {WrongInput} for a huge sparse file, which would take days to read
+ */
 export function hashFile(path: string): string {
+  const { size, blocks } = statSync(path)
+  if (size > 2 ** 30 && size > 100 * 512 * blocks) {
+    throw new WrongInput(`${path} is a sparse file of ${size} bytes, which no run writes`)
+  }
   const sum = createHash('sha256')
   const chunk = Buffer.allocUnsafe(HASH_CHUNK_BYTES)
   const file = openSync(path, 'r')
@@ -118,7 +126,7 @@ export function listRegularFiles(folder: string): readonly string[] {
         throw new WrongInput(`${folder}: ${JSON.stringify(path)} is a link or has an unusual name`)
       }
       if (entry.isDirectory()) folders.push(path)
-      else if (!MACOS_METADATA.test(entry.name)) files.push(path)
+      else if (!isMacosMetadata(join(folder, path))) files.push(path)
     }
   }
   return files.sort()
@@ -127,7 +135,17 @@ export function listRegularFiles(folder: string): readonly string[] {
 /** Characters that `sha256sum` would escape. U+FFFD stands for bytes that are not UTF-8. */
 const UNUSUAL = /[\n\r\\\ufffd]/
 
-const MACOS_METADATA = /^(\.DS_Store|\._.*)$/
+/** Recognizes the Finder's `.DS_Store` and an AppleDouble file by their names and magic numbers. */
+function isMacosMetadata(path: string): boolean {
+  const name = basename(path)
+  const magic =
+    name === '.DS_Store' ? '0000000142756431' : name.startsWith('._') && '0005160700020000'
+  if (!magic) return false
+  const [head, file] = [Buffer.alloc(8), openSync(path, 'r')]
+  readSync(file, head)
+  closeSync(file)
+  return head.toString('hex') === magic
+}
 
 /** Describes each signature that does not match the current `SHA256SUMS`. */
 const findBrokenSignatures = (folder: string): readonly string[] =>
