@@ -121,6 +121,7 @@ runs:
   - name: both-regions-open
     edits:
       - [runbook/region-failover.md, "about 3 min", "about 30 min"]
+      - *no-arithmetic
       - [runbook/region-failback.md, "ssh -n lb.$secondary_region", ": lb.$secondary_region"]
       - - runbook/bin/checks/nodes.py
         - "    return all(state(server)"
@@ -158,6 +159,8 @@ runs:
       - - scenarios/kms-outage.scenario.ts
         - "fault: awsUnreachable('all'),"
         - "fault: [awsUnreachable('all'), kill('first,second,third')],"
+      # The plan refuses an outage that it can foresee, but this control tests the judge.
+      - &no-foresight [harness/drill/plan/check-steps.ts, if (loss === undefined), if (true)]
     command: run kms-outage:refused --product vault
     result: failed
     fails-with:
@@ -169,6 +172,7 @@ runs:
       - - scenarios/kms-outage.scenario.ts
         - "[awsUnreachable('all'), kill('leader')]"
         - "[awsUnreachable('all'), kill('leader,standby')]"
+      - *no-foresight
     command: run kms-outage:failover --product vault
     result: failed
     fails-with:
