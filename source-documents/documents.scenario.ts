@@ -51,7 +51,8 @@ async function useApplication(drill: Drill): Promise<void> {
   const type = (commands: string) =>
     run(
       drill,
-      `export VAULT_ADDR PYTHONPATH=~/runbook REQUESTS_CA_BUNDLE=$VAULT_CACERT
+      `export VAULT_ADDR REQUESTS_CA_BUNDLE=$VAULT_CACERT
+      export PYTHONPATH=$(dirname "$(find ~/runbook -name application.py)")
       ${withTenants(`key=$(path_of a); ${commands}`)}`,
     )
   const lastGotBy = async (application: string) =>
