@@ -109,10 +109,10 @@ jobs:
         run: |
           npm install --global --ignore-scripts --prefix "$RUNNER_TEMP/tools" "$PACKAGE"
           echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
-      - name: Collect the runs of the last quarter
+      - name: Collect the runs of the last two quarters
         env:
           GH_TOKEN: ${{ github.token }}
-        run: vault-drill evidence collect "github:$GITHUB_REPOSITORY" --since "$(date -d "$(date +%Y-%m-01) -3 months" +%F)"
+        run: vault-drill evidence collect "github:$GITHUB_REPOSITORY" --since "$(date -d "$(date +%Y-%m-01) -6 months" +%F)"
       # If a scheduled snapshot test runs elsewhere, copy its signed runs into reports/ here.
       - name: Write the audit report
         env:

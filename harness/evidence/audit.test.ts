@@ -224,6 +224,13 @@ describe('a failed restore', async () => {
     expect((await audit([failed, restored])).Failures).toMatch(/^not met: Passed again, but/)
   })
 
+  test('stays open after a pass whose only change is a stricter limit', async () => {
+    const stricter = await drill('restore', '08-18', {
+      objectives: { ...OBJECTIVES, rto: '29min' },
+    })
+    expect((await audit([early, stricter])).Failures).toMatch(/^not met: Passed again, but/)
+  })
+
   test('that was an error of vault-drill is no finding, and hides no pass', async () => {
     const scenarios = late.run.scenarios.map((each) => ({
       ...each,
@@ -246,6 +253,15 @@ describe('a time beyond its limit on a busy host', async () => {
   test('is not hidden behind an older pass, even if it is unsigned', async () => {
     const { Failover } = await audit([await drill('failover', '08-01', team), busy], team)
     expect(Failover).toMatch(/^not met: Failover.*limit 5 s/)
+  })
+
+  test('counts too if its run had a stricter limit', async () => {
+    const stricter = { ...team, objectives: { ...OBJECTIVES, failover: '4s' } }
+    const drills = [
+      await drill('failover', '08-01', team),
+      await drill('busy failover', '08-10', stricter),
+    ]
+    expect((await audit(drills, team)).Failover).toMatch(/^not met/)
   })
 
   test('is replaced by a newer signed pass, and still counted', async () => {

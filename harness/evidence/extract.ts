@@ -10,7 +10,7 @@ import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 const FREE_BYTES = 64 * 2 ** 20
-/** Each member costs a block, so that the budget also limits the number of empty files. */
+/** Each name in a member's path costs a block, so that the budget also limits files and folders. */
 const MEMBER_BYTES = 4096
 
 /**
@@ -23,6 +23,10 @@ export async function extract(file: string, format: 'tar.gz' | 'zip', folder: st
   const save = async (name: string, content: Content) => {
     if (name.startsWith('/') || name.split('/').includes('..'))
       throw new Error(`${JSON.stringify(name)} leads out of the archive`)
+    // Verification skips such files, but a header that is ignored here can make tar rename them.
+    if (/(^|\/)(\._[^/]*|\.DS_Store)$/.test(name))
+      throw new Error(`${JSON.stringify(name)} is metadata of macOS, so the file was packed again`)
+    budget.spend(MEMBER_BYTES * name.split('/').length)
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     await writeFile(join(folder, name), content, { flag: 'wx' })
   }

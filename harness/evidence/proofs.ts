@@ -92,7 +92,11 @@ function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): st
   )
   const sign = wanted.kind === 'location' && wanted.measure === 'retention' ? -1 : 1
   const slack = sign * (getLimit(judged) - getLimit(wanted))
-  if (slack > 0 || (slack < 0 && !isMet)) {
+  // A miss of a stricter limit says nothing about today's limit, unless it exceeds that too.
+  const missesBoth = run.verdict.objectives.some(
+    ({ id, low, value = 0 }) => id === wanted.id && sign > 0 && (low ?? value) > getLimit(wanted),
+  )
+  if (slack > 0 || (slack < 0 && !isMet && !missesBoth)) {
     return describeChange(`limit for "${label}"`, describeObjective(judged).target, target)
   }
   const compare = (part: string, was = 0, is = 0) =>
@@ -116,21 +120,24 @@ export const getLimit = (objective: Objective): number =>
 
 /** Lists the recorded differences between the systems that two runs of one scenario have tested. */
 export function listDifferences(earlier: ScenarioRun, later: ScenarioRun): readonly string[] {
-  const describe = ({ plan, verdict }: ScenarioRun): Setup => [
+  const describe = ({ plan }: ScenarioRun): Setup => [
     ...(plan.setup ?? []).map(({ part, value }) => {
       // The built-in procedures change with vault-drill.
       return { part, value: value === 'built-in' ? `sha256:${plan.run?.code.commit}` : value }
     }),
     { part: 'release', value: plan.version },
-    { part: 'data', value: verdict.data?.setting ?? 'not set' },
-    ...plan.objectives.map((each) => {
-      const { label, target = 'not set' } = describeObjective(each)
-      return { part: `limit for "${label}"`, value: target }
-    }),
   ]
   const [was, is] = [describe(earlier), describe(later)]
   const parts = new Set([...was, ...is].map(({ part }) => part))
-  return [...parts].flatMap(
-    (part) => describeChange(part, getPart(was, part), getPart(is, part)) || [],
+  // A stricter limit or more data cannot be why the later run has passed.
+  const loosened = later.plan.objectives.map((now) => {
+    const old = earlier.plan.objectives.find(({ id }) => id === now.id) ?? now
+    const { label, target } = describeObjective(now)
+    const isLooser = getLimit(now) > getLimit(old)
+    return isLooser && describeChange(`limit for "${label}"`, describeObjective(old).target, target)
+  })
+  const changed = [...parts].map((part) =>
+    describeChange(part, getPart(was, part), getPart(is, part)),
   )
+  return [...changed, ...loosened].filter((change) => typeof change === 'string')
 }

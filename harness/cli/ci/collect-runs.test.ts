@@ -33,7 +33,7 @@ const server = createServer(({ url = '', headers }, response) => {
     return { id, isEvidence, expired, created_at: `2026-${day}T03:20:00Z` }
   })
   const artifacts = listed.map((each) => {
-    return { ...each, name: `${each.isEvidence ? 'evidence' : 'shard'}-${each.id}` }
+    return { ...each, name: each.isEvidence ? 'evidence-77-1' : 'shard-1' }
   })
   const jobs = listed.map((each) => {
     const name = each.isEvidence ? 'vault-drill' : 'build'

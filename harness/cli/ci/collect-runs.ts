@@ -24,7 +24,9 @@ type Service = {
 const GitHubArtifact = z
   .object({ id: z.int(), name: z.string(), created_at: z.string(), expired: z.boolean() })
   .transform(({ id, name, created_at: day, expired: isExpired }) => {
-    return { name, day, isExpired, path: `actions/artifacts/${id}/zip` }
+    // Any workflow can upload under any name, so only the ID tells two artifacts apart.
+    const own = name.startsWith('evidence-') ? `evidence-${id}` : name
+    return { name: own, day, isExpired, path: `actions/artifacts/${id}/zip` }
   })
 
 const GitLabJob = z

@@ -22,6 +22,8 @@ const CHECK_SHARD = `node -e 'const { ended, leaks } = require("./reports/latest
 /** The first and the last day of the three months before this one. */
 const SINCE = '$(date -d "$(date +%Y-%m-01) -3 months" +%F)'
 const UNTIL = '$(date -d "$(date +%Y-%m-01) -1 day" +%F)'
+/** A failure of the quarter before may still be open, so its runs are collected too. */
+const EARLIER = '$(date -d "$(date +%Y-%m-01) -6 months" +%F)'
 
 const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
   github: `Create the environment ${SIGNING_ENVIRONMENT}, and limit it to the default branch. Store the private key as its secret DRILL_SIGNING_KEY.`,
@@ -62,7 +64,7 @@ export function writeCiJob(system: CiSystem, project: Project, shards = 1): stri
   mkdirSync(dirname(path), { recursive: true })
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
   const report = `vault-drill evidence report --project './${folder ?? ''}' --since "${SINCE}" --until "${UNTIL}" --signers './${folder ?? ''}allowed_signers' --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"`
-  const values = { ...fixed, packed, target, folder, shards, report, since: SINCE }
+  const values = { ...fixed, packed, target, folder, shards, report, since: EARLIER }
   const job = liquid.parseAndRenderSync(template, values)
   writeFileSync(path, job)
   return `Wrote ${path}. To finish:
