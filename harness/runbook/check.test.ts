@@ -181,6 +181,7 @@ test.each<[string, string, World, string | RegExp]>([
   ['begins no failover without DNS', 'check may fail-over', RESOLVES, 'STOP: DNS has no address'],
   ['keeps the secondary region until the primary one serves', 'date | tee restored $copies/failed-over; check may stop-secondary; ls $copies', [], /STOP: balancer must be leader.*\nfailed-over/],
   ['rejects no log host that has recovered', 'check may reject-log-host', [...AUDIT, ['/dev/tcp', '0']], 'STOP: no node waits'],
+  ['lowers no memory limit', 'check may raise-limit vault-1 1G', [['MemoryMax', String(2 ** 31)], ['MemTotal', 'MemTotal: 9999999 kB']], 'STOP: vault-1 may already use'],
   ['starts no recovery mode without a copy of the data', 'echo vault-1 a > damage; check may enter-recovery', [], 'STOP: the step that copies the data'],
   ['starts none beside a running server', 'echo vault-1 a | tee damage copied; check may enter-recovery', states(503), 'STOP: vault-1 must be unreachable'],
   ['abandons no generated root token', `echo '"complete": true' > result.json; check may generate-token`, [], 'STOP: a root token is already'],

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from . import cluster
 from .cluster import poll, require, select, setting, state, wait_for
-from .command import Node, command
+from .command import Node, command, matching
 from .progress import done, not_done
 from .seal import read_stored_seal_token, require_seal_token
 
@@ -97,3 +97,13 @@ def presents(node: Node):
     wanted = cluster.run('openssl', 'x509', '-in', 'cert.pem')
     wait_for('the new certificate', lambda: ssl.get_server_certificate((node, int(setting('port')))) == wanted, 10)
     print(node, 'presents cert.pem')
+
+
+def may_raise_limit(node: Node, limit: matching(r'[1-9]\d*[KMGT]|[1-9]\d?%', 'a size such as 8G or 90%')):
+    """Checks that a new MemoryMax is higher than the present one."""
+    old = cluster.on(node, f'systemctl show -p MemoryMax --value {setting("unit")}').strip()
+    require(old != 'infinity', f'{node} has no limit, so its host is out of memory.')
+    total = int(cluster.on(node, 'grep MemTotal /proc/meminfo').split()[1]) * 1024
+    new = int(limit[:-1]) * (total // 100 if limit.endswith('%') else 1024 ** ' KMGT'.index(limit[-1]))
+    require(new > int(old), f'{node} may already use {old} bytes. Set a higher limit.')
+    print(f'{node}: from {old} bytes to {new}')

@@ -111,6 +111,12 @@ def may_generate_token():
     require(not has_text('result.json', '"complete": true'), 'a root token is already generated. Continue, so that it is revoked.')
 
 
+def may_reject_log_host():
+    # Once one node rejects the log host, that node no longer waits, but the others still need the rule.
+    require(os.path.exists('blocked') or select(diagnoses.find_blocking_host), 'no node waits for a log host.')
+    record('blocked')
+
+
 def is_stopped_after(stage):
     """In recovery-mode, the first word of the file `damage` is the node that is repaired."""
     done(stage)
@@ -175,7 +181,8 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'roll': lambda: (done('old-leader'), seal()),
     'upgrade': upgrades.may_upgrade,
     'downgrade': upgrades.may_downgrade,
-    'reject-log-host': lambda: require(select(diagnoses.find_blocking_host), 'no node waits for a log host.'),
+    'reject-log-host': may_reject_log_host,
+    'raise-limit': infrastructure.may_raise_limit,
 })
 
 
@@ -254,7 +261,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 
 FILES = ('backup-name download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
          'restarted orphaned restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
-         'attempt.json result.json verification stored in-force promoted before').split()
+         'attempt.json result.json verification stored in-force promoted before blocked').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
 
 
@@ -272,6 +279,6 @@ def finish():
         file, name = KEPT[PROCEDURE]
         print(file, 'is kept as', shutil.move(file, f'{setting("copies")}/{name}-{time.strftime("%Y%m%d-%H%M%S", time.gmtime())}.snap'))
     if PROCEDURE == 'monthly-drill':
-        print(f'restored in {os.path.getmtime("restored") - os.path.getmtime("begun"):.0f} s')
+        print(f'restored in {time.time() - os.path.getmtime("begun"):.0f} s')
     forget(*FILES)
     print(PROCEDURE, 'is complete')
