@@ -34,7 +34,7 @@ const Manifest = z.strictObject({
   period: z.strictObject({ since: z.iso.date(), until: z.iso.date() }),
   /** Who has signed the archive: `Ada Lovelace <ada@example.com>`. */
   author: z.string(),
-  /** It is read only after its signature was verified. */
+  /** The policy is used only after the signature of the archive was verified. */
   policy: z.custom<Policy>(),
   /** The status of each row, as the author's version derived it. */
   statuses: list(z.string()),

@@ -187,7 +187,7 @@ function judgeSample(
     valueMs: time?.hasEnded === false ? undefined : time?.value,
     limitMs: time?.limit,
   }
-  // A busy host leaves a miss in doubt. That is no failure, but no older pass may stand in for it.
+  // A miss on a busy host is inconclusive, but the row must not show an older pass in its place.
   const beyond = own.find(isBeyondLimit)
   if (result === 'inconclusive' && beyond) {
     const miss = `${beyond.label}: ${beyond.measured} (limit ${beyond.target}), in an inconclusive run.`

@@ -30,7 +30,7 @@ export type Finding<Drill> = CorrectiveAction & {
   wasRepeated?: boolean
   /** What was changed between the failure and that pass. */
   changes?: readonly string[]
-  /** Its scenario has passed since, but with neither a change nor a signed explanation. */
+  /** The failed scenario has passed since, but with neither a change nor a signed explanation. */
   hasPassedUnexplained?: boolean
 }
 
