@@ -1,6 +1,7 @@
 /** Runs the files of docs/scheduled as they are, and asks a real Prometheus for their alerts. */
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CREDENTIALS, createS3Client, REGION } from '../harness/cluster/aws/aws.ts'
@@ -15,35 +16,49 @@ import { REPOSITORIES } from '../harness/sandbox/kubernetes/local/pod-images.ts'
 import type { SandboxStack } from '../harness/sandbox/stack.ts'
 import type { Product } from '../harness/verdict/record/plan.ts'
 import { CHECKOUT } from './support/checkout.ts'
-import { shell } from './support/run-shell.ts'
+import { runShell, shell } from './support/run-shell.ts'
 import { TestHosts } from './support/test-hosts.ts'
 import { buildNodeImage, buildTestImage } from './support/test-images.ts'
 
 const IMAGE = 'registry.example.com/vault-drill:1'
-const SHIPPED = ['alerts.yml', 'cronjob.yaml', 'vault-drill.service', 'vault-drill.timer'].map(
-  (name) => ({ path: `/${name}`, content: readFileSync(join(CHECKOUT, 'docs/scheduled', name)) }),
-)
+const SCHEDULED = join(CHECKOUT, 'docs/scheduled')
+const SHIPPED = readdirSync(SCHEDULED).map((name) => ({
+  path: `/${name}`,
+  content: readFileSync(join(SCHEDULED, name)),
+}))
+const SIGNER = 'backup-test@example.com'
 const PROMETHEUS = `global: { scrape_interval: 1s, evaluation_interval: 1s }
 rule_files: [/alerts.yml]
 scrape_configs: [{ job_name: push, honor_labels: true, static_configs: [{ targets: ['localhost:9091'] }] }]`
 
 /** Makes the timer catch up on a missed day. `curl` takes the place of node_exporter. */
 const RUN_TIMER = `systemctl stop vault-drill.timer; systemctl reset-failed
+  . /etc/vault-drill/env
+  chgrp vault-drill /etc/vault-drill/signing-key; chmod 440 /etc/vault-drill/signing-key
+  rm -f /var/lib/vault-drill/vault-drill.yaml
+  [ -z "$SIGNER" ] || install -D -m 644 -t /var/lib/vault-drill /etc/vault-drill/vault-drill.yaml
   metrics=/var/lib/vault-drill/snapshot-test.prom; rm -f $metrics
   mkdir -p /var/lib/systemd/timers; touch -d '2 days ago' /var/lib/systemd/timers/stamp-vault-drill.timer
   journalctl -n 1 --cursor-file /cursor > /dev/null; systemctl start vault-drill.timer
   until [ -e $metrics ] || systemctl is-failed -q vault-drill; do sleep 1; done
-  while [ $(systemctl is-active vault-drill) = activating ]; do sleep 1; done
-  . /etc/vault-drill/env
+  while systemctl is-active vault-drill | grep -q activating; do sleep 1; done
   curl -fsS -X PUT --data-binary @$metrics $PUSHGATEWAY/metrics/job/node/cluster/$CLUSTER
   journalctl --sync; journalctl -u vault-drill -o cat --cursor-file /cursor`
 
 const RUN_JOB = `kubectl delete job,secret,configmap vault-drill --ignore-not-found
-  kubectl create secret generic vault-drill --from-file /etc/vault-drill/keys
+  cd /etc/vault-drill; kubectl create secret generic vault-drill --from-file keys,signing-key,vault-drill.yaml
   kubectl create configmap vault-drill --from-env-file /etc/vault-drill/env
   kubectl create job vault-drill --from cronjob/vault-drill
   kubectl wait job/vault-drill --for 'jsonpath={.status.conditions[0].type}' --timeout 2m || kubectl describe pods -l job-name
   kubectl logs job/vault-drill --all-containers`
+
+/** Scripts that print the job's records as a tar file. */
+const READ_RECORDS = {
+  timer: 'tar -C /var/lib/vault-drill -c --exclude latest reports',
+  CronJob: `{ kubectl apply -f /records.yaml && kubectl wait -f /records.yaml --for condition=Ready; } > /dev/null
+    kubectl exec vault-drill-records -- tar -C /work -c --exclude latest reports
+    kubectl delete -f /records.yaml > /dev/null`,
+}
 
 const engine = await connectEngine()
 const { monitoring: image } = await resolveImages(engine, ['monitoring'])
@@ -58,12 +73,18 @@ test('the rules notice a killed test, and a cluster that stops reporting beside 
 describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
   const resources = new AsyncDisposableStack()
   const backups = new Map<string, { snapshot: Buffer; keys: string; option: string }>()
+  const team = resources.use(mkdtempDisposableSync(join(tmpdir(), 'drill-team-'))).path
   let stack: SandboxStack
   let host: Container
   let monitoring: Container
 
   beforeAll(async () => {
     const tool = await buildToolImage(product)
+    await shell(
+      `ssh-keygen -q -t ed25519 -N '' -f signing-key
+      echo "${SIGNER} $(cat signing-key.pub)" >> allowed_signers`,
+      team,
+    )
     const hosts = resources.use(await TestHosts.start(product))
     await hosts.ada('vault kv put apps/a b=c; vault operator raft snapshot save ~/a.snap')
     backups.set('shares', {
@@ -112,6 +133,9 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
     ['CronJob', 'kms'],
   ] as const)('the %s with %s', ([scheduler, seal]) => {
     const name = `${scheduler}-${seal}`
+    const getPlace = () => (scheduler === 'timer' ? host : stack.container('control'))
+    // The other seal shows that the job needs no signer.
+    const isSigned = seal === 'shares'
     let files = 0
 
     /** Uploads a backup, has the scheduler test it, and returns the log. */
@@ -125,6 +149,7 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
         LOCATION: `s3://${object.Bucket}/${name}/`,
         KEYS: option,
         CLUSTER: name,
+        ...(isSigned && { SIGNER }),
         PUSHGATEWAY: `http://${await monitoring.readIp(network)}:9091`,
         AWS_ENDPOINT_URL: `http://${await stack.container('aws').readIp(network)}:4566`,
         AWS_REGION: REGION,
@@ -132,13 +157,29 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
         AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
       }
       const lines = Object.entries(env).map((pair) => `${pair.join('=')}\n`)
-      const place = scheduler === 'timer' ? host : stack.container('control')
+      const project = `server: { product: ${product} }
+objectives: { rto: 30min, rpo: 1h }
+backups: { location: "${env.LOCATION}", every: 20min }`
+      writeFileSync(join(team, 'vault-drill.yaml'), project)
+      const place = getPlace()
       await place.put([
+        { path: '/etc/vault-drill/signing-key', content: readFileSync(join(team, 'signing-key')) },
+        { path: '/etc/vault-drill/vault-drill.yaml', content: project },
         { path: '/etc/vault-drill/env', content: lines.join('') },
         { path: '/etc/vault-drill/keys', content: hasKeys ? keys : '', mode: 0o600 },
       ])
       const script = scheduler === 'timer' ? RUN_TIMER : RUN_JOB
       return (await place.exec(['sh', '-c', script], { withinMs: minutes(3) })).output
+    }
+
+    /** Copies the job's records into the team's project, and returns the table of its audit report. */
+    async function readAudit() {
+      const options = { withinMs: minutes(1), encoding: 'latin1' } as const
+      const { output } = await getPlace().exec(['sh', '-c', READ_RECORDS[scheduler]], options)
+      writeFileSync(join(team, 'records.tar'), output, 'latin1')
+      const report = `rm -rf reports; tar -xf records.tar
+        vault-drill evidence report --signers allowed_signers`
+      return (await runShell(report, team)).printed
     }
 
     const query = (text: string) =>
@@ -154,6 +195,10 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
       expect(await readAlerts()).not.toContain('ALERTS')
     })
 
+    test.runIf(isSigned)('signs its record, which the audit report counts', async () => {
+      expect(await readAudit()).toContain('✓ Restore of the real backup: met')
+    })
+
     // Only with auto-unseal can a test pass without keys.
     const hasKeys = seal === 'shares'
     test(`keeps the baseline${hasKeys ? '' : ', and fires an alert if it reads no secret'}`, async () => {
@@ -165,6 +210,12 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
     test('fires the alert for a damaged backup', async () => {
       expect(await testBackup({ isDamaged: true })).toMatch(/^FAILED/m)
       await expect.poll(readAlerts, patient).toMatch(/VaultSnapshotTestFailed.*result="failed"/)
+    })
+
+    test.runIf(isSigned)('signs that failure too', async () => {
+      const audit = await readAudit()
+      expect(audit).toMatch(/✗ Restore of the real backup.*2 of 3 runs passed/)
+      expect(audit).toContain('✓ Records are intact')
     })
   })
 })

@@ -42,9 +42,16 @@ spec:
               image: registry.example.com/vault-drill:1 # docs/container.md builds it
               command: [sh, -c]
               args:
-                - exec vault-drill snapshot test "$LOCATION" --binary /binary/server
-                  --metrics "${PUSHGATEWAY:?}/metrics/job/vault-drill/cluster/${CLUSTER:?}"
-                  "${KEYS:---shares-fd}" 0 < /keys/keys
+                - |
+                  vault-drill snapshot test "$LOCATION" --binary /binary/server ${SIGNER:+--project /keys} \
+                    --metrics "${PUSHGATEWAY:?}/metrics/job/vault-drill/cluster/${CLUSTER:?}" \
+                    "${KEYS:---shares-fd}" 0 < /keys/keys
+                  result=$?
+                  # With SIGNER, the record is signed whatever its result.
+                  if [ -n "$SIGNER" ]; then
+                    vault-drill evidence sign reports/latest --key /keys/signing-key --operator "$SIGNER" || exit
+                  fi
+                  exit $result
               env: [{ name: HOME, value: /work }]
               envFrom: [{ configMapRef: { name: vault-drill } }]
               workingDir: /work
