@@ -60,6 +60,14 @@ describe('findSecrets finds', () => {
   })
 })
 
+test.for([
+  ['key=some-long-value', '91ec'],
+  ['p@$$w0rd!!', 'a70d2b'],
+] as const)('findSecrets does not find %s in a hash that contains %s', async ([value, digits]) => {
+  writeFileSync(join(folder, 'events.jsonl'), JSON.stringify({ sha256: `07${digits}4f` }))
+  expect(await findSecrets(folder, [new Secret(value)])).toEqual([])
+})
+
 describe('findTokens', () => {
   test.for<[title: string, text: string, isFound: boolean]>([
     ['finds a token of OpenBao', `Root Token: ${TOKEN}`, true],

@@ -54,8 +54,11 @@ function listEncodings(secret: string): readonly string[] {
       .toString('base64')
       .slice(Math.ceil((before * 8) / 6), Math.floor(((before + bytes.length) * 8) / 6)),
   )
-  // Vault gives key shares in base64 and in hex.
-  const inHex = [bytes, Buffer.from(value, 'base64')].map((each) => each.toString('hex'))
+  // Vault gives key shares in base64 and in hex. A text that is not base64, such as `key=value`, may
+  // decode to a few digits, which any hash can contain.
+  const inHex = [bytes, Buffer.from(value, 'base64')]
+    .map((each) => each.toString('hex'))
+    .filter((hex) => hex.length >= value.length)
   return [value, ...inBase64, ...inHex]
 }
 
