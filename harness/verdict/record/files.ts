@@ -103,7 +103,8 @@ export async function* readLines<Line>(
   }
 }
 
-function parseJson(text: string): unknown {
+/** Returns `undefined` for a text that is not valid JSON. */
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {

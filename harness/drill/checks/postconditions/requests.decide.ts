@@ -1,5 +1,6 @@
 import type { LoggedRequest, LoggedToken } from '../../../cluster/aws/aws.ts'
 import { matchesPattern } from '../../../verdict/record/changes.ts'
+import { parseJson } from '../../../verdict/record/files.ts'
 import type { Span } from '../../../verdict/record/record.ts'
 import { DRILL_FOLDERS, isMarker } from '../../stored-secrets.ts'
 
@@ -32,7 +33,8 @@ export function parseAuditLog(
   { hasOtherClients }: Pick<RefusalRules, 'hasOtherClients'>,
 ): readonly LoggedRequest[] {
   return (log.match(/\{.*\}$/gm) ?? []).flatMap((line) => {
-    const entry = parseEntry(line)
+    // A killed server or a full disk leaves half a line.
+    const entry = parseJson(line) as AuditEntry | undefined
     if (entry?.request === undefined) return []
     const { operation, path, namespace, data } = entry.request
     if (isOfDrill(path) || (hasOtherClients && !/^sys\/(?!leases|wrapping|internal)/.test(path)))
@@ -62,14 +64,6 @@ export function parseAuditLog(
 }
 
 export const isRoot = (token?: LoggedToken): boolean => token?.policies?.includes('root') ?? false
-
-function parseEntry(line: string): AuditEntry | undefined {
-  try {
-    return JSON.parse(line)
-  } catch {
-    return undefined // a killed server or a full disk leaves half a line
-  }
-}
 
 /** The clients' token is unknown to an empty cluster, so their requests are recognized by path. */
 function isOfDrill(path: string): boolean {

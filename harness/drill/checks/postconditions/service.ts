@@ -35,8 +35,7 @@ const nodesServe = (id: string, title: string, includesLostHosts: boolean): Cond
   title,
   observe: ({ cluster, mayBeUnreachable }, signal) =>
     inServingRegion(cluster, async (serving) => {
-      const exists = serving.machine.exists
-      const hosts = { includesLostHosts, mayBeUnreachable, exists }
+      const hosts = { includesLostHosts, mayBeUnreachable, exists: serving.machine.exists }
       const expected = await decide.listExpectedNodes(serving.nodes, hosts)
       await eventually(serving, signal, async () =>
         decide.nodesUnsealed(expected, await serving.healths(), serving.data.options),
