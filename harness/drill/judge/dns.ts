@@ -1,4 +1,4 @@
-import { duration, type Judgement, pickWorst } from '../../verdict/judge/judgement.ts'
+import { duration, type Judgement, NO_FAULT, pickWorst } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
 import { isService, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -23,7 +23,6 @@ export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, facts: Facts): Judgem
     const missed: Judgement = { result: 'missed', reason: 'slow-dns', because, ...about }
     return weighMiss(missed, host, { from: at, to: at + took }, took - withinMs)
   })
-  const because = 'the DNS record was not changed'
   const own = judged.filter((_, i) => isInside(facts.scope, changes[i]?.at ?? 0))
-  return pickWorst(own) ?? { result: 'inconclusive', reason: 'no-fault', measured: '–', because }
+  return pickWorst(own) ?? { ...NO_FAULT, because: 'the DNS record was not changed' }
 }

@@ -5,8 +5,7 @@ import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { wasBusy } from '../../verdict/judge/noise.ts'
 import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
 import { getEndTime } from '../../verdict/judge/writes.ts'
-import type { Operation, Span } from '../../verdict/record/record.ts'
-import type { Reason } from '../../verdict/record/verdict.ts'
+import type { Operation } from '../../verdict/record/record.ts'
 import type { Facts } from './facts.ts'
 import { findPeriod } from './periods.ts'
 import { findFirstAction, findFirstChange } from './timeline.ts'
@@ -82,34 +81,25 @@ function isIdentifiedByData(restoredAt: number, { events, writes }: Facts): bool
   })
 }
 
-/** Interference casts doubt on all results, including missed objectives. */
-const doubtAll = (reason: Reason, because: string): Doubt => ({ reason, because, about: 'all' })
-
-/** An outage on a busy host is no sign of interference, so it never hides a failure. */
-const doubtOutage = (reason: Reason, because: string, { host }: Facts, outage: Span): Doubt => ({
-  reason,
-  because,
-  about: wasBusy(host, outage) ? 'met' : 'all',
-})
-
 /** Finds failed requests and elections before the first fault. */
-function findEarlyFailures(facts: Facts): readonly Doubt[] {
-  const { plan, timeline } = facts
+function findEarlyFailures({ plan, host, timeline }: Facts): readonly Doubt[] {
   const begun = findFirstChange(timeline)
   const steady = { from: begun - plan.steadyMs, to: begun }
   const because = 'client requests failed before the first fault'
   const doubts = timeline.outages
     .filter(({ noticed, to, isHole }) => !isHole && noticed < begun && to > steady.from)
-    .map(({ from, to }) =>
-      doubtOutage('early-outage', because, facts, { from, to: Math.min(to, begun) }),
-    )
+    .map(({ from, to }): Doubt => {
+      // An outage on a busy host is no sign of interference, so it never hides a failure.
+      const about = wasBusy(host, { from, to: Math.min(to, begun) }) ? 'met' : 'all'
+      return { reason: 'early-outage', because, about }
+    })
   // Require a different node: after a timed-out health check, the same leader is listed again.
   const leader = timeline.leaders.find(
     ({ node, from }, i, all) => from >= steady.from && from < begun && node !== all[i - 1]?.node,
   )
   if (leader !== undefined) {
     const because = `${leader.node} became the leader before the first fault`
-    doubts.push(doubtAll('early-election', because))
+    doubts.push({ reason: 'early-election', because, about: 'all' })
   }
   return doubts
 }
@@ -139,7 +129,7 @@ function reportNodesDown(facts: Facts): readonly Doubt[] {
       return { reason: 'node-down', because: describeUntargetedExit(probe), about: 'met' }
     }
     const because = `${describeDown(probe)}, and no fault was aimed at it`
-    return doubtAll('node-down', because)
+    return { reason: 'node-down', because, about: 'all' }
   })
 }
 

@@ -107,11 +107,8 @@ const FEW_SAMPLES = { result: 'inconclusive', reason: 'few-samples', measured: '
 function judgeCount({ plan, load }: Facts): readonly Judgement[] {
   const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
   const due = sum(load.map((line) => ('dropped' in line ? line.dropped : 1)))
-  if (due < 0.99 * planned) {
-    const because = `k6 sent only ${due} of ${Math.round(planned)} requests`
-    return [{ ...FEW_SAMPLES, because }]
-  }
-  return []
+  if (due >= 0.99 * planned) return []
+  return [{ ...FEW_SAMPLES, because: `k6 sent only ${due} of ${Math.round(planned)} requests` }]
 }
 
 /** Judges the initial request rate, and reports the doubled rate at which the SLO is missed. */
@@ -178,9 +175,8 @@ function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPart): J
   const share = `${formatShare(disturbedMs / (sent.to - sent.from))} of the time`
   if (isMostlyDisturbed(host, sent)) return blameDisturbance(all, share)
   const disturbances = findDisturbances(host)
+  const isDisturbed = ({ at }: LoadLine) => disturbances.some((span) => isInside(span, at))
   const judgeWithout = (maySetAside: (line: LoadLine) => boolean) => {
-    const isDisturbed = ({ at }: LoadLine) =>
-      disturbances.some(({ from, to }) => from <= at && at < to)
     const lines = part.lines.filter((line) => !(maySetAside(line) && isDisturbed(line)))
     return judgeRequests(objective, { ...part, lines })
   }

@@ -224,8 +224,6 @@ function listStepCaveats(events: RunRecord['events']): readonly Caveat[] {
   const caveats = all
     .filter(({ kind }) => kind !== 'program')
     .map((each): Caveat => ({ code: 'substitution', ...each }))
-  const programs = [
-    ...new Set(all.flatMap((each) => (each.kind === 'program' ? each.written : []))),
-  ]
+  const programs = distinct(all.flatMap((each) => (each.kind === 'program' ? each.written : [])))
   return programs.length > 0 ? [...caveats, { code: 'judged-from-outside', programs }] : caveats
 }

@@ -52,7 +52,7 @@ export const Objective = z.discriminatedUnion('kind', [
     withinMs: Limit,
     /** Whether the time assumed for manual steps is added. */
     includesManualSteps: z.boolean(),
-    /** Labels the objective as an automatic failover. It does not change how it is judged. */
+    /** An automatic failover: deletions do not count, and no healing or procedure may help. */
     isFailover: z.literal(true).optional(),
     /** Starts the measurement when the alert was delivered (if one was), not at the fault. */
     from: z.literal('alert').optional(),

@@ -13,7 +13,7 @@ import { z } from 'zod'
 import { writeJson } from '../../lib/replace-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { FORMAT, Format, list, PathBelow, readJson, validate } from './files.ts'
-import { type BegunPlan, Product } from './plan.ts'
+import { type BegunPlan, Product, Texts } from './plan.ts'
 import { type RecordKind, readPlan } from './read-record.ts'
 import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type RunPart } from './shards.ts'
@@ -40,8 +40,6 @@ const ScenarioEntry = z.strictObject({
   attempts: list(AttemptEntry).optional(),
 })
 
-const Names = list(z.string())
-
 /**
  * The contents of `run.json`. One call of `vault-drill run` creates `reports/<UTC time>-<name>/`, with
  * this file, the reports, and a folder for each scenario (see `record.ts`). `buildRunFile` derives
@@ -60,7 +58,7 @@ export const RunFile = z.strictObject({
     host: true,
   }).shape,
   /** The shards that are not in this folder, and the scenarios that they had to run. */
-  missing: z.strictObject({ shards: list(Shard), scenarios: Names }).optional(),
+  missing: z.strictObject({ shards: list(Shard), scenarios: Texts }).optional(),
   /** When the first scenario started. */
   started: z.iso.datetime(),
   /** When the last scenario ended. Unset if the run is in progress or was killed. */
@@ -68,11 +66,11 @@ export const RunFile = z.strictObject({
   /** The exit code for the scenarios in this folder. Set together with `ended`. */
   exitCode: z.int().optional(),
   /** The versions that the servers reported, and the ids of their images. */
-  products: list(z.strictObject({ product: Product, version: z.string(), images: Names })),
+  products: list(z.strictObject({ product: Product, version: z.string(), images: Texts })),
   /** The names of the planned scenarios, in order. A name repeats for each product. */
-  asked: Names,
+  asked: Texts,
   /** Files in which a secret of a cluster was found. Such a run cannot be signed. */
-  leaks: Names.optional(),
+  leaks: Texts.optional(),
   /** The scenarios that have a result, in the planned order. A pass may be `flaky` or `noisy`. */
   scenarios: list(ScenarioEntry),
 })

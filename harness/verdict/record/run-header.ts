@@ -11,6 +11,7 @@ const Server = z.strictObject({ product: z.string(), version: z.string() })
 
 /** `--shard 1/3` is index 1 and count 3. */
 export const Shard = z.strictObject({ index: Count, count: Count.max(999) })
+export type Shard = z.infer<typeof Shard>
 
 /** Scenarios that are skipped for the same reason. `why` follows a scenario's name in a sentence. */
 const NotApplicable = z.strictObject({ why: z.string(), scenarios: Names })

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { formatMs, hours } from '../../lib/time.ts'
-import type { RunHeader } from './run-header.ts'
+import type { RunHeader, Shard } from './run-header.ts'
 
 /** One call of `vault-drill run`: a shard, or a whole suite. A merged run has several. */
 export type RunPart = {
@@ -10,8 +10,6 @@ export type RunPart = {
   /** When its first scenario started; ISO 8601. */
   readonly started: string
 }
-
-type Shard = NonNullable<RunHeader['shard']>
 
 /** What the shards of one run have in common. */
 const SHARED = ['suite', 'selection', 'settings', 'inputs', 'userScenarios'] as const
