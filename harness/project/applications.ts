@@ -2,12 +2,9 @@ import { dirname } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Application } from '../verdict/record/applications.ts'
 import type { ProjectFile } from './schema.ts'
-import type { KeyPath } from './yaml-file.ts'
+import type { KeyPath, YamlKeys } from './yaml-file.ts'
 
-type Listed = Pick<ProjectFile, 'applications'> & {
-  readonly file?: string
-  readonly citeKey: (keys: KeyPath) => string
-}
+type Listed = Pick<ProjectFile, 'applications'> & YamlKeys & { readonly file?: string }
 
 /**
  * Matches a localhost URL with `$PORT`. Instances run concurrently, so a fixed port would clash.

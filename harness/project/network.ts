@@ -2,9 +2,9 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type NetworkNames, type NodeCount } from '../verdict/record/plan.ts'
 import type { ProjectFile } from './schema.ts'
 import { findSettings, listListeners, type Parent } from './user-config.ts'
-import type { YamlFile } from './yaml-file.ts'
+import type { YamlKeys } from './yaml-file.ts'
 
-type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'citeKey'>
+type Parts = Pick<ProjectFile, 'server' | 'site'> & YamlKeys
 
 /**
  * Resolves a project's host names, public address, ports and TLS. `site` takes precedence, then the

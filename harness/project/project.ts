@@ -16,7 +16,7 @@ import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'
 import { ProjectFile, SANDBOXES } from './schema.ts'
 import { resolveSitePaths } from './site-paths.ts'
-import { type KeyPath, readText, readYamlFile } from './yaml-file.ts'
+import { type KeyPath, readText, readYamlFile, type YamlKeys } from './yaml-file.ts'
 
 export const PROJECT_FILE = 'vault-drill.yaml'
 
@@ -24,20 +24,15 @@ export const PROJECT_FILE = 'vault-drill.yaml'
  * The user's system and objectives. Durations are in milliseconds, and paths are relative to the
  * working directory.
  */
-export type Project = ProjectFile & {
-  /** The path of the project file. Unset for {@link DEFAULT_PROJECT}. */
-  readonly file?: string
-  /** The files and folders without which the project cannot be loaded. */
-  readonly requiredPaths?: readonly string[]
-  /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
-  readonly citeKey: (keys: KeyPath) => string
-  /** Returns the line of a key in the project file. */
-  readonly findLine: (keys: KeyPath) => number
-  /** Whether the project file states a key, rather than leaving it to its default. */
-  readonly hasKey: (keys: KeyPath) => boolean
-  /** The target whose objectives were applied by {@link applyTargetObjectives}. */
-  readonly target?: string
-}
+export type Project = ProjectFile &
+  YamlKeys & {
+    /** The path of the project file. Unset for {@link DEFAULT_PROJECT}. */
+    readonly file?: string
+    /** The files and folders without which the project cannot be loaded. */
+    readonly requiredPaths?: readonly string[]
+    /** The target whose objectives were applied by {@link applyTargetObjectives}. */
+    readonly target?: string
+  }
 
 const source = 'default; set yours with "vault-drill init"'
 

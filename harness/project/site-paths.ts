@@ -3,9 +3,9 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PATHS, type SitePaths } from '../verdict/record/plan.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
 import { findSettings, flattenSettings, type Parent } from './user-config.ts'
-import type { YamlFile } from './yaml-file.ts'
+import type { YamlKeys } from './yaml-file.ts'
 
-type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'citeKey'>
+type Parts = Pick<ProjectFile, 'server' | 'site'> & YamlKeys
 
 /** The paths that a server configuration names, each with its block and its setting. */
 const IN_CONFIG = [

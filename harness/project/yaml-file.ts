@@ -22,8 +22,10 @@ export const GAP = 'UNANSWERED'
 
 const isGap = (node: unknown): boolean => isScalar(node) && node.value === GAP
 
-export type YamlFile<Value> = {
-  readonly value: Value
+type YamlFile<Value> = YamlKeys & { readonly value: Value }
+
+/** Locates the keys of a YAML file. */
+export type YamlKeys = {
   /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
   readonly citeKey: (keys: KeyPath) => string
   readonly findLine: (keys: KeyPath) => number
