@@ -1,7 +1,9 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
-import { resolveScenarioObjectives } from '../../harness/drill/plan/plan-applications.ts'
+import { listObjectives } from '../../harness/drill/scenario/scenario.ts'
+import { applicationRecovery } from '../../harness/project/objective-factories.ts'
+import { applyProjectLimits } from '../../harness/project/objectives.ts'
 import { applyTargetObjectives, loadProject, type Project } from '../../harness/project/project.ts'
 import { TARGETS } from '../../harness/sandbox/targets.ts'
 import { TEST_PROJECT } from './project.ts'
@@ -19,9 +21,10 @@ test('the scenarios of this folder can be read, and are in no suite', async () =
 
 test.each(TARGETS)('on $name, this project has the limits of the example project', (target) => {
   const objectivesIn = (project: Project) => {
-    const there = applyTargetObjectives(target.name, { ...project, file: '', applications: {} })
+    const there = applyTargetObjectives(target.name, { ...project, file: '' })
     return [...ofExample.scenarios].map(([name, scenario]) => {
-      return { name, objectives: resolveScenarioObjectives(name, scenario, there) }
+      const listed = [...listObjectives(scenario), applicationRecovery()]
+      return { name, objectives: applyProjectLimits(name, listed, there) }
     })
   }
   expect(objectivesIn(TEST_PROJECT)).toEqual(objectivesIn(example))

@@ -4,8 +4,7 @@ import { SERVER_IMAGE } from '../../cluster/pod.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { listProjectApplications } from '../../project/applications.ts'
-import { applicationRecovery } from '../../project/objective-factories.ts'
-import { applyProjectLimits, isNamed } from '../../project/objectives.ts'
+import { isNamed } from '../../project/objectives.ts'
 import type { Project } from '../../project/project.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
 import { type ImageOptions, provideImage } from '../../sandbox/images/images.ts'
@@ -45,20 +44,6 @@ export const judgesApplications = (scenario: Scenario): boolean =>
   listObjectives(scenario).some(
     (each) => (each.kind === 'project' ? each.name : each.kind) === 'application',
   )
-
-/** Resolves a scenario's objectives, with an application objective if any application runs. */
-export function resolveScenarioObjectives(
-  name: string,
-  scenario: Scenario,
-  project: Project,
-  listed = listObjectives(scenario),
-) {
-  const { applications } = chooseApplications(name, scenario, project)
-  const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
-  return applyProjectLimits(name, [...listed, ...implicit], project).filter(
-    ({ kind }) => kind !== 'application' || applications !== undefined,
-  )
-}
 
 /** Makes paths relative, so that a record reveals no path of this host. */
 function withRelativePaths(application: Application): Application {

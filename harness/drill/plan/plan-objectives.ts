@@ -1,14 +1,20 @@
 import { findSimilarNames } from '../../lib/nearest.ts'
 import { formatMs, minutes, parseMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { hasAlertLimit, type ScenarioObjective, TIMED } from '../../project/objectives.ts'
+import { applicationRecovery } from '../../project/objective-factories.ts'
+import {
+  applyProjectLimits,
+  hasAlertLimit,
+  type ScenarioObjective,
+  TIMED,
+} from '../../project/objectives.ts'
 import { type Project, whyRpoIsImpossible, whyRtoIsImpossible } from '../../project/project.ts'
 import { type Procedure, shortenPath } from '../../runbook/procedure.ts'
 import { getObjectiveName, type Objective } from '../../verdict/record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
 import { listObjectives, type Scenario } from '../scenario/scenario.ts'
 import type { Incident, Step } from '../scenario/steps.ts'
-import { resolveScenarioObjectives } from './plan-applications.ts'
+import { chooseApplications, judgesApplications } from './plan-applications.ts'
 import { listThresholds } from './plan-load.ts'
 import { scopeObjectives } from './scope-objectives.ts'
 import type { Overrides, System } from './system.ts'
@@ -20,7 +26,12 @@ export function planObjectives(name: string, scenario: Scenario, system: System)
   const { project, overrides } = system
   const isSlower = needsRealTime(name, scenario, system)
   const listed = listObjectives(scenario).map((each) => adaptAlert(each, name, system, isSlower))
-  const resolved = resolveScenarioObjectives(name, scenario, project, listed)
+  // A scenario has an objective for applications if any application runs in it.
+  const { applications } = chooseApplications(name, scenario, project)
+  const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
+  const resolved = applyProjectLimits(name, [...listed, ...implicit], project).filter(
+    ({ kind }) => kind !== 'application' || applications !== undefined,
+  )
   return scopeObjectives([...resolved, ...listThresholds(scenario.load, system)], scenario)
     .map((objective) => addSchedule(objective, project))
     .map((objective) => applyLimit(objective, overrides.limit))

@@ -170,12 +170,10 @@ export function resolvePlan(
   return valid
 }
 
-const changesCluster = ({ steps }: Scenario): boolean => steps.length > 0
-
 function chooseClientRates(scenario: Scenario): Plan['clients'] {
   if (scenario.requires?.includes('standbyReads')) return WITH_STANDBY_CLIENTS
   if (scenario.load === undefined) return USUAL_CLIENTS
-  return changesCluster(scenario) ? CLIENTS_UNDER_LOAD : FEW_CLIENTS
+  return scenario.steps.length > 0 ? CLIENTS_UNDER_LOAD : FEW_CLIENTS
 }
 
 function planStandbyReads(
@@ -215,8 +213,7 @@ export function planCluster(name: string, scenario: Scenario, system: System): C
   const wanted = scenario.cluster ?? {}
   const { alerts, config, policies, ...base } = system.cluster
   const { nodes: _, seal: __, synthetic = base.synthetic, ...rest } = { ...base, ...wanted }
-  // Only the library, which names no scenario, may override the project's seal.
-  const seal = name ? (base.seal ?? wanted.seal) : (wanted.seal ?? base.seal)
+  const seal = base.seal ?? wanted.seal
   const nodes = wanted.nodes ?? (wanted.secondRegion ? 3 : base.nodes)
   const tools = [...new Set([...(base.tools ?? []), ...(wanted.tools ?? [])])]
   const cluster: ClusterOptions = {

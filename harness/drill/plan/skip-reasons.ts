@@ -46,10 +46,7 @@ export function findSkipReason(
 ): SkipReason | undefined {
   const reason =
     checkTarget(scenario, system) ??
-    checkProduct(
-      scenario,
-      servers?.map(({ product }) => product),
-    ) ??
+    checkProduct(scenario, servers) ??
     checkEngine(scenario, system, lacks) ??
     checkCores(name, scenario, system, cores) ??
     checkSize(scenario, system) ??
@@ -108,9 +105,9 @@ function checkCores(name: string, scenario: Scenario, system: System, cores = In
   return { why, hint: 'Run it on a larger host: see docs/load.md' }
 }
 
-function checkProduct(scenario: Scenario, products?: readonly Product[]) {
+function checkProduct(scenario: Scenario, servers: Available['servers']) {
   const product = findRequiredProduct(scenario)
-  if (!product || !products || products.includes(product)) return undefined
+  if (!product || !servers || servers.some((each) => each.product === product)) return undefined
   return { why: `runs only on ${product}`, hint: `Run it with --product ${product}` }
 }
 
