@@ -83,7 +83,6 @@ export class Session implements Drill {
   readonly cluster: Cluster
   readonly signal: AbortSignal
   readonly #parts: Parts
-  readonly #runbook: UserRunbook | undefined
   /** Faults that are not healed yet, and what was done about them since. */
   readonly #activeFaults = new Map<PlannedFault, Treatment>()
   /** Nodes whose faults were healed, and that no procedure had to bring back. */
@@ -103,7 +102,6 @@ export class Session implements Drill {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.#runbook = parts.runbook
     this.cluster = parts.cluster
     const source = { ...parts, hasOtherClients: hasOtherClients(parts) }
     const sideEffects = new SideEffects({
@@ -189,7 +187,7 @@ export class Session implements Drill {
   }
 
   async #loseOperatorFiles(): Promise<void> {
-    const removed = await (await this.#operator)?.removeLeftovers(this.#runbook?.survives)
+    const removed = await (await this.#operator)?.removeLeftovers(this.#parts.runbook?.survives)
     if (!removed?.length) return
     this.note(
       "the operator's host is lost too, with the files that procedures left outside of backups.location and runbook.survives",
@@ -336,8 +334,7 @@ export class Session implements Drill {
    * @throws {PostconditionMissed} if the postcondition is missed; after a fault, a later call throws
    */
   async runProcedure(procedure: string, options: ProcedureOptions = {}): Promise<void> {
-    const { askWho, plan, events } = this.#parts
-    const runbook = this.#runbook
+    const { askWho, plan, events, runbook } = this.#parts
     const declared = this.#running && decide.findDeclaredValues(this.#running, procedure)
     const derived = deriveValues(procedure, [...this.#activeFaults.keys()])
     const values = { ...derived, ...declared, ...options.values }
@@ -451,20 +448,19 @@ export class Session implements Drill {
 
   /** Returns the procedure that `runProcedure` runs: the user's, or else the built-in one. */
   findProcedure(procedure: string): Procedure {
-    return findProcedure(procedure, { runbook: this.#runbook, ...describeSite(this.cluster) })
+    return findProcedure(procedure, { runbook: this.#parts.runbook, ...describeSite(this.cluster) })
   }
 
   /**
    * Restarts a node, unseals it if it has a Shamir seal, and waits until it serves. The restart is
    * recorded, so the judge does not take it for interference.
    */
-  async restart(node: string, withinMs = minutes(1)): Promise<void> {
-    const { cluster } = this
-    const { events } = this.#parts
+  async restart(node: string): Promise<void> {
+    const { cluster, events } = this.#parts
     await this.checkPostconditions()
     const from = events.clock.now()
     try {
-      await restartNode(cluster, node, { withinMs, signal: this.signal })
+      await restartNode(cluster, node, { withinMs: minutes(1), signal: this.signal })
     } finally {
       events.add({ type: 'restart', node, from, to: events.clock.now() })
     }
@@ -546,37 +542,30 @@ export class Session implements Drill {
   }
 
   /**
-   * Waits until this alert, or any alert if `name` is unset, reaches the person on call. If the
-   * project names its own alert for the scenario, that alert counts instead, with the procedure of
-   * `name`.
+   * Waits until an alert reaches the person on call. If the project names its own alert for the
+   * scenario, that alert counts instead, with the procedure of `name`.
    */
-  async alert(name?: string, status: Alert['status'] = 'firing'): Promise<Alert> {
+  async alert(name: string, status: Alert['status'] = 'firing'): Promise<Alert> {
     const { alerts } = this
     // Wait longer than the objective, so that the judge can say how late an alert was.
     const limits = this.#parts.plan.objectives.map((each) =>
       each.kind === 'alert' ? each.withinMs + seconds(30) : 0,
     )
-    const wanted = name && (this.#parts.plan.alert ?? name)
-    const isAny = wanted === undefined
-    const wasPending = (alert: Alert) =>
-      alerts.some((each) => each.name === alert.name && each.status === 'pending')
+    const wanted = this.#parts.plan.alert ?? name
     const find = () => {
       const found = alerts
         .slice(this.#earlierAlerts)
-        .find(
-          (each) => each.status === status && (isAny ? !wasPending(each) : each.name === wanted),
-        )
+        .find((each) => each.status === status && each.name === wanted)
       if (found === undefined) {
         const states = new Set(alerts.map((each) => `${each.name} is ${each.status}`))
         throw new NotYet([...states].join(', ') || 'none')
       }
       // The user's rules need not link to a procedure.
-      const procedure = this.cluster.data.options.alerts && name && findAlertProcedure(name)
+      const procedure = this.cluster.data.options.alerts && findAlertProcedure(name)
       return procedure ? { ...found, procedure } : found
     }
-    const what = isAny ? 'an alert' : `the alert ${wanted}`
     const withinMs = Math.max(minutes(3), ...limits)
-    return until(`${what} is ${status}`, find, { withinMs, signal: this.signal })
+    return until(`the alert ${wanted} is ${status}`, find, { withinMs, signal: this.signal })
   }
 
   /**
