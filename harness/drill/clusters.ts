@@ -295,7 +295,7 @@ export const measuresFailover = ({ objectives = [] }: Pick<ClusterPlan, 'objecti
 type ClusterPlan = Partial<Pick<Plan, 'objectives'>> &
   Pick<Plan, 'product' | 'version' | 'upgradeTo' | 'cluster' | 'load'>
 
-type Taken = { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
+export type Taken = { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
 
 /** Returns the pool key. Scenarios with the same key can share a cluster. */
 export const buildPoolKey = ({ product, version, upgradeTo, cluster, load }: ClusterPlan): string =>

@@ -2,6 +2,7 @@ import { CLIENT_PATH, type Cluster } from '../cluster/cluster.ts'
 import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
 import { recordReplicas } from '../cluster/replicas.ts'
+import { inServingRegion } from '../cluster/serving-region.ts'
 import { settleAll } from '../lib/all-or-none.ts'
 import { formatMs, hours, seconds } from '../lib/time.ts'
 import { getErrorMessage, TimedOut } from '../lib/until.ts'
@@ -11,15 +12,15 @@ import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { saveLog } from '../verdict/record/allow-list.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { EventOf } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { Applications } from './applications/applications.ts'
 import { checkRestartAfterRestore } from './checks/restart-after-restore.ts'
 import { recordUnseenRestores } from './checks/unseen-restores.ts'
+import type { Taken } from './clusters.ts'
 import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
 import type { Plan } from './record/plan.ts'
-import { findServingRegion, runSteps, waitUntilRecovered } from './run-steps.ts'
+import { runSteps, waitUntilRecovered } from './run-steps.ts'
 import {
   type RecordOptions,
   recordTasks,
@@ -42,11 +43,9 @@ export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
   readonly plan: Plan
   readonly runbook: UserRunbook
   /** Resolves when the cluster has started. */
-  readonly started: Promise<
-    { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
-  >
-  /** Samples the host of the cluster's containers. If unset, the record has no samples. */
-  readonly sampler?: HostSampler
+  readonly started: Promise<Taken>
+  /** Samples the host of the cluster's containers. */
+  readonly sampler: HostSampler
   /** In an attended run, asks who has done a manual step. The deadline is then 2 h later. */
   readonly askWho?: ProcedureOptions['askWho']
 }
@@ -58,7 +57,7 @@ type DrillState = DrillSetup & {
   earlierLogs: Readonly<Record<string, string>>
   endInterferenceWatch: () => void
   endHangWatch: () => Promise<void>
-  host: HostRecording | undefined
+  host: HostRecording
   clients: Clients
   applications: Applications | undefined
   session: Session
@@ -82,7 +81,7 @@ const SAMPLE_HOST: Task<DrillState> = {
   title: 'sample the host',
   blame: 'host',
   async setup(run) {
-    run.host = await run.sampler?.record(run.cluster.data.run, run.folder, run.events)
+    run.host = await run.sampler.record(run.cluster.data.run, run.folder, run.events)
   },
   teardown: ({ host }) => host?.stop(),
 }
@@ -291,7 +290,7 @@ async function waitUntilSteady(run: DrillRun): Promise<void> {
 /** Runs the scenario's steps, under its k6 load if it has one. */
 async function runUnderLoad(run: DrillRun): Promise<void> {
   const { plan, folder, cluster, stops, events } = run
-  const options = { folder, events, host: run.host?.samples ?? [], signal: stops }
+  const options = { folder, events, host: run.host.samples, signal: stops }
   const load = plan.load && (await startLoad(cluster, { ...plan, load: plan.load }, options))
   try {
     await runSteps(run.scenario.steps, { ...run, load })
@@ -313,9 +312,10 @@ async function hold(run: DrillRun): Promise<void> {
 
 /** Reads the secrets back, and checks the nodes meanwhile. A failed check never ends the reads. */
 async function readAllBack(run: DrillRun): Promise<void> {
-  const serving = await findServingRegion(run.cluster)
-  const reads = readSecretsBack(run, serving)
-  await settleAll([reads, checkNodes(run, serving, reads)])
+  await inServingRegion(run.cluster, (serving) => {
+    const reads = readSecretsBack(run, serving)
+    return settleAll([reads, checkNodes(run, serving, reads)])
+  })
 }
 
 /** Reads every secret of the clients back, in a separate process. */

@@ -1,6 +1,7 @@
 /** Runs the steps of a scenario, and records where each of their periods begins. */
 
 import type { Cluster } from '../cluster/cluster.ts'
+import { inServingRegion } from '../cluster/serving-region.ts'
 import { minutes, seconds } from '../lib/time.ts'
 import { pause } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
@@ -127,7 +128,7 @@ export async function waitUntilRecovered(run: Run, isRepaired: boolean): Promise
   await session.unsealRestartedNodes(signal)
   // A missed postcondition has already waited for the nodes, and has failed the run.
   const limit = session.hasMissedPostcondition && { withinMs: seconds(10) }
-  await (await findServingRegion(cluster)).waitUntilHealthy({ signal, ...limit })
+  await inServingRegion(cluster, (serving) => serving.waitUntilHealthy({ signal, ...limit }))
   // Wait for pending requests too, because they may show an outage that has just begun.
   await waitUntilServed(run, events.clock.now() - plan.holdMs, isRepaired)
 }
@@ -138,7 +139,3 @@ function waitUntilServed({ plan, session, clients }: Run, sinceMs: number, isRep
   const withinMs = plan.holdMs + waitMs + session.cluster.electionSlackMs
   return clients.waitUntilServed(sinceMs, plan.holdMs, withinMs)
 }
-
-/** Returns the region to which DNS leads the clients, or else the only one. */
-export const findServingRegion = async (cluster: Cluster): Promise<Cluster> =>
-  cluster.can.regions?.serving() ?? cluster

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
 import { markForeign } from './foreign-text.ts'
 import { formatMs } from './time.ts'
@@ -25,13 +25,7 @@ export async function runProgram(
   signal?.throwIfAborted()
   // `detached` makes a process group, which can be killed as a whole.
   const child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: true })
-  const killGroup = () => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
-    } catch {
-      // The process group has already exited.
-    }
-  }
+  const killGroup = () => killProcessGroup(child)
   let isLate = false
   const timer = setTimeout(() => {
     isLate = true
@@ -71,5 +65,14 @@ export class CommandFailed extends Error {
     const lastLines = markForeign(printed.trim().split('\n').slice(-5).join('\n    '))
     super(`${[program, ...args.slice(0, 3)].join(' ')}: ${why}\n    ${lastLines}`.trimEnd())
     this.reason = markForeign(printed.trim().split('\n').at(-1)?.trim() ?? '') || why
+  }
+}
+
+/** Kills a `detached` child and its descendants. */
+export function killProcessGroup({ pid }: ChildProcess): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, 'SIGKILL')
+  } catch {
+    // The process group has already exited.
   }
 }

@@ -9,6 +9,7 @@ import type { Readable } from 'node:stream'
 import { writeHostEnvironment } from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { PodSpec } from '../../cluster/pod.ts'
+import { killProcessGroup } from '../../lib/command.ts'
 import type { File } from '../../lib/files.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
@@ -62,7 +63,7 @@ export async function createOnHost(
   const stop = async () => {
     if (child?.pid === undefined) return
     const ended = child.exitCode ?? child.signalCode ?? once(child, 'exit')
-    killGroup(child.pid)
+    killProcessGroup(child)
     child = undefined
     await ended
   }
@@ -99,14 +100,6 @@ export async function createOnHost(
       rmSync(temporary, { recursive: true, force: true })
       await relay.remove()
     },
-  }
-}
-
-function killGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGKILL')
-  } catch {
-    // The process group has already exited.
   }
 }
 

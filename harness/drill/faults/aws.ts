@@ -3,7 +3,8 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { BLOCKAGES, type Blockage } from '../../cluster/controls.ts'
 import { fetchDirect } from '../../lib/http.ts'
 import { NotYet } from '../../lib/until.ts'
-import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
+import { aim, type Fault, type FaultKind, type Selector } from './fault.ts'
+import { each } from './processes.ts'
 
 /**
  * Faults of AWS, for one host or for all. Nodes call only the KMS. The operator's host also calls
@@ -20,7 +21,7 @@ const UNREACHABLE: FaultKind = {
   settings: {
     how: { default: 'refused', description: 'how connections fail', choices: BLOCKAGES },
   },
-  prepare: prepareLinks,
+  prepare: (cluster, { on }) => each(on, cluster.awsLink.prepare),
   async inject(cluster, { id, on, settings }) {
     for (const host of on) await cluster.awsLink.block(host, settings.how as Blockage, id)
   },
@@ -35,10 +36,6 @@ const UNREACHABLE: FaultKind = {
   async heal(cluster, { id, on, settings }) {
     for (const host of on) await cluster.awsLink.unblock(host, settings.how as Blockage, id)
   },
-}
-
-async function prepareLinks(cluster: Cluster, { on }: PlannedFault) {
-  await Promise.all(on.map(cluster.awsLink.prepare))
 }
 
 const ERRORS = {
@@ -58,7 +55,7 @@ const ERROR: FaultKind = {
   settings: {
     error: { default: 'throttled', description: 'the API error', choices: Object.keys(ERRORS) },
   },
-  prepare: prepareLinks,
+  prepare: (cluster, { on }) => each(on, cluster.awsLink.prepare),
   inject: (cluster, { id, on, settings }) =>
     cluster.awsLink.failWith(on, getAwsError(settings), id),
   witness: (cluster, { on, settings }) =>

@@ -298,15 +298,14 @@ async function runProbes(probes: readonly Probe[]): Promise<ProbeResults> {
   }
 }
 
-/** @throws {NotYet} while a fault is still active anywhere */
-async function checkFaultGone(cluster: Cluster, fault: PlannedFault): Promise<void> {
-  const { seen } = await probe(cluster, fault)
-  if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
-}
-
 /** Waits until a fault is no longer active anywhere. @throws {WaitTimeoutError} on timeout */
-export const waitUntilFaultGone = (cluster: Cluster, fault: PlannedFault, wait: Wait) =>
-  until(`${formatPlannedFault(fault)} is over`, () => checkFaultGone(cluster, fault), wait)
+export function waitUntilFaultGone(cluster: Cluster, fault: PlannedFault, wait: Wait) {
+  const checkGone = async () => {
+    const { seen } = await probe(cluster, fault)
+    if (seen.length > 0) throw new NotYet(summarizeProbes(seen))
+  }
+  return until(`${formatPlannedFault(fault)} is over`, checkGone, wait)
+}
 
 /**
  * Injects planned faults concurrently, and waits until each one is witnessed everywhere. Events
