@@ -50,6 +50,7 @@ test.each([
   ['hosts: [a, b, 10.0.0.3]', 'site.hosts[2]: expected a host name'],
   ['hosts: [a, b, "$(id)"]', 'site.hosts[2]: expected a host name'],
   ['hosts: [a, b, operator]', 'site.hosts[2]: the sandbox uses the name "operator" itself'],
+  ['hosts: [a, b, majority]', 'site.hosts[2]: the sandbox uses the name "majority" itself'],
   ['hosts: [a, b, lb]', 'site.balancer: lb is a node'],
   ['hosts: [a, b, c.io], address: "https://c.io"', 'site.address: c.io is a node'],
   ['node-ids: [a, b]', 'site["node-ids"]: expected 3 different IDs'],

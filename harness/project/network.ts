@@ -51,7 +51,7 @@ const RESERVED_PORT = 8474
 
 /** Names that a node cannot have: other sandbox hosts, and fault targets such as `leader`. */
 const RESERVED_NAME =
-  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|all|down|survivor|first|second|third)$/
+  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|majority|all|down|survivor|first|second|third)$/
 
 function checkNetwork(network: NetworkNames, project: Parts): void {
   const { hosts, hostname, balancerHost, port, clusterPort, publicPort } = network
