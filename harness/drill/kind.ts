@@ -134,6 +134,6 @@ function listDrillArguments(
 /** Names a user's scenario by its file, for the command line. */
 function nameUserScenario(name: string, inputs: RunFile['inputs']): string {
   const [file = '', ...more] = name.split(':')
-  const isItsFile = (path: string) => /([^/]+?)(\.scenario)?\.ts$/.exec(path)?.[1] === file
+  const isItsFile = (path: string) => /([^/]+?)(\.scenario)?\.[jt]s$/.exec(path)?.[1] === file
   return [Object.keys(inputs).find(isItsFile) ?? file, ...more].join(':')
 }
