@@ -1,11 +1,9 @@
-import { randomUUID } from 'node:crypto'
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { compareVersions } from '../cluster/vault/products.ts'
 import { resolveImageVersion } from '../lib/packages/recipe.ts'
 import { NotYet, until } from '../lib/until.ts'
-import { createContainer } from '../sandbox/engine/containers.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { buildRunLabels } from '../sandbox/engine/sweep.ts'
+import { createTemporary } from '../sandbox/engine/temporary.ts'
 import { addTools, SOURCE_LABEL } from '../sandbox/images/assemble.ts'
 import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
 import {
@@ -132,14 +130,10 @@ export async function describeImages(
 
 /** Asks the binary for its version, because the tag of a user's image may be `prod`. */
 async function readImageVersion(engine: Engine, image: Image): Promise<string> {
-  const run = `version-${randomUUID()}`
-  await using program = await createContainer(engine.docker, {
-    name: `drill-${run}`,
+  await using program = await createTemporary(engine.docker, 'version', {
     image,
     ...restrictPrivileges(image),
     command: ['version'],
-    labels: buildRunLabels(run),
-    network: { name: 'none' },
   })
   await program.start()
   const probe = async () => {

@@ -1,10 +1,8 @@
-import { randomUUID } from 'node:crypto'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { createContainer } from '../../sandbox/engine/containers.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
-import { buildRunLabels } from '../../sandbox/engine/sweep.ts'
+import { createTemporary } from '../../sandbox/engine/temporary.ts'
 import type { ImageRef } from '../../sandbox/images/images.ts'
 import { type Access, buildK6Container, OUTPUT, quoteLog } from './container.ts'
 import { checkEndless, type K6Options } from './options.ts'
@@ -24,14 +22,9 @@ export async function inspectScript(
   script: string,
   { access = NO_CLUSTER, signal }: { access?: Access; signal?: AbortSignal | undefined } = {},
 ): Promise<K6Options> {
-  const run = `check-k6-${randomUUID()}`
   const command = ['inspect', '--execution-requirements', '--log-format=raw']
-  await using container = await createContainer(engine.docker, {
-    ...buildK6Container(image, script, access, { command }),
-    name: `drill-${run}`,
-    labels: buildRunLabels(run),
-    network: { name: 'none' },
-  })
+  const spec = buildK6Container(image, script, access, { command })
+  await using container = await createTemporary(engine.docker, 'check-k6', spec)
   await container.start()
   const readStatus = async () => {
     const state = await container.state()

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { hash, randomUUID } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { chmod, cp, mkdir, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -20,9 +20,9 @@ import { sum } from '../../lib/sum.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { type Container, createContainer, ignore } from '../engine/containers.ts'
+import { type Container, ignore } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
-import { buildRunLabels } from '../engine/sweep.ts'
+import { createTemporary } from '../engine/temporary.ts'
 
 const BUILDS = join(STATE, 'build')
 
@@ -125,13 +125,8 @@ function listPlaces(path: string, env: readonly string[]): readonly string[] {
 
 /** Creates a container from which the files of an image can be read. It is never started. */
 export function createUnstarted(docker: Engine['docker'], reference: string): Promise<Container> {
-  const run = `source-${randomUUID()}`
-  return createContainer(docker, {
-    name: `drill-${run}`,
-    image: { reference, entrypoint: ['none'] }, // Docker requires a command
-    labels: buildRunLabels(run),
-    network: { name: 'none' },
-  })
+  const image = { reference, entrypoint: ['none'] } // Docker requires a command
+  return createTemporary(docker, 'source', { image })
 }
 
 /**

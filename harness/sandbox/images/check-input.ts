@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
 import { buildServerConfig, buildSiteOverrides } from '../../cluster/vault/config.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
@@ -7,9 +6,9 @@ import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
 import { getErrorMessage, NotYet, until } from '../../lib/until.ts'
 import { flattenSettings, listListeners } from '../../project/user-config.ts'
 import { type ClusterOptions, DEFAULT_NAMES, type Product } from '../../verdict/record/plan.ts'
-import { type Container, createContainer } from '../engine/containers.ts'
+import type { Container } from '../engine/containers.ts'
 import type { Engine } from '../engine/engine.ts'
-import { buildRunLabels } from '../engine/sweep.ts'
+import { createTemporary } from '../engine/temporary.ts'
 import { type Image, type ImageRef, restrictPrivileges } from './images.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
@@ -85,16 +84,12 @@ async function createServer(
   env: Readonly<Record<string, string>>,
   files: readonly File[] = [],
 ): Promise<Container> {
-  const run = `check-config-${randomUUID()}`
   const path = `/etc/vault.d/user.${/^\s*\{/.test(config) ? 'json' : 'hcl'}`
-  return createContainer(engine.docker, {
-    name: `drill-${run}`,
+  return createTemporary(engine.docker, 'check-config', {
     image,
     ...restrictPrivileges(image),
     command: ['server', `-config=${path}`],
     env,
-    labels: buildRunLabels(run),
-    network: { name: 'none' },
     files: [{ path, content: config }, ...(await generateReferencedFiles(config)), ...files],
   })
 }
@@ -119,14 +114,10 @@ export async function checkRules(
   image: ImageRef,
   rules: string,
 ): Promise<string | undefined> {
-  const run = `check-rules-${randomUUID()}`
-  await using tool = await createContainer(engine.docker, {
-    name: `drill-${run}`,
+  await using tool = await createTemporary(engine.docker, 'check-rules', {
     image,
     entrypoint: ['promtool'],
     command: ['check', 'rules', '/rules.yml'],
-    labels: buildRunLabels(run),
-    network: { name: 'none' },
     files: [{ path: '/rules.yml', content: rules }],
   })
   await tool.start()
