@@ -23,29 +23,20 @@ import { buildTransitCapability } from './transit.ts'
 
 export class DockerCluster extends DockerStack {
   readonly target = DOCKER
-
-  get process(): Controls['process'] {
-    return buildProcess(this)
+  readonly process = buildProcess(this)
+  readonly machine = buildMachine(this)
+  readonly firewall: Controls['firewall'] = {
+    shell: (host) => this.rootShell(host),
+    ip: async (host) => this.ip(host),
+    observerIp: this.data.gateway,
   }
-
-  get machine(): Controls['machine'] {
-    return buildMachine(this)
-  }
-
-  get firewall(): Controls['firewall'] {
-    return {
-      shell: (host) => this.rootShell(host),
-      ip: async (host) => this.ip(host),
-      observerIp: this.data.gateway,
-    }
+  readonly awsLink = buildDockerAwsLink(this)
+  readonly release: Controls['release'] = {
+    install: (node, version) => this.install(node, version),
   }
 
   get partitions(): Controls['partitions'] {
     return createIptablesPartitions(this.firewall, this.names)
-  }
-
-  get awsLink(): Controls['awsLink'] {
-    return buildDockerAwsLink(this)
   }
 
   get load(): Controls['load'] {
@@ -61,10 +52,6 @@ export class DockerCluster extends DockerStack {
       dns: this.data.dns,
       authority: this.data.authority,
     })
-  }
-
-  get release(): Controls['release'] {
-    return { install: (node, version) => this.install(node, version) }
   }
 
   get can(): Partial<Capabilities> {

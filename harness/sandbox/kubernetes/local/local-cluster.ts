@@ -8,6 +8,7 @@ import { getErrorMessage, NotYet, until } from '../../../lib/until.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
 import { buildApplications } from '../../docker/pod.ts'
 import { type Container, ignore } from '../../engine/containers.ts'
+import { KILLED } from '../../engine/oom-kill.ts'
 import { toInterference } from '../../stack.ts'
 import { explainOutage } from '../explain-outage.ts'
 import { findExternalPodChanges, type PodEvent, type PodObject } from '../others.ts'
@@ -32,6 +33,11 @@ export type Origin = {
 
 export class LocalCluster extends KubernetesStack {
   readonly target = KUBERNETES
+  readonly process = buildProcess(this)
+  readonly machine = buildMachine(this)
+  readonly firewall = buildFirewall(this)
+  readonly awsLink = buildKubernetesAwsLink(this)
+  readonly release = buildRelease(this)
   /** Set only in the process that started the cluster. No other process can reuse the cluster. */
   readonly origin: Origin | undefined
   /** The pods at the start of the run. */
@@ -42,24 +48,8 @@ export class LocalCluster extends KubernetesStack {
     this.origin = origin
   }
 
-  get process(): Controls['process'] {
-    return buildProcess(this)
-  }
-
-  get machine(): Controls['machine'] {
-    return buildMachine(this)
-  }
-
-  get firewall(): Controls['firewall'] {
-    return buildFirewall(this)
-  }
-
   get partitions(): Controls['partitions'] {
     return createIptablesPartitions(this.firewall, this.names)
-  }
-
-  get awsLink(): Controls['awsLink'] {
-    return buildKubernetesAwsLink(this)
   }
 
   get load(): Controls['load'] {
@@ -70,10 +60,6 @@ export class LocalCluster extends KubernetesStack {
     // Applications run outside of Kubernetes, so they survive its loss.
     const { address: url, addresses, authority } = this.data
     return buildApplications(this, { url, authority, balancerIps: [addresses.control] })
-  }
-
-  get release(): Controls['release'] {
-    return buildRelease(this)
   }
 
   get can(): Partial<Capabilities> {
@@ -276,9 +262,6 @@ export class LocalCluster extends KubernetesStack {
     return [...missingImages, ...doubts, ...(await super.findLeftovers())]
   }
 }
-
-/** The exit status after SIGKILL. */
-const KILLED = 137
 
 type Event = PodEvent & {
   readonly metadata: { readonly creationTimestamp: string }
