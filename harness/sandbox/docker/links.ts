@@ -15,10 +15,10 @@ export type Link = {
 
 export type Toxic = {
   readonly name: string
-  readonly type: 'latency' | 'bandwidth' | 'timeout' | 'reset_peer' | 'limit_data'
+  readonly type: 'latency' | 'bandwidth' | 'timeout' | 'reset_peer'
   /** `upstream` is what the link's owner sends, `downstream` what it gets back. */
   readonly stream: 'upstream' | 'downstream'
-  /** Toxiproxy's attributes, in its units: milliseconds, KB/s, bytes. */
+  /** Toxiproxy's attributes, in its units: milliseconds, KB/s. */
   readonly attributes: Readonly<Record<string, number>>
 }
 

@@ -254,8 +254,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
     // A tmpfs volume keeps its data only while a running container mounts it.
     if (options.dataMiB || options.auditMiB) await this.rootShell(node)
-    const spec = await this.buildServerSpec(node)
-    await this.create(node, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
+    await this.create(node, await this.#buildServerSpec(node))
     await this.server(node).start()
   }
 
@@ -352,7 +351,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     ] as const
   }
 
-  async buildServerSpec(node: string): Promise<StackSpec> {
+  async #buildServerSpec(node: string): Promise<StackSpec> {
     const { product, version, images, transit, awsUrl } = this.data
     const plugin = await loadKmsPlugin(product, version)
     const token =
@@ -371,7 +370,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
       },
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
-      volumes: this.#listDisks(node),
+      volumes: { ...this.#listDisks(node), ...PROGRAMS },
       folders: listServiceFolders(this.paths),
       files: [
         { path: this.paths.config, content: config, owner: SERVICE_UID },

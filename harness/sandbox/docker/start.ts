@@ -29,7 +29,7 @@ import {
 import type { Engine } from '../engine/engine.ts'
 import { createNetwork } from '../engine/network.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
-import { buildStackData, type SandboxOptions, type StackSpec } from '../stack.ts'
+import { buildStackData, type SandboxOptions } from '../stack.ts'
 import {
   BALANCER_CERTIFICATE,
   BALANCER_CONFIG,
@@ -270,34 +270,21 @@ const buildNetnsSpec = (
 })
 
 async function startBalancer(cluster: DockerCluster) {
+  const { nodes, names, data, region } = cluster
   // The configuration is on a volume, so that the load balancer's tools container can edit it.
-  const Name = cluster.volume(cluster.region.balancer, 'config')
-  await cluster.docker.createVolume({ Name, Labels: buildRunLabels(cluster.data.run) })
-  const volumes = { [Name]: dirname(BALANCER_CONFIG) }
-  await cluster.launch(cluster.region.balancer, { ...(await buildBalancerSpec(cluster)), volumes })
-}
-
-async function buildBalancerSpec(cluster: DockerCluster): Promise<StackSpec> {
-  const { nodes, names, data } = cluster
-  const files: File[] = [
-    {
-      path: BALANCER_CONFIG,
-      content: buildBalancerConfig(
-        cluster.ip('balancer'),
-        nodes,
-        names,
-        cluster.data.options.healthCheck,
-      ),
-    },
-  ]
+  const Name = cluster.volume(region.balancer, 'config')
+  await cluster.docker.createVolume({ Name, Labels: buildRunLabels(data.run) })
+  const config = buildBalancerConfig(cluster.ip('balancer'), nodes, names, data.options.healthCheck)
+  const files: File[] = [{ path: BALANCER_CONFIG, content: config }]
   if (terminatesTls(names)) {
-    const parts = await cluster.issueCertificateFiles(cluster.region.balancer, '')
+    const parts = await cluster.issueCertificateFiles(region.balancer, '')
     files.push({ path: BALANCER_CERTIFICATE, content: parts.map((each) => each.content).join('') })
   }
-  return {
+  await cluster.launch(region.balancer, {
     image: data.images.haproxy,
     command: ['-W', '-db', '-f', BALANCER_CONFIG],
     network: { of: cluster.netns('balancer').name },
+    volumes: { [Name]: dirname(BALANCER_CONFIG) },
     files,
-  }
+  })
 }

@@ -33,8 +33,8 @@ export async function removeRun(docker: Dockerode, run: string): Promise<void> {
 }
 
 /** Removes the leftovers of finished runs. A run that may still be alive is never touched. */
-export async function sweep(docker: Dockerode): Promise<readonly string[]> {
-  return remove(docker, RUN, isAbandoned)
+export async function sweep(docker: Dockerode): Promise<void> {
+  await remove(docker, RUN, isAbandoned)
 }
 
 type Labels = Readonly<Record<string, string>>
@@ -43,15 +43,13 @@ async function remove(
   docker: Dockerode,
   label: string,
   isUnwanted: (labels: Labels) => boolean,
-): Promise<readonly string[]> {
+): Promise<void> {
   const filters = JSON.stringify({ label: [label] })
   const wanted = <T extends { Labels?: Labels | undefined }>(all: readonly T[]) =>
     all.filter((each) => isUnwanted(each.Labels ?? {}))
-  const removed = new Set<string>()
   /** Returns how many resources it has found. */
   const removeOnce = async () => {
     const containers = wanted(await docker.listContainers({ all: true, filters }))
-    for (const { Names } of containers) removed.add(Names[0]?.slice(1) ?? '')
     await settleAll(containers.map(({ Id }) => new Container(docker, Id).remove()))
     const networks = wanted(await docker.listNetworks({ filters }))
     for (const { Id } of networks) await disconnectContainers(docker.getNetwork(Id))
@@ -60,7 +58,6 @@ async function remove(
       ...networks.map(({ Id }) => docker.getNetwork(Id).remove().catch(ignore(404))),
       ...volumes.map(({ Name }) => docker.getVolume(Name).remove().catch(ignore(404))),
     ])
-    for (const { Name } of [...networks, ...volumes]) removed.add(Name)
     return containers.length + networks.length + volumes.length
   }
   // One pass is not enough. Docker may still be creating what a killed run requested, and Podman
@@ -68,14 +65,13 @@ async function remove(
   let problem: unknown = 'new ones keep appearing'
   for (let pass = 1; pass <= 10; pass++) {
     try {
-      if ((await removeOnce()) === 0) return [...removed]
+      if ((await removeOnce()) === 0) return
     } catch (error) {
       problem = error
     }
     if (pass > 1) await pause(500)
   }
   sayNotRemoved(problem)
-  return []
 }
 
 /**

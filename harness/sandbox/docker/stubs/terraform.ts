@@ -105,7 +105,6 @@ export const terraform: HostStub<Call> = {
   },
   readsInput: ({ asks }) => asks && 'line',
   async run(call, context) {
-    context.cluster.machine
     switch (call.verb) {
       case 'init':
         return done('Terraform has been successfully initialized!\n')

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
+import { settleAll } from '../../../lib/all-or-none.ts'
 import type { File } from '../../../lib/files.ts'
 import type { Endpoint } from '../../../lib/http.ts'
 import { getErrorMessage, NotYet, until } from '../../../lib/until.ts'
@@ -111,8 +112,7 @@ export async function startKubernetes(engine: Engine, options: HostOptions): Pro
   ]
   const starts = specs.map(async (spec) => (await createContainer(docker, spec)).start())
   // Wait for all, even if one fails: a container created after the clean-up would be left behind.
-  await Promise.allSettled(starts)
-  await Promise.all(starts)
+  await settleAll(starts)
   await waitForKubernetes(kubernetes, signal)
   return kubernetes
 }
