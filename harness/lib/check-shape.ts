@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { findSimilarNames } from './nearest.ts'
+import { suggestName } from './nearest.ts'
 import { WrongInput } from './wrong-input.ts'
 
 const KINDS: Readonly<Record<string, string>> = {
@@ -38,8 +38,7 @@ export function checkOptions(caller: string, fields: z.ZodRawShape, options: unk
   }
   const unknown = Object.keys(options).find((name) => !known.includes(name))
   if (unknown !== undefined) {
-    const [near] = findSimilarNames(unknown, known)
-    const hint = near === undefined ? `it has: ${known.join(', ')}` : `did you mean "${near}"?`
+    const hint = suggestName(unknown, known, `it has: ${known.join(', ')}`)
     throw new WrongInput(`${caller} has no option "${unknown}"; ${hint}`)
   }
   checkShape(z.object(fields), options)

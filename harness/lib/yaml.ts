@@ -1,5 +1,4 @@
-import type { Alias } from 'yaml'
-import { type Document, visit } from 'yaml'
+import { type Alias, type Document, visit } from 'yaml'
 import { getErrorMessage } from './until.ts'
 import { WrongInput } from './wrong-input.ts'
 
