@@ -27,6 +27,17 @@ ${procedure}
 
 const block = (text: string) => `\n\n   \`\`\`sh\n   ${text.replaceAll('\n', '\n   ')}\n   \`\`\``
 
+test('a title with the word "Procedure" does not turn other lists into steps', () => {
+  const markdown = `# Backup Procedure
+## Before you start
+## Procedure
+1. Save it
+## If it fails
+1. Wipe it`
+  const { steps } = readProcedure('backup.md', markdown)
+  expect(steps.map(({ title }) => title)).toEqual(['Save it'])
+})
+
 test('a procedure is read with its steps, lines, blocks and jumps', () => {
   const { name, title, before, goOn, steps } = procedure(`1. Decide it
 

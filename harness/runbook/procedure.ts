@@ -188,9 +188,9 @@ function findPreparation(before: readonly Token[], markdown: string): Preparatio
 
 const isHeading = (token: Token): token is Tokens.Heading => token.type === 'heading'
 
-/** Returns the tokens between a heading and the next heading of the same or a higher level. */
+/** Returns the tokens between `## TEXT` and the next heading of the same or a higher level. */
 function findSectionTokens(tokens: readonly Token[], text: string): readonly Token[] {
-  const heading = tokens.filter(isHeading).find((each) => each.text.includes(text))
+  const heading = tokens.filter(isHeading).find((each) => each.depth === 2 && each.text === text)
   if (heading === undefined) return []
   const rest = tokens.slice(tokens.indexOf(heading) + 1)
   const end = rest.findIndex((token) => isHeading(token) && token.depth <= heading.depth)
