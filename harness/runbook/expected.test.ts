@@ -52,7 +52,7 @@ test.each([
   ['`429`', true],
   ['nothing', true],
   ['exit status 0', true],
-  ['one `leader`, and the others `standby`', true],
+  ['one `leader`, and the others `standby`', false],
   ['`sealed`, no `leader`, and exit status 2', true],
   ['all nodes are healthy', false],
   ['not `sealed`', false],
@@ -62,14 +62,4 @@ test.each([
   ['nothing but `true`', false],
 ])('whether "%s" can be checked: %s', (sentence, is) => {
   expect(isCheckable(sentence)).toBe(is)
-})
-
-test.each([
-  ['vault-1 leader', true, undefined],
-  ['vault-1 leader', false, 'expected `standby`'],
-  ['vault-1 sealed', true, 'expected one `leader`'],
-  ['vault-1 leader\nvault-2 standby', true, 'expected no `standby`'],
-])('"the others" in %j, with a single node: %s', (output, isSingleNode, difference) => {
-  const sentence = 'one `leader`, and the others `standby`'
-  expect(findDifference(sentence, { exitCode: 0, output }, isSingleNode)).toBe(difference)
 })

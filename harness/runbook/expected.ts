@@ -44,26 +44,20 @@ function readConditions(sentence: string): readonly OutputCondition[] {
 }
 
 /**
- * Whether a sentence consists only of supported conditions, commas, "and" and "the others". Any
- * other word may change its meaning, as in "never `sealed`" or "at least two `standby`".
+ * Whether a sentence consists only of supported conditions, commas and "and". Any other word may
+ * change its meaning, as in "never `sealed`" or "at least two `standby`".
  */
 export function isCheckable(sentence: string): boolean {
   const rest = removeQuotes(sentence).replaceAll(/\b(nothing|exit status \d+)/gi, '')
-  return rest !== sentence && /^(and\b|the others\b|[\s,])*$/i.test(rest)
+  return rest !== sentence && /^(and\b|[\s,])*$/i.test(rest)
 }
 
 /**
  * Describes the first unmet expectation of a step, or returns `undefined` if all are met. The exit
  * status must be 0 unless the sentence names another.
- * @param isSingleNode if true, "the others `standby`" means that there is no standby
  */
-export function findDifference(
-  sentence: string | undefined,
-  ran: BlockOutput,
-  isSingleNode = false,
-): string | undefined {
-  const written = sentence ?? ''
-  const text = isSingleNode ? written.replace('the others `standby`', 'no `standby`') : written
+export function findDifference(sentence: string | undefined, ran: BlockOutput): string | undefined {
+  const text = sentence ?? ''
   const missing = readConditions(text).find(({ holds }) => !holds(ran))
   if (missing !== undefined) return `expected ${missing.says}`
   const [, wanted = 0] = /\bexit status (\d+)/i.exec(removeQuotes(text)) ?? []

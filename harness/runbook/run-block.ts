@@ -27,7 +27,6 @@ export async function runBlock(
   terminal: Terminal,
   procedure: Procedure,
   step: Step,
-  isSingleNode = false,
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
@@ -71,7 +70,7 @@ export async function runBlock(
       return { ...result(ran, why, `a command ${ending}`), line }
     }
     const status = ran.exitCode || (exitCode ?? 0)
-    const difference = findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode)
+    const difference = findDifference(step.expected, { ...ran, exitCode: status })
     return result(ran, difference, `the result is not the expected one (exit status ${status})`)
   } catch (error) {
     if (!(error instanceof ShellClosed)) throw error
