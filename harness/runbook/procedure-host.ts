@@ -11,20 +11,7 @@ import { openProcess, Terminal } from './terminal.ts'
 import { hideOnCallToken } from './user-shell.ts'
 
 /** Where an operator runs procedures. */
-export type ProcedureHost = Setting & {
-  /** Is called before each procedure. The result is disposed of when the procedure ends. */
-  beginProcedure(procedure: Procedure): Promise<Disposable | AsyncDisposable | undefined>
-  /** @throws {HostUnreachable} */
-  openTerminal(place: ShellPlace): Promise<Terminal>
-  /** Tells the host that its files were removed, so that it copies the user's files again. */
-  forgetFiles(paths: readonly string[]): void
-  /** Whether the operator's host has this file, by its path below `~/runbook`. */
-  hasFile(path: string): Promise<boolean>
-  /** Returns the nodes that do not serve. `terminal` is on the operator's host. */
-  findDown(terminal: Terminal): Promise<readonly string[]>
-  /** Returns the first node that the fault has not destroyed. */
-  findSurvivor(): Promise<string | undefined>
-}
+export type ProcedureHost = ReturnType<typeof createContainerHost>
 
 type Setting = {
   /** These secrets are masked in the output of steps. */
@@ -54,15 +41,17 @@ const FIND_DOWN = `for node in $VAULT_NODES; do
 done`
 
 /** Returns a host whose shells are in containers. Nodes can be reached only through `stubs`. */
-export function createContainerHost(open: () => Promise<Shell>, setting: Setting): ProcedureHost {
+export function createContainerHost(open: () => Promise<Shell>, setting: Setting) {
   const { names, stubs, present = [] } = setting
   // A file is copied again only if its source differs, so that the edits of earlier steps remain.
   const copied = new Map(present.map((file) => [file.path, file]))
   return {
     ...setting,
-    beginProcedure: async ({ isFreeForm }) =>
+    /** Is called before each procedure. The result is disposed of when the procedure ends. */
+    beginProcedure: async ({ isFreeForm }: Procedure) =>
       isFreeForm ? hideOnCallToken(await open()) : undefined,
-    async openTerminal({ node, folders, user }) {
+    /** @throws {HostUnreachable} */
+    async openTerminal({ node, folders, user }: ShellPlace) {
       const login = node === '' ? loginAsRoot(await open()) : await stubs?.logIn(node, user)
       if (login === undefined) throw new HostUnreachable(`there is no node ${node} here`)
       const home = node === '' ? '' : `${await login.shell.bootId()} ${login.enter.at(-1)}`
@@ -73,14 +62,18 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
       for (const file of files) copied.set(home + file.path, file)
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
     },
-    forgetFiles(paths) {
+    /** Tells the host that its files were removed, so that it copies the user's files again. */
+    forgetFiles(paths: readonly string[]) {
       for (const path of paths) copied.delete(path)
     },
-    hasFile: async (path) => (await open()).has(`${HOME}/runbook/${path}`),
-    async findDown(terminal) {
+    /** Whether the operator's host has this file, by its path below `~/runbook`. */
+    hasFile: async (path: string) => (await open()).has(`${HOME}/runbook/${path}`),
+    /** Returns the nodes that do not serve. `terminal` is on the operator's host. */
+    async findDown(terminal: Terminal) {
       const { output } = await terminal.run(FIND_DOWN, { tolerate: () => false }, STEP_LIMIT_MS)
       return output.split(/\s+/).filter((node) => node !== '')
     },
+    /** Returns the first node that the fault has not destroyed. */
     async findSurvivor() {
       for (const node of names?.hosts ?? []) {
         try {

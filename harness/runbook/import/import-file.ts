@@ -5,7 +5,7 @@ import { listProcedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
 import { getProcedureByRole, guessReplacedProcedure, hasRole } from '../procedure-table.ts'
 import { DEFAULT_HOST } from '../programs.ts'
-import { resolveAnsweredRunbook, splitHeading } from '../user-runbook.ts'
+import { resolveAnsweredRunbook, splitHeading, type UserRunbook } from '../user-runbook.ts'
 import {
   buildProcedureKeys,
   deduplicateFindings,
@@ -54,7 +54,7 @@ export function importFile(
   const { file: path, heading } = splitHeading(reference)
   const runbook = resolveAnsweredRunbook(project)
   const file = relative(dirname(runbook.project), path)
-  if (proposeCommand(path, file)) return importProgram(path, file, project, { as, operator })
+  if (proposeCommand(path, file)) return importProgram(path, file, runbook, { as, operator })
   const parts = readProgram({ path }) ? [] : readParts(readMarkdown(path))
   const chosen = findSection(path, parts, heading)
   const [listed, settings] =
@@ -112,10 +112,9 @@ function guessProcedure(title: string, text: string): string | undefined {
 function importProgram(
   path: string,
   file: string,
-  project: Project,
+  runbook: UserRunbook,
   { as, operator }: Required<Options>,
 ): FileImport {
-  const runbook = resolveAnsweredRunbook(project)
   const text = readMarkdown(path)
   const [listed, settings] =
     Object.entries(runbook.procedures).find(([name, { run }]) => {
