@@ -115,12 +115,8 @@ export async function health(api: VaultApi): Promise<Health> {
 
 /** Lists the keys at `/v1/PATH`. Folders end with a slash. Returns `[]` for a missing path. */
 export async function listKeys(api: VaultApi, path: string): Promise<readonly string[]> {
-  try {
-    return (await api.call<{ data: { keys?: readonly string[] } }>('LIST', path)).data.keys ?? []
-  } catch (error) {
-    if (error instanceof VaultError && error.status === 404) return []
-    throw error
-  }
+  const listing = api.call<{ data: { keys?: readonly string[] } }>('LIST', path)
+  return (await listing.then(({ data }) => data.keys, ignoreStatus(404))) ?? []
 }
 
 /** Encodes a path for a URL, and keeps its slashes. */
