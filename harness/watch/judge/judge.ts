@@ -117,7 +117,7 @@ function judgeRollback(
   const lastLost = getEndTime(lost.at(-1) ?? first)
   const detail = `${lost.length} of ${writes.acknowledged.length} writes lost`
   if (lastKept !== undefined && lastKept.call > getEndTime(first)) {
-    const because = `${detail} are lost, but newer ones exist: the data is not from a single point in time`
+    const because = `${lost.length} of ${writes.acknowledged.length} writes are lost, but newer ones exist: the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', measured: detail, because }
   }
   const failure = gaps.flatMap(({ failed }) => failed).find(({ call }) => call > lastLost)
