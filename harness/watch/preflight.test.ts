@@ -13,7 +13,7 @@ import { HttpClient } from '../lib/http.ts'
 import { Clock } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import { resolveEndpoints } from './endpoints.ts'
-import { connect, preflight } from './preflight.ts'
+import { preflight } from './preflight.ts'
 
 /** The server of these tests requires a client certificate, and responds as no real one would. */
 
@@ -108,7 +108,7 @@ test.each<[Record<string, string>, string]>([
   [{ VAULT_PROXY_ADDR: 'socks5://127.0.0.1:1' }, 'must be an http or https URL'],
 ])('the settings %j are refused', async (variables, message) => {
   setVariables(variables)
-  await expect(connect('own', await serve())).rejects.toThrow(message)
+  await expect(preflight('own', await serve(), REQUEST)).rejects.toThrow(message)
 })
 
 test.each<[string, Responses, object?]>([
@@ -148,8 +148,7 @@ test('probes use the proxy and the certificate, and record no text of the server
   const project = await serve({
     secret: [200, { ...secret, errors: ['CANARY permission denied'] }],
   })
-  const { endpoint } = await connect('own', project)
-  tunnels = 0
+  const { endpoint } = resolveEndpoints('own', project)
   const [clock, http] = [new Clock(), new HttpClient(endpoint)]
   const recorder = new Recorder(folder, clock, { path: 'secret/data/', token: () => 'test' })
   const request = { client: 'watch', lane: 'write', key: 'a', via: 'balancer', due: 0 } as const

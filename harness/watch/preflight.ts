@@ -20,8 +20,8 @@ import { readLeader } from './leader.ts'
 import type { WatchPlan } from './record/plan.ts'
 import { ignoreFailure, parseResponse, Token } from './token.ts'
 
-/** One of the user's clusters, and the token for it. */
-type Connection = {
+/** One of the user's clusters, as the pre-flight of a watch has found it. */
+export type Watched = {
   readonly address: string
   readonly endpoint: Endpoint
   readonly nodes: Readonly<Record<string, Endpoint>>
@@ -31,14 +31,6 @@ type Connection = {
   readonly product: Product
   readonly version: string
   readonly clusterId: string
-  /** Finds the KV mount of a path from the project file. */
-  readonly locate: (path: string) => Promise<KvPath>
-  /** Runs `act`, and turns its error into a {@link WrongInput} that points to this project key. */
-  readonly step: <T>(key: string | undefined, act: () => Promise<T>) => Promise<T>
-}
-
-/** A cluster as the pre-flight of a watch has found it. */
-export type Watched = Connection & {
   /** A new folder for the secrets of this watch. */
   readonly folder: KvPath
   readonly canary: Canary | undefined
@@ -57,33 +49,6 @@ type WatchRequest = Pick<WatchPlan['watch'], 'expects' | 'perSecond'> & {
 type KvPath = { readonly mount: string; readonly path: string }
 
 /**
- * Identifies a cluster of the project, and fetches its token. It changes nothing.
- * @throws {WrongInput} with the file, the line and a hint
- */
-export async function connect(name: string, project: Project): Promise<Connection> {
-  const entry = getClusterEntry(name, project)
-  const { address, 'token-command': command } = entry
-  const step: Connection['step'] = (key, act) =>
-    act().catch((cause) => {
-      if (isBug(cause)) throw cause
-      const place = project.citeKey(['clusters', name, ...(key ? [key] : [])])
-      throw new WrongInput(`${place}: ${getErrorMessage(cause)}${suggestSetting(cause)}`, { cause })
-    })
-  const { endpoint, nodes } = resolveEndpoints(name, project)
-  const prefix = resolveNamespace(name, project)
-  const api = new VaultApi(address, new HttpClient(endpoint))
-  const { clusterId, ...server } = await step('address', () => identify(api))
-  if (clusterId !== (entry['cluster-id'] ?? clusterId)) {
-    const place = project.citeKey(['clusters', name, 'cluster-id'])
-    throw new WrongInput(`${place}: ${address} is another cluster, with the ID ${clusterId}`)
-  }
-  const folder = dirname(project.file ?? '.')
-  const token = await step(undefined, () => Token.fetch({ command, folder }))
-  const locate = (path: string) => findMount(api.withToken(token.current), prefix, path)
-  return { address, endpoint, nodes, token, api, ...server, clusterId, locate, step }
-}
-
-/**
  * Checks beforehand everything that the verdict needs, because a manual drill is costly to repeat.
  * @throws {WrongInput} with the file, the line and a hint
  */
@@ -94,21 +59,40 @@ export async function preflight(
 ): Promise<Watched> {
   const { expects, perSecond, forMs } = request
   const entry = getClusterEntry(name, project)
+  const { address, 'token-command': command } = entry
   const objectives = resolveObjectives(name, project, expects)
   checkOutput(request, Object.keys(entry.nodes).length)
-  const connection = await connect(name, project)
-  const { step, locate, token } = connection
-  await step('nodes', () => checkNodes(connection))
-  await step('address', () => checkWitness(connection, expects))
-  const tokenWarnings = await step(undefined, () => token.checkLifetime(connection.api, forMs))
-  const api = connection.api.withToken(token.current)
+  /** Runs `act`, and turns its error into a {@link WrongInput} that points to this project key. */
+  const step = <T>(key: string | undefined, act: () => Promise<T>) =>
+    act().catch((cause) => {
+      if (isBug(cause)) throw cause
+      const place = project.citeKey(['clusters', name, ...(key ? [key] : [])])
+      throw new WrongInput(`${place}: ${getErrorMessage(cause)}${suggestSetting(cause)}`, { cause })
+    })
+
+  const { endpoint, nodes } = resolveEndpoints(name, project)
+  const namespace = resolveNamespace(name, project)
+  const api = new VaultApi(address, new HttpClient(endpoint))
+  const server = await step('address', () => identify(api))
+  const { clusterId } = server
+  if (clusterId !== (entry['cluster-id'] ?? clusterId)) {
+    const place = project.citeKey(['clusters', name, 'cluster-id'])
+    throw new WrongInput(`${place}: ${address} is another cluster, with the ID ${clusterId}`)
+  }
+  const source = { command, folder: dirname(project.file ?? '.') }
+  const token = await step(undefined, () => Token.fetch(source))
+  await step('nodes', () => checkNodes(nodes, clusterId))
+  await step('address', () => checkWitness(api, nodes, expects))
+  const tokenWarnings = await step(undefined, () => token.checkLifetime(api, forMs))
+
+  const client = api.withToken(token.current)
   const id = `watch-${randomBytes(4).toString('hex')}`
-  const folder = await step('path', () => locate(`${entry.path}/${id}`))
-  const skewMs = await step('path', () => tryFolder(api, folder))
+  const folder = await step('path', () => findMount(client, namespace, `${entry.path}/${id}`))
+  const skewMs = await step('path', () => tryFolder(client, folder))
   const canary = await step('canary', async () => {
     if (entry.canary === undefined) return undefined
-    const { mount, path } = await locate(entry.canary)
-    return openCanary(api, `${mount}metadata/${path}`, skewMs)
+    const { mount, path } = await findMount(client, namespace, entry.canary)
+    return openCanary(client, `${mount}metadata/${path}`, skewMs)
   })
   const isTooSlow = objectives.some(
     (each) => each.kind === 'recovery' && each.withinMs < 2000 / perSecond,
@@ -120,7 +104,7 @@ export async function preflight(
       !canary &&
       'without a "canary", only a backup that is taken during the watch can meet the RPO',
   ].flatMap((warning) => warning || [])
-  return { ...connection, folder, canary, objectives, warnings }
+  return { ...server, address, endpoint, nodes, token, api, folder, canary, objectives, warnings }
 }
 
 const KINDS: readonly Objective['kind'][] = ['recovery', 'rpo', 'no-lost-writes', 'latency']
@@ -175,7 +159,7 @@ function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): vo
 }
 
 /** Refuses a node that is already down or in another cluster: it would look like a fault. */
-async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
+async function checkNodes(nodes: Watched['nodes'], clusterId: string): Promise<void> {
   const leaders: string[] = []
   for (const [node, endpoint] of Object.entries(nodes)) {
     const api = new VaultApi(node, new HttpClient(endpoint, { keepAlive: false }))
@@ -195,7 +179,11 @@ async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
     )
 }
 
-async function checkWitness({ api, nodes }: Connection, expects: WatchRequest['expects']) {
+async function checkWitness(
+  api: VaultApi,
+  nodes: Watched['nodes'],
+  expects: WatchRequest['expects'],
+) {
   const leader = await readLeader(api).catch(ignoreFailure)
   if (leader?.address || Object.keys(nodes).length > (expects === 'failover' ? 1 : 0)) return
   throw new Error(
