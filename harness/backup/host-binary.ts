@@ -1,5 +1,4 @@
-import { createHash } from 'node:crypto'
-import { createReadStream, existsSync, readFileSync, realpathSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
 import { KMS_PLUGIN } from '../cluster/vault/config.ts'
 import { compareVersions, products } from '../cluster/vault/products.ts'
@@ -7,6 +6,7 @@ import { runProgram } from '../lib/command.ts'
 import type { File } from '../lib/files.ts'
 import type { Image } from '../sandbox/images/images.ts'
 import type { Product } from '../verdict/record/plan.ts'
+import { hashFile } from '../verdict/record/signature.ts'
 
 /**
  * Describes a server binary of this host as an image, whose ID is the SHA-256 of the file.
@@ -17,14 +17,15 @@ export async function inspectBinary(program: string, product: Product): Promise<
   const found = program.includes('/') ? program : findInPath(program)
   if (!found || !existsSync(found)) throw new Error(`--binary ${program} does not exist`)
   const path = realpathSync(found)
-  const [said, sha256] = await Promise.all([readVersionLine(path), hashFile(path)])
+  const said = await runProgram(path, ['version'], { withinMs: 60_000 })
   const [, name, version] = /^(Vault|OpenBao) v(\d[\w.+-]*)/m.exec(said) ?? []
   if (version === undefined || name?.toLowerCase() !== product) {
     throw new Error(
       `${path} is not a binary of ${products[product].title}. To restore with another product, add --product`,
     )
   }
-  return { name: product, reference: path, id: `sha256:${sha256}`, version, entrypoint: [path] }
+  const id = `sha256:${hashFile(path)}`
+  return { name: product, reference: path, id, version, entrypoint: [path] }
 }
 
 /** Returns the KMS plugin beside an OpenBao binary or in the PATH. @throws if it is needed and missing */
@@ -45,11 +46,3 @@ const findInPath = (name: string, ...first: readonly string[]): string | undefin
   [...first, ...(process.env.PATH ?? '').split(delimiter)]
     .map((folder) => join(folder, name))
     .find(existsSync)
-
-const readVersionLine = (path: string) => runProgram(path, ['version'], { withinMs: 60_000 })
-
-async function hashFile(path: string): Promise<string> {
-  const hash = createHash('sha256')
-  for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 })) hash.update(chunk)
-  return hash.digest('hex')
-}

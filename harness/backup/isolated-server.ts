@@ -33,7 +33,8 @@ const COMMAND = ['server', '-config=/memory/server.json', '-log-level=info', '-l
 const MAX_RESTARTS = 3
 
 /** The user's auto-unseal settings and files for the isolated server. They stay on tmpfs. */
-export type SealAccess = Required<SealConnection> & {
+export type SealAccess = SealConnection & {
+  readonly check: () => Promise<void>
   readonly type: string
   readonly settings: Readonly<Record<string, string>>
   readonly files: readonly File[]
@@ -166,7 +167,7 @@ async function watch(
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
-  for await (const line of server.followLog(10_000)) {
+  for await (const line of server.followLog()) {
     seen.loading = trackLoading(seen.loading, line)
     const { phase, error = '' } = seen.loading
     if (phase === 'sealed') {

@@ -55,8 +55,7 @@ async function restoreAndRead(
   path: string,
   folder: string,
 ): Promise<string> {
-  const { product, version } = cluster.data
-  const { keys, rootToken } = cluster.data
+  const { product, version, keys, rootToken } = cluster.data
   const { seal, ...snapshot } = await readSnapshot(createReadStream(path))
   if (seal === undefined) return `it is ${snapshot.problem}`
   const engine = await connectEngine()

@@ -69,7 +69,7 @@ test('the collectors that cannot be reached are found', () => {
 test('a flooded log stays small, and its follower misses no line', async () => {
   const output = new PassThrough()
   const { logs, followLog } = keepLog(output)
-  const followed = Array.fromAsync(followLog(1))
+  const followed = Array.fromAsync(followLog())
   for (let i = 0; i < 100; i++) output.write('x'.repeat(100_000))
   output.end(`\n${'audit\n'.repeat(50_000)}last\n`)
   const lines = await followed

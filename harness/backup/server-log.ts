@@ -85,9 +85,9 @@ export function keepLog(output: Readable) {
   output.on('close', () => news.emit('close'))
   return {
     logs: async (tail = MAX_LINES) => kept.slice(-tail).join('\n'),
-    async *followLog(tail: number): AsyncGenerator<string> {
+    async *followLog(): AsyncGenerator<string> {
       const later = output.closed ? [] : on(news, 'line', { close: ['close'] })
-      yield* kept.slice(-tail)
+      yield* [...kept]
       for await (const [line] of later) yield line
     },
   }

@@ -49,7 +49,7 @@ export type ServerProcess = {
   wait(): Promise<number>
   /** Returns the log, or its last `tail` lines. */
   logs(tail?: number): Promise<string>
-  /** Yields the log's lines, beginning with at least its last `tail` lines. */
-  followLog(tail: number): AsyncIterable<string>
+  /** Yields the log's lines, beginning with those that `logs` returns. */
+  followLog(): AsyncIterable<string>
   stop(): Promise<void>
 }

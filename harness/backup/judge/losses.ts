@@ -1,4 +1,5 @@
 import { type Inventory, type InventoryMount, ItemKind } from '../../cluster/snapshot/inventory.ts'
+import { sum } from '../../lib/sum.ts'
 
 /** The tolerated decrease in the number of items of one kind, overall and in one mount. */
 const DROP = { ofAll: 0.2, ofMount: 0.4 }
@@ -81,5 +82,3 @@ export function countTotals({ mounts, policies }: Inventory): Readonly<Record<st
 /** Counts the items of the given mounts. Identities are omitted, because any login creates one. */
 export const countItems = (mounts: readonly InventoryMount[]): number =>
   sum(mounts.flatMap(({ items }) => Object.values({ ...items, 'identities (estimated)': 0 })))
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)

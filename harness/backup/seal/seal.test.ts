@@ -89,7 +89,7 @@ test('OCI gets copies of its configuration and of the key that this names', asyn
   expect(hosts).toEqual(['c:443', 'm:443'])
   expect(String(key?.content)).toBe('hidden')
   expect(copy).toEqual({
-    path: env.OCI_CONFIG_FILE,
+    path: env?.OCI_CONFIG_FILE,
     content: Buffer.from(`key_file = ${key?.path}\n`),
   })
 })

@@ -127,27 +127,20 @@ export async function resolveSealAccess(
   }
   const stanza = new Stanza(seal.type, config)
   complete(stanza, type, seal)
-  const {
-    routes,
-    check,
-    isKeyOfSnapshot = false,
-    env = {},
-  } = await type.connect(stanza, seal, kmsKeys)
+  const connection = await type.connect(stanza, seal, kmsKeys)
   const secrets = type.secrets.map((name) =>
     String(stanza.getFile(name) ?? stanza.get(name)).trim(),
   )
   return {
+    ...connection,
     type: seal.type,
     settings: Object.fromEntries(stanza.settings),
     files: [...stanza.files].map(([path, content]) => ({ path, content })),
-    env,
-    routes,
     replacements: stanza.replacements,
     secrets: secrets.filter((value) => value !== '').map((value) => new Secret(value)),
-    isKeyOfSnapshot,
     check: async () => {
-      await Promise.all(routes.map(checkRoute))
-      await check?.()
+      await Promise.all(connection.routes.map(checkRoute))
+      await connection.check?.()
     },
   }
 }
