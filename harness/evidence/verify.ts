@@ -76,11 +76,6 @@ export type Revision = {
 export const describeRevision = ({ subject, stored, derived }: Revision): string =>
   `${subject} was recorded as ${stored}, and this version derives ${derived}`
 
-type Demands = {
-  /** Path of a list of allowed signers. Without it, any key counts. */
-  readonly signers?: string | undefined
-}
-
 /**
  * Decides whether a run counts: it does when `run.problems` is empty. Every summary relies on this
  * function, and on no stored result.
@@ -91,13 +86,14 @@ type Demands = {
  * - If the run is signed, no file was changed, operator and approver have signed, and the pages
  *   match the raw files.
  *
+ * @param options `signers` is the path of a list of allowed signers. Without it, any key counts.
  * @throws {WrongInput} when the folder is not a run, or a file is malformed.
  *   The exit code is 1 when a signed file was changed.
  */
 export async function verifyRun(
   folder: string,
   kinds: readonly RunKind[],
-  { signers }: Demands = {},
+  { signers }: { readonly signers?: string | undefined } = {},
 ): Promise<VerifiedRun> {
   const changes = isSigned(folder) ? findChanges(folder) : []
   const { stored, attempts } = readStored(folder, kinds, changes)
@@ -347,8 +343,10 @@ async function comparePages(run: Run) {
   if (missing.length > 0) {
     return { problems: missing.map((name) => `the run has no ${name}`), notCompared: [] }
   }
-  if (mayDifferInWording(code, run)) return { problems: [], notCompared: different }
-  const hint = suggestCommit(code)
+  const isOther = isOtherVersion(code)
+  const mayDifferInWording = isOther && code.commit === run.file.code.commit
+  if (mayDifferInWording) return { problems: [], notCompared: different }
+  const hint = isOther ? `; if commit ${code.commit} wrote it, verify with that commit` : ''
   const problems = different.map((name) => `${name} does not match the records of the run${hint}`)
   return { problems, notCompared: [] }
 }
@@ -356,14 +354,6 @@ async function comparePages(run: Run) {
 /** Whether a commit is not the one of this installation. */
 export const isOtherVersion = ({ commit }: RunFile['code']): boolean =>
   commit !== getOwnCode().commit
-
-/** Whether pages may have other wording: their writer is another version, and has made this run. */
-const mayDifferInWording = (writer: RunFile['code'], { file }: Run): boolean =>
-  isOtherVersion(writer) && writer.commit === file.code.commit
-
-/** Returns the end of a message about a file that names another writer, or else an empty string. */
-const suggestCommit = (code: RunFile['code']): string =>
-  isOtherVersion(code) ? `; if commit ${code.commit} wrote it, verify with that commit` : ''
 
 /** Lists the pages that are missing in a folder, or have another text there. */
 export const listDifferentPages = (folder: string, pages: Readonly<Record<string, string>>) =>
