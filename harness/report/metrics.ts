@@ -4,6 +4,7 @@ import { replaceFile } from '../lib/replace-file.ts'
 import { maskCredentials } from '../lib/secret.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { isPass } from '../verdict/record/run-file.ts'
+import { findLargestResult } from './history.ts'
 import { listBothNumbers } from './passes.ts'
 import { groupByKind, listMissingScenarios, type Run } from './read-run.ts'
 import type { Metric, ScenarioRun } from './run-kind.ts'
@@ -12,18 +13,19 @@ const METRICS: readonly Metric[] = [
   {
     name: 'recovery_seconds',
     help: 'Recovery time, measured for the RTO or the failover target: from the fault until clients were served again.',
-    read: ({ recovery }) => toSeconds(recovery?.value),
+    read: (scenario) => toSeconds(findRecovery(scenario)?.value),
   },
   {
     name: 'recovery_target_seconds',
     help: 'The target for the recovery time, such as the RTO.',
-    read: ({ recovery }) => toSeconds(recovery?.limit),
+    read: (scenario) => toSeconds(findRecovery(scenario)?.limit),
   },
   {
     name: 'lost_writes',
     help: 'Acknowledged writes that were missing afterwards, more than the scenario allows.',
-    read: ({ verdict, lostWrites }) => {
-      const { writesLost } = verdict.numbers
+    read: (scenario) => {
+      const { writesLost } = scenario.verdict.numbers
+      const lostWrites = findLostWrites(scenario)
       if (lostWrites?.result === 'met' || lostWrites?.reason === 'no-schedule') return 0
       return writesLost > 0 ? writesLost : undefined
     },
@@ -31,9 +33,9 @@ const METRICS: readonly Metric[] = [
   {
     name: 'data_loss_seconds',
     help: 'Data loss after a restore, measured for the RPO: how far back the lost writes reach.',
-    read: ({ lostWrites }) => {
+    read: (scenario) => {
       // If the objective allows no loss, `value` is a number of writes, not a time.
-      const { result, reason = '', value } = lostWrites ?? {}
+      const { result, reason = '', value } = findLostWrites(scenario) ?? {}
       const isTime = result === 'met' || ['old-loss', 'limit-inside'].includes(reason)
       return isTime ? toSeconds(value) : undefined
     },
@@ -44,6 +46,17 @@ const METRICS: readonly Metric[] = [
     read: ({ kind, verdict }) => (kind.hasNoServer ? undefined : verdict.numbers.writesUnread),
   },
 ]
+
+const findRecovery = ({ verdict }: ScenarioRun) =>
+  findLargestResult(verdict.objectives, 'recovery', 'restore')
+
+/** Prefers the scenario's own objectives to the check that every run has. */
+function findLostWrites({ plan, verdict }: ScenarioRun) {
+  const findById = (wanted: string) => verdict.objectives.find(({ id }) => id === wanted)
+  const planned = plan.objectives.flatMap(({ id }) => findById(id) ?? [])
+  const own = findLargestResult(planned, 'rpo') ?? findLargestResult(planned, 'no-lost-writes')
+  return own ?? findById('lost-writes')
+}
 
 export const toSeconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1000)
 

@@ -5,7 +5,7 @@ import type { AnyPlan, Setup } from '../verdict/record/plan.ts'
 import type { RecordKind } from '../verdict/record/read-record.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { RunFile, ScenarioEntry } from '../verdict/record/run-file.ts'
-import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
 import type { Moment } from './moments.ts'
 import type { Section } from './section.ts'
 
@@ -85,9 +85,6 @@ export type ScenarioRun<Planned = AnyPlan> = {
   readonly earlier: readonly { readonly folder: string; readonly outcome: Verdict }[]
   /** The verdict of the first attempt, if `verdict` is that of the second. */
   readonly first: Verdict | undefined
-  /** The objectives that the metrics report, if the scenario has them. */
-  readonly recovery: ObjectiveResult | undefined
-  readonly lostWrites: ObjectiveResult | undefined
 }
 
 /**

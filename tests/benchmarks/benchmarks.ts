@@ -12,6 +12,7 @@ import { KINDS } from '../../harness/cli/kinds.ts'
 import { print } from '../../harness/cli/print.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
 import { formatMs } from '../../harness/lib/time.ts'
+import { findLargestResult } from '../../harness/report/history.ts'
 import { type Run, readEvents, readRun } from '../../harness/report/read-run.ts'
 import type { ScenarioRun } from '../../harness/report/run-kind.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
@@ -74,7 +75,7 @@ async function verdictsOf(...args: readonly string[]): Promise<readonly string[]
 async function describe(scenario: ScenarioRun): Promise<readonly string[]> {
   const { result, name, product, version, because, data, objectives } = scenario.verdict
   const restores = ofType(await readEvents(scenario), 'restore').map(({ from, to }) => to - from)
-  const { label, measured, detail } = scenario.recovery ?? {}
+  const { label, measured, detail } = findLargestResult(objectives, 'recovery', 'restore') ?? {}
   const restarts = objectives.filter(({ id }) => id === 'no-restart')
   return [
     `${result.toUpperCase()} ${name} (${product} ${version}), ${data?.text}`,
