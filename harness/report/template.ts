@@ -40,7 +40,7 @@ export const renderTable = (
   rows: readonly (readonly Part[])[],
 ): Part =>
   rows.length > 0 &&
-  html`<table class="compact">
+  html`<table>
   ${columns && html`<thead><tr>${columns.map((name) => html`<th>${name}</th>`)}</tr></thead>`}
   <tbody>${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>\n`)}</tbody>
 </table>`
