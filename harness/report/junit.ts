@@ -1,6 +1,7 @@
 import { escapeMarkup } from '../lib/escape.ts'
+import type { ScenarioResult } from '../verdict/record/run-file.ts'
 import { listRunSections, readSections } from './content.ts'
-import { buildOverview, type Result } from './overview.ts'
+import { buildOverview } from './overview.ts'
 import { listMissingScenarios, type Run } from './read-run.ts'
 import { renderPlainText } from './section.ts'
 
@@ -16,14 +17,13 @@ type TestCase = {
   readonly output?: string
 }
 
-const ELEMENTS: Readonly<Record<Result, TestCase['element']>> = {
+const ELEMENTS: Readonly<Record<ScenarioResult, TestCase['element']>> = {
   passed: undefined,
   flaky: 'flakyFailure',
   noisy: 'flakyFailure',
   failed: 'failure',
   inconclusive: 'error',
   error: 'error',
-  unfinished: 'error',
 }
 
 /** Renders a test case for each scenario. An inconclusive one is an `error`, so CI is not green. */

@@ -33,7 +33,7 @@ type Headline = {
 
 export type OverviewRow = {
   readonly scenario: ScenarioRun
-  readonly result: Result
+  readonly result: ScenarioResult
   readonly name: string
   /** The release, such as `vault 2.0.1`. Unset if no server was started. */
   readonly server: string | undefined
@@ -89,19 +89,10 @@ export function buildOverview(run: Run) {
     about: describeRunContext(run),
     rows,
     failures: groupFailures(rows),
-    qualified: rows.flatMap(
-      ({
-        name,
-        scenario: {
-          entry: { result },
-          verdict,
-          first,
-        },
-      }) => {
-        const because = describePass(verdict, first)
-        return because === undefined ? [] : { result, name, because }
-      },
-    ),
+    qualified: rows.flatMap(({ result, name, scenario }) => {
+      const because = describePass(scenario.verdict, scenario.first)
+      return because === undefined ? [] : { result, name, because }
+    }),
   }
 }
 
@@ -158,7 +149,7 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
     substitutions.length > 0 && `The procedures ran with ${countSubstitutions(substitutions)}.`,
   ]
   const isPartial = result === 'passed' && omissions !== ''
-  const headline = {
+  const headline: Headline = {
     result,
     word: resultNames[result],
     title: `${resultNames[result]}${isPartial ? ` (${omissions})` : ''}`,
