@@ -85,7 +85,7 @@ function findNamedBuiltIn(): readonly string[] {
     .map((file) => join(BUILT_IN, file))
 }
 
-/** Leaves out `reports`, because `vault-drill explore` writes scenario files there. */
+/** Leaves out `reports`, which holds results and none of the project's sources. */
 function findOwn(root: string, include: readonly string[] = ['**/*.scenario.{ts,js}']) {
   const exclude = (path: string) => ['node_modules', 'reports'].includes(basename(path))
   return globSync(include, { cwd: root, exclude })

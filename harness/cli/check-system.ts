@@ -6,9 +6,19 @@ import { NO_MLOCK } from '../cluster/vault/adapt-config.ts'
 import { products } from '../cluster/vault/products.ts'
 import { describeSelfInitialization, listWeaknesses } from '../cluster/vault/weaknesses.ts'
 import { pickImages, type RunImages } from '../drill/clusters.ts'
-import { readCatalogue } from '../drill/plan/catalogue.ts'
+import { inspectScript } from '../drill/load/inspect.ts'
+import { computeRampMs } from '../drill/load/options.ts'
+import { hashScript } from '../drill/load/script-files.ts'
+import { planThresholds } from '../drill/load/thresholds.ts'
+import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
+import { chooseScript } from '../drill/plan/plan-load.ts'
 import { findSkipReason } from '../drill/plan/skip-reasons.ts'
-import { type Overrides, resolveSystem, type System } from '../drill/plan/system.ts'
+import {
+  type CheckedScript,
+  type Overrides,
+  resolveSystem,
+  type System,
+} from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { say } from '../lib/say.ts'
@@ -139,6 +149,34 @@ function nameRefused({ policy, says }: Refusal, config: UserConfig | undefined):
   if (policy !== undefined || config === undefined) return `the policy ${policy}`
   const setting = findMentionedSetting(config, says)
   return setting?.line ? `line ${setting.line} of ${config.file}, ${setting.name}` : config.file
+}
+
+/**
+ * Has k6 check the scripts of the scenarios, and returns the system with what their plans need. A
+ * dry run may lack the image of k6, and then only says so.
+ * @throws {WrongInput} if k6 refuses a script, or it would end too early
+ */
+export async function checkScripts(
+  system: System,
+  chosen: Catalogue['scenarios'],
+  signal?: AbortSignal,
+): Promise<System> {
+  const names = [...chosen.values()].flatMap(({ load }) => chooseScript(load, system.project) ?? [])
+  if (names.length === 0) return system
+  const engine = await connectEngine().catch(() => undefined)
+  const image = engine && (await findLocalImage(engine, 'k6'))
+  if (!engine || !image) {
+    print('k6 scripts and their thresholds were not checked. Get k6: vault-drill images get k6')
+    return system
+  }
+  const scripts = new Map<string, CheckedScript>()
+  for (const name of new Set(names)) {
+    const sha256 = hashScript(name)
+    const options = await inspectScript(engine, image, name, { signal })
+    const thresholds = planThresholds(`k6 script ${name}`, options)
+    scripts.set(name, { sha256, rampMs: computeRampMs(options), thresholds })
+  }
+  return { ...system, scripts }
 }
 
 /**

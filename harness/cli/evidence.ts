@@ -153,11 +153,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
   const verified = await verifyRun(folder, KINDS, { signers })
   const { run, review, isSigned, notCompared, revisions } = verified
   if (!isSigned) throw new WrongInput(`${folder} is not signed`)
-  for (const { text } of run.problems) print(`${chalk.red('✗')} ${text}`)
-  if (run.problems.length > 0) {
-    process.exitCode = 1
-    return
-  }
+  if (run.problems.length > 0) return printProblems(run.problems.map(({ text }) => text))
   const { operator, approver } = review
   const good = chalk.green('✓')
   print(
@@ -183,11 +179,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
 
 async function printArchive(path: string, signers: string): Promise<void> {
   const verified = await verifyArchive(path, KINDS, signers)
-  if (verified.problems) {
-    print(...verified.problems.map((text) => `${chalk.red('✗')} ${text}`))
-    process.exitCode = 1
-    return
-  }
+  if (verified.problems) return printProblems(verified.problems)
   const { audit, author, revised, notCompared } = verified
   const revisions = audit.drills.flatMap(({ run, revisions }) =>
     revisions.map((each) => ({ ...each, subject: `${run.file.id}/${each.subject}` })),
@@ -206,6 +198,12 @@ async function printArchive(path: string, signers: string): Promise<void> {
     notCompared,
   )
   print(...revised.map((text) => `${chalk.yellow('?')} ${text}`))
+}
+
+/** Says why a verification has failed, and sets the exit code. */
+function printProblems(problems: readonly string[]): void {
+  print(...problems.map((text) => `${chalk.red('✗')} ${text}`))
+  process.exitCode = 1
 }
 
 function parseDate(text: string): string {

@@ -58,11 +58,9 @@ function summarizeTrend({ scenario, product, results, recoveriesMs }: Trend): re
     `${countOf('passed')}/${results.length} passed`,
     ...['flaky', 'noisy'].filter(countOf).map((result) => `${countOf(result)} ${result}`),
   ]
-  const [fastest, median, slowest] = [recoveriesMs[0], getMedian(recoveriesMs), recoveriesMs.at(-1)]
-  const times =
-    fastest === undefined || median === undefined || slowest === undefined
-      ? ''
-      : `${formatMs(median)} (${formatMs(fastest)} to ${formatMs(slowest)})`
+  const median = getMedian(recoveriesMs)
+  const range = [...recoveriesMs.slice(0, 1), ...recoveriesMs.slice(-1)].map((ms) => formatMs(ms))
+  const times = median === undefined ? '' : `${formatMs(median)} (${range.join(' to ')})`
   const setting = results[0]?.setting === undefined ? '' : chalk.dim(`  ${results[0].setting}`)
   const marks = results.slice(-COMPARED).map(({ result }) => formatMark(result))
   return [chalk.cyan(scenario), product, counts.join(', '), times, `${marks.join('')}${setting}`]

@@ -7,6 +7,7 @@ import {
   probe,
   waitUntilFaultGone,
 } from '../drill/faults/fault.ts'
+import type { Sandbox } from '../drill/library/sandbox.ts'
 import { readCatalogue } from '../drill/plan/catalogue.ts'
 import { findRepair } from '../drill/plan/find-repair.ts'
 import { findUnmetNeed } from '../drill/plan/needs.ts'
@@ -73,8 +74,6 @@ async function adviseRepair(
     ? `repair it: vault-drill runbook run ${name}`
     : 'only a procedure repairs this fault: see vault-drill runbook list'
 }
-
-type Sandbox = Awaited<ReturnType<typeof openSandbox>>
 
 export const healCommand = (): Command =>
   new Command('heal').description('undo all active faults').action(heal)

@@ -41,8 +41,7 @@ import { findMissingFeatures } from '../sandbox/try-engine.ts'
 import { formatAmounts } from '../verdict/record/amounts.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
-import { checkScripts } from './check-scripts.ts'
-import { checkFiles, checkFilesOffline, checkUpgrades } from './check-system.ts'
+import { checkFiles, checkFilesOffline, checkScripts, checkUpgrades } from './check-system.ts'
 import {
   chooseScenarios,
   pickScenarioFiles,
@@ -52,7 +51,7 @@ import {
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { listNotApplicable } from './print-verdict.ts'
-import { findGivenOption, type Options } from './run-options.ts'
+import type { Options } from './run-options.ts'
 
 /** Plans a new run, gets its images, and creates its folder. No cluster starts yet. */
 export async function prepareRun(
@@ -228,7 +227,9 @@ export async function reopenRun(
   command: Command,
   signal: AbortSignal,
 ): Promise<PreparedRun> {
-  const surplus = names[0] ?? findGivenOption(command, (key) => !WITH_RESUME.includes(key))
+  const isSurplus = (key: string) =>
+    command.getOptionValueSource(key) === 'cli' && !WITH_RESUME.includes(key)
+  const surplus = names[0] ?? command.options.find((each) => isSurplus(each.attributeName()))?.long
   if (surplus !== undefined) {
     throw new WrongInput(
       `${path} has its own scenarios and options; leave out ${surplus}: vault-drill run --resume ${path}`,

@@ -11,6 +11,7 @@ import type { Job } from '../drill/run.ts'
 import type { Step } from '../drill/scenario/steps.ts'
 import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
+import { sum } from '../lib/sum.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import { foreseeGaps } from '../runbook/import/foresee.ts'
@@ -28,7 +29,7 @@ export function describePlans({ project, target }: System, jobs: readonly Job[])
     const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
     return takesMs === undefined ? [] : takesMs + addedMs + computeElectionSlackMs(plan.cluster)
   })
-  const sumMs = times.reduce((sum, ms) => sum + ms, 0)
+  const sumMs = sum(times)
   const bound = times.length < jobs.length ? 'more than' : 'about'
   const total = [
     count(jobs.length, 'scenario'),
@@ -122,7 +123,7 @@ function describeProcedure(procedure: Procedure): readonly string[] {
 }
 
 const describeGaps = (procedure: Procedure, runbook: Job['runbook']): readonly string[] =>
-  (procedure.origin === 'user' && runbook ? foreseeGaps(procedure, runbook) : []).map(
+  (procedure.origin === 'user' ? foreseeGaps(procedure, runbook) : []).map(
     ({ line, says }) => `${shortenPath(procedure.path)}:${line}: ${says}`,
   )
 

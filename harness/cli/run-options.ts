@@ -2,7 +2,6 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import type { Overrides } from '../drill/plan/system.ts'
 import { suites } from '../drill/scenario/scenario.ts'
 import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
-import { parseMs } from '../lib/time.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { type Amounts, syntheticData } from '../verdict/record/amounts.ts'
 
@@ -33,21 +32,12 @@ export function parseVersion(text: string): string {
   throw new InvalidArgumentError('Write all three numbers, such as 2.0.1.')
 }
 
-const VERSION = new Option(
-  '--vault-version <version>',
-  'a release such as 2.0.1, or "previous"',
-).argParser(parseVersion)
-
 export const ON = new Option(
   '--on <target>',
   `where the clusters run; default: ${TARGETS[0].name}`,
 ).choices(TARGETS.map(({ name }) => name))
 
 export const PROJECT = new Option('--project <file>', 'instead of the nearest vault-drill.yaml')
-
-/** Builds an option whose value is a duration. `usual` is its default, such as `8h`. */
-export const buildDurationOption = (flag: string, description: string, usual: string): Option =>
-  new Option(`${flag} <duration>`, description).argParser(parseMs).default(parseMs(usual), usual)
 
 /** Builds the `--product` option. Its choices are `vault`, `openbao` and any in `others`. */
 export const buildProductOption = (description: string, ...others: readonly string[]): Option =>
@@ -63,7 +53,7 @@ export const buildRunCommand = (): Command =>
     .addOption(
       buildProductOption('auto prefers server.product, then Vault', 'both', 'auto').default('auto'),
     )
-    .addOption(VERSION)
+    .option('--vault-version <version>', 'a release such as 2.0.1, or "previous"', parseVersion)
     .option('--upgrade-to <version>', 'the target release of upgrade scenarios', parseVersion)
     .option('--parallel <n>', 'concurrent scenarios; default: one for each core', parseCount(32))
     .addOption(
@@ -97,13 +87,6 @@ export const buildRunCommand = (): Command =>
     .option('--dry-run', 'show the plan and start nothing')
     .option('--verbose', 'show each step and each check')
     .option('--json', 'print the result as JSON')
-
-/** Returns the flag of the first option that the user has typed and whose key matches. */
-export const findGivenOption = (command: Command, matches: (key: string) => boolean) =>
-  command.options.find((option) => {
-    const key = option.attributeName()
-    return command.getOptionValueSource(key) === 'cli' && matches(key)
-  })?.long
 
 /** Returns a parser for an integer from 1 to `max`. */
 export function parseCount(max: number): (text: string) => number {

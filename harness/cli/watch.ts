@@ -2,7 +2,7 @@ import { clearLine, createInterface, cursorTo } from 'node:readline'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { describeWatch } from '../drill/plan/setup.ts'
-import { formatMs, seconds } from '../lib/time.ts'
+import { formatMs, hours, parseMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
@@ -17,7 +17,7 @@ import { reportSingleRun } from './kinds.ts'
 import { print, printText } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { buildDurationOption, PROJECT, parseCount } from './run-options.ts'
+import { PROJECT, parseCount } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
 import { createStopSignal } from './stop-signal.ts'
 
@@ -40,7 +40,11 @@ export const watchCommand = (): Command =>
         'failover: apply the failover limit instead of the RTO; restore: writes may be lost, within the RPO',
       ).choices(['failover', 'restore']),
     )
-    .addOption(buildDurationOption('--for', 'end after this time', '8h'))
+    .addOption(
+      new Option('--for <duration>', 'end after this time')
+        .argParser(parseMs)
+        .default(hours(8), '8h'),
+    )
     .option('--rate <n>', 'probes a second; each is a read and a write', parseCount(500), 2)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
