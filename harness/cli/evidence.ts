@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { z } from 'zod'
 import { isArchive, verifyArchive, writeArchive } from '../evidence/archive.ts'
 import {
   type Audit,
@@ -207,7 +208,7 @@ function printProblems(problems: readonly string[]): void {
 }
 
 function parseDate(text: string): string {
-  if (/^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text))) return text
+  if (z.iso.date().safeParse(text).success) return text
   throw new InvalidArgumentError('Write it like 2026-10-01.')
 }
 

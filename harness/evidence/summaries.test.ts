@@ -475,6 +475,7 @@ describe('beside a good drill, the audit report and the status', () => {
       64,
       'is after --until',
     ],
+    ['a day that does not exist', ['--since', '2026-02-31'], 64, 'Write it like 2026-10-01'],
     [
       'a period in the future',
       ['--since', '2999-01-01', '--until', '2999-03-31'],
