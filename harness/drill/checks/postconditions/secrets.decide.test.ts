@@ -61,6 +61,11 @@ testDecision(decide.parseRevocations, [
   ['there is only a request', [0, logOf({ ...bySelf, type: 'request' })], new Set()],
   ['the revocation failed', [0, logOf({ ...bySelf, error: 'permission denied' })], new Set()],
   ['a line is truncated', [0, '{"auth":{},"requ'], new Set()],
+  [
+    'a line is truncated after a brace',
+    [0, '{"auth":{},"request":{"path":"auth/token/revoke-self"}'],
+    new Unchecked('a revocation in /var/vault/audit is not valid JSON, so its token is unknown'),
+  ],
   ['grep has no match', [1, ''], new Set()],
   [
     'grep has failed',

@@ -39,13 +39,24 @@ export function parseRevocations(exitCode: number, output: string): ReadonlySet<
   const entries = output.match(/\{.*\}$/gm) ?? []
   return new Set(
     entries
-      .map((line) => JSON.parse(line))
+      .map(parseRevocation)
       .filter(({ type, error }) => type === 'response' && !error)
       .map(({ request, auth }) =>
         // revoke-self ignores its parameters, so a client can name any accessor there.
         request.path === 'auth/token/revoke-self' ? auth?.accessor : request.data?.accessor,
       ),
   )
+}
+
+/** @throws {Unchecked} for a torn line: to skip it would hide a revocation */
+function parseRevocation(line: string) {
+  try {
+    return JSON.parse(line)
+  } catch {
+    throw new Unchecked(
+      `a revocation in ${COLLECTED_LOGS} is not valid JSON, so its token is unknown`,
+    )
+  }
 }
 
 /** No valid accessor may be among the revoked ones, in plaintext or as an HMAC. */
