@@ -14,6 +14,7 @@ import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
 import { buildPoolKey, Clusters, countClustersInMemory, type RunImages } from './clusters.ts'
+import { needsTwoCores } from './plan/needs.ts'
 import type { Plan } from './record/plan.ts'
 import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
@@ -82,11 +83,11 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   }
   const { small = [], large = [] } = Object.groupBy(
     open.filter(({ plan }) => plan.load === undefined),
-    ({ plan }) => (plan.cluster.synthetic ? 'large' : 'small'),
+    ({ plan }) => (needsTwoCores(plan) ? 'large' : 'small'),
   )
   try {
     await runTogether(small, options.parallel, large.length > 0 ? undefined : loads[0])
-    await runTogether(large, limitParallelismByData(large, options))
+    await runTogether(large, countLargeAtOnce(large, options))
     await runEach(loads)
     const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
     clusters.expect(again.map(({ plan }) => plan))
@@ -97,8 +98,8 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   return folder.close(await findSecrets(folder.path, clusters.secrets))
 }
 
-/** A cluster with much data needs two cores. Sharing them would inflate its recovery times. */
-function limitParallelismByData(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
+/** Counts how many scenarios can have two cores each, and the memory and disk for their data. */
+function countLargeAtOnce(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
   const fitting = jobs.flatMap(({ plan: { cluster } }) => {
     if (!cluster.synthetic) return []
     const needed = estimateResources(cluster.synthetic, cluster)

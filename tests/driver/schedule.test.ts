@@ -23,6 +23,7 @@ test.for<[string, 'alone' | 'paired', Run]>([
   ['Kubernetes', 'alone', passes('run leader-crash --on kubernetes')],
   ['a load test', 'alone', passes('run load-slo:small')],
   ['much data', 'alone', passes('run large:restore')],
+  ['several applications', 'alone', passes('run applications:repaired')],
   ['"alone: true"', 'alone', { ...passes('run leader-crash'), alone: true }],
 ])('a run with %s is %s', ([, place, run]) => {
   const runs = runsOf('a', { about: '', runs: [run] })

@@ -1,5 +1,6 @@
 /** Decides which runs share a command, and which may share the host. */
 
+import { needsTwoCores } from '../../harness/drill/plan/needs.ts'
 import type { Scenario } from '../../harness/drill/scenario/scenario.ts'
 import type { Reason } from '../../harness/verdict/record/verdict.ts'
 import { type CaseRun, splitCommand } from './cases.ts'
@@ -33,8 +34,8 @@ export function joinBatch(batch: readonly CaseRun[]): CaseRun {
 function needsWholeHost(run: CaseRun, scenarios: ReadonlyMap<string, Scenario>): boolean {
   const { names, options } = splitCommand(run)
   const isHeavy = names.some((name) => {
-    const { load, cluster } = scenarios.get(name) ?? {}
-    return load !== undefined || cluster?.synthetic !== undefined
+    const scenario = scenarios.get(name)
+    return scenario !== undefined && (scenario.load !== undefined || needsTwoCores(scenario))
   })
   const missesTime = run['fails-with'].some(
     (failure) => 'reason' in failure && !UNTIMED.includes(failure.reason),

@@ -6,7 +6,12 @@ import { freeze } from '../faults/processes.ts'
 import { type Scenario, scenario } from '../scenario/scenario.ts'
 import { incident } from '../scenario/steps.ts'
 import { readCatalogue } from './catalogue.ts'
-import { findUnmetNeed, listEngineFeatures, listNeededCapabilities } from './needs.ts'
+import {
+  findUnmetNeed,
+  listEngineFeatures,
+  listNeededCapabilities,
+  needsTwoCores,
+} from './needs.ts'
 
 const { scenarios } = await readCatalogue()
 
@@ -48,4 +53,13 @@ test("a target's nightly suite can run there, and the weekly one has the rest", 
   expect([...nightly, ...weekly].sort()).toEqual((await scheduled()).flat().sort())
   const runnable = [...scenarios].filter(([, each]) => !findUnmetNeed(target, each))
   expect(runnable.map(([name]) => name)).toEqual(expect.arrayContaining([...nightly]))
+})
+
+test.each([
+  ['nothing else', {}, false],
+  ['one application', { applications: ['shop'] }, false],
+  ['two applications', { applications: ['shop', 'bank'] }, true],
+  ['synthetic data', { cluster: { synthetic: { secrets: 1 } } }, true],
+])('whether a scenario with %s needs two cores', (_, scenario, expected) => {
+  expect(needsTwoCores(scenario)).toBe(expected)
 })

@@ -98,3 +98,12 @@ const isFailover = (objective: ScenarioObjective): boolean =>
   objective.kind === 'project'
     ? objective.name === 'failover' && !objective.isPlanned
     : objective.kind === 'recovery' && objective.isFailover === true
+
+/**
+ * Whether a scenario keeps more than one core busy, with much data or with several applications.
+ * Sharing these cores would inflate its recovery times, and can cause an election.
+ */
+export const needsTwoCores = (scenario: {
+  readonly cluster?: { readonly synthetic?: unknown } | undefined
+  readonly applications?: readonly unknown[] | undefined
+}): boolean => Boolean(scenario.cluster?.synthetic) || (scenario.applications?.length ?? 0) > 1
