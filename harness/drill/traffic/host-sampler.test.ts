@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { type SamplerLine, toSample } from './host-sampler.ts'
+import { createOwnerFinder, type SamplerLine, toSample } from './host-sampler.ts'
 
 const reading: SamplerLine = {
   at: 0,
@@ -21,6 +21,16 @@ test('other containers and unseen processes are foreign, and steal time is apart
 
 test('nothing is foreign on an engine that hides which processes are ours', () => {
   expect(toSample(reading, 5000, []).foreign).toBeUndefined()
+})
+
+test('a second in which the cluster gets no CPU time is foreign, once the cluster was seen', async () => {
+  const findOwn = createOwnerFinder(async () => ['vault'])
+  const starved = { ...reading, idleMs: 0, stealMs: 0, usedMs: { other: 2000 } }
+  const measure = async (line: SamplerLine) =>
+    toSample(line, 5000, await findOwn(Object.keys(line.usedMs))).foreign
+  expect(await measure(starved)).toBeUndefined()
+  expect(await measure(reading)).toBe(0.3)
+  expect(await measure(starved)).toBe(1)
 })
 
 test('the CPU time of a process counts once, although its parent inherits it', () => {

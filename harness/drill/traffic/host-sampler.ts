@@ -75,7 +75,10 @@ export class HostSampler {
   async record(cluster: string, folder: string, events: EventLog): Promise<HostRecording> {
     const samples: HostSample[] = []
     const file = new JsonLines<HostSample>(join(folder, 'host.jsonl'))
-    const findOwn = createOwnerFilter(this.#docker, cluster)
+    const findOwn = createOwnerFinder(async () => {
+      const filters = { label: [`${RUN}=${cluster}`] }
+      return (await this.#docker.listContainers({ all: true, filters })).map(({ Id }) => Id)
+    })
     let written = Promise.resolve()
     const detach = () => {
       this.#readings.off('reading', add).off('failure', giveUp)
@@ -150,20 +153,23 @@ export class HostSampler {
   }
 }
 
-/** Returns a function that selects the keys of `usedMs` that belong to a cluster. */
-function createOwnerFilter(docker: Dockerode, cluster: string) {
+/**
+ * Returns a function that takes the keys of a sample's `usedMs`, and returns those of the cluster in
+ * all samples so far. A cluster that gets no CPU time at all is missing from its sample.
+ * @param listIds lists the IDs of the cluster's containers
+ */
+export function createOwnerFinder(listIds: () => Promise<readonly string[]>) {
   const isInCluster = new Map<string, boolean>()
   return async (owners: readonly string[]): Promise<readonly string[]> => {
     const unknown = owners.filter((owner) => !isInCluster.has(owner))
     if (unknown.length > 0) {
-      const filters = { label: [`${RUN}=${cluster}`] }
-      const containers = await docker.listContainers({ all: true, filters })
+      const ids = await listIds()
       for (const owner of unknown) {
-        const isOurs = containers.some(({ Id }) => owner.includes(Id))
+        const isOurs = ids.some((id) => owner.includes(id))
         isInCluster.set(owner, isOurs)
       }
     }
-    return owners.filter((owner) => isInCluster.get(owner))
+    return [...isInCluster.keys()].filter((owner) => isInCluster.get(owner))
   }
 }
 
