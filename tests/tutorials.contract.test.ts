@@ -71,6 +71,7 @@ test.for(['backup', 'disaster', 'nightly', 'evidence', 'scenario'])(
 )
 
 test('another installation verifies the archive', async () => {
-  const verify = '"$CHECKOUT/drill" evidence verify quarter.tar.gz --signers allowed_signers'
+  const verify =
+    '"$CHECKOUT/drill" evidence verify reports/quarter.tar.gz --signers allowed_signers'
   expect(await shell(verify, user.project)).toContain('the report follows from 3 signed runs')
 })

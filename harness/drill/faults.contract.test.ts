@@ -213,10 +213,14 @@ async function waitForRecovery(): Promise<void> {
   await cluster.waitUntilHealthy({ withinMs: minutes(3) })
 }
 
+/** The service manager and the client of a deleted folder record what they see meanwhile. */
+const OBSERVATIONS: readonly Event['type'][] = ['service-manager', 'deletion', 'folder-read']
+
 async function injectAndWitness(kind: FaultKind): Promise<void> {
   await drill.inject(aim(kind))
-  const own = events.filter(({ type }) => type !== 'service-manager')
-  expect(own).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
+  const own = events.filter(({ type }) => !OBSERVATIONS.includes(type))
+  // A second note says that a disaster takes the operator's host too.
+  expect(own.map(({ type }) => type).join()).toMatch(/^(note,){1,2}fault,witnessed$/)
 }
 
 async function repairAndHeal({ name }: FaultKind): Promise<void> {
