@@ -216,11 +216,13 @@ async function waitForRecovery(): Promise<void> {
 /** The service manager and the client of a deleted folder record what they see meanwhile. */
 const OBSERVATIONS: readonly Event['type'][] = ['service-manager', 'deletion', 'folder-read']
 
+const isOperatorLost = (event: Event): boolean =>
+  event.type === 'note' && event.text.startsWith("the operator's host is lost too")
+
 async function injectAndWitness(kind: FaultKind): Promise<void> {
   await drill.inject(aim(kind))
-  const own = events.filter(({ type }) => !OBSERVATIONS.includes(type))
-  // A second note says that a disaster takes the operator's host too.
-  expect(own.map(({ type }) => type).join()).toMatch(/^(note,){1,2}fault,witnessed$/)
+  const own = events.filter((each) => !OBSERVATIONS.includes(each.type) && !isOperatorLost(each))
+  expect(own).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
 }
 
 async function repairAndHeal({ name }: FaultKind): Promise<void> {
