@@ -86,7 +86,6 @@ describe('an archive', { timeout: 60_000 }, () => {
     ['truncate -s 8T a/x.log; tar -Sczf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
     ['truncate -s 8T a/x.log', 'a', 'is a sparse file of'],
     ['truncate -s 200M x; tar -czf b.tgz x', 'b.tgz', 'more than 100 times its size'],
-    ['touch a/._x; tar -czf b.tgz a', 'b.tgz', 'is metadata of macOS'],
     ['ln -s /etc/passwd a/x; tar -czf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
     ['cd a; tar -Pczf ../b.tgz ../a/README.md', 'b.tgz', 'leads out of the archive'],
   ])('is refused after %s', async (command, path, says) => {
@@ -94,6 +93,17 @@ describe('an archive', { timeout: 60_000 }, () => {
     sh(`cp -r ../${UNPACKED} a; ${command}`, folder)
     const refused = await verify(join(folder, path))
     expect(refused).toMatchObject({ status: 64, stderr: expect.stringContaining(says) })
+  })
+
+  test.each([
+    ['a global header', `tar --format=pax --pax-option=comment=a -c -C .. ${UNPACKED}`, 1],
+    ['a further empty block', `gzip -dc ${archive}; head -c 512 /dev/zero`, 1],
+    ['only another compression', `gzip -dc ${archive}`, 0],
+  ])('that is packed again with %s', async (_, command, status) => {
+    const folder = mkdtempSync(join(home, 'packed-'))
+    sh(`(${command}) | gzip -1 > b.tgz`, folder)
+    const ended = await verify(join(folder, 'b.tgz'))
+    expect([ended.status, ended.stdout.includes('packed again')]).toEqual([status, status === 1])
   })
 
   test('needs a key', async () => {

@@ -1,7 +1,6 @@
-import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, join } from 'node:path'
 import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -21,6 +20,7 @@ import { type Audit, buildAudit, countPasses } from './audit.ts'
 import { renderAuditPage } from './audit-page.ts'
 import { readDrills } from './drills.ts'
 import { extract } from './extract.ts'
+import { isPackedFrom, pack } from './pack.ts'
 import type { Policy } from './policy.ts'
 import { findLeaks } from './sign.ts'
 import { isInvalid, isOtherVersion, listDifferentPages, type VerifiedRun } from './verify.ts'
@@ -71,7 +71,7 @@ export async function writeArchive(file: string, full: Audit, signing: Signing):
   signList(root, 'operator', key)
   const problem = signers && checkSigner(root, 'operator', author, signers)
   if (problem) throw new WrongInput(`the auditor could not verify the archive: ${problem}`)
-  pack(root, file)
+  await pack(root, file)
 }
 
 type Signing = {
@@ -123,6 +123,7 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
   listRegularFiles(root) // refuses links before any file is read
   const changes = isSigned(root) ? findChanges(root) : ['the archive is not signed']
   if (changes.length > 0) return { problems: changes }
+  if (root !== path && !(await isPackedFrom(root, path))) return { problems: [PACKED_AGAIN] }
   const manifest = readJson(join(root, MANIFEST), Manifest)
   const { author, code, statuses } = manifest
   const wrongSigner = checkSigner(root, 'operator', author, signers)
@@ -145,6 +146,9 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
   return { audit, author, revised, notCompared: different }
 }
 
+const PACKED_AGAIN =
+  'the archive was packed again, so another program may unpack other files. Unpack it, and verify that folder'
+
 function deriveReport(drills: readonly VerifiedRun[], manifest: Manifest) {
   try {
     const audit = buildAudit(drills, manifest.policy, manifest.period, manifest.unreadable)
@@ -165,15 +169,4 @@ async function unpack(file: string, folder: string): Promise<string> {
 function makeTemporaryFolder() {
   const path = mkdtempSync(join(tmpdir(), 'drill-archive-'))
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true }) }
-}
-
-function pack(folder: string, file: string): void {
-  // Without this variable, tar on macOS adds a metadata file beside the folder.
-  const options = { cwd: dirname(folder), env: { ...process.env, COPYFILE_DISABLE: '1' } }
-  const { status, stderr, error } = spawnSync(
-    'tar',
-    ['-czf', resolve(file), basename(folder)],
-    options,
-  )
-  if (status !== 0) throw new WrongInput(`tar failed for ${file}: ${error ?? stderr}`.trim())
 }

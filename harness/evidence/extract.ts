@@ -23,9 +23,6 @@ export async function extract(file: string, format: 'tar.gz' | 'zip', folder: st
   const save = async (name: string, content: Content) => {
     if (name.startsWith('/') || name.split('/').includes('..'))
       throw new Error(`${JSON.stringify(name)} leads out of the archive`)
-    // Verification skips such files, but a header that is ignored here can make tar rename them.
-    if (/(^|\/)(\._[^/]*|\.DS_Store)$/.test(name))
-      throw new Error(`${JSON.stringify(name)} is metadata of macOS, so the file was packed again`)
     budget.spend(MEMBER_BYTES * name.split('/').length)
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     await writeFile(join(folder, name), content, { flag: 'wx' })

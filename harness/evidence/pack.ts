@@ -1,0 +1,51 @@
+/**
+ * Packs a folder reproducibly. Programs disagree about unusual tar headers, so a forger could show
+ * one page to `verify`, and another to the auditor's tar. A folder therefore has only one valid archive.
+ */
+
+import { createHash } from 'node:crypto'
+import { createReadStream, createWriteStream, statSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
+import tar from 'tar-stream'
+import { type Content, pipeThroughProgram } from '../cluster/snapshot/unpack.ts'
+import { getErrorMessage } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { listRegularFiles } from '../verdict/record/signature.ts'
+
+/** GNU tar warns about a time of zero. */
+const MTIME = new Date('2000-01-01')
+
+/** Writes a folder to a `.tar.gz` file. @throws {WrongInput} if the file cannot be written */
+export async function pack(folder: string, file: string): Promise<void> {
+  await pipeline(streamTar(folder), createGzip(), createWriteStream(file)).catch((cause) => {
+    throw new WrongInput(`${file} cannot be written: ${getErrorMessage(cause)}`, { cause })
+  })
+}
+
+/** Whether a file is what {@link pack} writes for a folder, apart from its compression. */
+export async function isPackedFrom(folder: string, file: string): Promise<boolean> {
+  const found = await hashContent(pipeThroughProgram('gzip -dc', createReadStream(file)))
+  return found === (await hashContent(streamTar(folder)))
+}
+
+async function* streamTar(folder: string): Content {
+  const archive = tar.pack()
+  const addFiles = async () => {
+    for (const name of listRegularFiles(folder)) {
+      const path = join(folder, name)
+      const header = { name: join(basename(folder), name), size: statSync(path).size, mtime: MTIME }
+      await pipeline(createReadStream(path), archive.entry(header))
+    }
+    archive.finalize()
+  }
+  addFiles().catch((error) => archive.destroy(error))
+  yield* archive as Content
+}
+
+async function hashContent(content: Content): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of content) hash.update(chunk)
+  return hash.digest('hex')
+}
