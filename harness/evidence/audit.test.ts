@@ -142,6 +142,16 @@ describe('after a restore', async () => {
     expect((await audit(drills, renamed)).RTO).toMatch(MET)
   })
 
+  test('a changed policy needs a new run, also with the built-in procedures', async () => {
+    const allowing = (capability: string) => ({
+      server: { policies: 'acl' },
+      files: { 'acl/app.hcl': `path "secret/*" { capabilities = ["${capability}"] }` },
+    })
+    const drills = [await drill('restore', '08-18', allowing('read'))]
+    expect((await audit(drills, allowing('read'))).RTO).toMatch(MET)
+    expect((await audit(drills, allowing('deny'))).RTO).toContain('policies has changed')
+  })
+
   test('Helm values count by their meaning', async () => {
     const drills = [await drill('restore', '08-18', { ...helm, files })]
     const read = async (to: string) =>

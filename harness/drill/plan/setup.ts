@@ -65,7 +65,7 @@ export function describeSetup(
 }
 
 function describeSandbox({ target, files }: System, cluster: ClusterOptions): Setup {
-  const { seal = 'awskms', keyShares = DEFAULT_KEY_SHARES, alerts, names } = cluster
+  const { seal = 'awskms', keyShares = DEFAULT_KEY_SHARES, alerts, names, policies } = cluster
   const { tls, publicTls, port, unit, container, user, paths } = names ?? {}
   return toSetup({
     sandbox: target.title,
@@ -74,6 +74,7 @@ function describeSandbox({ target, files }: System, cluster: ClusterOptions): Se
     'Raft multiplier': cluster.raftMultiplier,
     'Autopilot interval': cluster.autopilotMs && `${cluster.autopilotMs} ms`,
     'health check': cluster.healthCheck && digest(() => cluster.healthCheck),
+    'set of ACL policies': policies && digest(() => Object.entries(policies)),
     'host layout': digest(() => [tls, publicTls, port, unit, container, user, paths]),
     'restart policy': digest(() => names?.service),
     'alert configuration': alerts && digest(() => [readYaml(files.alerts), files.labels]),
