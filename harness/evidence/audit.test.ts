@@ -11,6 +11,7 @@ import {
 } from '../../tests/support/write-quarter.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
+import { minutes } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import { buildAudit, countPasses, type Row } from './audit.ts'
@@ -241,6 +242,15 @@ describe('a failed restore', async () => {
     expect((await audit([early, stricter])).Failures).toMatch(/^not met: Passed again, but/)
   })
 
+  test.each([{ rpo: '3h' }, { rto: '3h' }])(
+    'stays open after a pass with %o, because a step has failed',
+    async (limit) => {
+      const team = { objectives: { ...OBJECTIVES, ...limit } }
+      const drills = [early, await drill('restore', '08-18', team)]
+      expect((await audit(drills, team)).Failures).toMatch(/^not met: Passed again, but/)
+    },
+  )
+
   test('that was an error of vault-drill is no finding, and hides no pass', async () => {
     const scenarios = late.run.scenarios.map((each) => ({
       ...each,
@@ -265,11 +275,11 @@ describe('a time beyond its limit on a busy host', async () => {
     expect(Failover).toMatch(/^not met: Failover.*limit 5 s/)
   })
 
-  test('counts too if its run had a stricter limit', async () => {
-    const stricter = { ...team, objectives: { ...OBJECTIVES, failover: '4s' } }
+  test.each(['4s', '6s'])('counts too if its run had a limit of %s', async (failover) => {
+    const other = { ...team, objectives: { ...OBJECTIVES, failover } }
     const drills = [
       await drill('failover', '08-01', team),
-      await drill('busy failover', '08-10', stricter),
+      await drill('busy failover', '08-10', other),
     ]
     expect((await audit(drills, team)).Failover).toMatch(/^not met/)
   })
@@ -280,6 +290,23 @@ describe('a time beyond its limit on a busy host', async () => {
     const row = buildAudit(drills, policy, PERIOD).rows[2] as Row
     expect([row.status, countPasses(row)]).toEqual(['met', '1 of 2'])
   })
+})
+
+test.each([
+  [20, 'system changed', '2 of 2'],
+  [40, 'not met', '1 of 2'],
+])('after a pass in %i min with a looser limit, the RTO is %s', async (took, status, passes) => {
+  const looser = { objectives: { ...OBJECTIVES, rto: '2h' } }
+  const slow = await drill('restore', '08-20', looser, (record) => ({
+    ...record,
+    plan: { ...record.plan, site: { provisioningMs: minutes(took) } },
+  }))
+  // Only the limit may differ from the project.
+  const team = { site: { 'provisioning-time': `${took}min` } }
+  const policy = await readPolicy(loadProject(writeProject(home, team)), KINDS)
+  const row = buildAudit([restored, slow], policy, PERIOD).rows[0] as Row
+  expect([row.status, countPasses(row)]).toEqual([status, passes])
+  expect(row.results.map(({ limitMs }) => limitMs)).toEqual([minutes(30), minutes(30)])
 })
 
 test('a project that names its backups has a row for their restore', async () => {

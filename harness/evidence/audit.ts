@@ -7,13 +7,14 @@ import { formatDate, formatMs, hours } from '../lib/time.ts'
 import { describePass } from '../report/passes.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
+import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { type Finding, isFailure, listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
-import { getPart, isRunOf, listChanges } from './proofs.ts'
+import { findExcess, getPart, isRunOf, listChanges } from './proofs.ts'
 import { describeRevision, isInvalid, type VerifiedRun } from './verify.ts'
 
 /** The first and the last day in UTC, such as `2026-10-01`. */
@@ -66,10 +67,14 @@ export function buildAudit(
   )
   const valid = drills.filter((drill) => !isInvalid(drill))
   // If the project names no product, a pass on one does not correct a failure on the other.
-  const isCurrent = (run: ScenarioRun, { plan: { product } }: ScenarioRun) =>
+  const isCurrent = (run: ScenarioRun, failed: ScenarioRun) =>
     proofs
       .filter((proof) => isRunOf(proof, run))
-      .some((proof) => !listChanges(run, { ...proof, product: proof.product ?? product })[0])
+      .filter(({ objectives }) => run === failed || !findExcess(run, objectives))
+      .some(
+        ({ product = failed.plan.product, ...proof }) =>
+          !listChanges(run, { ...proof, product })[0],
+      )
   const findings = listFindings(valid, isCurrent).filter(
     ({ closedBy }) => closedBy === undefined || getDay(closedBy) >= period.since,
   )
@@ -114,7 +119,8 @@ function judgeDemand(
       .filter((proof) => isRunOf(proof, sample.scenario))
       .map((proof) => ({ proof, changes: listChanges(sample.scenario, proof) }))
       .sort((a, b) => a.changes.length - b.changes.length)
-    return closest ? { ...sample, ...closest, ...judgeSample(sample, demand, gaps, policy) } : []
+    if (closest === undefined) return []
+    return { ...sample, ...closest, ...judgeSample(sample, closest.proof, demand, gaps, policy) }
   })
   // An unsigned run proves nothing, but leaving a miss unsigned must not hide it.
   const all = judged.filter(({ drill, status }) => countsAsEvidence(drill) || status === 'not met')
@@ -170,6 +176,7 @@ function explainAbsence(proof: Proof | undefined): string {
 /** Judges a demand by one run. */
 function judgeSample(
   sample: Sample,
+  { objectives: today }: Proof,
   { shown, isRequirement }: Demand,
   gaps: Sample | undefined,
   policy: Policy,
@@ -183,9 +190,15 @@ function judgeSample(
   const limits = objectives.filter(({ target, isInformational }) => target && !isInformational)
   const isIntact = reasons.every((reason) => limits.some((each) => each.reason === reason))
   const time = own.find(({ unit }) => unit === 'ms')
+  const wanted = today.find(({ id }) => id === time?.id)
   const measured = {
     valueMs: time?.hasEnded === false ? undefined : time?.value,
-    limitMs: time?.limit,
+    limitMs: wanted ? describeObjective(wanted).limit : time?.limit,
+  }
+  const excess = findExcess(sample.scenario, today)
+  if (excess) {
+    const miss = `${excess.label}: ${excess.measured} (limit ${excess.target}), in a run with a looser limit.`
+    return { status: 'not met', sentences: [miss], evidence: [sample], ...measured }
   }
   // A miss on a busy host is inconclusive, but the row must not show an older pass in its place.
   const beyond = own.find(isBeyondLimit)

@@ -90,13 +90,13 @@ function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): st
   const isMet = run.verdict.objectives.every(
     ({ id, result }) => id !== wanted.id || result === 'met',
   )
-  const sign = wanted.kind === 'location' && wanted.measure === 'retention' ? -1 : 1
+  const sign = isRetention(wanted) ? -1 : 1
   const slack = sign * (getLimit(judged) - getLimit(wanted))
   // A miss of a stricter limit says nothing about today's limit, unless it exceeds that too.
   const missesBoth = run.verdict.objectives.some(
     ({ id, low, value = 0 }) => id === wanted.id && sign > 0 && (low ?? value) > getLimit(wanted),
   )
-  if (slack > 0 || (slack < 0 && !isMet && !missesBoth)) {
+  if (slack > 0 ? !findExcess(run, [wanted]) : slack < 0 && !isMet && !missesBoth) {
     return describeChange(`limit for "${label}"`, describeObjective(judged).target, target)
   }
   const compare = (part: string, was = 0, is = 0) =>
@@ -112,6 +112,28 @@ function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): st
   )
 }
 
+/**
+ * Finds a measurement beyond today's limit, in a run that had a looser one. Such a run proves
+ * nothing, but its miss counts.
+ * @returns the measurement, with today's limit as its `target`
+ */
+export function findExcess({ plan, verdict }: ScenarioRun, today: readonly Objective[]) {
+  for (const wanted of today) {
+    // A retention is a minimum, and an old snapshot may have been chosen on purpose.
+    if (isRetention(wanted) || wanted.kind === 'snapshot-age') continue
+    const limit = getLimit(wanted)
+    const isLooser = plan.objectives.some((each) => each.id === wanted.id && getLimit(each) > limit)
+    const found = verdict.objectives.find(
+      ({ id, low, value = 0 }) => id === wanted.id && (low ?? value) > limit,
+    )
+    if (isLooser && found) return { ...found, target: describeObjective(wanted).target }
+  }
+  return undefined
+}
+
+const isRetention = (objective: Objective): boolean =>
+  objective.kind === 'location' && objective.measure === 'retention'
+
 /** Returns milliseconds or a share, or infinity if the objective has no limit. */
 export const getLimit = (objective: Objective): number =>
   objective.kind === 'no-outage'
@@ -125,16 +147,24 @@ export function listDifferences(earlier: ScenarioRun, later: ScenarioRun): reado
       // The built-in procedures change with vault-drill.
       return { part, value: value === 'built-in' ? `sha256:${plan.run?.code.commit}` : value }
     }),
-    { part: 'release', value: plan.version },
+    // A damaged snapshot does not name its release.
+    { part: 'release', value: plan.version || later.plan.version },
   ]
   const [was, is] = [describe(earlier), describe(later)]
   const parts = new Set([...was, ...is].map(({ part }) => part))
-  // A stricter limit or more data cannot be why the later run has passed.
+  // A new limit explains a pass only if the earlier miss would have met it.
   const loosened = later.plan.objectives.map((now) => {
     const old = earlier.plan.objectives.find(({ id }) => id === now.id) ?? now
     const { label, target } = describeObjective(now)
-    const isLooser = getLimit(now) > getLimit(old)
-    return isLooser && describeChange(`limit for "${label}"`, describeObjective(old).target, target)
+    const slack = getLimit(now) - getLimit(old)
+    const explains = earlier.verdict.objectives.some(
+      ({ id, kind, hasEnded = true, value = 0, limit = Infinity }) =>
+        (kind === 'application' ? kind === now.kind : id === now.id) &&
+        hasEnded &&
+        value > limit &&
+        value <= limit + slack,
+    )
+    return explains && describeChange(`limit for "${label}"`, describeObjective(old).target, target)
   })
   const changed = [...parts].map((part) =>
     describeChange(part, getPart(was, part), getPart(is, part)),
