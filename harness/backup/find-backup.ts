@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { createReadStream, statSync } from 'node:fs'
 import { basename } from 'node:path'
+import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import {
   DATA_FOLDER,
@@ -43,13 +44,14 @@ const MAX_SEARCHED_FILES = 200
  * newer file with a similar name is a backup that failed.
  * @param all the files of `place`, the newest one first
  * @param folder receives downloaded and unpacked files
- * @throws when there is no file, or an encrypted one. The message says what to do.
+ * @throws when the backup cannot be examined, such as an encrypted one. The message says what to do.
  */
 export async function findNewestBackup(
   all: readonly BackupSource[],
   place: string,
   folder: string,
 ): Promise<Backup> {
+  if (all.length === 0) return describeEmptyLocation(place)
   // Prefer the timestamps stored in the snapshots, because copying changes modification times.
   const newest = all.reduce((latest, { savedAt = 0 }) => Math.max(latest, savedAt), 0)
   const wanted = all.filter(({ savedAt = newest }) => savedAt === newest)
@@ -92,6 +94,15 @@ export async function findNewestBackup(
   }
   return describeFailedBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
 }
+
+/** An empty location is a failed backup, so that its test leaves a record for the audit report. */
+const describeEmptyLocation = (name: string): Backup => ({
+  name,
+  snapshot: describeNonSnapshot('missing, because the location has no readable file'),
+  skipped: [],
+  damaged: [],
+  source: { name, at: 0, bytes: 0, open: async () => Readable.from([]) },
+})
 
 /** Moves undated files to the front if their names have a later date than the newest snapshot's. */
 function sortLaterNamesFirst(sources: readonly BackupSource[]): readonly BackupSource[] {

@@ -392,7 +392,8 @@ async function runChecks(
 function buildSnapshotPlan({
   backup,
   expected,
-  product = backup.snapshot.product ?? 'vault',
+  declared,
+  product = backup.snapshot.product ?? declared.product ?? 'vault',
 }: SnapshotTest): SinglePlan<SnapshotPlan> {
   const { name, file, skipped, damaged, choice, snapshot } = backup
   const { savedAt, problem, warning, version = '', seal, peers, policies } = snapshot

@@ -106,7 +106,6 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
       /the snapshot needs version 1 of a transit key, .* setting key_name .* is missing: name the configuration of your servers with --vault-config FILE/,
     ],
     ['without gzip', () => [backup, [], { env: { PATH: '/nowhere' } }], /gzip is missing/],
-    ['when the folder is empty', () => [newFolder()], /there is no file in /],
     [
       'when it is encrypted',
       () => [fileWith('age-encryption.org/v1\n')],
@@ -139,11 +138,13 @@ test.each<[string, readonly string[], RegExp]>([
 })
 
 describe('--metrics', () => {
+  const encrypted = () => fileWith('age-encryption.org/v1\n')
   const damaged = () => fileWith(readFileSync(backup).subarray(0, 15_000))
 
   test.each<[string, () => string, string]>([
     ['a damaged backup', damaged, 'failed'],
-    ['an empty folder', newFolder, 'inconclusive'],
+    ['an empty folder', newFolder, 'failed'],
+    ['an encrypted backup', encrypted, 'inconclusive'],
     ['a wrong location', () => '/nowhere', 'error'],
   ])('replaces the last result after %s', async (_, create, result) => {
     const [location, metrics] = [create(), fileWith('the last result')]
@@ -155,7 +156,7 @@ describe('--metrics', () => {
 
   test.each<[string, () => string, number, RegExp]>([
     ['a damaged backup', damaged, 1, /^FAILED/m],
-    ['an empty folder', newFolder, 2, /there is no file in/],
+    ['an encrypted backup', encrypted, 2, /is encrypted with age/],
   ])('does not hide %s when the Pushgateway is down', async (_, create, status, says) => {
     const ended = await testSnapshot(create(), ['--metrics', 'http://127.0.0.1:2/metrics/job/a'])
     expect(ended.stdout + ended.stderr).toMatch(says)

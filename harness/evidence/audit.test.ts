@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import {
   OBJECTIVES,
   type Replayed,
@@ -316,6 +317,29 @@ test('a project that names its backups has a row for their restore', async () =>
   const tested = await drill('snapshot', '08-03', team)
   expect((await audit([tested], team)).Restore).toMatch(/^met: Restore: 7.76 s/)
   expect((await audit([await drill('snapshot', '08-03')], team)).Restore).toMatch(/^system changed/)
+})
+
+test.each([
+  ['an empty location', 'backups/.keep'],
+  ['an empty file', 'backups/a.snap'],
+])('%s replaces an earlier restore of the real backup', async (_, file) => {
+  const backups = { location: 'backups' }
+  const team = { server: { product: 'openbao' }, backups, files: { [file]: '' } }
+  const project = writeProject(home, team)
+  await callDrill(['snapshot', 'test', '--project', project, '--out', join(project, 'reports')])
+  const failed = await verifyRun(join(project, 'reports/latest'), KINDS)
+  Object.assign(failed.run.file, { started: '2026-08-10T09:00:00Z' })
+  const pass = (day: string) =>
+    drill('snapshot', day, team, (record) => ({
+      ...record,
+      plan: { ...record.plan, product: 'openbao' },
+    }))
+  expect((await audit([await pass('08-03'), failed], team)).Restore).toMatch(/^not met/)
+  // The failed test knows no release, which is not a change.
+  expect(await audit([failed, await pass('08-20')], team)).toMatchObject({
+    Restore: expect.stringMatching(MET),
+    Failures: expect.stringMatching(/^not met: Passed again, but/),
+  })
 })
 
 test.each([

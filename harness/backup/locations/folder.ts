@@ -1,4 +1,13 @@
-import { createReadStream, existsSync, globSync, lstatSync, realpathSync, statSync } from 'node:fs'
+import {
+  accessSync,
+  constants,
+  createReadStream,
+  existsSync,
+  globSync,
+  lstatSync,
+  realpathSync,
+  statSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BackupSource, withSavedAt } from '../../cluster/snapshot/unpack.ts'
@@ -12,7 +21,7 @@ const QUIET_MS = 1000
  * Lists the files below a folder, one file, a named pipe, or stdin for `-`. A file that is
  * still being written is left out, as in the listing of a bucket.
  * @throws {WrongInput} when there is no such file or folder
- * @throws when its only file is still being written
+ * @throws when the folder cannot be read, or its only file is still being written
  */
 export async function listLocalFiles(place: string): Promise<readonly BackupSource[]> {
   const pipe = { name: place, at: 0, bytes: undefined }
@@ -21,6 +30,7 @@ export async function listLocalFiles(place: string): Promise<readonly BackupSour
   if (stat === undefined) throw new WrongInput(`there is no file or folder ${place}`)
   if (stat.isFile()) return dropGrowingFiles(toFileSource(place))
   if (!stat.isDirectory()) return [{ ...pipe, open: async () => createReadStream(place) }]
+  accessSync(place, constants.R_OK | constants.X_OK) // to a glob, a forbidden folder is empty
   const files = await dropGrowingFiles(listPathsBelow(place).flatMap(toFileSource))
   return (await Array.fromAsync(files, withSavedAt)).filter(mayBeRead)
 }
