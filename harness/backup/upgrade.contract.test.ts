@@ -159,7 +159,8 @@ test.each<readonly [string, Obstacle]>([
     'its seal is gone',
     {
       product: 'openbao',
-      config: config('seal "awskms" {', '  region = "eu-west-1"', '}'),
+      // The snapshot has key shares, so an enabled stanza would make it a foreign one.
+      config: config('seal "awskms" {', '  region = "eu-west-1"', '  disabled = "true"', '}'),
       says: 'your configuration: Error configuring seal "awskms": unknown wrapper: awskms (configure the plugin for this seal first, while the old release runs)',
     },
   ],
