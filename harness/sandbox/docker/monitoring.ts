@@ -148,11 +148,15 @@ async function waitForNoAlerts(
     return names
   }
   const withinMs = hasUserRules ? 30_000 : 60_000
-  return until('no alert is pending or firing', isQuiet, { ...wait, withinMs }).catch((error) => {
-    signal?.throwIfAborted()
-    if (!hasUserRules) throw error
-    return listPendingAlerts(urls)
-  })
+  return until('no alert is pending or firing', isQuiet, { ...wait, withinMs }).catch(
+    async (error) => {
+      signal?.throwIfAborted()
+      if (hasUserRules) return listPendingAlerts(urls)
+      const log = await (await cluster.operator()).script('tail -n 5 ~/runbook/canary.log')
+      error.message += `; the canary's log: ${log.trim() || 'empty'}`
+      throw error
+    },
+  )
 }
 
 /** Lists the alerts that are pending or firing, or will be at the next evaluation. */
