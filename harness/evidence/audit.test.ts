@@ -127,6 +127,10 @@ describe('after a restore', async () => {
     ['file ansible.cfg was added', { files: { ...files, 'ansible.cfg': '' } }],
     ['restore-cluster has changed', { runbook: { ...runbook, substitutions: { BUCKET: 'b' } } }],
     ['restore-cluster has changed', { runbook: {} }],
+    [
+      'file c was added; 2 more files changed; it had less data',
+      { files: { ...files, a: '', b: '', c: '', d: '', e: '' }, data: { bytes: '500MB' } },
+    ],
     ['less data', { data: { bytes: '500MB' } }],
     ['provisioning time was not set and is now 3 min', { site: { 'provisioning-time': '3min' } }],
     ['backup interval was 30 min and is now 1 h', { backups: { every: '1h' } }],

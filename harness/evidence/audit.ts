@@ -143,7 +143,8 @@ function judgeDemand(
   }
   if (found === undefined) return build('not measured', explainAbsence(proofs[0]))
   const { changes, status, sentences } = found
-  if (changes.length > 0) return build('system changed', describeChanges(changes))
+  if (changes.length > 0)
+    return build('system changed', `The run does not count: ${changes.join('; ')}.`)
   if (status !== 'met') return build(status, ...sentences)
   if (!isInTime(found)) return build('overdue', `The last result is more than a ${every} old.`)
   const days = all.flatMap((each) => (each.status === 'not measured' ? [] : getDay(each.drill)))
@@ -154,11 +155,6 @@ function judgeDemand(
       ? [`The newest run, on ${formatDay(getDay(last.drill))}, was inconclusive.`]
       : []
   return build(skipped.length > 0 ? 'overdue' : 'met', ...skipped, ...sentences, ...later)
-}
-
-function describeChanges(changes: readonly string[]): string {
-  const more = changes.length > 6 ? `, and ${changes.length - 5} more` : ''
-  return `The run does not count: ${changes.slice(0, more ? 5 : 6).join('; ')}${more}.`
 }
 
 /** Says how many runs of the period have met a row: `87 of 90`. */

@@ -1,3 +1,4 @@
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
 import { isBuiltIn } from '../report/read-run.ts'
@@ -67,9 +68,15 @@ function describeChange(part: string, was = 'not set', is = 'not set'): string |
 function compareSetups(tested: Setup, { setup, objectives }: Proof) {
   if (tested.length === 0 && setup.length > 0) return ['it does not record which system it tested']
   const hasApplications = objectives.some(({ kind }) => kind === 'application')
-  return [...new Set([...tested, ...setup].map(({ part }) => part))]
+  const changed = [...new Set([...tested, ...setup].map(({ part }) => part))]
     .filter((part) => !part.startsWith('application ') || (hasApplications && getPart(setup, part)))
+    .filter((part) => getPart(tested, part) !== getPart(setup, part))
+  // Only the list of files has no bound.
+  const omitted = changed.filter(isGivenFile).slice(3)
+  const described = changed
+    .filter((part) => !omitted.includes(part))
     .map((part) => describeChange(part, getPart(tested, part), getPart(setup, part)))
+  return [...described, omitted.length > 0 && `${count(omitted.length, 'more file')} changed`]
 }
 
 /** Whether a part of a setup is a file or a folder that the procedures were given. */
