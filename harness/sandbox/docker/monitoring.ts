@@ -3,6 +3,7 @@ import { basename, join } from 'node:path'
 import {
   type Alert,
   adaptAlerts,
+  getSuccessMetric,
   type MonitoringUrls,
   queryPrometheus,
   reportSuccess,
@@ -25,6 +26,7 @@ import type { DockerClusterData, DockerStack } from './stack.ts'
  */
 
 const ROOT = join(import.meta.dirname, '../../..')
+const JOBS = ['backup', 'verify']
 
 /** Starts monitoring for a healthy cluster. Returns when no alert is pending or firing. */
 export async function startMonitoring(
@@ -90,8 +92,7 @@ export async function startMonitoring(
   ])
   const urls = { prometheus, pushgateway }
   // Start from a normal state, in which the last backup and its verification succeeded.
-  await reportSuccess(urls, 'backup', Date.now())
-  await reportSuccess(urls, 'verify', Date.now())
+  for (const job of JOBS) await reportSuccess(urls, job, Date.now())
   await startCanary(cluster)
   return { ...urls, pending: await waitForNoAlerts(cluster, urls, signal) }
 }
@@ -140,8 +141,13 @@ async function waitForNoAlerts(
   const areScraped = async () => {
     const [up = 0] = await queryPrometheus(urls, `count(up{instance=~"${instances}"} == 1)`)
     if (up < wanted) throw new NotYet(`${up} targets are up`)
+    // Each target has its own scrape offset, and the user's rules may ignore an absent metric.
+    for (const metric of JOBS.map(getSuccessMetric)) {
+      const series = await queryPrometheus(urls, metric)
+      if (series.length === 0) throw new NotYet(`${metric} is absent`)
+    }
   }
-  await until('Prometheus scrapes the nodes', areScraped, wait)
+  await until('Prometheus scrapes the nodes and the Pushgateway', areScraped, wait)
   const isQuiet = async () => {
     const names = await listPendingAlerts(urls)
     if (names.length > 0) throw new NotYet(names.join(', '))
