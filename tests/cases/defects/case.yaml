@@ -26,10 +26,12 @@ runs:
     fails-with: [{ objective: failover, reason: slow-recovery }]
   - name: old-disk-vault
     command: run old-disk --project tests/scenarios --product vault
+    alone: true
     result: failed
     # The node has other data than its peers, or it never applies their writes.
     prints: &diverged [[have different data on disk, all nodes have applied the same writes]]
   - name: old-disk-openbao
     command: run old-disk --project tests/scenarios --product openbao
+    alone: true
     result: failed
     prints: *diverged
