@@ -7,11 +7,22 @@ const transit = (names: string, isIdentified = true): Inventory => {
   const mount = { id: 'a', path: 'transit/', items: { keys: names.length } }
   return { policies: 0, mounts: [{ ...mount, ...(isIdentified && { keyIds }) }] }
 }
+const changed = (inventory: Inventory, change: object): Inventory => ({
+  ...inventory,
+  mounts: inventory.mounts.map((mount) => ({ ...mount, ...change })),
+})
 const LOST = ['the mount transit/ has lost 1 of its keys and issuers']
 
 test.each([
   ['a key is replaced by another', transit('abc'), transit('abd'), LOST],
   ['one of ten keys is gone', transit('abcdefghij'), transit('abcdefghi'), LOST],
+  [
+    'the mount has another UUID',
+    transit('abc'),
+    changed(transit('abc'), { id: 'b' }),
+    ['the mount transit/ was recreated'],
+  ],
+  ['the entries are KV secrets', transit('abc'), changed(transit('abd'), { secrets: 3 }), []],
   ['a key is added', transit('abc'), transit('abcd'), []],
   ['the baseline has only counted them', transit('abc', false), transit('abd'), []],
 ])('the losses if %s', (_, before, after, losses) => {

@@ -9,16 +9,18 @@ type Change = { readonly kind: string; readonly was: number; readonly is: number
 /** Describes the mounts, keys and issuers that are gone, and large decreases in the number of items and policies. */
 export function findLosses(before: Inventory, after: Inventory): readonly string[] {
   const mounts = before.mounts.map((old) => {
-    // A moved mount keeps its UUID. A recreated one keeps its path, but has lost its key material.
-    const hasKeys = old.secrets === undefined && (old.items.keys || old.items.issuers)
-    const now =
-      after.mounts.find(({ id }) => id === old.id) ??
-      after.mounts.find(({ path }) => !hasKeys && path !== undefined && path === old.path)
+    // A moved mount keeps its UUID. A recreated one keeps its path, but has lost all its data.
+    const same = after.mounts.find(({ id }) => id === old.id)
+    const now = same ?? after.mounts.find(({ path }) => path !== undefined && path === old.path)
     const name = `the mount ${now?.path ?? old.path ?? `with the UUID ${old.id}`}`
-    const isGone = !now && (countItems([old]) > 0 || (old.path !== undefined && after.hasAllMounts))
-    const kept = now?.keyIds && new Set(now.keyIds)
+    const isMissing = !now && old.path !== undefined && after.hasAllMounts
+    const isLost = isMissing || (!same && countItems([old]) > 0)
+    const loss = isLost && `${name} ${now ? 'was recreated' : 'is gone'}`
+    // The secrets of KV version 1 may have the storage paths of keys.
+    const isKv = (old.secrets ?? now?.secrets) !== undefined
+    const kept = !isKv && now?.keyIds && new Set(now.keyIds)
     const lostKeys = kept ? (old.keyIds ?? []).filter((id) => !kept.has(id)).length : 0
-    return { name, isGone, lostKeys, changes: compareCounts(old, now ?? { id: old.id, items: {} }) }
+    return { name, loss, lostKeys, changes: compareCounts(old, now ?? { id: old.id, items: {} }) }
   })
   const totals = ItemKind.options.flatMap((kind) => {
     const parts = mounts.flatMap(({ changes }) => changes).filter((each) => each.kind === kind)
@@ -29,8 +31,8 @@ export function findLosses(before: Inventory, after: Inventory): readonly string
   const policies = { kind: 'policies', was: before.policies, is: after.policies }
   return [
     ...describeDrops([...totals, policies], DROP.ofAll, ''),
-    ...mounts.flatMap(({ name, isGone, lostKeys, changes }) => {
-      if (isGone) return `${name} is gone`
+    ...mounts.flatMap(({ name, loss, lostKeys, changes }) => {
+      if (loss) return loss
       const drops = describeDrops(changes, DROP.ofMount, ` in ${name}`)
       return drops[0] || !lostKeys ? drops : `${name} has lost ${lostKeys} of its keys and issuers`
     }),
