@@ -1,8 +1,9 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
-import { encodePath, type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { encodePath, ignoreStatus, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import type { Collection, Mount } from '../cluster/vault/mounts.ts'
 import { markForeign } from '../lib/foreign-text.ts'
-import { minutes } from '../lib/time.ts'
+import { formatMs, minutes } from '../lib/time.ts'
+import { pause } from '../lib/until.ts'
 import type { MountProbe } from './record/contents.ts'
 
 /** Uses one key or role without any external system. Returns `undefined` if it is unsuitable. */
@@ -70,11 +71,10 @@ async function encryptAndDecrypt(api: VaultApi, url: string, name: string, key: 
     : failed('decryption does not return the original text')
 }
 
-type PkiRole = { allowed_domains?: string[]; allow_subdomains: boolean }
+type PkiRole = { allowed_domains?: string[]; allow_subdomains: boolean; issuer_ref: string }
 
 async function issueCertificate(api: VaultApi, url: string, name: string, role: PkiRole) {
-  // Without an issuer, some releases respond with 500.
-  if ((await list(api, `${url}keys`)).length === 0) return unchecked('it has no CA key')
+  if (!(await hasIssuer(api, url, role))) return unchecked('its role has no active issuer')
   const [domain = 'localhost'] = role.allowed_domains ?? []
   const common_name = `${role.allow_subdomains ? 'test.' : ''}${domain.replaceAll('*', 'test')}`
   type Issued = { certificate: string; issuing_ca: string }
@@ -83,6 +83,18 @@ async function issueCertificate(api: VaultApi, url: string, name: string, role: 
   return new X509Certificate(issued.certificate).verify(publicKey)
     ? used('issued a certificate')
     : failed('its certificate does not match its CA')
+}
+
+/** The server responds with 500 to a role whose issuer is retired, deleted or not yet signed. */
+async function hasIssuer(api: VaultApi, url: string, { issuer_ref }: PkiRole): Promise<boolean> {
+  type Listing = { key_info?: Record<string, { issuer_name: string; is_default: boolean }> }
+  const listing = await ask<Listing>(api, `${url}issuers?list=true`).catch(ignoreStatus(404))
+  const exists = Object.entries(listing?.key_info ?? {}).some(([id, issuer]) =>
+    [id, issuer.issuer_name, issuer.is_default && 'default'].includes(issuer_ref),
+  )
+  if (!exists) return false
+  const { usage } = await ask<{ usage: string }>(api, `${url}issuer/${encodePath(issuer_ref)}`)
+  return usage.includes('issuing-certificates')
 }
 
 async function generateCode(api: VaultApi, url: string, name: string) {
@@ -114,10 +126,26 @@ export const formatVaultErrors = ({ errors, status }: VaultError): string =>
 /** The request timeout. Listing 200,000 secrets takes far longer than the default of 5 s. */
 const REQUEST_MS = minutes(5)
 
-/** Sends a GET, or with a body a POST, and returns the response's `data`. @throws {VaultError} */
+/**
+ * Sends a GET, or with a body a POST, and returns the response's `data`. A snapshot restores its
+ * rate limit quotas too, so this waits until they admit the request.
+ * @throws {VaultError}; an `Error` if a quota never admits it, which says nothing about the data
+ */
 export async function ask<T>(api: VaultApi, path: string, body?: object): Promise<T> {
   const options = { body, withinMs: REQUEST_MS }
-  return (await api.call<{ data: T } | undefined>(body ? 'POST' : 'GET', path, options))?.data as T
+  const end = performance.now() + REQUEST_MS
+  while (performance.now() < end) {
+    try {
+      const response = await api.call<{ data: T } | undefined>(body ? 'POST' : 'GET', path, options)
+      return response?.data as T
+    } catch (error) {
+      ignoreStatus(429)(error)
+    }
+    await pause(250)
+  }
+  throw new Error(
+    `a rate limit quota in the snapshot refused a request for ${formatMs(REQUEST_MS)}`,
+  )
 }
 
 /** Lists the URL-encoded names in a folder. Folders end with a slash. @throws {VaultError} */

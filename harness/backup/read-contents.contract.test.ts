@@ -126,6 +126,33 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     })
   }
 
+  test('are all read under a rate limit quota', async () => {
+    const quota = 'sys/quotas/rate-limit/secrets'
+    await post(quota, { path: 'secret/', rate: 10 })
+    const { mount } = await read(server.rootToken)
+    await server.api.call('DELETE', quota)
+    expect(mount('secret/')?.secrets).toMatchObject({ returned: 38, unreadable: 0 })
+  })
+
+  test('leave a PKI unchecked whose intermediate CA is not signed yet', async () => {
+    await post('no-ca/intermediate/generate/internal', { common_name: 'ca', key_type: 'ec' })
+    const { mount } = await read(server.rootToken)
+    expect(mount('no-ca/')?.probe?.outcome).toBe('unchecked')
+  })
+
+  test('include a certificate of the current issuer, after a rotation', async () => {
+    await post('sys/mounts/rotated', { type: 'pki' })
+    for (const name of ['2024', '2025', '2026']) {
+      const issuer = { common_name: name, issuer_name: name, key_type: 'ec' }
+      await post('rotated/issuers/generate/root/internal', issuer)
+      await post(`rotated/roles/${name}`, { issuer_ref: name, key_type: 'ec' })
+    }
+    await server.api.call('DELETE', 'rotated/issuer/2024')
+    await post('rotated/issuer/2025', { issuer_name: '2025', usage: 'read-only,crl-signing' })
+    const { mount } = await read(server.rootToken)
+    expect(mount('rotated/')?.probe).toEqual({ outcome: 'used', text: 'issued a certificate' })
+  })
+
   test('fail when a stored secret or role is damaged', async () => {
     const { mount } = await read(server.rootToken)
     const damage = (key: string) => post(`sys/raw/logical/${key}`, { value: 'damaged' })
