@@ -36,6 +36,7 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
       product: project.server.product,
     },
   ],
+  describeTested: ({ name, backup }) => ({ name, isNewest: backup.choice?.kind === 'newest' }),
   metrics: SNAPSHOT_METRICS,
   labelMetrics: ({ name, backup }) => ({ scenario: name, location: backup.location ?? '' }),
   coversData: isSameOrNewer,

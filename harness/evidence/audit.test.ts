@@ -11,8 +11,9 @@ import {
   writeProject,
 } from '../../tests/support/write-quarter.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { SnapshotPlan } from '../backup/record/plan.ts'
 import { KINDS } from '../cli/kinds.ts'
-import { minutes } from '../lib/time.ts'
+import { hours, minutes } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import { buildAudit, countPasses, type Row } from './audit.ts'
@@ -428,6 +429,21 @@ test('a snapshot test proves a requirement only with a limit on the age of the s
   })
   expect((await audit([anyAge], team)).Plan).toContain('"Snapshot age" was not set')
   expect((await audit([await drill('snapshot', '08-03')], team)).Plan).toMatch(MET)
+})
+
+test.each([
+  [{ kind: 'newest' }, /^not met: Snapshot age: .* looser limit/],
+  [{ kind: 'random', of: 9 }, MET],
+])('a later test of an old snapshot, %o, with a long --max-age', async (choice, status) => {
+  const stale = await drill('snapshot', '09-20', {}, ({ plan, ...record }) => {
+    const objectives = plan.objectives.map((each) =>
+      each.kind === 'snapshot-age' ? { ...each, maxAgeMs: hours(720) } : each,
+    )
+    const backup = { ...SnapshotPlan.parse(plan).backup, choice, savedAt: '2026-09-01T00:00:00Z' }
+    return { ...record, plan: { ...plan, objectives, backup } }
+  })
+  const drills = [await drill('snapshot', '08-03'), stale]
+  expect((await audit(drills, requiring('scenarios: [snapshot-test]'))).Plan).toMatch(status)
 })
 
 test.each([

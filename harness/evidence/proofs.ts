@@ -124,10 +124,12 @@ function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): st
  * nothing, but its miss counts.
  * @returns the measurement, with today's limit as its `target`
  */
-export function findExcess({ plan, verdict }: ScenarioRun, today: readonly Objective[]) {
+export function findExcess(run: ScenarioRun, today: readonly Objective[]) {
+  const { plan, verdict } = run
+  const { isNewest } = readTested(run)
   for (const wanted of today) {
-    // A retention is a minimum, and an old snapshot may have been chosen on purpose.
-    if (isRetention(wanted) || wanted.kind === 'snapshot-age') continue
+    // A retention is a minimum, and only the newest snapshot must be young.
+    if (isRetention(wanted) || (wanted.kind === 'snapshot-age' && !isNewest)) continue
     const limit = getLimit(wanted)
     const isLooser = plan.objectives.some((each) => each.id === wanted.id && getLimit(each) > limit)
     const found = verdict.objectives.find(

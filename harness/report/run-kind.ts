@@ -66,6 +66,8 @@ export type Proof = {
 type Tested = Pick<Proof, 'name' | 'size' | 'rate' | 'provisioningMs'> & {
   /** A further release that the run has tested. */
   readonly upgradeTo?: string | undefined
+  /** Whether the run has tested the newest snapshot of a location. */
+  readonly isNewest?: boolean
 }
 
 export type Metric = {
