@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
 import { noLostWrites, noOutage, runbook, scenario, step } from 'vault-drill'
 import { CREDENTIALS, REGION } from '../harness/cluster/aws/aws.ts'
 import { listStored } from '../harness/cluster/backup-store.ts'
@@ -14,7 +15,7 @@ async function testNewest({ cluster, signal }: Session, cwd: string): Promise<st
   const project = { objectives: { rto: '1h', rpo: '1h' }, site: { 'kms-alias': kmsAlias } }
   writeFileSync(join(cwd, 'vault-drill.yaml'), JSON.stringify(project))
   const metrics = `${cluster.need('monitoring').pushgateway}/metrics/job/vault-verify`
-  const cli = [join(import.meta.dirname, '../harness/cli.ts'), 'snapshot', 'test']
+  const cli = [fileURLToPath(import.meta.resolve('../harness/cli.ts')), 'snapshot', 'test']
   const options = ['--shares-fd', '0', '--offline', '--metrics', metrics]
   const env = {
     ...process.env,
