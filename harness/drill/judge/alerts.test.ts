@@ -76,3 +76,16 @@ test.each<[string, readonly Event[], Outcome]>([
   const objective = { id: 'alert', kind: 'alert', alert: 'Sealed', withinMs: 15_000 } as const
   expectJudgement(judgeAlert(objective, narrowFacts(facts, { from: 20_000, to: 30_000 })), outcome)
 })
+
+test.each<[string, typeof BUSY, boolean | undefined]>([
+  ['disturbed before it', DISTURBED, true],
+  ['disturbed only after it', DISTURBED.filter(({ at }) => at >= 21_000), undefined],
+  ['busy with its own cluster', BUSY, undefined],
+])('a false alert is a miss on a host that was %s', (_, host, runsAgain) => {
+  const events = [alert(20_000), fault(30_000)]
+  const facts = smallFacts({ events, host, plan: { cluster: { monitoring: 'quick' } } })
+  const quiet = judgeNoAlert({ id: 'quiet', kind: 'no-alert' }, facts)
+  for (const { result, reason, wasHostBusy } of [quiet, judge({ events, host })]) {
+    expect([result, reason, wasHostBusy]).toEqual(['missed', 'false-alert', runsAgain])
+  }
+})

@@ -7,7 +7,7 @@ import {
   notTested,
   unended,
 } from '../../verdict/judge/judgement.ts'
-import { weighMiss } from '../../verdict/judge/noise.ts'
+import { measureDisturbed, weighMiss } from '../../verdict/judge/noise.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
@@ -22,7 +22,7 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
   const early = own.find(({ at }) => allFaults.every(({ issued }) => at < issued))
   if (early !== undefined) {
     const because = `the alert ${alert} was ${early.status} before the first fault${explainEarlyAlert(alert, facts.plan)}`
-    return { result: 'missed', reason: 'false-alert', measured: 'too early', because }
+    return { ...missFalseAlert(early.at, facts), measured: 'too early', because }
   }
   if (own.findLast(({ at }) => at < fault.issued)?.status === 'firing') {
     return notTested(
@@ -44,6 +44,12 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
   return weighMiss(missed, facts.host, time, afterMs - withinMs)
 }
 
+/** A disturbance can make requests slow or fail, so a later alert may be true. It is tested again. */
+function missFalseAlert(at: number, { host }: Facts) {
+  const wasHostBusy = measureDisturbed(host, { from: 0, to: at }) > 0
+  return { result: 'missed', reason: 'false-alert', ...(wasHostBusy && { wasHostBusy }) } as const
+}
+
 /** Explains the most common false alert. It was seen on Vault 2.0.1. */
 function explainEarlyAlert(alert: string, { product, cluster }: Facts['plan']): string {
   const rule = new RegExp(`alert: ${RegExp.escape(alert)}\\s+expr: \\W*vault_core_unsealed *== *0`)
@@ -61,7 +67,8 @@ function explainSilence({ cluster }: Facts['plan']): string {
   return quoteWeaknesses('monitoring:sealed', cluster) + ofLabels
 }
 
-export function judgeNoAlert(_: ObjectiveOf<'no-alert'>, { plan, timeline }: Facts): Judgement {
+export function judgeNoAlert(_: ObjectiveOf<'no-alert'>, facts: Facts): Judgement {
+  const { plan, timeline } = facts
   if (plan.cluster.monitoring === undefined) {
     const because = 'the scenario runs without monitoring, so no alert can be delivered'
     return { result: 'inconclusive', reason: 'no-objective', measured: '–', because }
@@ -72,5 +79,5 @@ export function judgeNoAlert(_: ObjectiveOf<'no-alert'>, { plan, timeline }: Fac
   const because = `the alert ${first.name} ${first.status === 'pending' ? 'is pending' : 'was delivered'} although nothing was wrong`
   const measured = count(firing.length, 'alert')
   const about = { measured, unit: 'count', value: firing.length } as const
-  return { result: 'missed', reason: 'false-alert', ...about, because }
+  return { ...missFalseAlert(first.at, facts), ...about, because }
 }
