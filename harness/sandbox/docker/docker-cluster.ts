@@ -62,7 +62,7 @@ export class DockerCluster extends DockerStack {
     return new DockerCluster(this.docker, this.data, SECOND_REGION)
   }
 
-  /** Removes the operator's host and the backups. Returns false if the cluster is not reusable. */
+  /** Removes all shells and the backups. Returns false if the cluster is not reusable. */
   override async reset(): Promise<boolean> {
     const { dns, monitoring, options } = this.data
     // An alert, a DNS record or a database user of this scenario could affect the next one.
@@ -78,6 +78,7 @@ export class DockerCluster extends DockerStack {
       await this.container('operator').remove()
       await emptyBucket(this.data.awsUrl, this.names.bucket)
       await this.waitUntilHealthy({ withinMs: seconds(5) + this.electionSlackMs })
+      await this.resetShells()
       return (await this.findLeftovers()).length === 0
     } catch {
       return false // the caller starts a new cluster

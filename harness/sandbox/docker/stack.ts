@@ -198,6 +198,21 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
 
   removeExecContainer = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
 
+  #removeShells = (host: string) =>
+    Promise.all([this.container(`${host}-tools`).remove(), this.removeExecContainer(host)])
+
+  /** A tmpfs volume keeps its data only while a running container mounts it. */
+  async #holdDisks(node: string): Promise<void> {
+    const { dataMiB, auditMiB } = this.data.options
+    if (dataMiB || auditMiB) await this.rootShell(node)
+  }
+
+  /** Removes the processes and files that shells have left on the hosts. All servers must run. */
+  protected async resetShells(): Promise<void> {
+    await Promise.all([...this.nodes, 'balancer'].map(this.#removeShells))
+    await Promise.all(this.nodes.map((node) => this.#holdDisks(node)))
+  }
+
   volume = (node: string, what: string): string => `drill-${this.data.run}-${node}-${what}`
 
   /** The volumes of a node or a load balancer, and their mount points. Other hosts have none. */
@@ -219,11 +234,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has already exited
     const log = await server.logs().catch(ignore(404))
     if (log !== undefined) this.#oldLogs.set(node, this.#getOldLog(node) + log)
-    await Promise.all([
-      server.remove(),
-      this.container(`${node}-tools`).remove(),
-      this.removeExecContainer(node),
-    ])
+    await Promise.all([server.remove(), this.#removeShells(node)])
     for (const volume of Object.keys(this.#listDisks(node))) {
       await this.docker.getVolume(volume).remove({ force: true }).catch(ignore(404))
     }
@@ -252,8 +263,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
       })
     }
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
-    // A tmpfs volume keeps its data only while a running container mounts it.
-    if (options.dataMiB || options.auditMiB) await this.rootShell(node)
+    await this.#holdDisks(node)
     await this.create(node, await this.#buildServerSpec(node))
     await this.server(node).start()
   }

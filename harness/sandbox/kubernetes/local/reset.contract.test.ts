@@ -54,6 +54,7 @@ test('a reset replaces a pod that has crashed, and removes backups and the opera
   const { ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
   const { bucket } = cluster.names
   await (await cluster.operator()).script(`echo | aws s3 cp - s3://${bucket}/backup`, 60_000)
+  await (await cluster.rootShell('vault-2')).script('touch /tmp/left')
   await cluster.server('vault-1').kill('SIGKILL')
   await waitForRestart('vault-1')
   const untouched = (await cluster.pod('vault-2'))?.metadata.uid
@@ -62,6 +63,7 @@ test('a reset replaces a pod that has crashed, and removes backups and the opera
   expect(await restartsOf('vault-1')).toBe(0)
   expect((await cluster.pod('vault-2'))?.metadata.uid).toBe(untouched)
   expect(await cluster.kubernetes.host('operator').state()).toBeUndefined()
+  expect(await (await cluster.rootShell('vault-2')).script('ls /tmp')).not.toContain('left')
   using s3 = await createS3Client(cluster.data.awsUrl)
   const { Versions } = await s3.send(new ListObjectVersionsCommand({ Bucket: bucket }))
   expect(Versions).toBeUndefined()

@@ -18,7 +18,7 @@ const REPLACEABLE =
   /\/(pods\/(vault|openbao)-[012]|persistentvolumeclaims\/data-(vault|openbao)-[012])$|\/(persistentvolumes|endpoints|endpointslices)\//
 
 /**
- * Keeps Vault with its data, and removes the operator's host, the backups, the events and the logs.
+ * Keeps Vault with its data, and removes all shells, the backups, the events and the logs.
  * @param installed the objects after the installation
  * @returns false if the scenario left other changes, so that Vault cannot be reused
  */
@@ -28,7 +28,7 @@ export async function resetVault(cluster: KubernetesStack, installed: Inventory)
   if (changed.some((path) => !REPLACEABLE.test(path))) return false
   if (!(await areAsInstalled(cluster)) || (await cluster.findLeftovers()).length > 0) return false
   const [, , isClean] = await Promise.all([
-    removeContainers(cluster, (name) => /^(aws$|transit)|-tools$/.test(name)),
+    removeContainers(cluster, (name) => /^(aws$|transit)/.test(name)),
     emptyBucket(data.awsUrl, cluster.names.bucket),
     areHostsClean(kubernetes),
     ...cluster.nodes.map((node) => renewPod(cluster, node)),

@@ -1,0 +1,34 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { TUNED_CLUSTER } from '../../../tests/support/tuned-raft.ts'
+import { connectEngine } from '../engine/engine.ts'
+import { removeRun } from '../engine/sweep.ts'
+import { resolveImages } from '../images/images.ts'
+import { startAnyCluster } from '../targets.ts'
+
+const run = `docker-reset-${process.pid}`
+
+test('a reset removes the processes and files on a node, and keeps its disk', async () => {
+  const engine = await connectEngine()
+  onTestFinished(() => removeRun(engine.docker, run))
+  const names = ['vault', 'localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const
+  const images = await resolveImages(engine, names)
+  const cluster = await startAnyCluster(engine, {
+    run,
+    product: 'vault',
+    version: images.vault.version,
+    cluster: { ...TUNED_CLUSTER, dataMiB: 256 },
+    images: { ...images, server: images.vault },
+  })
+  onTestFinished(() => cluster.close())
+  const onNode = async (script: string) => (await cluster.rootShell('vault-2')).script(script)
+  const listLeftovers = () =>
+    onNode('find /opt -maxdepth 1 -name left; grep -ahos "8640[0]" /proc/*/cmdline; true')
+  await onNode('touch /opt/left; setsid sleep 86400 > /dev/null 2>&1 &')
+  expect(await listLeftovers()).toBe('/opt/left\n86400\n')
+
+  expect(await cluster.reset()).toBe(true)
+  // A disk of limited size is a tmpfs, which is lost when no container mounts it.
+  await cluster.server('vault-2').kill('SIGKILL')
+  expect(await listLeftovers()).toBe('')
+  expect(await onNode(`ls ${cluster.paths.data}`)).toContain('vault.db')
+})
