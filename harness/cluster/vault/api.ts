@@ -114,8 +114,12 @@ export async function health(api: VaultApi): Promise<Health> {
 }
 
 /** Lists the keys at `/v1/PATH`. Folders end with a slash. Returns `[]` for a missing path. */
-export async function listKeys(api: VaultApi, path: string): Promise<readonly string[]> {
-  const listing = api.call<{ data: { keys?: readonly string[] } }>('LIST', path)
+export async function listKeys(
+  api: VaultApi,
+  path: string,
+  options: CallOptions = {},
+): Promise<readonly string[]> {
+  const listing = api.call<{ data: { keys?: readonly string[] } }>('LIST', path, options)
   return (await listing.then(({ data }) => data.keys, ignoreStatus(404))) ?? []
 }
 

@@ -95,7 +95,8 @@ export async function* walkSecrets(
   const { url, hasVersions } = mount
   const locate = (kind: string, path: string) =>
     `${url}${hasVersions ? kind : ''}${encodePath(path)}`
-  for (const key of await listKeys(api, locate('metadata/', folder))) {
+  // Raft storage scans all subfolders for a list, which can take over 5 s with a million secrets.
+  for (const key of await listKeys(api, locate('metadata/', folder), { withinMs: 60_000 })) {
     const path = `${folder}${key}`
     if (!key.endsWith('/')) {
       const read = api.call<{ data: { data?: unknown } }>('GET', locate('data/', path))
