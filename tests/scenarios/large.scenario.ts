@@ -68,7 +68,7 @@ export default {
     cluster: { synthetic: syntheticData({ secrets: 1_000_000 }) },
   },
 
-  entities: scenario('Failover: the leader is killed, and the new one loads 200,000 entities', {
+  entities: scenario('The operator starts a repair while the new leader loads 200,000 entities', {
     timeout: '10min',
     requires: ['vault', 'threeNodesOrMore'], // OpenBao's new leader reports `standby` while it loads, so it never looks down
     cluster: { synthetic: syntheticData({ entities: 200_000 }) },

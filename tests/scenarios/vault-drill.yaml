@@ -81,7 +81,7 @@ objectives:
     - scenarios: [audit-log]
       failover: { limit: 1min, source: *guard }
     - scenarios: [large:entities]
-      failover: { limit: 2min, source: *guard }
+      automated-rto: { limit: 2min, source: *guard }
     - scenarios: [large:restore, large:many-secrets, large:expired-leases]
       automated-rto: { limit: 12min, source: *guard }
     - scenarios: [host-lost]
