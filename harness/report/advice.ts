@@ -87,8 +87,9 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['not-repaired'],
-    cause: 'Clients were served again only after vault-drill had healed the fault.',
-    action: 'Run a procedure in the scenario, or wait with "await drill.served()".',
+    cause:
+      'vault-drill healed the fault during the outage, or a procedure began during a failover.',
+    action: 'For a failover, wait with "await drill.served()". For an RTO, run a procedure.',
   },
   {
     reasons: ['no-fault', 'no-objective'],
