@@ -178,7 +178,9 @@ export const noOutage = ({
 
 /**
  * Requires that no client reaches an empty Vault between a total data loss and the restore: no
- * request gets 403, 404 or 501 from it, and no write is accepted.
+ * request gets 403, 404 or 501 from it, and no write is accepted. It judges responses, not the
+ * routing: a restore that follows `init` at once can begin before an open load balancer or Service
+ * finds the node. To test the pace of a person, add `sleep 10` between the two commands.
  * @example noEmptyVault()
  */
 export const noEmptyVault = untimed('no-empty-vault', 'empty-vault')

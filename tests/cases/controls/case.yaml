@@ -523,6 +523,8 @@ runs:
         - "    return all(state(server)"
         - "    return wanted == 'closed' or all(state(server)"
       - [runbook/restore-cluster.md, "{% include 'install-backup-job' %}", ""]
+      # Without a pause, the restore can begin before the Service routes to the empty Vault.
+      - [runbook/steps/restore-into-empty.md, "check may restore", "sleep 10; check may restore"]
     command: run namespace-lost --product vault --on kubernetes
     result: failed
     fails-with:
