@@ -95,6 +95,7 @@ export class Session implements Drill {
   #running: ScenarioStep | undefined
   readonly #deletions: DeletionClient
   #faults = 0
+  #burstTimer: NodeJS.Timeout | undefined
   /** How many alerts were delivered before the current incident, unless it is the first. */
   #earlierAlerts = 0
   #hasRunBackup = false
@@ -174,10 +175,11 @@ export class Session implements Drill {
     }
     if (!planned.every(({ kind }) => kind.keepsWrites)) {
       // Send a burst of writes, because a crash is most likely to lose the most recent ones.
+      clearTimeout(this.#burstTimer) // the timer of the previous fault would end this burst
       clients?.burst(true)
       await pause(1000, signal)
       await clients?.waitForWrites(0.65 * plan.clients.burst)
-      setTimeout(() => clients?.burst(false), 1500).unref()
+      this.#burstTimer = setTimeout(() => clients?.burst(false), 1500).unref()
     }
     for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
     this.targets = [...new Set([...this.targets, ...planned.flatMap(({ on }) => on)])]
