@@ -112,6 +112,7 @@ test.each([
       ...find(KUBERNETES_COMMANDS, / --([\w-]+)/g),
       ...find(KUBERNETES_FILES, /^(\w+):/gm),
       ...find(KUBERNETES, /^sysctl -qw \S+\.([\w-]+)=/gm),
+      ...find(read('harness/sandbox/kubernetes/local/kubernetes.ts'), /'net\.\S+\.(\w+)':/g),
     ],
     /-(dir|urls?|address(-types)?|port|servers|file|certificate|key|path|issuer|range|override|ip|labels)$|^((kube)?config|mode|iptables|hostnameOverride|cluster\w+|clientConnection|containerRuntimeEndpoint|cgroupDriver|auth\w+)$/,
   ],

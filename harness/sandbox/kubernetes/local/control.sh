@@ -8,9 +8,6 @@ set -eu
 . /opt/drill/common.sh
 pki=/etc/kubernetes/pki config=/run/kubeadm.yaml
 mkdir -p /run/log
-# An attempt to reach a deleted pod stays in conntrack for 2 min. A client that uses its source port
-# again in that time is sent to that pod, although the Service has long dropped it.
-sysctl -qw net.netfilter.nf_conntrack_tcp_timeout_syn_sent=3 || true
 run etcd --data-dir /var/lib/etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 \
   --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380
 

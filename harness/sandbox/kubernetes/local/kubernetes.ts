@@ -131,6 +131,10 @@ function buildControlSpec(options: HostOptions, { isLocal }: Engine): ContainerS
       pod_ports: NODE_PORTS.nodes.join(' '),
     },
     capabilities: ['NET_ADMIN'],
+    // An attempt to reach a lost pod stays in conntrack for 2 min. A client that uses its source port
+    // again in that time is sent to that pod, although the Service has long dropped it. The engine
+    // has to set this, because /proc/sys is read-only in the container.
+    sysctls: { 'net.netfilter.nf_conntrack_tcp_timeout_syn_sent': '3' },
     volumes: { ...spec.volumes, [`drill-${run}-clients`]: '/opt/clients' },
     ...(!isLocal && { publish: [API_PORT, ...Object.values(NODE_PORTS).flat()] }),
   }

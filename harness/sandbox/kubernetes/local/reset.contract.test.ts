@@ -50,6 +50,11 @@ async function waitForRestart(node: string): Promise<void> {
   await until(`${node} has restarted`, hasRestarted, { withinMs: 60_000 })
 }
 
+test('the load balancer forgets an unanswered connection attempt after 3 s', async () => {
+  const read = 'sysctl -n net.netfilter.nf_conntrack_tcp_timeout_syn_sent'
+  expect(Number(await cluster.kubernetes.control.script(read))).toBe(3)
+})
+
 test('a reset replaces a pod that has crashed, and removes backups and the operator', async () => {
   const { ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
   const { bucket } = cluster.names
