@@ -105,6 +105,8 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-node@v6
         with: { node-version: 24 }
+      - name: Pack the checkout
+        run: npm ci --ignore-scripts && npm pack
       - name: Install vault-drill
         run: |
           npm install --global --ignore-scripts --prefix "$RUNNER_TEMP/tools" "$PACKAGE"

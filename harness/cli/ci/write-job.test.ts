@@ -11,7 +11,7 @@ const PACK = `      - name: Pack the checkout
         run: npm ci --ignore-scripts && npm pack
 `
 
-test('our nightly workflow is the job of init --ci, with one step that packs the checkout', async () => {
+test('our nightly workflow is that of init --ci, and each of its jobs first packs the checkout', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'job-'))
   const before = process.cwd()
   onTestFinished(() => {
@@ -24,7 +24,7 @@ test('our nightly workflow is the job of init --ci, with one step that packs the
   process.chdir(folder)
   writeCiJob('github', project)
   const job = readFileSync(CI_FILES.github, 'utf8')
-  await expect(job.replace(INSTALL, PACK + INSTALL)).toMatchFileSnapshot(
+  await expect(job.replaceAll(INSTALL, PACK + INSTALL)).toMatchFileSnapshot(
     join(CHECKOUT, CI_FILES.github),
   )
 })
