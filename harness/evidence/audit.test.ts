@@ -463,6 +463,17 @@ test('a limit for one scenario in Docker adds no row', async () => {
   expect(demands.slice(2).map(({ title }) => title)).toEqual(['Failover'])
 })
 
+test('a run in Docker is no result for a limit in Kubernetes', async () => {
+  const overrides = [{ scenarios: ['full-restore'], target: 'kubernetes', rto: '20min' }]
+  const project = loadProject(writeProject(home, { objectives: { ...OBJECTIVES, overrides } }))
+  const { rows } = buildAudit([restored], await readPolicy(project, KINDS), PERIOD)
+  const rtos = rows.filter(({ title }) => title.startsWith('RTO'))
+  expect(rtos.map((row) => [row.title, row.status, countPasses(row)])).toEqual([
+    ['RTO of the cluster', 'met', '1 of 1'],
+    ['RTO of the cluster in full-restore on kubernetes', 'not measured', '0 of 0'],
+  ])
+})
+
 test('an informational RTO keeps its row, which is never met', async () => {
   const objectives = { ...OBJECTIVES, rto: { limit: '30min', informational: true } }
   expect((await audit([restored], { objectives })).RTO).toMatch(/^not measured: .*informational/)

@@ -14,7 +14,7 @@ import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { type Finding, isFailure, listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
-import { findExcess, getPart, isRunOf, listChanges } from './proofs.ts'
+import { findExcess, getPart, isRunOf, listChanges, matchProofs } from './proofs.ts'
 import { describeRevision, isInvalid, type VerifiedRun } from './verify.ts'
 
 /** The first and the last day in UTC, such as `2026-10-01`. */
@@ -115,8 +115,7 @@ function judgeDemand(
   const isListing = (each: Sample) => countsAsEvidence(each.drill) || isFailure(each.scenario)
   const gaps = findMeasurement(samples.filter(isInTime).filter(isListing), policy)
   const judged = samples.flatMap((sample) => {
-    const [closest] = proofs
-      .filter((proof) => isRunOf(proof, sample.scenario))
+    const [closest] = matchProofs(sample.scenario, proofs, policy.proofs)
       .map((proof) => ({ proof, changes: listChanges(sample.scenario, proof) }))
       .sort((a, b) => a.changes.length - b.changes.length)
     if (closest === undefined) return []

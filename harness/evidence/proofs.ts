@@ -38,6 +38,17 @@ export function isRunOf({ name, cluster, isUserScenario }: Proof, run: ScenarioR
   )
 }
 
+/**
+ * Lists the proofs that a run belongs to. If the project still has the run's sandbox, the run says
+ * nothing about the other one. Otherwise, the sandbox is a change of the system.
+ * @param all every proof of the project, of which `wanted` is a selection
+ */
+export function matchProofs(run: ScenarioRun, wanted: readonly Proof[], all: readonly Proof[]) {
+  const sandbox = getPart(run.plan.setup ?? [], 'sandbox')
+  const isOwn = (proof: Proof) => isRunOf(proof, run) && getPart(proof.setup, 'sandbox') === sandbox
+  return all.some(isOwn) ? wanted.filter(isOwn) : wanted.filter((proof) => isRunOf(proof, run))
+}
+
 /** Lists how the system that a run tested differs from today's. Only a run without changes counts. */
 export function listChanges(run: ScenarioRun, proof: Proof): readonly string[] {
   const { plan } = run
