@@ -412,6 +412,19 @@ test('does not sign as approver with the key of the operator', async () => {
   expect((await verify(folder, signers)).problems).toEqual([`${GRACE} has not signed as approver`])
 })
 
+test.for(['ada', 'linus'])('keeps an approval when %s signs as approver', async (name) => {
+  const folder = copyOf(original)
+  await expect(signRun(folder, KINDS, { key: keyOf(name), role: 'approver' })).rejects.toThrow(
+    'is already approved',
+  )
+  expect((await verify(folder, signers)).problems).toEqual([])
+})
+
+test('tells an approver that a path does not exist', async () => {
+  const signing = signRun(join(home, 'typo'), KINDS, { key: keyOf('grace'), role: 'approver' })
+  await expect(signing).rejects.toThrow('does not exist')
+})
+
 test('the signed report says what was drilled, by whom, and how to verify that', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   const failure = '| key-rotated: the state of the key: expected true, found false |'

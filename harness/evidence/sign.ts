@@ -5,7 +5,13 @@ import type { Run } from '../report/read-run.ts'
 import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
-import { isSigned, type Role, requireEmail, signList } from '../verdict/record/signature.ts'
+import {
+  isSigned,
+  type Role,
+  requireEmail,
+  signatureFile,
+  signList,
+} from '../verdict/record/signature.ts'
 import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
@@ -60,6 +66,16 @@ export async function prepareEvidence(
   return verified
 }
 
+async function prepareApproval(folder: string, kinds: readonly RunKind[]) {
+  if (isSigned(folder, 'approver')) {
+    const file = signatureFile('approver')
+    throw new WrongInput(`${folder} is already approved; remove ${file} to approve it again`)
+  }
+  const verified = await verifyRun(folder, kinds)
+  if (verified.isSigned) return verified
+  throw new WrongInput(`${folder} is not signed; the operator signs first`)
+}
+
 function refuse(folder: string, reasons: readonly string[]): void {
   if (reasons.length === 0) return
   throw new WrongInput([`${folder} cannot be signed:`, ...reasons].join('\n  '))
@@ -83,13 +99,10 @@ export async function signRun(
 ): Promise<
   { readonly hash: string } & Pick<VerifiedRun, 'run' | 'review' | 'notCompared' | 'revisions'>
 > {
-  if (role === 'approver' && !isSigned(folder)) {
-    throw new WrongInput(`${folder} is not signed; the operator signs first`)
-  }
   const { run, notCompared, revisions } =
     role === 'operator'
       ? await prepareEvidence(folder, kinds, name)
-      : await verifyRun(folder, kinds)
+      : await prepareApproval(folder, kinds)
   const review = readReview(run)
   // The approver may sign an incomplete run, because it is incomplete without that signature.
   const problems =
