@@ -106,6 +106,11 @@ export function evidenceCommand(): Command {
 type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
 
 async function sign(folder: string, { key, as: role, operator }: SignOptions): Promise<void> {
+  if (isArchive(folder)) {
+    throw new WrongInput(
+      `${folder} is not the folder of a run. An archive has only the signature of its author; approve its runs before you write it`,
+    )
+  }
   if (key === undefined) {
     await prepareEvidence(folder, KINDS, operator)
     print(`Fill in ${join(folder, REVIEW)}. Then sign with --key.`)
@@ -265,6 +270,9 @@ async function readAudit({ from, project, signers, since, until }: Runs) {
 
 /** Prints the table, and sets the exit code. */
 function printAudit(audit: Audit): void {
+  const { policy, period } = audit
+  const subject = [policy.organization, policy.system, `${period.since} to ${period.until}`]
+  print(`Audit report: ${subject.filter(Boolean).join(', ')}`)
   for (const row of audit.rows) {
     const { title, demand, status, sentences, evidence } = row
     const passes = row.results[0] && `${countPasses(row)} runs passed`

@@ -32,7 +32,7 @@ function copy(name: string): string {
 }
 
 const options = await writeQuarter(home, {
-  project: {},
+  project: { evidence: { organization: 'Acme', system: 'Trading Vault' } },
   runs: [
     ['failed restore', '08-11'],
     ['restore', '08-18'],
@@ -104,6 +104,20 @@ describe('an archive', { timeout: 60_000 }, () => {
     sh(`(${command}) | gzip -1 > b.tgz`, folder)
     const ended = await verify(join(folder, 'b.tgz'))
     expect([ended.status, ended.stdout.includes('packed again')]).toEqual([status, status === 1])
+  })
+
+  test('tells the auditor its system and period', async () => {
+    expect((await verify(archive)).stdout).toMatch(
+      /^Audit report: Acme, Trading Vault, 2026-07-01 to 2026-09-30\n/,
+    )
+  })
+
+  test('is not signed like a run', async () => {
+    const approver = ['--key', join(home, 'grace'), '--as', 'approver']
+    expect(await callDrill(['evidence', 'sign', archive, ...approver])).toMatchObject({
+      status: 64,
+      stderr: expect.stringContaining('An archive has only the signature of its author'),
+    })
   })
 
   test('needs a key', async () => {
