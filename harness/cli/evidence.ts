@@ -137,18 +137,26 @@ const describeUnverified = (file: string): string =>
 const formatRevision = (revision: Revision): string =>
   `${revision.isOtherResult ? chalk.yellow('?') : '·'} ${describeRevision(revision)}`
 
-/** Says how the judgement of this version compares, and sets the exit code 2 if a result differs. */
-function printJudgement(revisions: readonly Revision[], reworded: readonly string[]): void {
-  const isRevised = revisions.some(({ isOtherResult }) => isOtherResult)
+/**
+ * Says how the judgement of this version compares, and sets the exit code: 2 if a result differs.
+ * @param rows describes each row of an audit table that now has another status
+ */
+function printJudgement(
+  revisions: readonly Revision[],
+  reworded: readonly string[],
+  rows: readonly string[] = [],
+): void {
+  const isRevised = rows.length > 0 || revisions.some(({ isOtherResult }) => isOtherResult)
   print(
     isRevised
       ? `${chalk.yellow('?')} this version derives another result from the raw files`
       : `${chalk.green('✓')} this version derives the same results from the raw files`,
     ...revisions.map(formatRevision),
+    ...rows.map((text) => `${chalk.yellow('?')} ${text}`),
   )
   if (reworded[0])
     print(`· another version wrote the text of ${reworded.join(', ')}, so it was not compared`)
-  if (isRevised) process.exitCode = 2
+  process.exitCode = isRevised ? 2 : 0
 }
 
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
@@ -193,7 +201,6 @@ async function printArchive(path: string, signers: string): Promise<void> {
   const signed = count(audit.drills.filter(countsAsEvidence).length, 'signed run')
   const good = chalk.green('✓')
   printAudit(audit)
-  process.exitCode = revised.length > 0 ? 2 : 0
   print(
     '',
     `${good} ${describePerson(author, true)} has signed the archive, and no file was changed`,
@@ -202,8 +209,8 @@ async function printArchive(path: string, signers: string): Promise<void> {
   printJudgement(
     revisions.filter(({ isOtherResult }) => isOtherResult),
     notCompared,
+    revised,
   )
-  print(...revised.map((text) => `${chalk.yellow('?')} ${text}`))
 }
 
 /** Says why a verification has failed, and sets the exit code. */

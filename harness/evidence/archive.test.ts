@@ -144,7 +144,7 @@ describe('an archive', { timeout: 60_000 }, () => {
     signList(folder, 'operator', join(home, 'ada'))
     expect(await verify(folder)).toMatchObject({
       status: 2,
-      stdout: expect.stringContaining('was signed as overdue, and this version derives met'),
+      stdout: expect.stringMatching(/another result.*as overdue, and this version derives met/s),
     })
   })
 
