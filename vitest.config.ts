@@ -18,6 +18,7 @@ const EXCLUSIVE = [
   // They assert a time, or take all cores.
   'harness/backup/isolation/bubblewrap',
   'harness/backup/large-snapshot',
+  'harness/cli/ci/write-job',
   'harness/cli/watch',
   'harness/drill/noise',
   'harness/drill/traffic/clients',
