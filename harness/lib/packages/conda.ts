@@ -9,7 +9,9 @@ import tar from 'tar-stream'
 import { fromBufferPromise as openZip } from 'yauzl'
 import { runProgram } from '../command.ts'
 import { fetchOutside } from '../http.ts'
+import { maskCredentials } from '../secret.ts'
 import { minutes } from '../time.ts'
+import { getErrorMessage } from '../until.ts'
 
 const CONDA = 'https://conda.anaconda.org'
 
@@ -34,7 +36,11 @@ export async function downloadProgram(
 ): Promise<void> {
   const [url = '', sha256] = (await applyCondaMirror(pin)).split(' ')
   const stops = [AbortSignal.timeout(minutes(15)), ...(signal ? [signal] : [])]
-  const response = await fetchOutside(url, { signal: AbortSignal.any(stops) })
+  const response = await fetchOutside(url, { signal: AbortSignal.any(stops) }).catch((error) => {
+    signal?.throwIfAborted()
+    const why = maskCredentials(getErrorMessage(error.cause ?? error))
+    throw new Error(`the download from ${new URL(url).host} failed: ${why}`)
+  })
   if (!response.ok) throw new Error(`conda-forge returned ${response.status}`)
   const content = Buffer.from(await response.arrayBuffer())
   if (hash('sha256', content) !== sha256) throw new Error('the package has the wrong SHA-256')
