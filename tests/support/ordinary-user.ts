@@ -9,11 +9,18 @@ export type OrdinaryUser = Disposable & {
   readonly home: string
   /** An empty folder in `home`, except for the packed file. Scripts start there. */
   readonly project: string
-  /** Runs a script as `runShell` does, with nothing of this process's environment. */
+  /** Runs a script as `runShell` does, with only the network settings of this process. */
   readonly run: (script: string, options?: ShellOptions) => Promise<Ended>
   /** Runs a script, and returns its output. @throws if the script fails */
   readonly shell: (script: string, options?: ShellOptions) => Promise<string>
 }
+
+/** Without these, the user could not download the packages of an image that the engine lacks. */
+const NETWORK_SETTINGS = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) =>
+    /^(NODE_EXTRA_CA_CERTS|(HTTPS?|NO)_PROXY)$/i.test(name),
+  ),
+)
 
 /**
  * Creates a new home for a user who has Node, npm and access to Docker, and is not root. If the
@@ -32,6 +39,7 @@ export async function createOrdinaryUser(prepare = ''): Promise<OrdinaryUser> {
 
   function run(script: string, { env, ...options }: ShellOptions = {}): Promise<Ended> {
     const variables = Object.entries({
+      ...NETWORK_SETTINGS,
       HOME: home,
       PATH: `${home}/local/bin:/usr/local/bin:/usr/bin:/bin`,
       NO_COLOR: '1',
