@@ -123,17 +123,31 @@ function listDrillArguments(
   // A failure may depend on earlier scenarios. With --parallel 1, they share a cluster again.
   const usedBy = verdict.result === 'passed' ? [] : (verdict.clusterUsedBy ?? [])
   const earlier = new Set(usedBy.filter((name) => name !== entry.name))
-  const scenarios = [...earlier, entry.name].map((name) =>
-    plan.run?.userScenarios.includes(name) ? nameUserScenario(name, inputs) : name,
+  const scenarios = [...earlier, entry.name].flatMap((name) =>
+    plan.run?.userScenarios.includes(name)
+      ? nameUserScenario(name, inputs, plan.run.options)
+      : name,
   )
   const inTurn = earlier.size > 0 ? ['--parallel', '1'] : []
   const { product, seed } = plan
   return ['run', ...scenarios, ...inTurn, '--product', product, '--seed', seed, ...changes]
 }
 
-/** Names a user's scenario by its file, for the command line. */
-function nameUserScenario(name: string, inputs: RunFile['inputs']): string {
-  const [file = '', ...more] = name.split(':')
-  const isItsFile = (path: string) => /([^/]+?)(\.scenario)?\.[jt]s$/.exec(path)?.[1] === file
-  return [Object.keys(inputs).find(isItsFile) ?? file, ...more].join(':')
+/**
+ * Names a user's scenario by its file, for the command line. Several files can have its name. Those
+ * of the recorded command line are all given again, and the project loads the others.
+ */
+function nameUserScenario(
+  name: string,
+  inputs: RunFile['inputs'],
+  options: readonly string[],
+): readonly string[] {
+  const [stem, ...more] = name.split(':')
+  const hasStem = (path: string) => /([^/]+?)(\.scenario)?\.[jt]s$/.exec(path)?.[1] === stem
+  const isGiven = (path: string) => options.some((each) => `${each}:`.startsWith(`${path}:`))
+  const files = Object.keys(inputs)
+    .filter(hasStem)
+    .filter((path) => isGiven(path) || /\.scenario\.[jt]s$/.test(path))
+  const needed = files.length > 1 ? files.filter(isGiven) : files
+  return needed.length > 0 ? needed.map((file) => [file, ...more].join(':')) : [name]
 }
