@@ -32,6 +32,7 @@ import {
   hashChecksumFile,
   hashFile,
   type Role,
+  requireSigners,
 } from '../verdict/record/signature.ts'
 import { collectRuns } from './ci/collect-runs.ts'
 import { FROM } from './history.ts'
@@ -41,10 +42,7 @@ import { PROJECT } from './run-options.ts'
 
 const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen').argParser(
-    (path) => {
-      if (existsSync(path)) return path
-      throw new WrongInput(`there is no list of signers ${path}`)
-    },
+    requireSigners,
   )
 
 const since = () =>
@@ -269,6 +267,7 @@ async function readAudit({ from, project, signers, since, until }: Runs) {
   if (since > today) throw new WrongInput(`--since ${since} is in the future`)
   if (since > until) throw new WrongInput(`--since ${since} is after --until ${until}`)
   const { drills, unreadable } = await readDrills(from, KINDS, { signers })
+  if (drills.length === 0) say(`There is no readable run in ${from}. --from names another folder.`)
   for (const { why } of unreadable) say(`skipped: ${why}`)
   const policy = await readPolicy(loadProject(project), KINDS)
   if (signers === undefined) say('The signers are not verified: any key counts without --signers.')

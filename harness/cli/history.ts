@@ -1,3 +1,5 @@
+import { existsSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { align } from '../lib/columns.ts'
@@ -16,7 +18,22 @@ import type { ScenarioResult } from '../verdict/record/run-file.ts'
 import { printText } from './print.ts'
 import { COLORS } from './print-verdict.ts'
 
-export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
+export const FROM = new Option('--from <folder>', 'the folder with the runs')
+  .default('reports')
+  .argParser(requireRunsFolder)
+
+/** Rejects a wrong path, which would otherwise look like a period without drills. */
+function requireRunsFolder(path: string): string {
+  if (!existsSync(path) || !statSync(path).isDirectory()) {
+    throw new WrongInput(`${path} is not a folder; set --from to the folder with the runs`)
+  }
+  if (existsSync(join(path, 'run.json'))) {
+    throw new WrongInput(
+      `${path} is a single run; name the folder that contains it: --from ${join(path, '..')}`,
+    )
+  }
+  return path
+}
 
 export const historyCommand = (): Command =>
   new Command('history')

@@ -291,6 +291,44 @@ test('verify refuses a run that is not signed', async () => {
   expect(called).toMatchObject({ status: 64, stderr: expect.stringContaining('is not signed') })
 })
 
+describe('the list of signers', () => {
+  const read = (name: string) => readFileSync(join(home, name), 'utf8')
+  const list = join(home, 'other_signers')
+  function verifyWith(text: string) {
+    writeFileSync(list, text)
+    return callDrill(['evidence', 'verify', original, '--signers', list])
+  }
+
+  test.for<[what: string, text: () => string, line: number]>([
+    ['a public key without an address', () => read('ada.pub'), 1],
+    ['a name before the address', () => `CI <ada@example.com> ${read('ada.pub')}`, 1],
+    ['a space between addresses', () => `ci@example.com, ada@example.com ${read('ada.pub')}`, 1],
+    ['a private key', () => read('ada'), 1],
+    ['an address without a key', () => `${read('allowed_signers')}eve@example.com`, 4],
+  ])('is refused if it has %s', async ([, text, line]) => {
+    const { status, stderr } = await verifyWith(text())
+    expect([status, stderr]).toEqual([64, expect.stringContaining(`${list}:${line}: `)])
+    expect(stderr).not.toContain(text().split('\n')[line - 1])
+  })
+
+  test('may have comments, empty lines, patterns and options', async () => {
+    const ada = `ada@example.com,ada@example.org namespaces="vault-drill-*" ${read('ada.pub')}`
+    const text = `# Platform team\n\n${ada}  grace@*\t${read('grace.pub')}`
+    expect(await verifyWith(text)).toMatchObject({ status: 0 })
+  })
+})
+
+describe.for(['history', 'evidence report'])('%s refuses --from', (command) => {
+  test.for([
+    ['a single run', original, 'is a single run; name the folder that contains it: --from '],
+    ['a mistyped path', join(home, 'reprots'), 'is not a folder'],
+    ['a file', signers, 'is not a folder'],
+  ] as const)('with %s', async ([, path, message]) => {
+    const { status, stderr } = await callDrill([...command.split(' '), '--from', path])
+    expect([status, stderr]).toEqual([64, expect.stringContaining(`${path} ${message}`)])
+  })
+})
+
 test('says how to install ssh-keygen', () => {
   const { PATH } = process.env
   process.env.PATH = home
@@ -398,8 +436,7 @@ describe('signs no person who could not be verified:', () => {
   ])('%s', async ([name, isFine]) => {
     const prepared = prepareEvidence(copyOf(join(home, 'unsigned')), KINDS, name)
     if (isFine) await prepared
-    else
-      await expect(prepared).rejects.toThrow('has no address. Write it as in the list of signers')
+    else await expect(prepared).rejects.toThrow('has no address. Write it like')
   })
 })
 

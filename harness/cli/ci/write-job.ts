@@ -69,7 +69,7 @@ export function writeCiJob(system: CiSystem, project: Project, shards = 1): stri
   writeFileSync(path, job)
   return `Wrote ${path}. To finish:
   1. Commit the job and the project, with ${packed} beside ${project.file}. Or set PACKAGE in the job to its URL.
-  2. Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job. List both in allowed_signers, beside ${project.file}.
+  2. Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job. List its address and the public key in allowed_signers, beside ${project.file}.
   3. ${KEY_PLACES[system]}
   4. ${LAST_STEPS[system]}`
 }

@@ -163,6 +163,24 @@ const ARMOR =
   /^-----BEGIN SSH SIGNATURE-----\n([\w+/]{70}\n)*[\w+/=]{1,70}\n-----END SSH SIGNATURE-----\n$/
 
 /**
+ * Checks the form of an allowed signers file, and returns its path. `ssh-keygen` skips a malformed
+ * line, so a mistake in this file would look like a forged signature.
+ * @throws {WrongInput} with the line's number, but without its text, which may be a private key
+ */
+export function requireSigners(path: string): string {
+  if (!existsSync(path)) throw new WrongInput(`there is no list of signers ${path}`)
+  const lines = readText(path).split('\n')
+  const wrong = lines.findIndex((line) => !/^\s*(#|$)/.test(line) && !SIGNER.test(line))
+  if (wrong < 0) return path
+  throw new WrongInput(
+    `${path}:${wrong + 1}: write the signer's address without a name, and then the public key: "ada@example.com ssh-ed25519 AAAA…"`,
+  )
+}
+
+/** Principals, any options, a key type and a key. See ALLOWED SIGNERS in ssh-keygen(1). */
+const SIGNER = /^\s*("[^"]*"|\S+)\s+((cert-authority|[\w-]+="[^"]*")(,|\s+))*\S+\s+AAAA/i
+
+/**
  * Checks that `person` has signed in this role, and returns the problem if there is one.
  * @param person `Ada Lovelace <ada@example.com>`; the address is the principal
  * @param signers the path of an allowed signers file of `ssh-keygen`
@@ -190,9 +208,7 @@ export function checkSigner(
 export function requireEmail(person: string): string {
   const address = parseEmail(person)
   if (address !== undefined) return address
-  throw new WrongInput(
-    `"${person}" has no address. Write it as in the list of signers: "Ada Lovelace <ada@example.com>"`,
-  )
+  throw new WrongInput(`"${person}" has no address. Write it like "Ada Lovelace <ada@example.com>"`)
 }
 
 /** Returns a person's email address, or `undefined` if there is none. */
