@@ -97,12 +97,3 @@ groups:
         annotations:
           summary: No backup was verified for 8 days
           runbook: backup.md
-
-      # jobs/canary counts their connections if settings.sh sets db=. The credentials expire 24 h after the restore.
-      - alert: VaultOrphanedCredentials
-        expr: max_over_time(vault_orphaned_credentials[1h]) > 0
-        for: 12h
-        labels: { severity: warning }
-        annotations:
-          summary: Applications use dynamic credentials that a restore has orphaned. Restart them within 12 h
-          runbook: after-restore.md

@@ -3,7 +3,7 @@
 
 # Keep credentials for Vault itself, and for its hosts, in another mount.
 path "secret/data/*" { capabilities = ["create", "read", "update", "delete"] }
-path "secret/metadata/*" { capabilities = ["read", "list", "delete"] }
+path "secret/metadata/*" { capabilities = ["create", "read", "update", "list", "delete"] }
 path "secret/undelete/*" { capabilities = ["update"] }
 
 # A snapshot is encrypted. Restoring one would bring back old policies and tokens.
@@ -27,9 +27,13 @@ path "sys/rotate/keyring" { capabilities = ["update", "sudo"] }
 path "sys/generate-root/*" { capabilities = ["read", "update", "delete", "sudo"] }
 path "sys/generate-root-token/*" { capabilities = ["read", "update", "delete", "sudo"] }
 
+# Repeat the following paths for each database mount. Vault returns no password field, but it returns
+# a password that is written into a connection string, so use {{password}} there.
+path "database/roles/*" { capabilities = ["read"] }
+path "sys/leases/lookup/database/creds/*" { capabilities = ["list", "sudo"] }
+path "sys/leases/revoke-force/database/creds/*" { capabilities = ["update", "sudo"] }
 # With any other parameter, Vault could be made to send its database password to another host.
 path "database/config/*" {
-  capabilities       = ["update"]
-  allowed_parameters = { password = [] }
+  capabilities       = ["read", "list", "update"]
+  allowed_parameters = { password = [], list = [] }
 }
-path "sys/leases/revoke-force/database/*" { capabilities = ["update", "sudo"] }

@@ -35,13 +35,16 @@ copies_kept=3                     # The backup job keeps this many local copies.
 audit=/var/vault/audit            # The nodes forward their audit logs to this folder.
 redeploy=${VAULT_REDEPLOY:-}      # This command restarts all applications with new secret IDs.
 slow=1                            # All timeouts are multiplied by this number.
+
+# A restored server revokes each credential whose lease was renewed since the backup. The weekly check
+# fails until you accept that for each mount, namespace and connection that no step protects.
+unprotected=${unprotected:-}      # For example: 'aws/ database/config/mysql'
 #{% if database %}
 
-# The database with dynamic credentials: postgresql://admin@db/app
-db=${db:-}
-db_user=vault                     # Vault connects as this user. The URL must have another one.
-db_mount=database
-db_connection=app
+# A restore locks Vault's login in these PostgreSQL servers, and gives the login a new password. So only
+# this Vault may use that login. Name an administrator, with the host and port of Vault's connection.
+db=${db:-}                        # For example: 'postgresql://admin@db/app postgresql://admin@reports/app'
+db_user=vault                     # Vault's login. For another name, write the entry as NAME=URL.
 #{% endif %}
 #{% if transit %}
 

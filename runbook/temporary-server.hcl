@@ -1,4 +1,4 @@
-# A server on the operator's host that opens a backup. `check temporary-config` adds the seal.
+# A server on the operator's host that opens a backup. bin/temporary-server adds the seal.
 disable_mlock                 = true
 enable_unauthenticated_access = ["generate-root"]
 api_addr                      = "http://127.0.0.1:8300"

@@ -66,7 +66,6 @@ async function followUp(drill: Drill, procedure: string, kinds: readonly Change[
     )
   }
   await checkCredentials(drill, drill.cluster, 'first')
-  await drill.runProcedure('revoke-orphaned-credentials')
 }
 
 /** Checks that the output of after-restore names each change, and nothing that did not change. */
@@ -116,7 +115,6 @@ export const restored = (
       step('the changes are repeated', (drill) => followUp(drill, procedure, kinds), {
         uses: [
           runbook('after-restore'),
-          runbook('revoke-orphaned-credentials'),
           ...(procedure === 'region-failover' ? [runbook('region-failback')] : []),
         ],
       }),

@@ -143,14 +143,6 @@ tests:
           - { labels: '{alertname="VaultBackupTooOld"}', value: 1 }
           - { labels: '{alertname="VaultWritesFail"}', value: 1 }
 
-  - name: an application uses orphaned dynamic credentials intermittently
-    interval: 30m
-    input_series:
-      - { series: vault_orphaned_credentials, values: 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 }
-    promql_expr_test:
-      - { eval_time: 12h29m, expr: &orphaned 'group by (alertname) (ALERTS{alertname="VaultOrphanedCredentials",alertstate="firing"})' }
-      - { eval_time: 12h31m, expr: *orphaned, exp_samples: [{ labels: '{alertname="VaultOrphanedCredentials"}', value: 1 }] }
-
   - name: a verification fails, and the next one succeeds
     interval: 15s
     input_series:

@@ -53,11 +53,10 @@ function readScope(file: string) {
 
 /** Returns the path of a rendered procedure: for this site, or else for the first one that has it. */
 export function findBuiltInPath(procedure: string, site: RunbookSite = {}): string {
-  const { platforms, seals, needsDatabase } = findScope(procedure)
+  const { platforms, seals } = findScope(procedure)
   const platform = platforms.find((each) => each === site.platform) ?? platforms[0]
   const seal = seals.find((each) => each === site.seal) ?? seals[0]
-  const names = needsDatabase ? { ...(site.names ?? DEFAULT_NAMES), database: true } : site.names
-  return join(provideRunbook({ ...site, platform, seal, names }), namePage(procedure))
+  return join(provideRunbook({ ...site, platform, seal }), namePage(procedure))
 }
 
 /** Returns a folder with the site's runbook. It is kept, because messages name lines of its files. */

@@ -99,10 +99,6 @@ const key = (KeyState: string): World => [['describe-key', { KeyMetadata: { KeyS
 const IN_PODS = 'platform=kubernetes check'
 const within = (procedure: string) => `mkdir ../${procedure}; cd ../${procedure};`
 const FAIL_OVER = `${within('region-failover')} check may rebuild`
-const mounts = (type: string): World => [
-  ...SERVING,
-  ['sys/mounts', [200, { 'secret/': { type: 'kv' }, 'other/': { type } }]],
-]
 const RESOLVES: World = [['^resolve', '10.0.0.1']]
 
 // biome-ignore format: one row in each line
@@ -167,16 +163,12 @@ test.each<[string, string, World, string | RegExp]>([
   ['destroys no production hosts in a monthly drill', `${within('monthly-drill')} date | tee backup.json closed; check may destroy`, [], /STOP: .*staging.*exit 1/s],
   ['destroys no hosts while clients can write', 'date > backup.json; check may destroy', instances('terminated'), 'STOP: the step that blocks client traffic'],
   ['keeps the discarded writes after a failed wait', 'date > backup.json; touch closed; check may save-state', [], 'STOP: clients were blocked'],
-  ['probes no other port than that of the database', "db='postgresql://db/app?port=6432' check may start-temporary", mounts('kv'), 'STOP: db= in settings.sh'],
   ['opens no region before the other is fenced', `${within('region-failover')} date > restored; check may open`, [], 'STOP: the step that fences'],
-  ['starts a temporary server for local engines', 'check may start-temporary', mounts('transit'), 'exit 0'],
-  ['starts none that could revoke credentials', 'check may start-temporary', mounts('rabbitmq'), "credentials of 'other/' (rabbitmq)"],
-  ['starts none for an unknown plugin', 'check may start-temporary', mounts('acme-plugin'), 'STOP: the temporary server would'],
-  ['believes that a mount is blocked', 'blocked=other/ check may start-temporary', mounts('rabbitmq'), 'exit 0'],
-  ['starts none without the list of mounts', 'check may start-temporary', [...SERVING, ['sys/mounts', [403, { errors: [] }]]], 'STOP: the leader does not list'],
   ['finds a token that is newer than the backup', 'date > backup.json; echo vault-snapshot-20260101-000000.snap > backup-name; check ready', [...SERVING, ['lookup-self', [200, { creation_time: 1767225601 }]]], 'STOP: your token is'],
   ['keeps the files of an unfinished restore', `${within('restore-cluster')} date > init.json; check finish; ls`, [], /STOP.*init.json/s],
-  ['refuses a folder with its mount', 'check deletion secret/a/', [], '"secret/a/" is not a folder'],
+  ['explains a folder with its mount', 'check deletion secret/a/', [], /STOP: .* Leave out the mount/],
+  ['refuses an empty folder', 'check deletion ""', [], '"" is not a folder'],
+  ['copies no secrets after the temporary server has ended', 'date | tee loaded missing; check may copy-secrets', [], 'STOP: temporary must be leader'],
   ['refuses a version without its patch', 'check may upgrade 2.0', [], /"2.0" is not a version.*\nexit 2/],
   ['begins no failover without DNS', 'check may fail-over', RESOLVES, 'STOP: DNS has no address'],
   ['keeps the secondary region until the primary one serves', 'date | tee restored $copies/failed-over; check may stop-secondary; ls $copies', [], /STOP: balancer must be leader.*\nfailed-over/],
@@ -217,6 +209,15 @@ test.each([
   )
 })
 
+test.each([
+  ['a/key', 'exit 0'],
+  ['a/ke', 'exit 1'],
+  ['a', 'exit 1'],
+])('the deletion of a/key is searched as %s, with the %s', async (path, status) => {
+  const world: World = [['vault-1.*grep', JSON.stringify(DELETION)]]
+  expect(await type(`check deletion ${path}`, world)).toContain(status)
+})
+
 const leaseLog = (lease: string): World => [
   ...states(503, 503, 503),
   ['journalctl', `election won: term=3\nfailed to decode lease entry ${lease}: invalid`],
@@ -252,6 +253,92 @@ test.each(['2026-03-10 14:15', '14:15', '10.03.2026', '2026-13-10T14:15Z', '2999
     expect(await type(`check choose-backup --before '${time}'`, BUCKET)).toMatch(/STOP.*exit 2/s)
   },
 )
+
+const GOOD = { Key: 'vault-snapshot-20260310-140000.snap', LastModified: '2026-03-10T14:00:09Z' }
+
+test.each([
+  ['20991231-000000', '2099-12-31T00:00:09+00:00', 'its date is in the future'],
+  ['20261301-000000', '2026-03-11T00:00:00+00:00', 'its name has no valid date'],
+  ['20260431-000000', '2026-05-01T00:00:00+00:00', 'its name has no valid date'],
+  ['20260311-000501', '2026-03-11T00:00:00+00:00', 'its date is later than its upload'],
+])('a backup dated %s and uploaded at %s is skipped', async (time, LastModified, reason) => {
+  const Key = `vault-snapshot-${time}.snap`
+  const world: World = [['list-objects', { Contents: [GOOD, { Key, LastModified }] }]]
+  for (const name of ['', GOOD.Key]) {
+    const printed = await type(`check choose-backup --name '${name}'`, world)
+    expect(printed).toContain(`WARNING: ${Key} is skipped, because ${reason}`)
+    expect(printed).toContain(`\n${GOOD.Key}\nexit 0`)
+  }
+})
+
+test('a backup counts if the clock of its job was 5 min ahead', async () => {
+  const ahead = { Key: 'vault-snapshot-20260311-000500.snap', LastModified: '2026-03-11T00:00:00Z' }
+  const printed = await type('check choose-backup', [['list-objects', { Contents: [GOOD, ahead] }]])
+  expect(printed).toContain(`\n${ahead.Key}\nexit 0`)
+})
+
+/** A cluster whose connection `app` has this connection string, and whose login is locked. */
+const connection = (connection_url: string, plugin = 'postgresql'): World => [
+  ...HEALTHY,
+  ['sys/mounts', [200, { data: { 'database/': { type: 'database' } } }]],
+  ['database/config\\?', [200, { data: { keys: ['app'] } }]],
+  [
+    'database/config/app',
+    [
+      200,
+      {
+        data: {
+          plugin_name: `${plugin}-database-plugin`,
+          connection_details: { connection_url, username: 'vault' },
+        },
+      },
+    ],
+  ],
+  ['^resolve (db|alias)$', '10.0.0.5'],
+  ['^psql', 'admin|f'],
+]
+const LOCK = `export db=postgresql://admin:SESAME@db/app db_user=vault; date > closed; check may lock-database`
+const LOGIN = '{{username}}:{{password}}'
+
+test.each([
+  [`postgresql://${LOGIN}@db:5432/other?sslmode=disable`, true],
+  [`postgres://${LOGIN}@alias/app`, true],
+  ['host=db port=5432 user={{username}} password={{password}}', true],
+  [`postgresql://${LOGIN}@db:5433/app`, false],
+  [`postgresql://${LOGIN}@db/app?port=5433`, false],
+  [`postgresql://${LOGIN}@db/app?host=other`, false],
+  [`postgresql://${LOGIN}@db,other/app`, false],
+  ['postgresql://owner:SESAME@db/app', false],
+  ['host=db user=owner password=SESAME', false],
+  ['', false],
+])('the lock of vault at db covers the connection "%s": %s', async (url, isCovered) => {
+  const printed = await type(LOCK, connection(url))
+  expect(printed).toMatch(isCovered ? /^exit 0/ : /^STOP: .* credentials of database\/config\/app/)
+  expect(printed).not.toContain('SESAME')
+})
+
+const SAVE = `echo '[["database/config/old", "vault", ["old:5432"]]]' > $copies/database-connections.json`
+const COVERED = connection(`postgresql://${LOGIN}@db/app`)
+const deletedRole = (world: World): World => [
+  ['leases/lookup', [200, { data: { keys: ['gone/'] } }]],
+  ['roles/gone', [404, {}]],
+  ...world,
+]
+const LEASES = 'db=postgresql://admin@db/app db_user=vault check database leases'
+
+// biome-ignore format: one row in each line
+test.each<[string, string, World, string | RegExp]>([
+  ['covers no other kind of database', LOCK, connection(`postgresql://${LOGIN}@db/app`, 'redshift'), 'STOP: a restore would revoke'],
+  ['uses the weekly check after the loss of all nodes', `${SAVE}; ${LOCK}`, [], 'database/config/old (vault at old:5432)'],
+  ['warns if it knows no connection', LOCK, [['^psql', 'admin|t']], /^WARNING: no weekly check.*\nexit 0/],
+  ['locks no user that Vault does not use', LOCK.replace('db=', 'unprotected=database/config/app db=shop='), COVERED, 'STOP: no connection of Vault logs in as shop at db:5432'],
+  ['does not take a refusal for an empty list', LOCK, [['database/config', [403, {}]], ...COVERED], 'STOP: your token may not read database/config'],
+  ['removes the leases of a deleted role if all connections are locked', LEASES, deletedRole(COVERED), /^database\/creds\/gone\/\nexit 0/],
+  ['keeps them otherwise', LEASES, deletedRole(connection('host=other')), /^WARNING: database\/creds\/gone\/ .*\nexit 0/],
+  ['removes no leases before the lock', LEASES, [['^psql', 'admin|t'], ...deletedRole(COVERED)], /^STOP: vault at db:5432 must be locked/],
+])('the protection of databases %s', async (_, command, world, expected) => {
+  expect(await type(command, world)).toMatch(expected)
+})
 
 /** Each node is `CLUSTER_ID ROLE PEER…`, or empty if it is sealed. Without peers, it rejects the token. */
 const clusters = (...nodes: readonly string[]): World =>

@@ -17,7 +17,7 @@ const REVIEWED = [
   'secret/undelete/*',
   'sys/generate-root-token/*',
   'sys/generate-root/*',
-  'sys/leases/revoke-force/database/*',
+  'sys/leases/revoke-force/database/creds/*',
   'sys/quotas/rate-limit/*',
   'sys/rotate',
   'sys/rotate/keyring',

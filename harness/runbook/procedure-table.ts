@@ -156,7 +156,6 @@ const TABLE = {
   },
   'restart-balancer': { postcondition: ['writes-succeed'] },
   'restore-key': { role: 'start', postcondition: ['kms-key-enabled', 'nodes-started'] },
-  'revoke-orphaned-credentials': { postcondition: ['orphans-dropped'] },
   'rotate-barrier-key': { postcondition: ['barrier-key-new'] },
   'rotate-kms-key': {
     postcondition: ['nodes-started', 'kms-key-replaced'],

@@ -63,12 +63,24 @@ set_up_database_logins() {
   while sleep 5; do renew_logins $1; done > /dev/null 2>&1 & echo $! > renewing
 }
 
+renew_logins_for_an_hour() {
+  kill $(cat renewing)
+  sleep 1 # A renewal of the loop may still be in flight, and would shorten a lease again.
+  renew_logins 3600
+  describe_users > users
+}
+
 check_database_logins() {
   is_deleted() { [ -z "$(sql "SELECT 1 FROM pg_roles WHERE rolname = '$(jq -r .data.username ended)'")" ]; }
   wait_for 20 is_deleted || wrong Vault revokes no credential, so this scenario shows nothing
   working=$(jq -r '.data | .username + ":" + .password' logins |
     xargs -P 10 -I {} psql postgresql://{}@localhost/app -Atc 'SELECT 1' | grep -c '^1$' || true)
   [ $working = 10 ] || wrong $((10 - working)) are deleted
+  [ "$(describe_users)" = "$(cat users)" ] || wrong their expiry has changed
+}
+
+describe_users() {
+  sql "SELECT rolname, rolvaliduntil FROM pg_roles WHERE rolname IN ($(jq -rs 'map(.data.username | @sh) | join(",")' logins)) ORDER BY 1"
 }
 
 start_applications() {

@@ -8,8 +8,6 @@ import {
   secretsDeleted,
   step,
 } from 'vault-drill'
-import { type Session, withSession } from '../../harness/drill/session.ts'
-import { stops } from '../../scenarios/support/failed-step.ts'
 
 /** Takes a backup in which a lease expires, and renews that lease in the cluster. */
 async function renewAfterBackup(drill: Drill): Promise<void> {
@@ -24,28 +22,16 @@ async function renewAfterBackup(drill: Drill): Promise<void> {
   await drill.wait(`${Math.max(1, expiresMs - Date.now())}ms`, 'the lease of the backup expires')
 }
 
-async function recover(drill: Session): Promise<void> {
+async function checkUser(drill: Drill): Promise<void> {
   const host = await drill.cluster.operator()
-  const checkUser = () =>
-    drill.check({ id: 'user-kept', title: 'the database users of the lease' }, '1\n', () =>
-      host.script(`psql "$db" -AXqt -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`),
-    )
-  const hasStopped = await stops(drill.runProcedure('recover-secrets'))
-  await checkUser()
-  if (!hasStopped) return
-
-  drill.cluster.isReusable = false
-  const firewall = await drill.cluster.firewall.shell('operator')
-  const rule = 'OUTPUT -p tcp --dport 5432 -j REJECT'
-  await firewall.script(`iptables -I ${rule}`)
-  await drill.runProcedure('recover-secrets')
-  await firewall.script(`iptables -D ${rule}`)
+  await drill.check({ id: 'user-kept', title: 'the database users of the lease' }, '1\n', () =>
+    host.script(`psql "$db" -AXqt -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`),
+  )
   await drill.check('the temporary server has tried to revoke the lease', true, async () =>
     (await host.script('cat ~/runbook/work/recover-secrets/server.log')).includes(
       'failed to revoke',
     ),
   )
-  await checkUser()
 }
 
 export default scenario('The temporary server of recover-secrets has an expired lease', {
@@ -53,14 +39,7 @@ export default scenario('The temporary server of recover-secrets has an expired 
   objectives: [rto(), rpo({ informational: true })],
   steps: [
     step('a lease is renewed after the backup', renewAfterBackup, { uses: [runbook('backup')] }),
-    incident(secretsDeleted('secret/tenants/drill'), {
-      repair: step(
-        'the operator blocks the database when the procedure stops',
-        withSession(recover),
-        {
-          uses: [runbook('recover-secrets')],
-        },
-      ),
-    }),
+    incident(secretsDeleted('secret/tenants/drill'), { repair: runbook('recover-secrets') }),
+    step('the database is examined', checkUser),
   ],
 })

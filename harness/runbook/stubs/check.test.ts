@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { readOptions } from '../../cluster/stubs/options.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { readSince } from '../../sandbox/docker/stubs/journalctl.ts'
+import { readIsolation } from '../../sandbox/docker/stubs/nft.ts'
 import { STUBS } from '../../sandbox/docker/stubs/table.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../../verdict/record/plan.ts'
 import { readProcedure } from '../procedure.ts'
@@ -36,6 +37,26 @@ function check(
 
 const onNode = (commands: string, site?: Partial<SiteNames>) => check(commands, site, 'vault-1')
 const SUBSTITUTION = 'substitutions:'
+
+describe('nft', () => {
+  const table = (rule: string) =>
+    `create table inet vault_temporary_61000 { flags owner; }; add chain inet vault_temporary_61000 output { type filter hook output priority raw; ${rule}; }\n`
+
+  test("changes no other rules on the operator's host", () => {
+    expect(check('sudo nft flush ruleset')).toContain('installs only the table')
+    expect(onNode('sudo nft flush ruleset')).toBe('')
+  })
+
+  test('accepts a table that filters one group', () => {
+    const { commands } = readIsolation(table('meta skgid 61000 tcp dport 1 accept'))
+    expect(commands).toContain('meta skgid 61000 tcp dport 1 accept')
+  })
+
+  test.each(['drop', 'meta skgid 0 drop', 'meta skgid 61000 dup to 10.0.0.1'])(
+    'refuses the rule "%s"',
+    (rule) => expect(() => readIsolation(table(rule))).toThrow('installs only the table'),
+  )
+})
 
 describe('the check finds a call', () => {
   test.each([

@@ -1,22 +1,40 @@
 """Checks of backups and restores."""
-import contextlib, hashlib, json, os, re, socket, sys, urllib.parse, zlib
-from datetime import datetime, timezone
+import contextlib, hashlib, json, os, re, sys, zlib
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
-from . import cluster
+from . import cluster, credentials
 from .cluster import NODES, Stop, for_each, note, require, setting, wait_for
 from .command import Time, command, numbers
 from .progress import done
 from .nodes import is_
 from .seal import key_state, seal
 
+CLOCK_SKEW = timedelta(minutes=5)  # between the host of the backup job and S3
+
 
 def list_backups():
-    """Returns the S3 keys of the backups, the newest last."""
+    """Returns the S3 keys of the backups, the newest last. It names each object that it skips for its date."""
     listed = cluster.aws('s3api', 'list-objects-v2', '--bucket', setting('bucket'), '--prefix', setting('backup_prefix'))
     pattern = re.escape(setting('backup_prefix')) + r'(manual/)?vault-[a-z]+-\d{8}-\d{6}\.snap(\.gpg)?'
-    keys = [each['Key'] for each in listed.get('Contents', []) if re.fullmatch(pattern, each['Key'])]
-    return sorted(keys, key=time_of)
+    problems = {each['Key']: find_date_problem(each) for each in listed.get('Contents', []) if re.fullmatch(pattern, each['Key'])}
+    for key, problem in problems.items():
+        if problem:
+            note(f'WARNING: {key} is skipped, because {problem}. If it is a backup, check the clocks, or copy it to a name with its true time.')
+    return sorted((key for key, problem in problems.items() if not problem), key=time_of)
+
+
+def find_date_problem(stored):
+    """A wrong date stays wrong when that day has come, so it is also compared with the time of the upload."""
+    try:
+        named = time_of(stored['Key'])
+    except ValueError:
+        return 'its name has no valid date'
+    if named > datetime.now(timezone.utc):
+        return 'its date is in the future'
+    uploaded = stored.get('LastModified')
+    if uploaded and named > datetime.fromisoformat(uploaded.replace('Z', '+00:00')) + CLOCK_SKEW:
+        return f'its date is later than its upload at {uploaded}'
 
 
 def time_of(key):
@@ -114,13 +132,12 @@ def require_readable(facts, servers):
 
 
 def may_restore(server):
-    """Checks the version of a server, and that it can harm neither clients nor the database."""
+    """Checks the version of a server, and that it can harm neither clients nor a database."""
     done('backup.json')
     require_readable(json.loads(Path('backup.json').read_text()), [server])
-    if server not in NODES:
-        return require_isolation()
-    is_('balancer', 'closed')
-    database('locked')
+    if server in NODES:
+        is_('balancer', 'closed')
+        credentials.require_state('locked')
 
 
 def responds(server, token, wanted):
@@ -139,54 +156,6 @@ def wait_for_service(server):
     wait_for('the restored data to accept your token', lambda: responds(server, cluster.own_token(), 200), 60)
 
 
-def database(wanted):
-    """Checks that Vault is `locked` out of the database or `unlocked`, or only that it is `reachable`."""
-    if not setting('db'):
-        return
-    query = f"SELECT current_user, rolcanlogin FROM pg_roles WHERE rolname = '{setting('db_user')}'"
-    user, _, may_log_in = cluster.run('psql', '-AXqt', '-w', setting('db'), '-c', query).strip().partition('|')
-    require(user, f'the database has no user {setting("db_user")}. Correct db_user= in settings.sh.')
-    require(user != setting('db_user'), f'db= in settings.sh needs another user than {user}.')
-    require(wanted in ('reachable', 'unlocked' if may_log_in == 't' else 'locked'), f'the database must be {wanted} for this step. Did you skip or repeat a step?')
-
-
-LOCAL_ENGINES = 'agent_registry cubbyhole generic identity kv pki ssh system totp transform transit'.split()
-
-
-def list_remote_mounts():
-    """Returns the types of the mounts that may keep credentials in another system, except the database of settings.sh."""
-    leader, token = cluster.wait_for_leader(), cluster.own_token()
-    mounts = cluster.get(leader, 'sys/mounts', token)
-    require(mounts and 'errors' not in mounts, 'the leader does not list its mounts for your token. An administrator writes oncall-policy.hcl.')
-    if cluster.get(leader, 'sys/namespaces?list=true', token).get('keys'):
-        note('NOTE: the mounts of other namespaces are not checked.')
-    known = f'{setting("db_mount")}/' if setting('db') else ''
-    return {path: each['type'] for path, each in mounts.items() if each['type'] not in LOCAL_ENGINES and path != known}
-
-
-def describe_mounts(mounts):
-    return ', '.join(f'{ascii(path)} ({kind})' for path, kind in mounts.items())
-
-
-def accepts_connections(host):
-    address = urllib.parse.urlsplit(f'//{host}')
-    try:
-        socket.create_connection((address.hostname, address.port or int(setting('PGPORT') or 5432)), 5).close()
-    except OSError:
-        return False
-    return True
-
-
-def require_isolation():
-    """A restored server treats each lease that was renewed since the backup as expired, and revokes its credential."""
-    if setting('db'):
-        hosts = re.match(r'postgres(?:ql)?://(?:[^/]*@)?([^/?]+)(?!.*[?&](host|port|service))', setting('db'))
-        require(hosts, 'db= in settings.sh must be a URL with its host and port before the path.')
-        require(not any(map(accepts_connections, hosts[1].split(','))), 'this host can reach the database, so the temporary server would drop users that are in use. See "If it fails".')
-    mounts = {path: kind for path, kind in list_remote_mounts().items() if path not in setting('blocked').split()}
-    require(not mounts, f'the temporary server would revoke the credentials of {describe_mounts(mounts)} wherever it can. See "If it fails".')
-
-
 @command
 def ready():
     """Checks what a restore of the selected backup needs, and what cannot be provided during an incident."""
@@ -195,10 +164,7 @@ def ready():
     is_older = token.get('creation_time', float('inf')) <= time_of(Path('backup-name').read_text()).timestamp()
     require(is_older, 'your token is invalid, or newer than the backup. Take a backup now.')
     seal()
-    mounts = list_remote_mounts()
-    require('database' not in mounts.values(), f'a restore would drop the users of {describe_mounts(mounts)}. See "If it fails".')
-    if mounts:
-        note(f'WARNING: a restore revokes renewed credentials of {describe_mounts(mounts)}.')
+    credentials.require_all_protected()
     if not any(Path(setting('audit')).glob('*')):
         note(f'WARNING: {setting("audit")} has no audit logs, so after-restore cannot repeat revocations.')
     for node in cluster.select(lambda node: not cluster.find_value('http_read_timeout', cluster.config(node))):
@@ -206,13 +172,3 @@ def ready():
         require(os.path.getsize('backup.snap') < 100e6, problem)
         note(f'WARNING: {problem}')
     print('a restore has what it needs')
-
-
-@command
-def temporary_config():
-    """Prints the configuration of a server on this host, with the seal of the nodes. It may contain the seal's token."""
-    node = cluster.wait_for_leader()
-    stanzas = '\n'.join(re.findall(r'^plugin_directory[^\n]*|^(?:seal|plugin) (?:[^\n]*\}$|.*?^\})', cluster.config(node), re.M | re.S))
-    if setting('seal_type') == 'transit' and not cluster.find_value('token', stanzas):
-        stanzas = re.sub(r'seal\s+"transit"\s*\{', rf'\g<0>\n  token = "{cluster.seal_token(node)}"', stanzas)
-    print((Path(__file__).parents[2] / 'temporary-server.hcl').read_text() + stanzas)

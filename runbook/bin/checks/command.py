@@ -68,7 +68,7 @@ OTHERS = ('balancer', 'primary-balancer', 'secondary-balancer', 'temporary', 'tr
 Node = one_of(*NODES)
 Server = one_of(*NODES, *OTHERS)
 State = one_of(*GROUPS, *GROUPS['running'], 'unreachable')
-Folder = matching(r'(?!secret/)([\w.@=-]+/)+', 'a folder such as tenants/a/, without the mount and with a final slash')
+SecretPath = matching(r'([^/]+/)*[^/]+/?', 'a folder such as tenants/a/, or a secret such as tenants/a/key')
 
 
 def Time(text):

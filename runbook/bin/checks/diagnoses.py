@@ -5,7 +5,7 @@ from audit_log import Entry
 
 from . import cluster
 from .cluster import IN_KUBERNETES, for_each, note, poll, require
-from .command import Folder, command
+from .command import SecretPath, command
 from .nodes import no_leader
 
 
@@ -42,8 +42,8 @@ def damaged_lease():
 
 
 @command
-def deletion(folder: Folder):
-    """Prints the time of the first permanent deletion below a folder, from the audit logs."""
+def deletion(path: SecretPath):
+    """Prints the time of the first permanent deletion of a secret, or below a folder, from the audit logs."""
     times = []
     for line in '\n'.join(for_each(cluster.audit_log).values()).split('\n'):
         try:
@@ -51,8 +51,10 @@ def deletion(folder: Folder):
         except ValueError:
             continue  # A killed server leaves half a line, and the output of a pod has other lines too.
         endpoint = {'delete': 'metadata', 'update': 'destroy', 'create': 'destroy'}.get(entry.operation)
-        if endpoint and entry.path.startswith(f'secret/{endpoint}/{folder}') and entry.has_succeeded and not entry.namespace:
+        wanted = f'secret/{endpoint}/{path}'
+        is_wanted = entry.path.startswith(wanted) if path.endswith('/') else entry.path == wanted
+        if endpoint and is_wanted and entry.has_succeeded and not entry.namespace:
             times.append(entry.time)
-    first = min(require(times, f'the audit logs have no deletion below {folder}.'))
+    first = min(require(times, f'the audit logs have no deletion of {path} in the mount secret/. Leave out the mount, and end a folder with a slash.'))
     note(f'The first deletion was at {first:%F %T %Z}.')
     print(first.isoformat())

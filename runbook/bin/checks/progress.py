@@ -61,7 +61,7 @@ STEPS = {
     'closed': 'blocks client traffic',
     'loaded': 'restores the snapshot',
     'restarted': 'restarts the restored server',
-    'orphaned': 'removes the old database leases',
+    'leases-removed': 'removes the leases of the locked connections',
     'restored': 'checks the restored cluster',
     'failed-over': 'fences the primary region',
     'fenced': 'deletes the other volumes',

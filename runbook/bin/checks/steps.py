@@ -5,7 +5,7 @@ Both note the progress of a procedure in its working directory, so that no step 
 import os, shutil, time
 from pathlib import Path
 
-from . import backups, cluster, diagnoses, infrastructure, nodes, upgrades
+from . import backups, cluster, credentials, diagnoses, infrastructure, nodes, upgrades
 from .cluster import IN_KUBERNETES, NODES, require, select, setting
 from .command import COMMANDS, Group, command
 from .progress import done, forget, has_text, listed, not_done, record
@@ -14,7 +14,7 @@ from .seal import seal
 PROCEDURE = Path.cwd().name
 RESTORES = ('restore-cluster', 'restore-in-place', 'region-failover', 'region-failback', 'monthly-drill')
 FAILED_OVER = f'{setting("copies")}/failed-over'
-OF_FIRST_NODE = ('loaded', 'restarted', 'orphaned')  # These stages are lost with its disk.
+OF_FIRST_NODE = ('loaded', 'restarted', 'leases-removed')  # These stages are lost with its disk.
 STAGING = os.path.expanduser('~/runbook/staging')
 
 
@@ -71,7 +71,7 @@ def may_lock_database():
     not_done('restored')
     if PROCEDURE == 'region-failover':
         infrastructure.primary_gone()
-    backups.database('reachable')
+    credentials.may_lock()
 
 
 def may_restore(server):
@@ -135,16 +135,16 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'use-emergency-token': lambda: done('emergency-token'),
     'block-clients': may_block_clients,
     'destroy': may_destroy,
-    'start-temporary': lambda: (nodes.is_('temporary', 'unreachable'), backups.require_isolation()),
+    'start-temporary': lambda: (nodes.is_('temporary', 'unreachable'), forget('loaded')),
     'initialize': lambda server: (nodes.is_(server, 'uninitialized'), forget(*OF_FIRST_NODE)),
     'lock-database': may_lock_database,
     'restore': may_restore,
-    'compare': lambda: done('loaded'),
-    'copy-secrets': lambda: done('missing'),
+    'compare': lambda: (done('loaded'), nodes.is_('temporary', 'leader')),
+    'copy-secrets': lambda: (done('loaded', 'missing'), nodes.is_('temporary', 'leader')),
     'restart': may_restart,
     'join': lambda: (done('restarted'), not_done('restored')),
-    'remove-leases': lambda: backups.database('locked'),
-    'unlock-database': lambda: done('loaded' if PROCEDURE == 'region-failback' else 'orphaned'),
+    'remove-leases': lambda: credentials.require_state('locked'),
+    'unlock-database': lambda: (done('loaded' if PROCEDURE == 'region-failback' else 'leases-removed'), credentials.may_unlock()),
     'open': lambda: done('restored', *[FAILED_OVER] * (PROCEDURE == 'region-failover')),
     'use-staging': lambda: (done(STAGING), not_done('begun')),
     'report': lambda: done('restored'),
@@ -217,7 +217,7 @@ def until_restarted():
 def until_restored(*missing):
     """`missing` names the nodes that will be replaced after the restore."""
     done('restarted')
-    backups.database('unlocked')
+    credentials.require_state('unlocked')
     if missing:
         nodes.wait('serving', *[node for node in NODES if node not in missing])
         cluster.wait_for_leader()
@@ -242,6 +242,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
     'replaced': until_replaced,
     'loaded': until_loaded,
     'restarted': until_restarted,
+    'leases-removed': lambda: (credentials.require_leases_removed(), record('leases-removed'), print('the leases are removed')),
     'restored': until_restored,
     'failed-over': lambda: (done('restored'), infrastructure.primary_gone(), record(FAILED_OVER)),
     'fenced': lambda: (nodes.no_leader(), record('fenced'), print('only the survivors have their volumes')),
@@ -260,7 +261,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 
 
 FILES = ('backup-name download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
-         'restarted orphaned restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
+         'restarted leases-removed restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
          'attempt.json result.json verification stored in-force promoted before blocked').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
 

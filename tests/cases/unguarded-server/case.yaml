@@ -1,16 +1,9 @@
 about: >-
-  Without its guard, the temporary server of recover-secrets drops a database user that is in use.
-  The scenario "lease" shows that it does not with the guard.
+  Without its isolation, the temporary server of recover-secrets drops a database user that is in
+  use. The scenario "lease" shows that it does not with the isolation.
 files: checkout
 runs:
-  - edits:
-      [
-        [
-          runbook/bin/checks/backups.py,
-          "not any(map(accepts_connections",
-          "True or any(map(accepts_connections",
-        ],
-      ]
+  - edits: [[runbook/bin/temporary-server, "user=user, group=group", "user=user, group=own_group"]]
     command: run lease --project tests/scenarios --product vault
     result: failed
     fails-with: [{ check: user-kept }]

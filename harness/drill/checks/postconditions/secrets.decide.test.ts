@@ -1,5 +1,4 @@
 import { mapOf, notAsked, testDecision } from '../../../../tests/support/test-decision.ts'
-import { NotYet } from '../../../lib/until.ts'
 import { Unchecked } from '../check.ts'
 import * as decide from './secrets.decide.ts'
 
@@ -89,10 +88,4 @@ testDecision(decide.revocationsRepeated, [
 testDecision(decide.rolesUnlocked, [
   ['none is locked', [[]], 'sys/locked-users has none'],
   ['one is locked', [['app']], new Error('sys/locked-users has 1 role')],
-])
-
-testDecision(decide.orphansDropped, [
-  ['each user has a lease', [2, 2], '2 users'],
-  ['an orphan is left', [3, 2], new NotYet('there are 3 users and 2 leases')],
-  ['too many were dropped', [1, 2], new NotYet('there are 1 users and 2 leases')],
 ])

@@ -1,5 +1,4 @@
 import { count } from '../../../lib/count.ts'
-import { NotYet } from '../../../lib/until.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
 import { isMarker } from '../../stored-secrets.ts'
 import { Unchecked } from '../check.ts'
@@ -77,10 +76,4 @@ export async function revocationsRepeated(
 export function rolesUnlocked({ length }: readonly unknown[]): string {
   if (length > 0) throw new Error(`sys/locked-users has ${count(length, 'role')}`)
   return 'sys/locked-users has none'
-}
-
-/** The numbers of users and leases must be equal. A lease does not name its database user. */
-export function orphansDropped(users: number, leases: number): string {
-  if (users !== leases) throw new NotYet(`there are ${users} users and ${leases} leases`)
-  return `${users} users`
 }

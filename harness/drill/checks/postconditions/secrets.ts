@@ -4,7 +4,6 @@ import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { ignoreStatus, listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
 import { DRILL_FOLDERS, fingerprintSecrets, PROBES } from '../../stored-secrets.ts'
-import { Unchecked } from '../check.ts'
 import { type Condition, prepareCondition, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
 import { eventually, observe } from './service.ts'
@@ -87,26 +86,4 @@ export const ROLES_UNLOCKED: Condition = {
       const read = () => findLockedRoles(serving.vault('balancer'))
       return decide.rolesUnlocked(await observe(serving, signal, read))
     }),
-}
-
-export const ORPHANS_DROPPED: Condition = {
-  id: 'orphans-dropped',
-  title: 'each dynamic database user has a lease',
-  observe: async ({ cluster }, signal) => {
-    const { database } = cluster.can
-    if (database === undefined) throw new Unchecked('this cluster has no database')
-    const query = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
-    return inServingRegion(cluster, (serving) =>
-      eventually(serving, signal, async () => {
-        const users = Number(await database.shell.script(query))
-        return decide.orphansDropped(users, await countLeases(serving, 'database/creds/'))
-      }),
-    )
-  },
-}
-
-async function countLeases(cluster: Cluster, prefix: string): Promise<number> {
-  const keys = await listKeys(cluster.vault('balancer'), `sys/leases/lookup/${prefix}`)
-  const counts = keys.map((key) => (key.endsWith('/') ? countLeases(cluster, prefix + key) : 1))
-  return (await Promise.all(counts)).reduce((sum, each) => sum + each, 0)
 }

@@ -31,7 +31,6 @@ const CONDITIONS: Readonly<Record<ConditionName, Condition>> = {
   'no-standby-behind': service.NO_STANDBY_BEHIND,
   'nodes-restarted': nodes.NODES_RESTARTED,
   'nodes-started': service.NODES_STARTED,
-  'orphans-dropped': secrets.ORPHANS_DROPPED,
   'pods-log-in': workloads.PODS_LOG_IN,
   'quorum-kept': nodes.QUORUM_KEPT,
   'revocations-repeated': secrets.REVOCATIONS_REPEATED,

@@ -5,6 +5,7 @@ import type { HostStub } from './context.ts'
 import { docker } from './docker.ts'
 import { aws } from './ec2.ts'
 import { journalctl } from './journalctl.ts'
+import { nft } from './nft.ts'
 import { rsync, scp, ssh } from './ssh.ts'
 import { systemctl } from './systemctl.ts'
 import { terraform } from './terraform.ts'
@@ -58,6 +59,7 @@ export const STUBS: readonly HostStub[] = [
   docker,
   journalctl,
   listings,
+  nft,
   processes,
   psql,
   rsync,
