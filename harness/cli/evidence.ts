@@ -74,7 +74,7 @@ export function evidenceCommand(): Command {
     .action(verify)
   evidence
     .command('collect')
-    .description("download the period's signed runs from the artifacts of your CI")
+    .description("download the period's runs from the CI artifacts of your default branch")
     .argument('<source>', 'github:OWNER/REPOSITORY, or gitlab:GROUP/PROJECT')
     .addOption(since())
     .option('--out <folder>', 'the folder for the runs', 'reports')
@@ -258,8 +258,10 @@ function listAdvice({ policy, rows, findings }: Audit): readonly string[] {
 }
 
 async function collect(source: string, options: Readonly<{ since: string; out: string }>) {
-  const { downloaded, present } = await collectRuns(source, options.since, options.out)
-  print(`${count(downloaded, 'run')} downloaded into ${options.out}, and ${present} already there`)
+  const { downloaded, present, skipped } = await collectRuns(source, options.since, options.out)
+  print(
+    `${count(downloaded, 'run')} downloaded into ${options.out}, ${present} already there, and ${skipped} skipped`,
+  )
 }
 
 async function readAudit({ from, project, signers, since, until }: Runs) {
