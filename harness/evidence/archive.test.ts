@@ -166,6 +166,33 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect((await verify(folder)).stdout).toContain('report.html was added')
   })
 
+  test.each([
+    ['was changed', 'echo >> review.md', undefined],
+    ['a stranger has signed', 'rm SHA256SUMS*', 'stranger'],
+    [
+      'is unsigned and forged',
+      `rm SHA256SUMS*; sed -i 's/"exitCode": 0/"exitCode": 1/' run.json`,
+      undefined,
+    ],
+  ])('names a run that %s, and has no file of it', async (_, command, key) => {
+    const reports = copy('reports')
+    const [first = '', second = ''] = readdirSync(reports)
+    sh(`cd ${second}; echo '<script>1</script>' > read-me-first.html; ${command}`, reports)
+    if (key) {
+      sh(`ssh-keygen -q -t ed25519 -N '' -f ${key}`, reports)
+      signList(join(reports, second), 'operator', join(reports, key))
+    }
+    const file = join(reports, 'a.tgz')
+    const args = [...options.with(1, reports), '--archive', file, ...AUTHOR]
+    const stdout = expect.stringMatching(
+      /Records are intact: not met\n +The run \S+ does not count/,
+    )
+    expect(await callDrill(['evidence', 'report', ...args])).toMatchObject({ status: 1, stdout })
+    const names = sh('tar -tzf a.tgz', reports)
+    expect([names.includes(first), names.includes(second)]).toEqual([true, false])
+    expect(await verify(file)).toMatchObject({ status: 0, stdout })
+  })
+
   test("is trusted only with the auditor's own list of signers", async () => {
     const folder = copy(UNPACKED)
     sh('cp "$SIGNERS" . && grep ^ada "$SIGNERS" > ../only-ada', folder)

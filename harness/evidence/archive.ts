@@ -16,7 +16,7 @@ import {
   requireEmail,
   signList,
 } from '../verdict/record/signature.ts'
-import { type Audit, buildAudit, countPasses } from './audit.ts'
+import { type Audit, buildAudit, countPasses, nameProblem } from './audit.ts'
 import { renderAuditPage } from './audit-page.ts'
 import { readDrills } from './drills.ts'
 import { extract } from './extract.ts'
@@ -40,20 +40,23 @@ const Manifest = z.strictObject({
   statuses: list(z.string()),
   /** The folders that could not be read, and are not in the archive. */
   unreadable: list(z.strictObject({ name: z.string(), why: z.string(), mattersUntil: z.string() })),
+  /** The invalid runs, which the report names and the archive does not contain. */
+  invalid: list(z.strictObject({ id: z.string(), why: z.string() })),
 })
 type Manifest = z.infer<typeof Manifest>
 
 /**
  * Writes a `.tar.gz` file with the audit report, its runs, and instructions to verify them. The
- * author signs all its files, and so the period, the requirements and the choice of runs.
+ * author signs all its files, and so the period, the requirements and the choice of runs. An invalid
+ * run is only named, because anyone may have written its files.
  * @throws {WrongInput} if an unsigned run that the report needs contains a secret, or signing fails
  */
 export async function writeArchive(file: string, full: Audit, signing: Signing): Promise<void> {
   const { key, author, signers } = signing
   requireEmail(author)
-  const audit = dropUnneededRuns(full)
+  const audit = dropUnneededRuns(dropInvalidRuns(full))
   using temporary = makeTemporaryFolder()
-  const { period, policy, unreadable } = audit
+  const { period, policy, unreadable, invalid } = audit
   const root = join(temporary.path, `audit-${period.since}-to-${period.until}`)
   mkdirSync(root)
   for (const { run } of audit.drills) {
@@ -67,7 +70,10 @@ export async function writeArchive(file: string, full: Audit, signing: Signing):
   }
   const inputs = { code: readCodeVersion(), hasSigners: signers !== undefined, period, author }
   const statuses = audit.rows.map(({ status }) => status)
-  writePages(root, renderFiles(audit, { format: FORMAT, ...inputs, policy, statuses, unreadable }))
+  writePages(
+    root,
+    renderFiles(audit, { format: FORMAT, ...inputs, policy, statuses, unreadable, invalid }),
+  )
   signList(root, 'operator', key)
   const problem = signers && checkSigner(root, 'operator', author, signers)
   if (problem) throw new WrongInput(`the auditor could not verify the archive: ${problem}`)
@@ -82,14 +88,19 @@ type Signing = {
   readonly signers?: string | undefined
 }
 
+function dropInvalidRuns({ drills, policy, period, unreadable }: Audit): Audit {
+  const valid = drills.filter((drill) => !isInvalid(drill))
+  return buildAudit(valid, policy, period, unreadable, drills.filter(isInvalid).map(nameProblem))
+}
+
 /** Drops earlier runs and unsigned passes, unless the table would change without them. */
 function dropUnneededRuns(audit: Audit): Audit {
-  const { runs, findings, policy, period, unreadable } = audit
+  const { runs, findings, policy, period, unreadable, invalid } = audit
   const isNeeded = (drill: VerifiedRun) =>
     drill.isSigned ||
     drill.run.file.exitCode !== 0 ||
     findings.some(({ closedBy }) => closedBy === drill)
-  const small = buildAudit(runs.filter(isNeeded), policy, period, unreadable)
+  const small = buildAudit(runs.filter(isNeeded), policy, period, unreadable, invalid)
   const summarize = ({ rows }: Audit) =>
     rows.map((row) => [row.status, row.sentences, countPasses(row)]).join()
   return summarize(small) === summarize(audit) ? small : audit
@@ -151,7 +162,8 @@ const PACKED_AGAIN =
 
 function deriveReport(drills: readonly VerifiedRun[], manifest: Manifest) {
   try {
-    const audit = buildAudit(drills, manifest.policy, manifest.period, manifest.unreadable)
+    const { policy, period, unreadable, invalid } = manifest
+    const audit = buildAudit(drills, policy, period, unreadable, invalid)
     return { audit, files: renderFiles(audit, manifest) }
   } catch (cause) {
     throw new WrongInput(`${MANIFEST} has requirements that this version does not write`, { cause })

@@ -45,17 +45,22 @@ type Result = {
 /** One scenario of a verified run. */
 export type Sample = { readonly drill: VerifiedRun; readonly scenario: ScenarioRun }
 
+/** The ID of a run that does not count, and its first problem. */
+type RejectedRun = { readonly id: string; readonly why: string }
+
 export type Audit = ReturnType<typeof buildAudit>
 
 /**
  * Judges each demand of a policy as of the last day of the period.
  * @param all every run on disk, from oldest to newest
+ * @param invalid the invalid runs that are not among them, because an archive leaves them out
  */
 export function buildAudit(
   all: readonly VerifiedRun[],
   policy: Policy,
   period: Period,
   unreadable: readonly Unreadable[] = [],
+  invalid: readonly RejectedRun[] = [],
 ) {
   const { proofs, demands } = policy
   // An invalid run is included whatever its date, because the date may be forged.
@@ -84,7 +89,7 @@ export function buildAudit(
   const rows = [
     ...demands.map((demand) => judgeDemand(demand, samples, policy, period)),
     judgeFindings(findings, period),
-    judgeRecords(drills, unreadable, period),
+    judgeRecords(drills, unreadable, invalid, period),
   ]
   const cited = [...rows.flatMap(({ evidence }) => evidence), ...findings].map(({ drill }) => drill)
   const runs = drills.filter((drill) => getDay(drill) >= period.since || cited.includes(drill))
@@ -96,6 +101,7 @@ export function buildAudit(
     runs,
     drills,
     unreadable,
+    invalid,
     isMet: rows.every(({ status }) => status === 'met'),
   }
 }
@@ -351,12 +357,16 @@ function judgeFindings(findings: readonly Finding<VerifiedRun>[], { until }: Per
 function judgeRecords(
   drills: readonly VerifiedRun[],
   unreadable: readonly Unreadable[],
+  invalid: readonly RejectedRun[],
   { since }: Period,
 ): Row {
   const newest = drills.findLastIndex(countsAsEvidence)
-  const problems = drills
+  const rejected = drills
     .filter((drill, i) => isInvalid(drill) || (i > newest && drill.run.problems.length > 0))
-    .map(({ run }) => `The run ${run.file.id} does not count: ${run.problems[0]?.text}`)
+    .map(nameProblem)
+  const problems = [...invalid, ...rejected].map(
+    ({ id, why }) => `The run ${id} does not count: ${why}`,
+  )
   const hidden = unreadable
     .filter(({ mattersUntil }) => mattersUntil >= since)
     .map(({ name, why }) => `The signed run ${name} cannot be read: ${why}`)
@@ -374,6 +384,12 @@ function judgeRecords(
     `${revised[0] ? 'No signed file was changed' : 'No run contradicts its raw files or its signatures'}.${revised.join('')}${skipped}`,
   )
 }
+
+/** Returns all that the report says about a run that does not count. */
+export const nameProblem = ({ run }: VerifiedRun): RejectedRun => ({
+  id: run.file.id,
+  why: run.problems[0]?.text ?? '',
+})
 
 const buildRow = (title: string, problems: readonly string[], otherwise: string): Row => ({
   title,
