@@ -73,5 +73,5 @@ test.for(['backup', 'disaster', 'nightly', 'evidence', 'scenario'])(
 test('another installation verifies the archive', async () => {
   const verify =
     '"$CHECKOUT/drill" evidence verify reports/quarter.tar.gz --signers allowed_signers'
-  expect(await shell(verify, user.project)).toContain('the report follows from 3 signed runs')
+  expect(await shell(verify, user.project)).toContain('the table above follows from 3 signed runs')
 })

@@ -15,12 +15,12 @@ import {
 } from '../evidence/audit.ts'
 import { renderAuditPage } from '../evidence/audit-page.ts'
 import { countsAsEvidence, readDrills } from '../evidence/drills.ts'
+import { writeRunPage } from '../evidence/pages.ts'
 import { readPolicy } from '../evidence/policy.ts'
 import { REVIEW } from '../evidence/review.ts'
 import { describeOrigin } from '../evidence/review-sections.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
-import { describeRevision, isOtherVersion, type Revision, verifyRun } from '../evidence/verify.ts'
-import { describeVersion } from '../lib/code-version.ts'
+import { describeRevision, type Revision, verifyRun } from '../evidence/verify.ts'
 import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -68,7 +68,7 @@ export function evidenceCommand(): Command {
     .action(sign)
   evidence
     .command('verify')
-    .description('check the signatures of a run or an archive, and derive its results again')
+    .description('check the signatures of a run or an archive, and write its report again')
     .argument('<path>', 'a signed run, or an archive of "evidence report"')
     .addOption(signers().makeOptionMandatory())
     .action(verify)
@@ -115,22 +115,14 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
     return
   }
   const signer = { key, role, name: operator }
-  const { hash, run, review, notCompared, revisions } = await signRun(folder, KINDS, signer)
+  const { hash, review, revisions } = await signRun(folder, KINDS, signer)
   print(`${chalk.green('✓')} signed as ${role}; the hash of SHA256SUMS is ${hash}`)
-  print(...revisions.map(formatRevision), ...notCompared.map(describeUnverified))
-  if (role === 'operator' && isOtherVersion(run.file.code)) {
-    print(
-      `· commit ${describeVersion(run.file.code)} made the run, so only this version can verify the signed pages. To avoid that, remove SHA256SUMS*, and sign with that commit`,
-    )
-  }
+  print(...revisions.map(formatRevision))
   const { approver, actions } = review
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
   const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
   if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
 }
-
-const describeUnverified = (file: string): string =>
-  `${chalk.yellow('?')} ${file} is not verified: it differs from what this version derives, and claims that another version wrote it`
 
 const formatRevision = (revision: Revision): string =>
   `${revision.isOtherResult ? chalk.yellow('?') : '·'} ${describeRevision(revision)}`
@@ -139,11 +131,7 @@ const formatRevision = (revision: Revision): string =>
  * Says how the judgement of this version compares, and sets the exit code: 2 if a result differs.
  * @param rows describes each row of an audit table that now has another status
  */
-function printJudgement(
-  revisions: readonly Revision[],
-  reworded: readonly string[],
-  rows: readonly string[] = [],
-): void {
+function printJudgement(revisions: readonly Revision[], rows: readonly string[] = []): void {
   const isRevised = rows.length > 0 || revisions.some(({ isOtherResult }) => isOtherResult)
   print(
     isRevised
@@ -152,8 +140,6 @@ function printJudgement(
     ...revisions.map(formatRevision),
     ...rows.map((text) => `${chalk.yellow('?')} ${text}`),
   )
-  if (reworded[0])
-    print(`· another version wrote the text of ${reworded.join(', ')}, so it was not compared`)
   process.exitCode = isRevised ? 2 : 0
 }
 
@@ -163,7 +149,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
   }
   if (isArchive(folder)) return await printArchive(folder, signers)
   const verified = await verifyRun(folder, KINDS, { signers })
-  const { run, review, isSigned, notCompared, revisions } = verified
+  const { run, review, isSigned, revisions } = verified
   if (!isSigned) throw new WrongInput(`${folder} is not signed`)
   if (run.problems.length > 0) return printProblems(run.problems.map(({ text }) => text))
   const { operator, approver } = review
@@ -176,23 +162,15 @@ async function verify(folder: string, { signers }: { readonly signers: string })
       : `${good} ${describePerson(approver, true)} has approved it`,
     `${good} no file was changed; the hash of SHA256SUMS is ${hashChecksumFile(folder)}`,
   )
-  printJudgement(
-    revisions,
-    notCompared.filter((file) => !file.endsWith('verdict.json')),
-  )
-  print(
-    '',
-    `What the run shows: ${summarizeRun(run)}`,
-    notCompared.length === 0
-      ? `report ${join(folder, 'report.html')}`
-      : `For a report with verified text: vault-drill report ${folder} --out FOLDER`,
-  )
+  printJudgement(revisions)
+  print('', `What the run shows: ${summarizeRun(run)}`)
+  printPage(await writeRunPage(verified, true))
 }
 
 async function printArchive(path: string, signers: string): Promise<void> {
   const verified = await verifyArchive(path, KINDS, signers)
   if (verified.problems) return printProblems(verified.problems)
-  const { audit, author, revised, notCompared } = verified
+  const { audit, author, revised, page } = verified
   const revisions = audit.drills.flatMap(({ run, revisions }) =>
     revisions.map((each) => ({ ...each, subject: `${run.file.id}/${each.subject}` })),
   )
@@ -202,14 +180,21 @@ async function printArchive(path: string, signers: string): Promise<void> {
   print(
     '',
     `${good} ${describePerson(author, true)} has signed the archive, and no file was changed`,
-    `${good} ${notCompared.length > 0 ? 'the table above' : 'the report'} follows from ${signed}`,
+    `${good} the table above follows from ${signed}`,
   )
   printJudgement(
     revisions.filter(({ isOtherResult }) => isOtherResult),
-    notCompared,
     revised,
   )
+  printPage(page)
 }
+
+const printPage = (path: string): void =>
+  print(
+    '',
+    'Open this new report. The reports inside the evidence are not verified.',
+    `report ${path}`,
+  )
 
 /** Says why a verification has failed, and sets the exit code. */
 function printProblems(problems: readonly string[]): void {

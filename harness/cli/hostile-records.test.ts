@@ -20,7 +20,8 @@ import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
-import { renderPages, verifyRun } from '../evidence/verify.ts'
+import { renderPages } from '../evidence/sign.ts'
+import { verifyRun } from '../evidence/verify.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { renderMetrics } from '../report/metrics.ts'
 import { buildOverview } from '../report/overview.ts'
@@ -195,7 +196,7 @@ test.for<[string, string, (path: string) => unknown, string]>([
     (path) => symlinkSync('/', path),
     'is a link',
   ],
-  ['a pipe', '../pages.json', (path) => execFileSync('mkfifo', [path]), 'is a link'],
+  ['a pipe', '../review.md', (path) => execFileSync('mkfifo', [path]), 'is a link'],
   [
     'a folder outside',
     '../run.json',

@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
 import { RunFolder } from '../drill/run-folder.ts'
+import { writeRunPage } from '../evidence/pages.ts'
 import { listReviewSections } from '../evidence/review-sections.ts'
 import { describeRevision, isInvalid, type VerifiedRun, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
@@ -42,11 +43,11 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
   await RunFolder.endKilledRun(folder, KINDS)
   const verified = await verifyRun(folder, KINDS)
-  const { run, notCompared, revisions } = verified
+  const { run, revisions } = verified
   if (metrics === undefined) {
     const path = await provideReport(verified, options)
     const summary = describeSummary(run, { columns: process.stdout.columns })
-    printText(...summary, ...notCompared.map(describeOtherWriter), `report ${path}`)
+    printText(...summary, `report ${path}`)
     if (open) await openInBrowser(path)
   } else await publishMetrics(metrics, renderMetrics(run))
   await announce(run, address)
@@ -57,29 +58,25 @@ async function report(folders: readonly string[], options: Options): Promise<voi
 }
 
 /**
- * Writes the reports, and returns the path of the HTML report. That of a signed run cannot be written
- * again, so `--open` gets the signed page, if it matches the raw files.
+ * Writes the reports, and returns the path of the HTML report. Nothing may be written into a signed
+ * run, and its stored page may be forged, so `--open` gets a new page in a temporary folder.
  */
 async function provideReport(verified: VerifiedRun, { open, out }: Options): Promise<string> {
-  const { run, review, isSigned, notCompared, hasVerifiedReports } = verified
+  const { run, review, isSigned } = verified
   if (!isSigned || !open || out !== undefined) {
     return writeReport(run, out, isSigned ? listReviewSections(run, review) : []).catch(
       suggestFolder,
     )
   }
-  const path = join(run.folder, 'report.html')
-  if (hasVerifiedReports) {
-    say('The signers are not verified: "vault-drill evidence verify" shows who has signed.')
-    return path
+  if (isInvalid(verified)) {
+    const reasons = run.problems.map(({ text }) => `\n  ${text}`).join('')
+    throw new WrongInput(
+      `${run.folder} is invalid, so its report is not opened:${reasons}\nFor a new report from the raw files, name another folder: --out FOLDER`,
+    )
   }
-  const reasons = [...run.problems.map(({ text }) => text), ...notCompared.map(describeOtherWriter)]
-  throw new WrongInput(
-    [`${path} is not verified, so it is not opened:`, ...reasons].join('\n  ') +
-      '\nFor a new report from the raw files, name another folder: --out FOLDER',
-  )
+  say('The signers are not verified: "vault-drill evidence verify" shows who has signed.')
+  return writeRunPage(verified, false)
 }
-
-const describeOtherWriter = (file: string): string => `${file} differs: another version wrote it`
 
 /** Opens a page. A missing browser does not change the exit code, which is the run's result. */
 async function openInBrowser(path: string): Promise<void> {

@@ -1,14 +1,13 @@
 import { execSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeQuarter } from '../../tests/support/write-quarter.ts'
-import { HEADER, startedAt, writeRun } from '../../tests/support/write-run.ts'
-import { readCodeVersion } from '../lib/code-version.ts'
-import { signList } from '../verdict/record/signature.ts'
+import { startedAt, writeRun } from '../../tests/support/write-run.ts'
+import { findChanges, signList } from '../verdict/record/signature.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'archive-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -23,7 +22,11 @@ const sh = (command: string, cwd: string) =>
     env: { ...process.env, SIGNERS: signers },
   })
 const verify = (path: string, list = signers) =>
-  callDrill(['evidence', 'verify', path, '--signers', list])
+  callDrill(['evidence', 'verify', path, '--signers', list], { TMPDIR: home })
+
+/** Lists the links of a page to other files. */
+const listLinks = (page: string) =>
+  new Set([...page.matchAll(/<a href="([^"#][^"]*)"/g)].map(([, link = '']) => link))
 
 function copy(name: string): string {
   const folder = mkdtempSync(join(home, 'copy-'))
@@ -72,14 +75,34 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
   })
 
-  test.each([
-    ['ada', 'audit-report.html differs from what its runs give'],
-    ['grace', 'grace@example.com has signed as operator'],
-  ])('fails if %s signs a forged page', async (key, says) => {
+  test('fails if another person than its author signs it', async () => {
     const folder = copy(UNPACKED)
-    sh('sed -i s/Failed/Passed/ audit-report.html', folder)
-    signList(folder, 'operator', join(home, key))
-    expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
+    signList(folder, 'operator', join(home, 'grace'))
+    const stdout = expect.stringMatching(/^✗ .*grace@example.com has signed as operator.*\n$/)
+    expect(await verify(folder)).toMatchObject({ status: 1, stdout })
+  })
+
+  test('gives the auditor new pages, whatever pages its signers have written', async () => {
+    const folder = copy(UNPACKED)
+    sh('echo Forged | tee audit-report.html runs/*/report.html', folder)
+    for (const name of readdirSync(join(folder, 'runs'))) {
+      signList(join(folder, 'runs', name), 'operator', join(home, 'ada'))
+      signList(join(folder, 'runs', name), 'approver', join(home, 'grace'))
+    }
+    signList(folder, 'operator', join(home, 'ada'))
+    for (const evidence of [archive, folder]) {
+      const [, path = ''] = /^report (.*)\n$/m.exec((await verify(evidence)).stdout) ?? []
+      expect(path).toMatch(`${home}/vault-drill-report-`)
+      const page = readFileSync(path, 'utf8')
+      expect(page).toMatch(/All 4 requirements are met.*example.com \(verified\)<\/span>Prepared/s)
+      const titles = [...listLinks(page)].map((link) => {
+        const linked = readFileSync(join(dirname(path), link), 'utf8')
+        expect([link.includes('..'), listLinks(linked).size]).toEqual([false, 0])
+        return /<title>(\w+)/.exec(linked)?.[1]
+      })
+      expect(titles.sort()).toEqual(['Failed', 'Passed'])
+    }
+    expect(findChanges(folder)).toEqual([])
   })
 
   test.each([
@@ -127,19 +150,12 @@ describe('an archive', { timeout: 60_000 }, () => {
 
   test('links to the report of each run', () => {
     const page = readFileSync(join(home, UNPACKED, 'audit-report.html'), 'utf8')
-    const links = new Set([...page.matchAll(/<a href="([^"]+)"/g)].map(([, link]) => link))
     const runs = readdirSync(join(home, UNPACKED, 'runs'))
-    expect(links).toEqual(new Set(runs.map((name) => `runs/${name}/report.html`)))
+    expect(listLinks(page)).toEqual(new Set(runs.map((name) => `runs/${name}/report.html`)))
   })
 
-  test('of another version keeps its wording, and a changed status is reported', async () => {
+  test('to whose row another version gave another status says so', async () => {
     const folder = copy(UNPACKED)
-    sh(`sed -i 's/"commit":"[^"]*"/"commit":"${HEADER.code.commit}"/' audit.json`, folder)
-    sh('echo Older words >> README.md', folder)
-    signList(folder, 'operator', join(home, 'ada'))
-    const { status, stdout } = await verify(folder)
-    expect(status).toBe(0)
-    expect(stdout).toMatch(/RPO: met.*the table above follows.*README.md, audit-report.html/s)
     sh(`sed -i 's/"statuses":\\["met"/"statuses":["overdue"/' audit.json`, folder)
     signList(folder, 'operator', join(home, 'ada'))
     expect(await verify(folder)).toMatchObject({
@@ -232,14 +248,3 @@ test.each([
   },
   60_000,
 )
-
-test.each([
-  [HEADER.code, true],
-  [readCodeVersion(), false],
-])('signing a run of %o warns about later versions: %s', async (code, isWarned) => {
-  const folder = writeRun(join(home, 'versions'), [readKeptRun('standby-loss')], { code })
-  const signer = ['--key', join(home, 'ada'), '--operator', 'Ada <ada@example.com>']
-  const { status, stdout } = await callDrill(['evidence', 'sign', folder, ...signer])
-  expect(status).toBe(0)
-  expect(stdout.includes('only this version can verify')).toBe(isWarned)
-})

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -21,16 +21,17 @@ import { renderAuditPage } from './audit-page.ts'
 import { readDrills } from './drills.ts'
 import { extract } from './extract.ts'
 import { isPackedFrom, pack } from './pack.ts'
+import { locate, writeAuditPages } from './pages.ts'
 import type { Policy } from './policy.ts'
 import { findLeaks } from './sign.ts'
-import { isInvalid, isOtherVersion, listDifferentPages, type VerifiedRun } from './verify.ts'
+import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /** This file holds all that the audit report needs besides the runs. */
 const MANIFEST = 'audit.json'
 const Manifest = z.strictObject({
   format: Format,
+  /** The author's version of vault-drill. */
   code: Code,
-  hasSigners: z.boolean(),
   period: z.strictObject({ since: z.iso.date(), until: z.iso.date() }),
   /** Who has signed the archive: `Ada Lovelace <ada@example.com>`. */
   author: z.string(),
@@ -68,12 +69,18 @@ export async function writeArchive(file: string, full: Audit, signing: Signing):
         cpSync(join(run.folder, name), join(root, locate(run), name))
     }
   }
-  const inputs = { code: readCodeVersion(), hasSigners: signers !== undefined, period, author }
   const statuses = audit.rows.map(({ status }) => status)
-  writePages(
-    root,
-    renderFiles(audit, { format: FORMAT, ...inputs, policy, statuses, unreadable, invalid }),
-  )
+  const inputs = { code: readCodeVersion(), period, author, policy, statuses, unreadable, invalid }
+  const manifest: Manifest = { format: FORMAT, ...inputs }
+  writePages(root, {
+    [MANIFEST]: `${JSON.stringify(manifest)}\n`,
+    'README.md': readText(join(import.meta.dirname, 'archive-readme.md')),
+    'audit-report.html': renderAuditPage(audit, {
+      locate,
+      hasSigners: signers !== undefined,
+      author,
+    }),
+  })
   signList(root, 'operator', key)
   const problem = signers && checkSigner(root, 'operator', author, signers)
   if (problem) throw new WrongInput(`the auditor could not verify the archive: ${problem}`)
@@ -106,16 +113,8 @@ function dropUnneededRuns(audit: Audit): Audit {
   return summarize(small) === summarize(audit) ? small : audit
 }
 
-/** The pages of an unsigned run are not compared with its records, so an archive has only its raw files. */
+/** Nobody has signed the other files of an unsigned run, and the audit does not need them. */
 const RAW_FILE = /\.(jsonl?|jsonl\.gz|log)$/
-
-const locate = ({ folder }: VerifiedRun['run']): string => `runs/${basename(folder)}`
-
-const renderFiles = (audit: Audit, manifest: Manifest) => ({
-  [MANIFEST]: `${JSON.stringify(manifest)}\n`,
-  'README.md': readText(join(import.meta.dirname, 'archive-readme.md')),
-  'audit-report.html': renderAuditPage(audit, { locate, ...manifest }),
-})
 
 /** Whether a path is an archive, packed or unpacked, rather than a run. */
 export const isArchive = (path: string): boolean =>
@@ -123,9 +122,10 @@ export const isArchive = (path: string): boolean =>
 
 /**
  * Verifies the signature of an archive and each of its runs, and derives its report again.
+ * The pages in the archive are never read.
  * @param signers the path of the auditor's own list of allowed signers
  * @returns the reasons why the archive cannot be trusted; or else the derived audit, the author,
- *   the rows to which the author's version gave another status, and the pages that it worded otherwise
+ *   the rows to which the author's version gave another status, and the path of the new report
  * @throws {WrongInput} if the archive is malformed
  */
 export async function verifyArchive(path: string, kinds: readonly RunKind[], signers: string) {
@@ -136,7 +136,7 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
   if (changes.length > 0) return { problems: changes }
   if (root !== path && !(await isPackedFrom(root, path))) return { problems: [PACKED_AGAIN] }
   const manifest = readJson(join(root, MANIFEST), Manifest)
-  const { author, code, statuses } = manifest
+  const { author, statuses } = manifest
   const wrongSigner = checkSigner(root, 'operator', author, signers)
   if (wrongSigner) return { problems: [`the archive: ${wrongSigner}`] }
   const { drills, unreadable } = await readDrills(join(root, 'runs'), kinds, { signers })
@@ -145,27 +145,26 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
     ...drills.filter(isInvalid).map(({ run }) => `${locate(run)}: ${run.problems[0]?.text}`),
   ]
   if (broken.length > 0) return { problems: broken }
-  const { audit, files } = deriveReport(drills, manifest)
-  const different = listDifferentPages(root, files)
-  if (different.length > 0 && !isOtherVersion(code))
-    return { problems: different.map((name) => `${name} differs from what its runs give`) }
+  const { audit, page } = await deriveReport(root, drills, manifest)
   const revised = audit.rows.flatMap(({ title, status }, i) =>
     status === statuses[i]
       ? []
       : `“${title}” was signed as ${statuses[i]}, and this version derives ${status}`,
   )
-  return { audit, author, revised, notCompared: different }
+  return { audit, author, revised, page }
 }
 
 const PACKED_AGAIN =
   'the archive was packed again, so another program may unpack other files. Unpack it, and verify that folder'
 
-function deriveReport(drills: readonly VerifiedRun[], manifest: Manifest) {
+async function deriveReport(root: string, drills: readonly VerifiedRun[], manifest: Manifest) {
+  const { policy, period, unreadable, invalid, author } = manifest
   try {
-    const { policy, period, unreadable, invalid } = manifest
     const audit = buildAudit(drills, policy, period, unreadable, invalid)
-    return { audit, files: renderFiles(audit, manifest) }
+    return { audit, page: await writeAuditPages(root, audit, author) }
   } catch (cause) {
+    // A system error, such as a full disk, says nothing about the archive.
+    if (cause instanceof WrongInput || (cause as NodeJS.ErrnoException).syscall) throw cause
     throw new WrongInput(`${MANIFEST} has requirements that this version does not write`, { cause })
   }
 }

@@ -41,20 +41,20 @@ type Options = {
   readonly locate: (run: Run) => string
   /** Whether the runs were verified with a list of allowed signers. */
   readonly hasSigners: boolean
-  /** The version of vault-drill that writes the page. */
-  readonly code?: Run['file']['code']
   /** Who signs the archive of this report. */
   readonly author?: string
+  /** Whether `evidence verify` writes the page, after it has verified that archive. */
+  readonly isVerified?: boolean
 }
 
 type Link = (drill: VerifiedRun) => Html
 
 /** Renders the audit report. Its first page stands alone, and the others support it. */
 export function renderAuditPage(audit: Audit, options: Options): string {
-  const { locate, hasSigners, code, author } = options
+  const { locate, hasSigners, author, isVerified } = options
   const { rows, runs, findings, period, policy } = audit
   const { title, sentence } = summarizeAudit(audit)
-  const { commit, isChanged } = code ?? readCodeVersion()
+  const { commit, isChanged } = readCodeVersion()
   const when = `${formatDay(period.since)} to ${formatDay(period.until)}`
   const link: Link = (drill) => {
     const day = formatDay(getDay(drill))
@@ -97,7 +97,7 @@ export function renderAuditPage(audit: Audit, options: Options): string {
     rows.map((row) => tabulateRow(row, link)),
   )}</div>
 <div class="trends">${rows.slice(0, 2).map((row) => renderTrend(row, period))}</div>
-${renderSignOff(author)}
+${renderSignOff(author && isVerified ? describePerson(author, true) : author)}
 ${renderPart('Requirements that no drill tests', ['Requirement', 'Source', 'Reason'], policy.untested)}
 ${renderPart(
   'Findings',
@@ -117,8 +117,14 @@ ${describeUnlisted(
 )}
 ${cited.length > 0 && html`<h2>What was tested and assumed</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
 <h2>Limitations</h2>${renderHtml(listLimitations(signed.map(({ run }) => run)))}
-<footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. ${author ? 'It is one of the signed files of its archive.' : 'The report itself is not signed.'}</footer>`
+<footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. ${describeSource(options)}</footer>`
   return renderPage(`Audit report, ${when}`, HEAD, body)
+}
+
+function describeSource({ author, isVerified }: Options): string {
+  if (isVerified) return '"evidence verify" has derived it from the verified files of an archive.'
+  if (author === undefined) return 'The report itself is not signed.'
+  return `It is the author's copy in a signed archive. "evidence verify" writes a verified one.`
 }
 
 /** The author's SSH signature covers the archive. The lines are for signatures on paper. */

@@ -19,7 +19,8 @@ import type { RunRecord } from '../verdict/record/read-record.ts'
 import { buildAudit, countPasses, type Row } from './audit.ts'
 import { readPolicy } from './policy.ts'
 import { readReview } from './review.ts'
-import { renderPages, type VerifiedRun, verifyRun } from './verify.ts'
+import { renderPages } from './sign.ts'
+import { type VerifiedRun, verifyRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'audit-'))
 afterAll(() => rmSync(home, { recursive: true }))

@@ -14,11 +14,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { NO_CLIENTS } from '../../tests/records/no-clients.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
-import { HEADER, writeRun } from '../../tests/support/write-run.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { resolvePlan } from '../drill/plan/resolve-plan.ts'
 import { scenario } from '../drill/scenario/scenario.ts'
-import { readCodeVersion } from '../lib/code-version.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import { mergeRuns, type RunFile, readRunFile } from '../verdict/record/run-file.ts'
@@ -110,8 +109,8 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
 }
 
 async function verify(folder: string, list: string) {
-  const { run, notCompared } = await verifyRun(folder, KINDS, { signers: list })
-  return { problems: run.problems.map(({ text }) => text), notCompared }
+  const { run } = await verifyRun(folder, KINDS, { signers: list })
+  return { problems: run.problems.map(({ text }) => text) }
 }
 
 let copies = 0
@@ -134,14 +133,14 @@ const editRun = (folder: string, change: (run: RunFile) => Partial<RunFile>): vo
 }
 
 test('accepts a run as it was signed', async () => {
-  expect(await verify(original, signers)).toEqual({ problems: [], notCompared: [] })
+  expect(await verify(original, signers)).toEqual({ problems: [] })
 })
 
 test('accepts a run that was opened and copied on macOS', async () => {
   const copy = copyOf(original)
   writeFileSync(join(copy, '.DS_Store'), '\0\0\0\x01Bud1 sizes of windows')
   writeFileSync(join(copy, 'key-rotated/._plan.json'), '\0\x05\x16\x07\0\x02\0\0Mac OS X')
-  expect(await verify(copy, signers)).toEqual({ problems: [], notCompared: [] })
+  expect(await verify(copy, signers)).toEqual({ problems: [] })
   writeFileSync(join(copy, '._notes.html'), '<script>1</script>')
   expect((await verify(copy, signers)).problems).toEqual(['._notes.html was added'])
 })
@@ -154,7 +153,7 @@ test('accepts a run that was merged from shards', async () => {
   edit(joined, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
   await signRun(joined, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(joined, KINDS, { key: keyOf('grace'), role: 'approver' })
-  expect(await verify(joined, signers)).toEqual({ problems: [], notCompared: [] })
+  expect(await verify(joined, signers)).toEqual({ problems: [] })
   edit(joined, '2-key-rotated/events.jsonl', 'the state of the key', 'the state of a key')
   const { problems } = await verify(joined, signers)
   expect(problems.join()).toContain('2-key-rotated/events.jsonl')
@@ -296,7 +295,7 @@ describe('the list of signers', () => {
   const list = join(home, 'other_signers')
   function verifyWith(text: string) {
     writeFileSync(list, text)
-    return callDrill(['evidence', 'verify', original, '--signers', list])
+    return callDrill(['evidence', 'verify', original, '--signers', list], { TMPDIR: home })
   }
 
   test.for<[what: string, text: () => string, line: number]>([
@@ -505,21 +504,6 @@ describe('finds what was forged before the signature:', () => {
       '{"name":"key-rotated","folder":"key-rotated","result":"passed"',
     ],
     [
-      'a result in a page',
-      (folder) => edit(folder, 'report.html', 'Failed', 'Passed'),
-      'report.html does not match the records of the run',
-    ],
-    [
-      'a signer in the report',
-      (folder) => edit(folder, 'report.html', '(not verified)', '(verified)'),
-      'report.html does not match the records of the run',
-    ],
-    [
-      'a review that the report does not show',
-      (folder) => edit(folder, 'review.md', 'Reported to:', 'Reported to: the board'),
-      'report.html does not match the records of the run',
-    ],
-    [
       'a scenario without its entry',
       (folder) => editRun(folder, ({ scenarios }) => ({ scenarios: scenarios.slice(0, 1) })),
       'run.json says scenarios: ',
@@ -560,45 +544,78 @@ describe('finds what was forged before the signature:', () => {
   })
 })
 
+/** Reads the page that a command has named in its last line. */
+function readNamedPage(stdout: string): string {
+  const [, path = ''] = /^report (.*)\n$/m.exec(stdout) ?? []
+  expect(path).toMatch(`${home}/vault-drill-report-`)
+  return readFileSync(path, 'utf8').replaceAll('&#64;', '@')
+}
+
+const forge = (folder: string) => writeFileSync(join(folder, 'report.html'), 'All is well')
+
+describe('"evidence verify" of a run', () => {
+  const call = (folder: string, TMPDIR = home) =>
+    callDrill(['evidence', 'verify', folder, '--signers', signers], { TMPDIR })
+
+  test('writes a new report from the records, which links to no file of the signer', async () => {
+    const folder = copyOf(original)
+    forge(folder)
+    writeFileSync(join(folder, 'key-rotated/read-me-first.html'), '<script>1</script>')
+    edit(folder, 'review.md', 'Reported to:', 'Reported to: the board')
+    signList(folder, 'operator', keyOf('ada'))
+    signList(folder, 'approver', keyOf('grace'))
+    const [first, second] = [await call(folder), await call(folder)]
+    expect([first.status, findChanges(folder)]).toEqual([0, []])
+    expect(second.stdout).not.toBe(first.stdout)
+    const page = readNamedPage(first.stdout)
+    expect(page).toMatch(/<title>Failed.*grace@example.com \(verified\).*the board/s)
+    expect(page.match(/<a href="[^#][^"]*/g)).toBeNull()
+  })
+
+  test('names no report of a run that was changed', async () => {
+    const folder = copyOf(original)
+    forge(folder)
+    expect(await call(folder)).toMatchObject({ status: 1, stdout: '✗ report.html was changed\n' })
+  })
+
+  test('writes nothing into the run', async () => {
+    const folder = copyOf(original)
+    const { status, stderr } = await call(folder, folder)
+    expect([status, stderr]).toEqual([64, expect.stringContaining('set TMPDIR to another folder')])
+    expect(findChanges(folder)).toEqual([])
+  })
+})
+
 describe('"report --open" of a signed run', () => {
   const open = (folder: string) => {
     const programs = mkdtempSync(`${home}/`)
     for (const name of ['open', 'xdg-open']) symlinkSync('/usr/bin/true', join(programs, name))
-    return callDrill(['report', folder, '--open'], { PATH: `${programs}:${process.env.PATH}` })
+    const env = { PATH: `${programs}:${process.env.PATH}`, TMPDIR: home }
+    return callDrill(['report', folder, '--open'], env)
   }
   const awaitApprover = (folder: string) => rmSync(join(folder, 'SHA256SUMS.approver.sig'))
-  const forge = (folder: string) => edit(folder, 'report.html', 'Failed', 'Passed')
   const signAgain = (folder: string) => signList(folder, 'operator', keyOf('ada'))
-  const nameOtherWriter = (folder: string) =>
-    edit(folder, 'pages.json', readCodeVersion().commit, HEADER.code.commit)
 
   test.for([
     ['with both signatures', [], 'The signers are not verified'],
     ['for the approver', [awaitApprover], 'has not signed as approver'],
-  ] as const)('opens the report %s, and changes no file', async ([, acts, says]) => {
+    ['in place of a forged one', [awaitApprover, forge, signAgain], 'has not signed as approver'],
+  ] as const)('opens a new report %s, and changes no file', async ([, acts, says]) => {
     const folder = copyOf(original)
     for (const act of acts) act(folder)
     const { stdout, stderr } = await open(folder)
-    expect(stdout).toContain(`report ${folder}/report.html`)
+    expect(readNamedPage(stdout)).toMatch(/<title>Failed.*Grace Hopper.{0,80}not verified/s)
     expect(stderr).toContain(says)
     expect(findChanges(folder)).toEqual([])
   })
 
-  test.for([
-    ['was changed', [forge], 'report.html was changed'],
-    ['was forged and signed', [awaitApprover, forge, signAgain], 'report.html does not match'],
-    [
-      'claims another writer',
-      [awaitApprover, forge, nameOtherWriter, signAgain],
-      'report.html differs: another version wrote it',
-    ],
-  ] as const)('refuses a report that %s', async ([, acts, says]) => {
+  test('refuses a run that was changed', async () => {
     const folder = copyOf(original)
-    for (const act of acts) act(folder)
+    forge(folder)
     expect(await open(folder)).toEqual({
       status: 64,
       stdout: '',
-      stderr: expect.stringContaining(says),
+      stderr: expect.stringContaining('report.html was changed'),
     })
   })
 })
@@ -647,16 +664,13 @@ describe('does not sign when one field was changed in', () => {
   })
 })
 
-test('accepts a verdict to which another version has added a caveat, and says so', async () => {
+test('accepts a verdict to which another version has added a caveat', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
   edit(folder, 'key-rotated/verdict.json', '"caveats": [', '"caveats": [{ "code": "newer" },')
   await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(folder, KINDS, { key: keyOf('grace'), role: 'approver' })
-  expect(await verify(folder, signers)).toEqual({
-    problems: [],
-    notCompared: ['part of key-rotated/verdict.json'],
-  })
+  expect(await verify(folder, signers)).toEqual({ problems: [] })
 })
 
 test('a forged pass of another version is reported, and does not count', async () => {
@@ -667,19 +681,6 @@ test('a forged pass of another version is reported, and does not count', async (
   const { run, revisions } = await verifyRun(folder, KINDS)
   expect(run.file.exitCode).toBe(1)
   expect(revisions[0]).toMatchObject({ stored: 'passed', derived: 'failed', isOtherResult: true })
-})
-
-test('a forged page stays invalid when pages.json names another version', async () => {
-  const folder = copyOf(original)
-  const { commit } = readCodeVersion()
-  edit(folder, 'pages.json', commit, '0ddba11')
-  edit(folder, 'report.html', 'Failed', 'Passed')
-  signList(folder, 'operator', keyOf('ada'))
-  signList(folder, 'approver', keyOf('grace'))
-  expect(await verify(folder, signers)).toEqual({
-    problems: [expect.stringContaining('report.html does not match')],
-    notCompared: [],
-  })
 })
 
 test('a name is verified only by the key of its address', async () => {
@@ -704,8 +705,10 @@ test('a name is verified only by the key of its address', async () => {
     ])
     return readFileSync(out, 'utf8').replaceAll('&#64;', '@')
   }
-  const { stdout } = await callDrill(['evidence', 'verify', folder, '--signers', signers])
-  for (const output of [stdout, await audit('--signers', signers)]) {
+  const { stdout } = await callDrill(['evidence', 'verify', folder, '--signers', signers], {
+    TMPDIR: home,
+  })
+  for (const output of [stdout, readNamedPage(stdout), await audit('--signers', signers)]) {
     expect(output).toContain('linus@example.com (verified)')
     expect(output).not.toContain('Grace Hopper')
   }

@@ -2,20 +2,17 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { callDrill } from '../../tests/support/call-drill.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../tests/support/kept-run.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { readCodeVersion } from '../lib/code-version.ts'
-import { writePages } from '../report/report.ts'
 import { signList } from '../verdict/record/signature.ts'
 import { toStoredVerdict } from '../verdict/record/verdict.ts'
-import { prepareEvidence, signRun } from './sign.ts'
-import { renderPages, verifyRun } from './verify.ts'
+import { signRun } from './sign.ts'
+import { verifyRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'installations-'))
 const key = join(home, 'key')
@@ -44,27 +41,23 @@ function signEdited(files: readonly string[], from: string, to: string): string 
   return copy
 }
 
-/** Returns a run that another commit has made and signed. */
+/** Returns a run that another commit has made. */
 async function signAsOtherVersion(): Promise<string> {
   const record = startedAt('2026-01-18T02:00:00.000Z', readKeptRun('full-restore'))
   const folder = writeRun(mkdtempSync(join(home, 'other-')), [record])
-  await prepareEvidence(folder, [DRILL], 'Ada <ada@example.com>')
-  const { run } = await verifyRun(folder, [DRILL])
-  writePages(folder, await renderPages(run, run.file.code))
-  signList(folder, 'operator', key)
+  await signRun(folder, [DRILL], { key, role: 'operator', name: 'Ada <ada@example.com>' })
   return folder
 }
 
-test('code with other wording accepts a record, and names the pages that it cannot verify', async () => {
+test('code with other wording accepts a record', async () => {
   const judge = (record: DrillRecord) => {
     const verdict = DRILL.judge(record)
     const objectives = verdict.objectives.map((each) => ({ ...each, label: 'a', measured: 'b' }))
     return { ...verdict, objectives, because: 'Reworded.' }
   }
   const copy = await signAsOtherVersion()
-  const { run, notCompared } = await verifyRun(copy, [{ ...DRILL, judge }])
+  const { run } = await verifyRun(copy, [{ ...DRILL, judge }])
   expect(run).toMatchObject({ problems: [], scenarios: [{ verdict: { because: 'Reworded.' } }] })
-  expect(notCompared).toEqual(['report.html', 'report.md', 'junit.xml'])
 })
 
 test.each([
@@ -87,43 +80,12 @@ test.each([
   },
 )
 
-test('the approver is warned of a page that claims another writer, and was not verified', async () => {
-  const copy = await signAsOtherVersion()
-  // The page names no approver, so it differs from the records now.
-  writeFileSync(join(copy, 'review.md'), '- Operator: ada@example.com\n- Approver: bo@example.com')
-  signList(copy, 'operator', key)
-  const second = join(home, 'second-key')
-  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', second])
-  const { stdout } = await callDrill([
-    'evidence',
-    'sign',
-    copy,
-    '--key',
-    second,
-    '--as',
-    'approver',
-  ])
-  expect(stdout).toContain('signed as approver')
-  expect(stdout).toContain('? report.html is not verified')
-}, 60_000)
-
 test.each([
   ['result', 'full-restore/verdict.json', '"met"', '"missed"'],
   ['number', 'full-restore/verdict.json', '"writesLost": 180', '"writesLost": 0'],
   ['caveat', 'full-restore/verdict.json', 'rpo-assumed', 'actions-not-seen'],
-  ['sentence', 'report.html', 'The RPO assumes', 'The RPO proves'],
 ])('an edited %s is detected, even under a valid signature', async (_, file, from, to) => {
   const { run } = await verifyRun(signEdited([file], from, to), [DRILL])
-  expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
-})
-
-test('caveats cannot be hidden in the report by compression', async () => {
-  const file = 'report.html'
-  const page = readFileSync(join(signed, file), 'utf8')
-  // The compressed text becomes part of a class name, which a browser does not show.
-  const [caveats] = /caveats"><h3>.*?<section class="part/s.exec(page) as RegExpExecArray
-  const forged = signEdited([file], caveats, gzipSync(caveats).toString('base64'))
-  const { run } = await verifyRun(forged, [DRILL])
   expect(run.problems).toEqual([{ kind: 'invalid', text: expect.stringContaining(file) }])
 })
 

@@ -4,18 +4,29 @@ import { products } from '../cluster/vault/products.ts'
 import { groupByKind, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import type { Section } from '../report/section.ts'
-import { describePerson, roles, signatureFile } from '../verdict/record/signature.ts'
+import {
+  describePerson,
+  hashChecksumFile,
+  roles,
+  signatureFile,
+} from '../verdict/record/signature.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
 import { LABELS, type Review } from './review.ts'
 
 /**
- * Lists the sections that the report of a run gets when it is signed. The report is one of the signed
- * files, so they depend only on the record and the review, and never on a signature.
+ * Lists the sections that the report of a signed run gets.
+ * @param isVerified the signers were verified. The report that is itself signed cannot know that.
  */
-export function listReviewSections(run: Run, review: Review): readonly Section[] {
+export function listReviewSections(
+  run: Run,
+  review: Review,
+  isVerified = false,
+): readonly Section[] {
   const signers = roles.map((role) => [
     LABELS[role],
-    ...(review[role] ? [describePerson(review[role]), signatureFile(role)] : ['none', '']),
+    ...(review[role]
+      ? [describePerson(review[role], isVerified), signatureFile(role)]
+      : ['none', '']),
   ])
   const facts = [
     ['Tested', [...new Set(run.scenarios.map(describeOrigin))].join('; ')],
@@ -24,12 +35,7 @@ export function listReviewSections(run: Run, review: Review): readonly Section[]
   ]
   return [
     { title: 'Signatures', style: 'facts', rows: signers },
-    {
-      paragraphs: [
-        "The report is written before it is signed, so it cannot know whether a signature exists or is valid. To see who has signed, and that no file has changed, run this in the run's folder, with your own list of signers:",
-      ],
-      code: 'vault-drill evidence verify . --signers PATH/allowed_signers',
-    },
+    isVerified ? describeVerification(run) : HOW_TO_VERIFY,
     { title: 'Scope', style: 'facts', rows: facts.filter(([, value]) => value !== '') },
     {
       title: 'Corrective actions',
@@ -38,6 +44,19 @@ export function listReviewSections(run: Run, review: Review): readonly Section[]
     },
     { title: 'Limitations', items: listLimitations([run]).flatMap(({ items = [] }) => items) },
   ]
+}
+
+const describeVerification = ({ folder }: Run): Section => ({
+  paragraphs: [
+    `"vault-drill evidence verify" has checked the signatures, and has written this report from the raw files. The hash of SHA256SUMS is ${hashChecksumFile(folder)}.`,
+  ],
+})
+
+const HOW_TO_VERIFY: Section = {
+  paragraphs: [
+    "This report does not show whether a signature exists or is valid. To see who has signed, and to get a report from the verified files, run this in the run's folder, with your own list of signers:",
+  ],
+  code: 'vault-drill evidence verify . --signers PATH/allowed_signers',
 }
 
 /** The overview also has the times of failovers, which an auditor must not take for the RTO. */

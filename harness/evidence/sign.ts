@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Run } from '../report/read-run.ts'
-import { writePages } from '../report/report.ts'
+import { renderReports, writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
 import {
@@ -15,13 +15,8 @@ import {
 import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
-import {
-  describeRevision,
-  findWrongSigners,
-  renderPages,
-  type VerifiedRun,
-  verifyRun,
-} from './verify.ts'
+import { listReviewSections } from './review-sections.ts'
+import { describeRevision, findWrongSigners, type VerifiedRun, verifyRun } from './verify.ts'
 
 /**
  * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective
@@ -89,17 +84,15 @@ type Signer = {
 }
 
 /**
- * Signs a run. Returns it with the SHA-256 of its list of files, its review, and unverified files.
+ * Signs a run. Returns the SHA-256 of its list of files, its review, and its revisions.
  * @throws {WrongInput} with all reasons why the run cannot be signed
  */
 export async function signRun(
   folder: string,
   kinds: readonly RunKind[],
   { key, role, name }: Signer,
-): Promise<
-  { readonly hash: string } & Pick<VerifiedRun, 'run' | 'review' | 'notCompared' | 'revisions'>
-> {
-  const { run, notCompared, revisions } =
+): Promise<{ readonly hash: string } & Pick<VerifiedRun, 'review' | 'revisions'>> {
+  const { run, revisions } =
     role === 'operator'
       ? await prepareEvidence(folder, kinds, name)
       : await prepareApproval(folder, kinds)
@@ -119,8 +112,12 @@ export async function signRun(
   }
   refuse(folder, problems)
   if (role === 'operator') writePages(folder, await renderPages(run))
-  return { hash: signList(folder, role, key), run, review, notCompared, revisions }
+  return { hash: signList(folder, role, key), review, revisions }
 }
+
+/** Renders the reports that are signed with a run, keyed by file name. */
+export const renderPages = (run: Run) =>
+  renderReports(run, { review: listReviewSections(run, readReview(run)) })
 
 /** Lists files with secrets: those that the run reported, and any that match a token pattern. */
 export const findLeaks = async ({

@@ -396,12 +396,6 @@ describe('beside a good drill, the audit report and the status', () => {
       'two was recorded as passed',
     ],
     [
-      'a page that an allowed signer has forged',
-      async (reports) =>
-        signList(edit(await sign(other(reports)), 'report.md', 'Passed', 'Great'), 'operator', key),
-      'report.md does not match the records of the run',
-    ],
-    [
       'an unsigned forged pass',
       (reports) => forgePass(other(reports, { holds: false }), 'two'),
       'two was recorded as passed',

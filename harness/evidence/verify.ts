@@ -1,19 +1,14 @@
-import { hash } from 'node:crypto'
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { buildRun, listAdmittedProblems, type Run, type RunProblem } from '../report/read-run.ts'
-import { renderReports } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
 import { formatShare } from '../verdict/judge/judgement.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
-import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
 import { hashPlan } from '../verdict/record/record.ts'
 import {
@@ -28,8 +23,6 @@ import {
   readAttempts,
   readRunFile,
 } from '../verdict/record/run-file.ts'
-import { Code } from '../verdict/record/run-header.ts'
-import { unpackInline } from '../verdict/record/secrets.ts'
 import { findDisagreements } from '../verdict/record/shards.ts'
 import {
   checkSigner,
@@ -46,7 +39,6 @@ import {
   type Verdict,
 } from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
-import { listReviewSections } from './review-sections.ts'
 
 /** A run, or a snapshot test, after `verifyRun`. */
 export type VerifiedRun = {
@@ -54,12 +46,8 @@ export type VerifiedRun = {
   readonly run: Run
   readonly review: Review
   readonly isSigned: boolean
-  /** Files that differ from what this version derives, perhaps because another version wrote them. */
-  readonly notCompared: readonly string[]
   /** Where this version judges the raw files otherwise than the version that made the run. */
   readonly revisions: readonly Revision[]
-  /** The run is signed, and its reports are those that this version derives from its raw files. */
-  readonly hasVerifiedReports: boolean
   /** One key per scenario result, used to detect duplicate runs and shards that were merged. */
   readonly contents: ReadonlySet<string>
 }
@@ -83,8 +71,9 @@ export const describeRevision = ({ subject, stored, derived }: Revision): string
  * - Each verdict is derived again from the raw files, and `run.json` from the verdicts. A verdict of
  *   another version may differ. That is a revision and no problem, and the derived verdict counts.
  * - The run has ended, and has all its shards and scenarios. Its shards fit together.
- * - If the run is signed, no file was changed, operator and approver have signed, and the pages
- *   match the raw files.
+ * - If the run is signed, no file was changed, and operator and approver have signed.
+ *
+ * The stored reports are never read, so show only those of `pages.ts` as verified.
  *
  * @param options `signers` is the path of a list of allowed signers. Without it, any key counts.
  * @throws {WrongInput} when the folder is not a run, or a file is malformed.
@@ -102,18 +91,10 @@ export async function verifyRun(
   const run = deriveRun(folder, stored, dropUndueAttempts(judged))
   const review = readReview(run)
   // Stop at the first check that finds problems: later checks would only repeat them.
-  let problems = changes.map(invalid)
+  let problems: readonly RunProblem[] = changes.map(invalid)
   if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
   if (problems.length === 0) problems = findOmissions(run.file, attempts)
-  const notCompared = judged.flatMap((each) => each.notCompared ?? [])
-  let hasVerifiedReports = false
-  if (problems.length === 0 && isSigned(folder)) {
-    const pages = await comparePages(run)
-    notCompared.push(...pages.notCompared)
-    problems = [...pages.problems.map(invalid), ...checkSignatures(run, review, signers)]
-    hasVerifiedReports =
-      notCompared.length === 0 && problems.every(({ kind }) => kind !== 'invalid')
-  }
+  if (problems.length === 0 && isSigned(folder)) problems = checkSignatures(run, review, signers)
   const contents = new Set(
     judged.flatMap((each) => {
       const { started, result } = each.outcome ?? {}
@@ -125,9 +106,7 @@ export async function verifyRun(
     run: { ...run, problems },
     review,
     isSigned: isSigned(folder),
-    notCompared,
     revisions: judged.flatMap((each) => each.revisions ?? []),
-    hasVerifiedReports,
     contents,
   }
 }
@@ -154,7 +133,6 @@ function readStored(folder: string, kinds: readonly RunKind[], changes: readonly
 type Judged = Omit<Attempt<RunKind>, 'outcome'> & {
   readonly outcome?: Verdict
   readonly problem?: string
-  readonly notCompared?: string
   readonly revisions?: readonly Revision[]
 }
 
@@ -175,8 +153,7 @@ async function judgeAgain(runFolder: string, attempt: Attempt<RunKind>): Promise
     if (isDeepStrictEqual(toStoredVerdict(verdict), stored)) return judged
     // A judge that throws has corrected nothing, and must not make a stored failure disappear.
     if (isOtherVersion(plan.run.code) && (isUnjudged(stored) || !isUnjudged(verdict))) {
-      const revisions = listRevisions(folder, stored, verdict)
-      return { ...judged, revisions, notCompared: `part of ${folder}/verdict.json` }
+      return { ...judged, revisions: listRevisions(folder, stored, verdict) }
     }
     const gives = `its files give "${verdict.result}: ${verdict.because}"`
     return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}` }
@@ -313,58 +290,10 @@ function checkSignatures(run: Run, review: Review, signers?: string): readonly R
   })
 }
 
-/** Records which version of vault-drill wrote the pages, since wording differs between versions. */
-const WRITER = 'pages.json'
-const Writer = z.strictObject({ format: Format, code: Code })
+/** Caches the commit of this installation, because calling Git is slow. */
+let ownCommit: string | undefined
 
-/** Caches this version of vault-drill, because calling Git is slow. */
-let ownCode: RunFile['code'] | undefined
-
-function getOwnCode(): RunFile['code'] {
-  ownCode ??= readCodeVersion()
-  return ownCode
+function isOtherVersion({ commit }: RunFile['code']): boolean {
+  ownCommit ??= readCodeVersion().commit
+  return commit !== ownCommit
 }
-
-/** Renders the pages that are signed with a run, keyed by file name. */
-export const renderPages = async (run: Run, code = getOwnCode()) => ({
-  [WRITER]: `${JSON.stringify({ format: FORMAT, code })}\n`,
-  ...(await renderReports(run, { review: listReviewSections(run, readReview(run)) })),
-})
-
-/**
- * Renders all pages again, and compares them with the stored pages. The signer can edit
- * `pages.json`, so it excuses a difference only if the raw files name the same other version.
- */
-async function comparePages(run: Run) {
-  const path = (name: string) => join(run.folder, name)
-  const code = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer).code : getOwnCode()
-  const different = listDifferentPages(run.folder, await renderPages(run, code))
-  const missing = different.filter((name) => !existsSync(path(name)))
-  if (missing.length > 0) {
-    return { problems: missing.map((name) => `the run has no ${name}`), notCompared: [] }
-  }
-  const isOther = isOtherVersion(code)
-  const mayDifferInWording = isOther && code.commit === run.file.code.commit
-  if (mayDifferInWording) return { problems: [], notCompared: different }
-  const hint = isOther ? `; if commit ${code.commit} wrote it, verify with that commit` : ''
-  const problems = different.map((name) => `${name} does not match the records of the run${hint}`)
-  return { problems, notCompared: [] }
-}
-
-/** Whether a commit is not the one of this installation. */
-export const isOtherVersion = ({ commit }: RunFile['code']): boolean =>
-  commit !== getOwnCode().commit
-
-/** Lists the pages that are missing in a folder, or have another text there. */
-export const listDifferentPages = (folder: string, pages: Readonly<Record<string, string>>) =>
-  Object.entries(pages).flatMap(([name, page]) => {
-    const path = join(folder, name)
-    return existsSync(path) && normalizePage(readText(path)) === normalizePage(page) ? [] : name
-  })
-
-/**
- * Replaces embedded logs by their hash, because compression differs between installations. Inlining
- * their text would let a forged log imitate markup.
- */
-const normalizePage = (page: string): string =>
-  page.replaceAll(/(?<=class="packed">)[^<]*/g, (logs) => hash('sha256', unpackInline(logs)))

@@ -10,7 +10,6 @@ import { KINDS } from '../../harness/cli/kinds.ts'
 import { readPackageVersion } from '../../harness/cli/package-version.ts'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
 import { signRun } from '../../harness/evidence/sign.ts'
-import { readCodeVersion } from '../../harness/lib/code-version.ts'
 import { shellQuote } from '../../harness/lib/quoted.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import { CHECKOUT } from '../support/checkout.ts'
@@ -21,14 +20,9 @@ const SIGNED = join(CHECKOUT, 'fixtures/signed')
 
 const [folder] = process.argv.slice(2)
 if (!folder) throw new Error('usage: node tests/records/keep-signed.ts reports/RUN')
-const { file, scenarios } = await readRun(folder, KINDS)
+const { scenarios } = await readRun(folder, KINDS)
 const [scenario] = scenarios
 if (scenario === undefined) throw new Error(`${folder} has no result. Name a finished run`)
-// A later version accepts other wording in the pages only if the run's own commit has written them.
-const { commit } = file.code
-if (commit === 'unknown' || commit !== readCodeVersion().commit) {
-  throw new Error(`${folder} was made by the commit ${commit}. Repeat the run with this commit`)
-}
 const archive = join(SIGNED, readPackageVersion(), `${scenario.kind.name}.tar.gz`)
 if (existsSync(archive))
   throw new Error(`${archive} exists. Delete it only if its version is not published`)

@@ -94,7 +94,7 @@ async function* readUnpacked(path: string): AsyncGenerator<string> {
 }
 
 /** Decompresses the gzip data that a text has in base64, such as the logs in `report.html`. */
-export function unpackInline(text: string): string {
+function unpackInline(text: string): string {
   let maxOutputLength = MAX_TEXT_BYTES
   return text.replace(/\bH4sI[\w+/]+=*/g, (packed) => {
     try {
