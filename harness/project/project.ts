@@ -14,6 +14,7 @@ import {
 import { listProjectApplications } from './applications.ts'
 import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'
+import { requireOwnProject } from './ownership.ts'
 import { ProjectFile, SANDBOXES } from './schema.ts'
 import { resolveSitePaths } from './site-paths.ts'
 import { type KeyPath, readText, readYamlFile, type YamlKeys } from './yaml-file.ts'
@@ -60,12 +61,14 @@ export const isExample = ({ file }: Project): boolean =>
  * Reads the project: the named file, or else `vault-drill.yaml` in the working directory or the nearest
  * one above it. Without any, the defaults apply.
  * @param named a project file, or its folder
- * @throws {WrongInput} with file, line, key and reason
+ * @throws {WrongInput} with file, line, key and reason, or if the search finds another user's file
  */
 export function loadProject(named?: string): Project {
   if (named === undefined) {
     const found = listProjectCandidates(resolve('.')).find(existsSync)
-    return found === undefined ? DEFAULT_PROJECT : readProject(fromHere(found))
+    if (found === undefined) return DEFAULT_PROJECT
+    requireOwnProject(found)
+    return readProject(fromHere(found))
   }
   const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
   const file = isFolder ? join(named, PROJECT_FILE) : named

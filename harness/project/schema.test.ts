@@ -30,7 +30,7 @@ const INTRODUCTION = `# The project file
 
 <!-- Generated from harness/project/schema.ts. -->
 
-\`vault-drill.yaml\` describes your Vault and your objectives. \`vault-drill init\` writes one. Commands look for it in the working directory and its parents; \`--project FILE\` names another. Only \`objectives.rto\` and \`objectives.rpo\` are required.
+\`vault-drill.yaml\` describes your Vault and your objectives. \`vault-drill init\` writes one. Commands look for it in the working directory and its parents; \`--project FILE\` names another. A file in a parent folder is refused if [it belongs to another user](../SECURITY.md#what-we-promise). Only \`objectives.rto\` and \`objectives.rpo\` are required.
 
 \`\`\`yaml
 objectives:
