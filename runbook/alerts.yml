@@ -1,5 +1,7 @@
 # Alerts for HashiCorp Vault and OpenBao. Copy this file into your Prometheus.
 # They need the scrape jobs of prometheus.yml, the success metrics of the scheduled jobs, and jobs/canary.
+# They assume one cluster. If your Prometheus has several, add a label matcher to each metric, or one
+# healthy cluster silences the alerts of another.
 groups:
   - name: vault
     rules:

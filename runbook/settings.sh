@@ -27,9 +27,16 @@ scheme=${VAULT_NODE_SCHEME:-'{{scheme}}'}
 port=${VAULT_NODE_PORT:-'{{port}}'}
 cluster_port=${VAULT_CLUSTER_PORT:-'{{clusterPort}}'}
 
+# These names keep this cluster apart from your others. Review each one. A drill replaces those with a variable.
+cluster_name={{ publicAddress | split: '//' | last | split: ':' | first }}   # Backups and key shares are marked with it. Keep it when the address changes.
+secrets_prefix=${VAULT_SECRETS_PREFIX:-vault}   # Its secrets in Secrets Manager begin with this, such as vault-recovery-keys.
+#{% if systemd %}
+lb_backends=${VAULT_BALANCER_BACKENDS:-vault}   # Its backends in haproxy.cfg, separated by spaces.
+#{% endif %}
+
 # The project file does not have the following settings. Review each one.
 backup_schedule='{{schedule}}'
-gateway=http://pushgateway:9091   # The jobs report to this Pushgateway.
+gateway=http://pushgateway:9091   # The jobs report to this Pushgateway. No other cluster may use it.
 copies=/var/vault/backups         # This host keeps snapshots here.
 copies_kept=3                     # The backup job keeps this many local copies.
 audit=/var/vault/audit            # The nodes forward their audit logs to this folder.
@@ -63,8 +70,8 @@ namespace=${VAULT_NAMESPACE_K8S:-'{{product}}'}
 statefulset=${VAULT_RELEASE:-'{{product}}'}
 release=${VAULT_HELM_NAME:-'{{product}}'}
 chart=${VAULT_CHART:-'{{chart}}'}
-chart_version=                    # Set it from `helm list`. If empty, Helm installs the newest chart.
-values=${VAULT_VALUES:-~/vault-values.yaml}   # This file must have all values of the release.
+chart_version=                    # Set it from `helm list`. A release keeps its chart, but a lost one gets this version.
+values=${VAULT_VALUES:-~/vault-values.yaml}   # Helm resets each value of the release that this file lacks.
 #{% else %}
 
 restorers=                        # If set, backups are encrypted for this GPG recipient.

@@ -28,6 +28,8 @@ elif [[ ${2-} = secondary || -e $copies/failed-over ]]; then
 fi
 #{% endif %}
 
+# These would send a command to another server or namespace than VAULT_ADDR, or with another token.
+unset BAO_ADDR BAO_TOKEN {VAULT,BAO}_{NAMESPACE,AGENT_ADDR,PROXY_ADDR}
 AWS_REGION=$region AWS_DEFAULT_REGION=$region PGCONNECT_TIMEOUT=10
 VAULT_ADDR=$public_address VAULT_CLIENT_TIMEOUT=$((60 * slow))s
 if [[ $scheme$public_address = *https* ]]; then VAULT_CACERT=$ca_file; else unset VAULT_CACERT; fi

@@ -393,8 +393,16 @@ const ago = (days: number) =>
     .replaceAll(/[-:]|\..*/g, '')
     .replace('T', '-')
 
-const prune = (keys: readonly string[], uploaded = new Date()) =>
-  `aws() { if [ $1 = s3api ]; then printf '${uploaded.toISOString()}\\t%s\\n' ${keys.join(' ')}; else echo "delete $3"; fi; }
+/** S3 has these keys. The metadata names another cluster for `foreign`, and this cluster for the others. */
+const prune = (keys: readonly string[], uploaded = new Date(), foreign = 'none') =>
+  `aws() {
+    case $2:$6 in
+      list-objects-v2:*) printf '${uploaded.toISOString()}\\t%s\\n' ${keys.join(' ')} ;;
+      head-object:${foreign}) echo staging ;;
+      head-object:*) echo $cluster_name ;;
+      *) echo "delete $3" ;;
+    esac
+  }
   export -f aws; backup_prefix=raft/ ~/runbook/jobs/prune-backups`
 
 test('retention keeps a week, then the first of each day, and then of each month', async () => {
@@ -413,13 +421,105 @@ test('retention keeps a week, then the first of each day, and then of each month
   expect(printed.match(/raft\/.*/g)).toEqual(expired.map(toKey))
 })
 
+test('retention deletes no file that the job has not written, and keeps none in place of a backup', async () => {
+  const day = ago(30).slice(0, 8)
+  const others = [`${day}-000000.snap.sha256`, `${day}-006000.snap`, '1700000000.snap', '2020-keep']
+  const keys = [...others, `${day}-120000.snap`, `${day}-130000.snap`]
+  const printed = await type(prune(keys.map((name) => `raft/vault-snapshot-${name}`)))
+  expect(printed).toMatch(new RegExp(`^delete \\S+${day}-130000.snap\nexit 0`))
+})
+
+test.each(['120000', '130000'])(
+  'retention deletes nothing if the backup of %s belongs to another cluster',
+  async (time) => {
+    const toKey = (each: string) => `raft/vault-snapshot-${ago(30).slice(0, 8)}-${each}.snap`
+    const printed = await type(prune(['120000', '130000'].map(toKey), new Date(), toKey(time)))
+    expect(printed).toMatch(/^STOP: .* another cluster.*\nexit 1/)
+  },
+)
+
 test('retention deletes nothing with a wrong clock', async () => {
   const printed = await type(prune([`raft/vault-snapshot-${ago(900)}.snap`], new Date(0)))
   expect(printed).toMatch(/^STOP: .*\nexit 1/)
 })
 
 test('the host keeps three local copies, and every snapshot that a procedure has saved', async () => {
-  const names = [...[4, 3, 2, 1].map(ago), `bad-${ago(900)}`].map((name) => `${name}.snap`)
+  const names = [...[4, 3, 2, 1, -9].map(ago), `bad-${ago(900)}`].map((name) => `${name}.snap`)
   const printed = await type(`cd $copies; touch ${names.join(' ')}; ${prune(['a'])}; ls`)
   expect(printed).toContain(`${names[0]}'\n${names.slice(1).join('\n')}\nexit 0`)
+})
+
+const replaces = (address: string) =>
+  `printf '  # aws_instance.vault["vault-1"] will be replaced\\n      ~ private_ip = "${address}" -> (known after apply)\\n' > plan.txt; check may apply vault-1`
+const release = (chart: string): World => [
+  ['helm get metadata', { chart, version: '0.28.1' }],
+  ['^kubectl', {}],
+]
+const HELM = 'release=vault chart=hashicorp/vault check helm-state'
+const records = (...more: readonly object[]): World => [
+  ['balancer', [200, { initialized: true }]],
+  [
+    'list-resource-record-sets',
+    {
+      ResourceRecordSets: [
+        { Name: 'kv.example.', Type: 'TXT' },
+        { Name: 'other.example.', Type: 'CNAME' },
+        ...more.map((each) => ({ Name: 'kv.example.', Type: 'A', ...each })),
+      ],
+    },
+  ],
+]
+const SWITCH = 'date > restored; public_name=kv.example check may switch-dns Z1'
+const staging = (address: string) => `echo ${address} > ~/runbook/staging; check may use-staging`
+const clusterIds = (ofBalancer: string): World => [
+  ['balancer sys/health', [200, { cluster_id: ofBalancer }]],
+  ['sys/health', [200, { cluster_id: 'a' }]],
+]
+const inContext = (name: string) =>
+  `exec 9>> ../.lock; pinned='{"current-context":"${name}"}' ${IN_PODS} start a`
+const GENERATING: World = [...SERVING, ['generate-root/attempt', [200, { nonce: 'n-1' }]]]
+const storedBy = (cluster: string): World => [['head-object', { Metadata: { cluster } }]]
+const VERIFY = 'date | tee download a; cluster_name=prod check snapshot a --stored-as key'
+
+// biome-ignore format: one row in each line
+test.each<[string, string, World, string | RegExp]>([
+  ['replaces the host of the node', replaces('10.0.0.1'), RESOLVES, 'exit 0'],
+  ['keeps a host of the same name in another workspace', replaces('10.0.0.11'), RESOLVES, 'STOP: Terraform would destroy the host 10.0.0.11'],
+  ['keeps the version of the chart', HELM, release('vault'), '--version 0.28.1'],
+  ['keeps a release in which Vault is a subchart', HELM, release('platform'), 'STOP: the release vault has the chart platform'],
+  ['changes a plain A record', SWITCH, records({}), 'exit 0'],
+  ['keeps an alias record', SWITCH, records({ AliasTarget: {} }), 'STOP: kv.example has other records'],
+  ['leaves no AAAA record behind', SWITCH, records({}, { Type: 'AAAA' }), 'STOP: kv.example has other records'],
+  ['allows the monthly drill in staging', staging('$public_address'), clusterIds('a'), 'exit 0'],
+  ['refuses it with the file of another cluster', staging('https://staging'), clusterIds('a'), /STOP: .*staging does not name/],
+  ['refuses it for the nodes of another cluster', staging('$public_address'), clusterIds('b'), 'STOP: the nodes are not the cluster'],
+  ['resumes no attempt in another context', `${inContext('staging')}; date > init.json; ${inContext('prod')}`, [], 'STOP: this attempt began in the Kubernetes context staging'],
+  ['begins a new attempt in another context', `${inContext('staging')}; ${inContext('prod')}`, [], 'exit 0'],
+  ['cancels its own generation of a root token', 'echo n-1 > attempt.json; check may begin-generation', GENERATING, 'exit 0'],
+  ['cancels no other generation', 'echo n-2 > attempt.json; check may begin-generation', GENERATING, 'STOP: somebody else'],
+  ['refuses the backup of another cluster', VERIFY, storedBy('staging'), "STOP: key is a backup of the cluster 'staging'"],
+  ['goes on to the checksum of its own backup', VERIFY, storedBy('prod'), 'STOP: the download of key is not'],
+])('on a site with more than one cluster, check %s', async (_, command, world, expected) => {
+  expect(await type(command, world)).toMatch(expected)
+})
+
+test('the load balancer blocks only the backends of this Vault, and gets its configuration back', async () => {
+  const config = `backend vault-staging
+  server a 10.0.1.1:8200 check
+backend vault
+  server a 10.0.0.1:8200 check # was disabled once
+  server b 10.0.0.2:8200 disabled
+listen reads
+  server-template c 3 reads.example:443
+backend apm
+  server a 10.0.2.1:8200 disabled # closed`
+  const printed = await type(`echo '${config}' | tee before > haproxy.cfg
+    ssh() { local command=\${*: -1}; sudo() { [ $1 != sed ] || "$@"; }; eval "\${command//\\/etc\\/haproxy/.}"; }
+    export -f ssh; export lb_backends='vault reads'
+    set-balancer lb closed; diff before haproxy.cfg | grep '^>'
+    set-balancer lb open; cmp before haproxy.cfg`)
+  expect(printed).toBe(`>   server a 10.0.0.1:8200 check  disabled # closed# was disabled once
+>   server-template c 3 reads.example:443 disabled # closed
+exit 0
+`)
 })

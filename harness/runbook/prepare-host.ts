@@ -53,10 +53,11 @@ export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: User
   const [all] = await Promise.all([Promise.all(files), seeding, ...shares])
   await until('the backup job has a role', () => createBackupRole(cluster), wait)
   const { backupFolder = LOCAL_BACKUPS } = cluster.names
-  await shell.script(`mkdir -p ${LOCAL_BACKUPS} ${shellQuote(backupFolder)}`, 60_000)
+  const script = `mkdir -p ${LOCAL_BACKUPS} ${shellQuote(backupFolder)} && echo "$VAULT_PUBLIC_ADDR"`
+  const address = await shell.script(script, 60_000)
   return [
     ...all,
-    { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
+    { path: `${HOME}/runbook/staging`, content: address }, // monthly-drill may destroy this cluster
     { path: `${HOME}/.bashrc`, content: `PATH=${PATH}\n` }, // for interactive shells
   ]
 }

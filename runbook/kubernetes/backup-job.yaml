@@ -1,5 +1,5 @@
 # only: kubernetes
-# The backup job. backup.md fills in the image and the schedule, and writes the ConfigMap vault-backup.
+# The backup job. backup.md fills in the name, the image and the schedule, and writes its ConfigMap.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -10,7 +10,7 @@ metadata:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: vault-backup
+  name: JOB_NAME
 spec:
   schedule: "SCHEDULE"
   concurrencyPolicy: Forbid
@@ -26,12 +26,12 @@ spec:
           securityContext: { runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000 }
           volumes:
             - { name: work, emptyDir: {} }
-            - { name: settings, configMap: { name: vault-backup } }
+            - { name: settings, configMap: { name: JOB_NAME } }
           initContainers:
             - name: save
               image: SERVER_IMAGE
               workingDir: /work
-              envFrom: [{ configMapRef: { name: vault-backup } }]
+              envFrom: [{ configMapRef: { name: JOB_NAME } }]
               volumeMounts:
                 - { name: work, mountPath: /work }
                 - { name: settings, mountPath: /settings }
@@ -60,7 +60,7 @@ spec:
               env:
                 - { name: NAME, value: vault-snapshot }
                 - { name: HOME, value: /work }
-              envFrom: [{ configMapRef: { name: vault-backup } }]
+              envFrom: [{ configMapRef: { name: JOB_NAME } }]
               volumeMounts: [{ name: work, mountPath: /work }]
               command: [sh, -ec]
               args:
@@ -69,7 +69,7 @@ spec:
                   sum=`sha256sum < backup.snap | cut -d' ' -f1`
                   # S3 verifies the checksum, so the job needs no permission to read or delete.
                   aws s3 cp --only-show-errors backup.snap "$LOCATION$stored" --checksum-algorithm SHA256 \
-                    --sse aws:kms --sse-kms-key-id "$BACKUP_KEY" --metadata "sha256=$sum,version=`cat version`"
+                    --sse aws:kms --sse-kms-key-id "$BACKUP_KEY" --metadata "sha256=$sum,version=`cat version`,cluster=$CLUSTER"
                   echo "$stored is stored"
                   echo "vault_backup_success_timestamp `date +%s`" |
                     curl -sf -m 2 --data-binary @- "$GATEWAY/metrics/job/vault-backup" ||

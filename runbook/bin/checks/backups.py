@@ -3,7 +3,7 @@ import contextlib, hashlib, json, os, re, sys, zlib
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
-from . import cluster, credentials
+from . import cluster, credentials, infrastructure
 from .cluster import NODES, Stop, for_each, note, require, setting, wait_for
 from .command import Time, command, numbers
 from .progress import done
@@ -111,6 +111,9 @@ def read_backup(file, key):
     """The file `download` has the stored bytes, which may be encrypted."""
     done('download', file)
     stored = cluster.aws('s3api', 'head-object', '--bucket', setting('bucket'), '--key', key)['Metadata']
+    owner = stored.get('cluster', setting('cluster_name'))
+    require(owner == setting('cluster_name'), f'{key} is a backup of the cluster {ascii(owner)}, and cluster_name= in settings.sh is '
+            f'{setting("cluster_name")}. Select another backup. Each cluster needs its own backup_prefix=.')
     with open('download', 'rb') as download:
         require(scan(download)[0] == stored.get('sha256'), f'the download of {key} is not the file that was saved.')
     if setting('seal_type') == 'transit':
@@ -165,6 +168,7 @@ def ready():
     require(is_older, 'your token is invalid, or newer than the backup. Take a backup now.')
     seal()
     credentials.require_all_protected()
+    infrastructure.warn_of_settings()
     if not any(Path(setting('audit')).glob('*')):
         note(f'WARNING: {setting("audit")} has no audit logs, so after-restore cannot repeat revocations.')
     for node in cluster.select(lambda node: not cluster.find_value('http_read_timeout', cluster.config(node))):

@@ -1,9 +1,9 @@
 """Checks of Terraform, Kubernetes, DNS, certificates and the regions."""
-import re, time
+import json, re, time
 from pathlib import Path
 
 from . import cluster
-from .cluster import poll, require, select, setting, state, wait_for
+from .cluster import note, poll, require, select, setting, state, wait_for
 from .command import Node, command, matching
 from .progress import done, not_done
 from .seal import read_stored_seal_token, require_seal_token
@@ -32,14 +32,40 @@ def plan(*named: Node):
     print(*changes, sep='\n')
     require(named and not others and not missing, f'Terraform must replace {" ".join(named)}, and nothing else. '
             f'Plan again, or ask the owner of {setting("terraform_dir")} to apply or undo the other changes.')
+    for node, resource in zip(named, resources(setting('terraform_address'), named)):
+        require_own_host(node, resource)
     if setting('seal_type') == 'transit':
         require_seal_token(read_stored_seal_token(), 'new hosts')
     print('the plan replaces only', *named)
 
 
+def require_own_host(node, resource):
+    """Another workspace has the same resource names, so the old IP address in the plan must be that of the node."""
+    block = next((each for each in re.split(r'^ {2}# ', Path('plan.txt').read_text(), flags=re.M) if each.startswith(f'{resource} ')), '')
+    planned, own = re.findall(r'\b(?:private|public)_ip += "([\d.]+)"', block), cluster.resolve(node)
+    require(not planned or not own or own in planned, f'Terraform would destroy the host {" ".join(planned)} as {resource}, but {node} is {own}. '
+            'Check the workspace of Terraform, and the order of the nodes in settings.sh.')
+
+
+def warn_of_settings():
+    """Names the settings with which a restore would stop, or install another chart."""
+    if cluster.IN_KUBERNETES:
+        return setting('chart_version') or note('WARNING: chart_version= is empty, so a lost release would get the newest chart.')
+    config = cluster.if_possible(cluster.on, setting('lb'), 'sudo cat /etc/haproxy/haproxy.cfg')
+    missing = set(setting('lb_backends').split()) - set(re.findall(r'^\s*(?:backend|listen)\s+([^\s#]+)', config, re.M))
+    if missing:
+        note(f'WARNING: {setting("lb")} shows no HAProxy backend {" ".join(sorted(missing))}, so a restore cannot block clients. Check lb_backends=.')
+
+
 @command
 def helm_state():
-    """Prints the Helm options that keep the running image and closed Services, which your values may lack."""
+    """Prints the Helm options that keep the installed chart, the running image and closed Services, which your values may lack."""
+    installed = json.loads(cluster.if_possible(cluster.run, 'helm', 'get', 'metadata', setting('release'), '-o', 'json') or '{}')
+    if installed:
+        # If Vault is a subchart, an upgrade with Vault's own chart deletes all other resources of the release.
+        is_same = installed['chart'] in ('vault', 'openbao') or Path(setting('chart')).name.startswith(installed['chart'])
+        require(is_same, f'the release {setting("release")} has the chart {installed["chart"]}, and settings.sh has {setting("chart")}.')
+        print(f'--version {installed["version"]}')
     ports = cluster.kubectl_get('service', setting('statefulset')).get('spec', {}).get('ports', [])
     if any(port['targetPort'] == 9 for port in ports):
         print('--set server.service.targetPort=9,ui.targetPort=9')
@@ -83,6 +109,16 @@ def require_address():
 
 def look_up(name):
     return re.findall(r'^[\d.]+$', cluster.if_possible(cluster.run, 'dig', '+short', '+time=2', '+tries=2', name), re.M)
+
+
+def require_plain_record(zone_id):
+    """The step writes one A record. That would replace an alias, and leave an AAAA record at the old region."""
+    name = setting('public_name')
+    listed = cluster.aws('route53', 'list-resource-record-sets', '--hosted-zone-id', zone_id, '--start-record-name', name, '--max-items', '20')
+    records = [each for each in listed['ResourceRecordSets'] if each['Name'].rstrip('.') == name and each['Type'] in ('A', 'AAAA', 'CNAME')]
+    is_plain = all(each['Type'] == 'A' and not {'AliasTarget', 'SetIdentifier'} & each.keys() for each in records)
+    require(is_plain, f'{name} has other records than one plain A record. Point them at {setting("balancer")} by hand. '
+            f'Then run "check until resolved", and in a failover also "check finish".')
 
 
 def dns():

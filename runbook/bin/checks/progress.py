@@ -1,5 +1,5 @@
 """Checks of the progress of a procedure, which its files record."""
-import fcntl, os, time
+import fcntl, json, os, time
 from pathlib import Path
 
 from . import cluster
@@ -29,7 +29,18 @@ def start(procedure: str):
     hours = (time.time() - max(map(os.path.getmtime, files), default=time.time())) / 3600
     require(hours < 12, f'{Path.cwd()} has the files of an attempt that is {hours:.0f} h old. To resume it, run "touch *". '
             f'For a new incident, run "mv $PWD ~/{procedure}-{time.strftime("%F")}". Then paste this block again.')
+    if cluster.IN_KUBERNETES:
+        keep_context(procedure, is_resumed=bool(files))
     print('files of an earlier attempt:', *files or ['none'])
+
+
+def keep_context(procedure, is_resumed):
+    """A new terminal may have another current context, and the files of an attempt would let a step destroy that cluster."""
+    file, current = Path(f'../.{procedure}.context'), json.loads(setting('pinned'))['current-context']
+    began = file.read_text() if is_resumed and file.exists() else current
+    require(began == current, f'this attempt began in the Kubernetes context {began}, and this shell has {current}. '
+            f'Set context= in settings.sh. For a new incident, run "mv $PWD ~/{procedure}-{time.strftime("%F")}".')
+    file.write_text(current)
 
 
 def is_written(file):
@@ -56,6 +67,7 @@ def forget(*files):
 
 
 STEPS = {
+    'staging': 'writes the test secrets',
     'backup-name': 'selects the backup',
     'backup.json': 'verifies the backup',
     'closed': 'blocks client traffic',

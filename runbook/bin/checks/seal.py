@@ -12,7 +12,7 @@ def key_state(key):
 
 
 def read_stored_seal_token():
-    return cluster.aws('secretsmanager', 'get-secret-value', '--secret-id', 'vault-transit-token')['SecretString']
+    return cluster.aws('secretsmanager', 'get-secret-value', '--secret-id', f'{setting("secrets_prefix")}-transit-token')['SecretString']
 
 
 def require_seal_token(token, owner):

@@ -26,9 +26,25 @@ def may_rebuild(*gone):
     elif PROCEDURE == 'region-failback':
         nodes.is_('secondary-balancer', 'closed')
     elif PROCEDURE == 'monthly-drill':
-        done(STAGING)
+        require_staging()
+        done('staging')
     else:
         nodes.no_data(*gone)
+
+
+def require_staging():
+    """The file names its cluster, so that a copy of the runbook's folder does not allow the drill elsewhere."""
+    named = Path(STAGING).read_text().split() if os.path.exists(STAGING) else []
+    require(setting('public_address') in named, f'{STAGING} does not name {setting("public_address")}, so this cluster must not be destroyed.')
+
+
+def may_use_staging():
+    require_staging()
+    not_done('begun')
+    # The nodes may be those of another Kubernetes context.
+    ids = {cluster.get(server, 'sys/health').get('cluster_id') for server in ('balancer', cluster.wait_for_leader())}
+    require(len(ids) == 1, f'the nodes are not the cluster at {setting("public_address")}.')
+    record('staging')
 
 
 def may_save_state():
@@ -100,6 +116,12 @@ def may_install_peers():
     record('copied')
 
 
+def may_switch_dns(zone_id: str):
+    done('restored')
+    nodes.is_('balancer', 'leader')
+    infrastructure.require_plain_record(zone_id)
+
+
 def may_stop_secondary():
     done('restored')
     nodes.is_('balancer', 'leader')
@@ -109,6 +131,13 @@ def may_stop_secondary():
 
 def may_generate_token():
     require(not has_text('result.json', '"complete": true'), 'a root token is already generated. Continue, so that it is revoked.')
+
+
+def may_begin_generation():
+    """The step cancels a running generation, which must be that of an earlier attempt."""
+    may_generate_token()
+    nonce = cluster.get(cluster.wait_for_leader(), 'sys/generate-root/attempt', cluster.own_token()).get('nonce')
+    require(not nonce or has_text('attempt.json', nonce), 'somebody else is generating a root token. See "If it fails".')
 
 
 def may_reject_log_host():
@@ -146,11 +175,11 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'remove-leases': lambda: credentials.require_state('locked'),
     'unlock-database': lambda: (done('loaded' if PROCEDURE == 'region-failback' else 'leases-removed'), credentials.may_unlock()),
     'open': lambda: done('restored', *[FAILED_OVER] * (PROCEDURE == 'region-failover')),
-    'use-staging': lambda: (done(STAGING), not_done('begun')),
+    'use-staging': may_use_staging,
     'report': lambda: done('restored'),
     # Regions
     'fail-over': lambda: (infrastructure.require_address(), infrastructure.may_fail_over()),
-    'switch-dns': lambda: (done('restored'), nodes.is_('balancer', 'leader')),
+    'switch-dns': may_switch_dns,
     'fail-back': lambda: (done(FAILED_OVER), infrastructure.require_address(), seal()),
     'close-secondary': lambda: done('closed'),
     'save-secondary': lambda: (done('closed'), nodes.is_('secondary-balancer', 'closed'), forget('backup.json')),
@@ -171,6 +200,7 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'leave-recovery': lambda: (done('copied'), nodes.no_leader()),
     'start-repaired': lambda: is_stopped_after('deleted'),
     # Keys
+    'begin-generation': may_begin_generation,
     'generate-token': may_generate_token,
     'begin-rotation': lambda: (not_done('in-force'), forget('stored')),
     'enter-old-shares': lambda: not_done('stored'),
@@ -262,7 +292,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 
 FILES = ('backup-name download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
          'restarted leases-removed restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
-         'attempt.json result.json verification stored in-force promoted before blocked').split()
+         'attempt.json result.json verification stored in-force promoted before blocked staging').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
 
 

@@ -122,7 +122,7 @@ runs:
     edits:
       - [runbook/region-failover.md, "about 3 min", "about 30 min"]
       - *no-arithmetic
-      - [runbook/region-failback.md, "ssh -n lb.$secondary_region", ": lb.$secondary_region"]
+      - [runbook/region-failback.md, "set-balancer lb.$secondary_region", ": lb.$secondary_region"]
       - - runbook/bin/checks/nodes.py
         - "    return all(state(server)"
         - "    return server == 'secondary-balancer' or all(state(server)"

@@ -171,8 +171,7 @@ async function readPolicies(api: VaultApi): Promise<Items> {
 
 /** Only the values of `server.secrets` are compared, because applications may write the others. */
 async function readSecrets(api: VaultApi, { data }: Cluster): Promise<Items> {
-  // The built-in procedures test the cluster by writing secret/canary.
-  const seeded = data.options.secrets?.paths.filter((path) => path !== 'secret/canary')
+  const seeded = data.options.secrets?.paths
   const secrets = await Array.fromAsync(walkUserSecrets(api))
   return Object.fromEntries(
     secrets.map(([path, value]) => [path, seeded?.includes(path) ? decide.secret(value) : {}]),

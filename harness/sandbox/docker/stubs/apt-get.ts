@@ -8,7 +8,8 @@ const OPTIONS = {
   yes: '-y --yes --assume-yes',
   downgrades: '--allow-downgrades',
   // Ignored: the sandbox's package has no dependencies or configuration files, and is never held.
-  plain: '-q --quiet --no-install-recommends --allow-change-held-packages --only-upgrade',
+  plain:
+    '-q --quiet --no-install-recommends --no-remove --allow-change-held-packages --only-upgrade',
   option: '-o --option=',
 }
 
