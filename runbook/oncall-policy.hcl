@@ -17,6 +17,7 @@ path "sys/version-history" { capabilities = ["list"] }
 path "sys/namespaces" { capabilities = ["list"] }
 path "sys/mounts" { capabilities = ["read"] }
 path "sys/auth" { capabilities = ["read"] }
+path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }
 path "sys/metrics" { capabilities = ["read"] }
 path "sys/quotas/rate-limit/*" { capabilities = ["read", "list", "delete"] }
 path "sys/key-status" { capabilities = ["read"] }
@@ -30,7 +31,6 @@ path "sys/generate-root-token/*" { capabilities = ["read", "update", "delete", "
 # Repeat the following paths for each database mount. Vault returns no password field, but it returns
 # a password that is written into a connection string, so use {{password}} there.
 path "database/roles/*" { capabilities = ["read"] }
-path "sys/leases/lookup/database/creds/*" { capabilities = ["list", "sudo"] }
 path "sys/leases/revoke-force/database/creds/*" { capabilities = ["update", "sudo"] }
 # With any other parameter, Vault could be made to send its database password to another host.
 path "database/config/*" {

@@ -49,7 +49,7 @@ unprotected=${unprotected:-}      # For example: 'aws/ database/config/mysql'
 #{% if database %}
 
 # A restore locks Vault's login in these PostgreSQL servers, and gives the login a new password. So only
-# this Vault may use that login. Name an administrator, with the host and port of Vault's connection.
+# this Vault may use that login. Name an administrator, with the host, port and database of each connection.
 db=${db:-}                        # For example: 'postgresql://admin@db/app postgresql://admin@reports/app'
 db_user=vault                     # Vault's login. For another name, write the entry as NAME=URL.
 #{% endif %}

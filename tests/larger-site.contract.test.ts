@@ -22,13 +22,16 @@ import { CHECKOUT } from './support/checkout.ts'
 import { buildTestImage } from './support/test-images.ts'
 
 const WAIT = { withinMs: minutes(3) }
-const admin = (port: number) => `postgresql://admin:throw-away@127.0.0.1:${port}/postgres`
+const admin = (port: number, database = 'postgres') =>
+  `postgresql://admin:throw-away@127.0.0.1:${port}/${database}`
+/** The URLs for the two connections to the first server. */
+const FIRST = `${admin(5432)} ${admin(5432, 'second')}`
 const ENVIRONMENT = {
   VAULT_NODES: '127.0.0.1',
   VAULT_NODE_SCHEME: 'http',
   VAULT_PUBLIC_ADDR: 'http://127.0.0.1:8200',
   VAULT_TRANSIT_ADDR: 'https://seal:8443',
-  db: admin(5432),
+  db: FIRST,
 }
 
 /** Vault accepts each of these as the name of a secret. Some are a prefix or a pattern of another. */
@@ -99,11 +102,11 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
   const listUsers = (port: number) =>
     sql(admin(port), "SELECT rolname, rolvaliduntil FROM pg_roles WHERE rolname ~ '^v-' ORDER BY 1")
 
-  const addConnection = (name: string, port: number) =>
+  const addConnection = (name: string, port: number, database = 'postgres') =>
     call('POST', `database/config/${name}`, {
       plugin_name: 'postgresql-database-plugin',
       allowed_roles: '*',
-      connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/postgres?sslmode=disable`,
+      connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/${database}?sslmode=disable`,
       username: 'vault',
       password: 'throw-away',
     })
@@ -161,7 +164,8 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     await host.script('start', WAIT.withinMs)
     await call('POST', 'sys/mounts/database', { type: 'database' })
     await addConnection('app', 5432)
-    await addConnection('same-login', 5432)
+    await sql(admin(5432), 'CREATE DATABASE second')
+    await addConnection('same-login', 5432, 'second')
     await addConnection('reports', 5433)
     await addRole('app', 'app', 15)
     await addRole('same-login', 'same-login', 3600)
@@ -172,16 +176,17 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
   afterAll(() => host.remove())
 
   describe('the weekly check', () => {
-    const BOTH = `${admin(5432)} ${admin(5433)}`
+    const BOTH = `${FIRST} ${admin(5433)}`
     beforeAll(async () => {
       await call('POST', 'sys/mounts/queue', { type: 'rabbitmq' })
+      await call('POST', 'sys/mounts/pki', { type: 'pki' })
       await saveBackup('check-readiness')
     })
 
     test.each([
       [
         {},
-        /STOP: .* of database\/config\/reports \(vault at 127.0.0.1:5433\), queue\/ \(rabbitmq\)/,
+        /STOP: .* of database\/config\/reports \(vault at 127.0.0.1:5433\/postgres\), queue\/ \(rabbitmq\)/,
       ],
       [{ unprotected: 'database/ queue/' }, /STOP: .* of database\/config\/reports [^,]*$/m],
       [{ db: BOTH }, /STOP: .* of queue\/ \(rabbitmq\)\./],
@@ -191,7 +196,41 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     ])('names what is neither covered nor accepted (%#)', async (settings, expected) => {
       const printed = await type(`${paste('check-readiness')}\ncheck ready`, settings)
       expect(printed).toMatch(expected)
-      expect(printed).not.toContain('throw-away')
+      expect(printed).not.toMatch(/throw-away|unable to lock/)
+    })
+
+    const COVERED = { db: BOTH, unprotected: 'queue/' }
+    const checkReadiness = (settings = COVERED) =>
+      type(`${paste('check-readiness')}\ncheck ready`, settings)
+
+    test('warns of an administrator who cannot lock the login', async () => {
+      await sql(admin(5433), "CREATE ROLE weak CREATEROLE LOGIN PASSWORD 'throw-away'")
+      const db = `${FIRST} ${admin(5433).replace('admin', 'weak')}`
+      expect(await checkReadiness({ ...COVERED, db })).toContain(
+        'unable to lock vault at 127.0.0.1:5433',
+      )
+    })
+
+    test('names a right that the restore would lack', async () => {
+      const policy = renderRunbook(site).get('oncall-policy.hcl') ?? ''
+      const write = (text: string) => call('PUT', 'sys/policies/acl/oncall', { policy: text })
+      await write(policy.replace(/^path "sys\/leases\/revoke-force.*/m, ''))
+      const printed = await checkReadiness()
+      await write(policy)
+      expect(printed).toContain(
+        'STOP: your token may not use sys/leases/revoke-force/database/creds/.',
+      )
+    })
+
+    test('names a PKI mount once it has leases', async () => {
+      await call('POST', 'pki/root/generate/internal', { common_name: 'ca', key_type: 'ec' })
+      await call('POST', 'pki/roles/a', {
+        allow_any_name: true,
+        generate_lease: true,
+        key_type: 'ec',
+      })
+      await call('POST', 'pki/issue/a', { common_name: 'a', ttl: '1h' })
+      expect(await checkReadiness()).toMatch(/STOP: .* of pki\/ \(pki\)/)
     })
   })
 
@@ -234,6 +273,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
       expect(printed).toMatch(
         /reaches only seal:8443.*is uninitialized.*is loaded.*missing: .*the cluster has all.*is unreachable/s,
       )
+      expect(printed).toContain('NOTE: shop/rewritten was deleted and written again')
       expect(printed).not.toContain('STOP')
     })
 
@@ -301,6 +341,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
 
     test.each([
       ['its terminal is closed', 'kill -HUP $$'],
+      ['its supervisor is killed', 'kill -KILL $(pgrep -f "temporary-server --as-roo[t]")'],
       ['its shell is killed', 'kill -KILL $$'],
       [
         'nft is killed',
@@ -363,9 +404,11 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     test('remove no lease of an accepted connection, and change no user and no table', async () => {
       await renewAfterBackup('restore-cluster', 'app')
       const users = [await listUsers(5432), await listUsers(5433)]
-      expect(await lock(ACCEPTED)).toContain('ALTER ROLE')
+      expect(await lock(ACCEPTED)).toContain('all databases in db= are locked')
       const printed = await restore(ACCEPTED)
-      expect(printed).toMatch(/WARNING: database\/creds\/app-reports\/.*the leases are removed/s)
+      expect(printed).toMatch(
+        /WARNING: database\/creds\/app-reports\/.*the leases are removed.*no database is locked/s,
+      )
       expect([await listUsers(5432), await listUsers(5433)]).toEqual(users)
       expect(await sql(admin(5432), 'SELECT count(*) FROM orders')).toBe('1000')
       const { keys } = (await call('LIST', 'sys/leases/lookup/database/creds')).data
@@ -384,7 +427,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     })
 
     test('keep all users of two covered servers, and give each connection its password', async () => {
-      const settings = { db: `${admin(5432)} ${admin(5433)}` }
+      const settings = { db: `${FIRST} ${admin(5433)}` }
       await renewAfterBackup('restore-cluster', 'app', 'app-short-reports')
       const users = [await listUsers(5432), await listUsers(5433)]
       await lock(settings)

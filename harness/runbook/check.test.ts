@@ -294,22 +294,22 @@ const connection = (connection_url: string, plugin = 'postgresql'): World => [
       },
     ],
   ],
-  ['^resolve (db|alias)$', '10.0.0.5'],
+  ['^psql.*pg_stat_activity', '0'],
   ['^psql', 'admin|f'],
 ]
 const LOCK = `export db=postgresql://admin:SESAME@db/app db_user=vault; date > closed; check may lock-database`
 const LOGIN = '{{username}}:{{password}}'
 
 test.each([
-  [`postgresql://${LOGIN}@db:5432/other?sslmode=disable`, true],
-  [`postgres://${LOGIN}@alias/app`, true],
-  ['host=db port=5432 user={{username}} password={{password}}', true],
+  [`postgresql://${LOGIN}@DB:5432/app?sslmode=disable`, true],
+  [`postgres://${LOGIN}@db/reports`, false],
+  ['host=db port=5432 dbname=app user={{username}} password={{password}}', true],
   [`postgresql://${LOGIN}@db:5433/app`, false],
   [`postgresql://${LOGIN}@db/app?port=5433`, false],
   [`postgresql://${LOGIN}@db/app?host=other`, false],
   [`postgresql://${LOGIN}@db,other/app`, false],
   ['postgresql://owner:SESAME@db/app', false],
-  ['host=db user=owner password=SESAME', false],
+  ['host=db dbname=app user=owner password=SESAME', false],
   ['', false],
 ])('the lock of vault at db covers the connection "%s": %s', async (url, isCovered) => {
   const printed = await type(LOCK, connection(url))
@@ -317,7 +317,7 @@ test.each([
   expect(printed).not.toContain('SESAME')
 })
 
-const SAVE = `echo '[["database/config/old", "vault", ["old:5432"]]]' > $copies/database-connections.json`
+const SAVE = `echo '[["database/config/old", "vault", ["old:5432/app"], true]]' > $copies/database-connections.json`
 const COVERED = connection(`postgresql://${LOGIN}@db/app`)
 const deletedRole = (world: World): World => [
   ['leases/lookup', [200, { data: { keys: ['gone/'] } }]],
@@ -329,13 +329,15 @@ const LEASES = 'db=postgresql://admin@db/app db_user=vault check database leases
 // biome-ignore format: one row in each line
 test.each<[string, string, World, string | RegExp]>([
   ['covers no other kind of database', LOCK, connection(`postgresql://${LOGIN}@db/app`, 'redshift'), 'STOP: a restore would revoke'],
-  ['uses the weekly check after the loss of all nodes', `${SAVE}; ${LOCK}`, [], 'database/config/old (vault at old:5432)'],
+  ['uses the weekly check after the loss of all nodes', `${SAVE}; ${LOCK}`, [], /database\/config\/old \(vault at old:5432\/app\).* delete \S+database-connections.json/],
   ['warns if it knows no connection', LOCK, [['^psql', 'admin|t']], /^WARNING: no weekly check.*\nexit 0/],
   ['locks no user that Vault does not use', LOCK.replace('db=', 'unprotected=database/config/app db=shop='), COVERED, 'STOP: no connection of Vault logs in as shop at db:5432'],
   ['does not take a refusal for an empty list', LOCK, [['database/config', [403, {}]], ...COVERED], 'STOP: your token may not read database/config'],
   ['removes the leases of a deleted role if all connections are locked', LEASES, deletedRole(COVERED), /^database\/creds\/gone\/\nexit 0/],
   ['keeps them otherwise', LEASES, deletedRole(connection('host=other')), /^WARNING: database\/creds\/gone\/ .*\nexit 0/],
-  ['removes no leases before the lock', LEASES, [['^psql', 'admin|t'], ...deletedRole(COVERED)], /^STOP: vault at db:5432 must be locked/],
+  ['removes no leases before the lock', LEASES, [['^psql', 'admin|t'], ...deletedRole(COVERED)], /^STOP: vault at db:5432\/app must be locked/],
+  ['removes no leases while a session is open', LEASES, [['^psql.*pg_stat_activity', '1'], ...deletedRole(COVERED)], /^STOP: .* still has sessions/],
+  ['lets no client in before each connection has its password', 'date > restarted; db=postgresql://admin@db/app check until restored', COVERED, 'STOP: the step that lets Vault into'],
 ])('the protection of databases %s', async (_, command, world, expected) => {
   expect(await type(command, world)).toMatch(expected)
 })
@@ -438,6 +440,13 @@ test.each(['120000', '130000'])(
   },
 )
 
+test('retention keeps no backup that is dated after its upload in place of another', async () => {
+  const day = ago(30).slice(0, 8)
+  const keys = ['000000', '120000'].map((time) => `raft/vault-snapshot-${day}-${time}.snap`)
+  const early = `printf '2020-01-01T00:00:00Z\\t%s\\n' ${keys[0]}; printf`
+  expect(await type(prune(keys.slice(1)).replace('printf', early))).toBe('exit 0\n')
+})
+
 test('retention deletes nothing with a wrong clock', async () => {
   const printed = await type(prune([`raft/vault-snapshot-${ago(900)}.snap`], new Date(0)))
   expect(printed).toMatch(/^STOP: .*\nexit 1/)
@@ -485,6 +494,7 @@ const VERIFY = 'date | tee download a; cluster_name=prod check snapshot a --stor
 test.each<[string, string, World, string | RegExp]>([
   ['replaces the host of the node', replaces('10.0.0.1'), RESOLVES, 'exit 0'],
   ['keeps a host of the same name in another workspace', replaces('10.0.0.11'), RESOLVES, 'STOP: Terraform would destroy the host 10.0.0.11'],
+  ['replaces it when the operator has confirmed it', `export confirmed_hosts=10.0.0.11; ${replaces('10.0.0.11')}`, RESOLVES, 'exit 0'],
   ['keeps the version of the chart', HELM, release('vault'), '--version 0.28.1'],
   ['keeps a release in which Vault is a subchart', HELM, release('platform'), 'STOP: the release vault has the chart platform'],
   ['changes a plain A record', SWITCH, records({}), 'exit 0'],
@@ -514,11 +524,13 @@ listen reads
 backend apm
   server a 10.0.2.1:8200 disabled # closed`
   const printed = await type(`echo '${config}' | tee before > haproxy.cfg
-    ssh() { local command=\${*: -1}; sudo() { [ $1 != sed ] || "$@"; }; eval "\${command//\\/etc\\/haproxy/.}"; }
+    ssh() { local command=\${*: -1}; sudo() { [[ $1 != sed && $1 != grep ]] || "$@"; }; eval "\${command//\\/etc\\/haproxy/.}"; }
     export -f ssh; export lb_backends='vault reads'
+    lb_backends='vault read' set-balancer lb closed || cmp before haproxy.cfg
     set-balancer lb closed; diff before haproxy.cfg | grep '^>'
     set-balancer lb open; cmp before haproxy.cfg`)
-  expect(printed).toBe(`>   server a 10.0.0.1:8200 check  disabled # closed# was disabled once
+  expect(printed).toBe(`STOP: lb has no backend read. Correct lb_backends= in settings.sh.
+>   server a 10.0.0.1:8200 check  disabled # closed# was disabled once
 >   server-template c 3 reads.example:443 disabled # closed
 exit 0
 `)

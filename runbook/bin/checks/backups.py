@@ -168,7 +168,7 @@ def ready():
     require(is_older, 'your token is invalid, or newer than the backup. Take a backup now.')
     seal()
     credentials.require_all_protected()
-    infrastructure.warn_of_settings()
+    infrastructure.require_settings()
     if not any(Path(setting('audit')).glob('*')):
         note(f'WARNING: {setting("audit")} has no audit logs, so after-restore cannot repeat revocations.')
     for node in cluster.select(lambda node: not cluster.find_value('http_read_timeout', cluster.config(node))):

@@ -43,18 +43,21 @@ def require_own_host(node, resource):
     """Another workspace has the same resource names, so the old IP address in the plan must be that of the node."""
     block = next((each for each in re.split(r'^ {2}# ', Path('plan.txt').read_text(), flags=re.M) if each.startswith(f'{resource} ')), '')
     planned, own = re.findall(r'\b(?:private|public)_ip += "([\d.]+)"', block), cluster.resolve(node)
-    require(not planned or not own or own in planned, f'Terraform would destroy the host {" ".join(planned)} as {resource}, but {node} is {own}. '
-            'Check the workspace of Terraform, and the order of the nodes in settings.sh.')
+    is_own = not planned or not own or own in planned or {*planned} & {*setting('confirmed_hosts').split()}
+    require(is_own, f'Terraform would destroy the host {" ".join(planned)} as {resource}, but {node} is {own}. '
+            'Check the workspace of Terraform, and the order of the nodes in settings.sh. '
+            f'If it is the right host, run: export confirmed_hosts="$confirmed_hosts {" ".join(planned)}"')
 
 
-def warn_of_settings():
+def require_settings():
     """Names the settings with which a restore would stop, or install another chart."""
     if cluster.IN_KUBERNETES:
         return setting('chart_version') or note('WARNING: chart_version= is empty, so a lost release would get the newest chart.')
     config = cluster.if_possible(cluster.on, setting('lb'), 'sudo cat /etc/haproxy/haproxy.cfg')
     missing = set(setting('lb_backends').split()) - set(re.findall(r'^\s*(?:backend|listen)\s+([^\s#]+)', config, re.M))
-    if missing:
-        note(f'WARNING: {setting("lb")} shows no HAProxy backend {" ".join(sorted(missing))}, so a restore cannot block clients. Check lb_backends=.')
+    if not config:
+        return note(f'WARNING: the configuration of HAProxy on {setting("lb")} cannot be read, so a restore may be unable to block clients.')
+    require(not missing, f'{setting("lb")} has no backend {" ".join(sorted(missing))}, so a restore cannot block clients. Correct lb_backends= in settings.sh.')
 
 
 @command

@@ -74,6 +74,7 @@ STEPS = {
     'loaded': 'restores the snapshot',
     'restarted': 'restarts the restored server',
     'leases-removed': 'removes the leases of the locked connections',
+    'unlocked': 'lets Vault into the databases again',
     'restored': 'checks the restored cluster',
     'failed-over': 'fences the primary region',
     'fenced': 'deletes the other volumes',

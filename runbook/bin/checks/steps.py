@@ -14,7 +14,7 @@ from .seal import seal
 PROCEDURE = Path.cwd().name
 RESTORES = ('restore-cluster', 'restore-in-place', 'region-failover', 'region-failback', 'monthly-drill')
 FAILED_OVER = f'{setting("copies")}/failed-over'
-OF_FIRST_NODE = ('loaded', 'restarted', 'leases-removed')  # These stages are lost with its disk.
+OF_FIRST_NODE = ('loaded', 'restarted', 'leases-removed', 'unlocked')  # These stages are lost with its disk.
 STAGING = os.path.expanduser('~/runbook/staging')
 
 
@@ -173,7 +173,7 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'restart': may_restart,
     'join': lambda: (done('restarted'), not_done('restored')),
     'remove-leases': lambda: credentials.require_state('locked'),
-    'unlock-database': lambda: (done('loaded' if PROCEDURE == 'region-failback' else 'leases-removed'), credentials.may_unlock()),
+    'unlock-database': lambda: (done('loaded' if PROCEDURE == 'region-failback' else 'leases-removed'), forget('unlocked')),
     'open': lambda: done('restored', *[FAILED_OVER] * (PROCEDURE == 'region-failover')),
     'use-staging': may_use_staging,
     'report': lambda: done('restored'),
@@ -246,7 +246,7 @@ def until_restarted():
 
 def until_restored(*missing):
     """`missing` names the nodes that will be replaced after the restore."""
-    done('restarted')
+    done('restarted', *['unlocked'] * bool(credentials.list_logins()))
     credentials.require_state('unlocked')
     if missing:
         nodes.wait('serving', *[node for node in NODES if node not in missing])
@@ -272,6 +272,8 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
     'replaced': until_replaced,
     'loaded': until_loaded,
     'restarted': until_restarted,
+    'locked': lambda: (credentials.require_state('locked'), print('all databases in db= are locked')),
+    'unlocked': lambda: (credentials.require_state('unlocked'), record('unlocked'), print('no database is locked')),
     'leases-removed': lambda: (credentials.require_leases_removed(), record('leases-removed'), print('the leases are removed')),
     'restored': until_restored,
     'failed-over': lambda: (done('restored'), infrastructure.primary_gone(), record(FAILED_OVER)),
@@ -291,7 +293,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 
 
 FILES = ('backup-name download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
-         'restarted leases-removed restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
+         'restarted leases-removed unlocked restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
          'attempt.json result.json verification stored in-force promoted before blocked staging').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
 
