@@ -186,6 +186,11 @@ describe('an archive', { timeout: 60_000 }, () => {
     ['was changed', 'echo >> review.md', undefined],
     ['a stranger has signed', 'rm SHA256SUMS*', 'stranger'],
     [
+      'is incomplete, and a stranger has signed',
+      `rm SHA256SUMS*; node -e 'const { ended, exitCode, ...rest } = require("./run.json"); fs.writeFileSync("run.json", JSON.stringify(rest))'`,
+      'stranger',
+    ],
+    [
       'is unsigned and forged',
       `rm SHA256SUMS*; sed -i 's/"exitCode": 0/"exitCode": 1/' run.json`,
       undefined,

@@ -93,8 +93,13 @@ export async function verifyRun(
   // Stop at the first check that finds problems: later checks would only repeat them.
   let problems: readonly RunProblem[] = changes.map(invalid)
   if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
-  if (problems.length === 0) problems = findOmissions(run.file, attempts)
-  if (problems.length === 0 && isSigned(folder)) problems = checkSignatures(run, review, signers)
+  if (problems.length === 0) {
+    const omissions = findOmissions(run.file, attempts)
+    const ofSignatures = isSigned(folder) ? checkSignatures(run, review, signers) : []
+    // An incomplete run is packed into an archive, so its signer must be trusted too.
+    const isForged = ofSignatures.some(({ kind }) => kind === 'invalid')
+    problems = isForged || omissions.length === 0 ? ofSignatures : omissions
+  }
   const contents = new Set(
     judged.flatMap((each) => {
       const { started, result } = each.outcome ?? {}

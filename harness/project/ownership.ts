@@ -33,7 +33,8 @@ export function requireOwnProject(file: string): void {
   const foreign = findForeign({ folder, files }, user)
   if (foreign === undefined) return
   // Some commands, such as `doctor`, have no `--project`.
-  const otherwise = folder.isWorkingDirectory ? '' : `, or run the command in ${path}`
+  const otherwise =
+    folder.isWorkingDirectory || mode & WRITABLE_BY_ALL ? '' : `, or run the command in ${path}`
   throw new WrongInput(
     `${file} is not loaded, because ${foreign.path === file ? 'it' : foreign.path} belongs to another user (ID ${foreign.uid}), and a project can run code. If you trust it, name it with --project ${file}${otherwise}`,
   )
