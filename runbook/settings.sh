@@ -27,7 +27,7 @@ scheme=${VAULT_NODE_SCHEME:-'{{scheme}}'}
 port=${VAULT_NODE_PORT:-'{{port}}'}
 cluster_port=${VAULT_CLUSTER_PORT:-'{{clusterPort}}'}
 
-# These names keep this cluster apart from your others. Review each one. A drill replaces those with a variable.
+# These names keep this cluster apart from your others. Review each one.
 cluster_name={{ publicAddress | split: '//' | last | split: ':' | first }}   # Backups and key shares are marked with it. Keep it when the address changes.
 secrets_prefix=${VAULT_SECRETS_PREFIX:-vault}   # Its secrets in Secrets Manager begin with this, such as vault-recovery-keys.
 #{% if systemd %}
