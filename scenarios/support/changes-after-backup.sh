@@ -60,12 +60,14 @@ set_up_database_logins() {
     creation_statements="CREATE ROLE \"{{name}}\" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'"
   for _ in {1..10}; do call database/creds/app; done > logins
   call database/creds/app > ended
-  while sleep 5; do renew_logins $1; done > /dev/null 2>&1 & echo $! > renewing
+  rm -f stop stopped
+  { while sleep 5 && [ ! -e stop ]; do renew_logins $1; done; touch stopped; } > /dev/null 2>&1 &
 }
 
 renew_logins_for_an_hour() {
-  kill $(cat renewing)
-  sleep 1 # A renewal of the loop may still be in flight, and would shorten a lease again.
+  # Killing the loop would leave a renewal in flight, which shortens its lease again.
+  touch stop
+  wait_for 60 test -e stopped
   renew_logins 3600
   describe_users > users
 }
