@@ -94,11 +94,9 @@ export async function verifyRun(
   let problems: readonly RunProblem[] = changes.map(invalid)
   if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
   if (problems.length === 0) {
-    const omissions = findOmissions(run.file, attempts)
-    const ofSignatures = isSigned(folder) ? checkSignatures(run, review, signers) : []
     // An incomplete run is packed into an archive, so its signer must be trusted too.
-    const isForged = ofSignatures.some(({ kind }) => kind === 'invalid')
-    problems = isForged || omissions.length === 0 ? ofSignatures : omissions
+    const ofSignatures = isSigned(folder) ? checkSignatures(run, review, signers) : []
+    problems = [...ofSignatures, ...findOmissions(run.file, attempts)]
   }
   const contents = new Set(
     judged.flatMap((each) => {
