@@ -293,10 +293,4 @@ function checkSignatures(run: Run, review: Review, signers?: string): readonly R
   })
 }
 
-/** Caches the commit of this installation, because calling Git is slow. */
-let ownCommit: string | undefined
-
-function isOtherVersion({ commit }: RunFile['code']): boolean {
-  ownCommit ??= readCodeVersion().commit
-  return commit !== ownCommit
-}
+const isOtherVersion = ({ commit }: RunFile['code']): boolean => commit !== readCodeVersion().commit

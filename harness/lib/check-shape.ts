@@ -21,7 +21,8 @@ export function checkShape<Schema extends z.ZodType>(
   value: unknown,
   field: readonly PropertyKey[] = [],
 ): z.input<Schema> {
-  const [issue] = schema.safeParse(value, { error: describe }).error?.issues ?? []
+  // Most of these schemas are used once, so compiling them would take longer than the check.
+  const [issue] = schema.safeParse(value, { error: describe, jitless: true }).error?.issues ?? []
   if (issue === undefined) return value as z.input<Schema>
   throw new WrongInput(`${z.core.toDotPath([...field, ...issue.path]) || 'it'} ${issue.message}`)
 }

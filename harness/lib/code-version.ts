@@ -12,8 +12,15 @@ const PARTS = [...OUR_CODE, 'runbook', 'compose', 'package-lock.json']
 /** A Git commit. `isChanged` is true if the work tree had uncommitted changes. */
 type CodeVersion = { readonly commit: string; readonly isChanged: boolean }
 
-/** Returns the commit of this installation of vault-drill. */
+let codeVersion: CodeVersion | undefined
+
+/** Returns the commit of this installation of vault-drill, as it was at the first call. */
 export function readCodeVersion(): CodeVersion {
+  codeVersion ??= findCodeVersion()
+  return codeVersion
+}
+
+function findCodeVersion(): CodeVersion {
   // version.json is filled in by build-package.ts, or by `git archive` (see .gitattributes).
   const path = join(ROOT, 'version.json')
   const written = existsSync(path) ? readFileSync(path, 'utf8') : '$Format'

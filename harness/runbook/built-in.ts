@@ -59,10 +59,16 @@ export function findBuiltInPath(procedure: string, site: RunbookSite = {}): stri
   return join(provideRunbook({ ...site, platform, seal }), namePage(procedure))
 }
 
+/** The hash of the templates and of their renderer. Planning a suite asks for it hundreds of times. */
+let sourceHash: string | undefined
+
 /** Returns a folder with the site's runbook. It is kept, because messages name lines of its files. */
 export function provideRunbook(site: RunbookSite): string {
-  const variables = listVariables(site)
-  const inputs = [variables, [...readSources()], fs.readFileSync(import.meta.filename, 'utf8')]
+  sourceHash ??= hash(
+    'sha256',
+    JSON.stringify([...readSources()]) + fs.readFileSync(import.meta.filename),
+  )
+  const inputs = [listVariables(site), sourceHash]
   const folder = join(STATE, 'runbook', hash('sha256', JSON.stringify(inputs)).slice(0, 12))
   if (fs.existsSync(folder)) return folder
   fs.mkdirSync(dirname(folder), { recursive: true })
