@@ -7,8 +7,14 @@ const NATIVE = { experimental: { viteModuleRunner: false, nodeLoader: false } }
 
 /** The limits only end a test that hangs. */
 const WITHOUT_CLUSTERS = { testTimeout: 300_000, hookTimeout: 300_000 }
+const IN_SHARED_WORKERS = {
+  ...WITHOUT_CLUSTERS,
+  isolate: false, // so the libraries are loaded once
+  maxWorkers: availableParallelism(), // by default one core stays idle: half of a CI runner
+}
 const WITH_CLUSTERS = {
   globalSetup: ['tests/support/get-images.ts', 'tests/support/package.ts'],
+  setupFiles: ['tests/support/wait-for-package.ts'],
   testTimeout: 1_800_000,
   hookTimeout: 1_800_000,
 }
@@ -41,16 +47,30 @@ const PROJECTS = [
   {
     name: 'unit',
     include: ['{harness,tests}/**/*.test.ts'],
-    exclude: ['**/*.contract.test.ts', 'tests/{check,load}.test.ts', 'tests/e2e/**'],
-    ...WITHOUT_CLUSTERS,
-    // Files share their workers, so the libraries are loaded once.
-    isolate: false,
-    maxWorkers: availableParallelism(), // by default one core stays idle: half of a CI runner
+    exclude: [
+      '**/*.{contract,tools}.test.ts',
+      'tests/{check,load}.test.ts',
+      'tests/{e2e,integration}/**',
+    ],
+    globalSetup: ['tests/support/basic-programs.ts'],
+    ...IN_SHARED_WORKERS,
   },
   // These mostly wait for servers. `vault-drill run` also runs two clusters on two cores.
   { name: 'e2e', include: ['tests/e2e/*.test.ts'], ...WITH_CLUSTERS, maxWorkers: 2 },
   // A load test needs the host to itself, as in `vault-drill run`.
   { name: 'load', include: ['tests/load.test.ts'], ...WITH_CLUSTERS },
+  {
+    name: 'tools',
+    include: ['{harness,tests}/**/*.tools.test.ts'],
+    globalSetup: ['tests/support/get-tools.ts'],
+    ...IN_SHARED_WORKERS,
+  },
+  {
+    name: 'integration',
+    include: ['tests/integration/*.test.ts'],
+    ...WITH_CLUSTERS,
+    maxWorkers: 2,
+  },
   { name: 'exclusive', include: EXCLUSIVE, ...WITH_CLUSTERS, maxWorkers: 1 },
   {
     name: 'contract',

@@ -1,8 +1,4 @@
-import { globSync, readFileSync } from 'node:fs'
-import { relative, resolve } from 'node:path'
-import { expect, test } from 'vitest'
-import { ensureTool } from '../harness/lib/packages/packages.ts'
-import { shellQuote } from '../harness/lib/quoted.ts'
+import { test } from 'vitest'
 import { CHECKOUT } from './support/checkout.ts'
 import { shell } from './support/run-shell.ts'
 
@@ -12,23 +8,3 @@ test.concurrent.for(['biome ci .', 'tsc --noEmit', 'tsc -p load --noEmit', 'knip
     await shell(`node_modules/.bin/${command}`, CHECKOUT)
   },
 )
-
-test.concurrent('shellcheck', async () => {
-  const scripts = findShellScripts()
-  expect(scripts).toEqual(expect.arrayContaining(['drill', '.ci/run', 'runbook/start.sh']))
-  await ensureTool('shellcheck', ['--version'], ['shellcheck'])
-  await shell(`shellcheck ${scripts.map(shellQuote).join(' ')}`, CHECKOUT)
-})
-
-/** Paths, relative to the repository, of all `*.sh` and all files whose `#!` line names a shell. */
-function findShellScripts(): readonly string[] {
-  const patterns = [
-    '*',
-    '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,scripts,source-documents,tests}/**',
-  ]
-  return globSync(patterns, { cwd: CHECKOUT, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ parentPath, name }) => resolve(CHECKOUT, parentPath, name))
-    .filter((path) => path.endsWith('.sh') || /^#!.*\b(ba)?sh\b/.test(readFileSync(path, 'latin1')))
-    .map((path) => relative(CHECKOUT, path))
-}

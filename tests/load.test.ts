@@ -4,15 +4,12 @@ import { KINDS } from '../harness/cli/kinds.ts'
 import { readRun } from '../harness/report/read-run.ts'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
 import { findLocalImage } from '../harness/sandbox/images/images.ts'
-import { createOrdinaryUser } from './support/ordinary-user.ts'
+import { createUserWithPackage } from './support/ordinary-user.ts'
 
 test('an ordinary user runs a load test with k6 from the package', async () => {
-  using user = await createOrdinaryUser()
+  using user = await createUserWithPackage()
   // Hosts differ in speed, so the limit is far above any healthy latency.
-  await user.shell(
-    `npm install --global --ignore-scripts ./vault-drill-*.tgz
-    vault-drill run load-slo:small --limit p99=5s`,
-  )
+  await user.shell('vault-drill run load-slo:small --limit p99=5s')
   const { scenarios } = await readRun(join(user.project, 'reports/latest'), KINDS)
   const detail = expect.stringMatching(/^\d,\d{3} requests/)
   expect(scenarios[0]?.verdict.objectives).toContainEqual(

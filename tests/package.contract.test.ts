@@ -66,20 +66,6 @@ test('it knows its version, and keeps nothing in its own folder', () => {
   expect(String(stdout)).toMatch(new RegExp(`^${homedir()}/`))
 })
 
-/** Returns the CPU time of ten calls of `--version`, in seconds. */
-function measureVersion(program: string): number {
-  const script = 'TIMEFORMAT="%U %S"; time for _ in {1..10}; do "$0" --version; done'
-  const { status, stderr } = spawnSync('bash', ['-ec', script, program], { encoding: 'utf8' })
-  expect(status, stderr).toBe(0)
-  return stderr.split(' ').reduce((sum, each) => sum + Number(each), 0)
-}
-
-test("--version takes less CPU time than Playwright's", () => {
-  const playwright = join(import.meta.dirname, '../node_modules/.bin/playwright-core')
-  const own = join(folder, 'node_modules/.bin/vault-drill')
-  expect(measureVersion(own)).toBeLessThan(measureVersion(playwright))
-})
-
 test('in a container, it reaches the server that it starts', () => {
   const snapshot = join(import.meta.dirname, '../fixtures/snapshots/openbao-shamir.snap')
   const mounts = [

@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 import { hours } from '../lib/time.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
 import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
@@ -20,12 +20,6 @@ import type { SnapshotPlan } from './record/plan.ts'
 
 const checkout = join(import.meta.dirname, '../..')
 const DAY = hours(24)
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'expectations-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
-}
 
 /** A real snapshot, packed again with another date. */
 function snapshotOf(ageMs: number, name = 'openbao-shamir'): Buffer {

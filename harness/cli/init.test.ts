@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process'
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -165,9 +164,6 @@ test.each(['../vault.hcl', '$PWD/vault.hcl'])(
     expect(status).toBe(64)
     expect(stderr).toContain('vault.hcl will not exist in CI')
     expect(globSync('.github/**')).toEqual([])
-    // A relative path is enough once the repository contains the file.
-    execFileSync('git', ['init', '-q', '..'])
-    expect((await init('--ci github')).status).toBe(config === path ? 0 : 64)
   },
 )
 

@@ -1,27 +1,21 @@
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { lstatSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { lstatSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { buildRunFile, readAttempts, readRunFile } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
 
 const CLI = join(import.meta.dirname, '../cli.ts')
 const drill = (...args: readonly string[]) => callDrill(args)
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'runs-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
-}
 
 const FAILED = 'frozen-leader-reads-old-data'
 
@@ -131,7 +125,7 @@ test('metrics go into a pipe, and the pipe stays one', () => {
   const root = newFolder()
   const run = writeRun(root, [readKeptRun('leader-crash')])
   const link = join(root, 'stdout')
-  symlinkSync('/proc/self/fd/1', link)
+  symlinkSync('/dev/fd/1', link)
   const args = [CLI, 'report', run, '--metrics', link]
   expect(spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout).toContain(
     'vault_drill_result{',

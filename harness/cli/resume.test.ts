@@ -1,17 +1,11 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 import { adoptRun, writeRun } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'resume-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
-}
 
 const newRun = (inputs = {}) =>
   adoptRun(writeRun(newFolder(), [readKeptRun('leader-crash')], { inputs }))

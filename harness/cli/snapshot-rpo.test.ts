@@ -2,10 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import {
   appendFileSync,
-  closeSync,
   mkdirSync,
   mkdtempSync,
-  openSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -16,10 +14,10 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { datedSnapshot } from '../../tests/support/dated-snapshot.ts'
-import { hours, minutes } from '../lib/time.ts'
+import { hours, minutes, seconds } from '../lib/time.ts'
 import { LOCATION_REASONS, type Reason } from '../verdict/record/verdict.ts'
 
 const PROJECT = `objectives: { rto: 30min, rpo: 75min }
@@ -27,11 +25,20 @@ backups: { location: primary, copy: copy, retention: 12h }
 `
 const FILES = 26
 
+/** Snapshots by their time. Jobs within 10 s share them, because compressing 26 takes 0.1 s. */
+const snapshots = new Map<number, Buffer>()
+
+function snapshotOf(time: number): Buffer {
+  const snapshot = snapshots.get(time) ?? datedSnapshot(time)
+  snapshots.set(time, snapshot)
+  return Buffer.from(snapshot)
+}
+
 /** A job that has saved a snapshot each half hour for 13 h, and its copy. File 0 is the newest. */
 function newJob(pack = (snapshot: Buffer) => snapshot, ending = 'snap') {
   const root = mkdtempSync(join(tmpdir(), 'rpo-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
-  const newest = Date.now() - minutes(10)
+  const newest = Date.now() - (Date.now() % seconds(10)) - minutes(10)
   const timeOf = (i: number) => newest - i * minutes(30)
   const pathOf = (i: number, place = 'primary') => join(root, place, `vault-${100 - i}.${ending}`)
   const write = (path: string, content: Buffer | string, time: number) => {
@@ -39,7 +46,7 @@ function newJob(pack = (snapshot: Buffer) => snapshot, ending = 'snap') {
     writeFileSync(path, content)
     utimesSync(path, time / 1000, time / 1000)
   }
-  const good = (i: number) => pack(datedSnapshot(timeOf(i)))
+  const good = (i: number) => pack(snapshotOf(timeOf(i)))
   const put = (i: number, content: Buffer | string) => write(pathOf(i), content, timeOf(i))
   const remove = (files: readonly number[], place?: string) => {
     for (const i of files) rmSync(pathOf(i, place))
@@ -320,14 +327,6 @@ test("the copy is judged however the project's location is written", async () =>
   expect((await job.measure(`${job.root}/copy/../primary`)).reasons).toEqual(['stalled-copy'])
 })
 
-test('the RPO of the example project does not apply', async () => {
-  const job = newJob()
-  job.remove(range(0, 20))
-  const example = ['--project', join(import.meta.dirname, '../..')]
-  const args = [join(job.root, 'primary'), '--out', job.out, ...example]
-  expect(await callDrill(['snapshot', 'rpo', ...args])).toMatchObject({ status: 0 })
-})
-
 test('encrypted files never pass, and their upload times can fail', async () => {
   const job = newJob(() => Buffer.concat([Buffer.from('Salted__'), randomBytes(9000)]), 'snap.enc')
   job.write(`${job.root}/primary/job.log`, 'done', job.timeOf(0) + 1000)
@@ -336,29 +335,6 @@ test('encrypted files never pass, and their upload times can fail', async () => 
   expect(objectives.filter(({ result }: { result: string }) => result === 'met')).toEqual([])
   job.remove(range(0, 4))
   expect((await job.measure()).reasons[0]).toBe('job-stopped')
-})
-
-test('an encrypted file passes with the option that the verdict names', async () => {
-  const home = mkdtempSync(join(tmpdir(), 'gpg-'))
-  vi.stubEnv('GNUPGHOME', home)
-  onTestFinished(() => {
-    execFileSync('gpgconf', ['--kill', 'all'])
-    vi.unstubAllEnvs()
-    rmSync(home, { recursive: true })
-  })
-  const gpg =
-    '--batch --quiet --no-symkey-cache --s2k-count 65536 --passphrase example --symmetric'.split(
-      ' ',
-    )
-  const job = newJob()
-  const input = datedSnapshot(Date.now())
-  job.write(`${job.pathOf(-1)}.gpg`, execFileSync('gpg', gpg, { input }), Date.now())
-  const because = expect.stringContaining('--passphrase-fd')
-  expect(await job.measure()).toMatchObject({ status: 2, because })
-  writeFileSync(join(home, 'passphrase'), 'example')
-  const fd = openSync(join(home, 'passphrase'), 'r')
-  onTestFinished(() => closeSync(fd))
-  expect(await job.measure('--passphrase-fd', String(fd))).toMatchObject({ status: 0 })
 })
 
 test('an error text among encrypted files fails, and its name keeps its case', async () => {

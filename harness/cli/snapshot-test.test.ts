@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process'
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { forgeEntry, forgeSnapshot } from '../../tests/support/forged-snapshot.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 
 const snapshot = (name: string) =>
   join(import.meta.dirname, '../../fixtures/snapshots', `${name}.snap`)
@@ -37,12 +38,6 @@ function descriptorOf(content: string): number {
   const descriptor = openSync(fileWith(content), 'r')
   onTestFinished(() => closeSync(descriptor))
   return descriptor
-}
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
 }
 
 function fileWith(content: string | Buffer): string {

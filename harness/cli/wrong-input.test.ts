@@ -1,38 +1,21 @@
 import { spawnSync } from 'node:child_process'
-import {
-  chmodSync,
-  closeSync,
-  cpSync,
-  mkdtempSync,
-  openSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
-import { checkRecord } from '../../tests/support/check-record.ts'
-import { writeRun } from '../../tests/support/write-run.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-function call(program: string, args: readonly string[], stdout: 'pipe' | number = 'pipe') {
+function call(program: string, args: readonly string[]) {
   return spawnSync(program, args, {
     encoding: 'utf8',
     env: { ...process.env, NO_COLOR: '1' },
-    stdio: ['ignore', stdout, 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe'],
   })
 }
 
 const drill = (...args: readonly string[]) => callDrill(args)
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'input-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
-}
 
 function fileWith(name: string, content: string): string {
   const path = join(newFolder(), name)
@@ -203,23 +186,4 @@ test('an old Node is refused in one sentence', () => {
   const { stderr, status } = call(process.execPath, [...options, 'list'])
   expect(stderr).toBe('vault-drill needs Node 24 or newer; this is 22.14.0\n')
   expect(status).toBe(10)
-})
-
-test.runIf(process.platform === 'linux')('list fails when the disk is full', () => {
-  const full = openSync('/dev/full', 'w')
-  onTestFinished(() => closeSync(full))
-  expect(call(join(ROOT, 'drill'), ['list'], full).status).toBe(74)
-})
-
-test('report of a read-only run says where else it can go', async () => {
-  const record = writeRun(newFolder(), [checkRecord('one')])
-  chmodSync(record, 0o555)
-  onTestFinished(() => chmodSync(record, 0o755))
-  // Root may write everywhere, unless this right is taken away.
-  const asUser = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override'] : []
-  const [program = '', ...args] = [...asUser, join(ROOT, 'drill'), 'report', record]
-  const { stderr, status } = call(program, args)
-  expect(stderr).toBe(`${record} cannot be written; name another folder: --out FOLDER\n`)
-  expect(status).toBe(64)
-  expect((await drill('report', record, '--out', newFolder())).status).toBe(0)
 })

@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 import { HEADER } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
 import { WaitTimeoutError } from '../lib/until.ts'
@@ -12,12 +12,6 @@ import { type RecordOptions, recordTasks, type Task, type TaskList } from './run
 
 const ofDocker = (statusCode: number) =>
   Object.assign(new Error(`(HTTP code ${statusCode}) Docker says why`), { statusCode })
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'runner-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
-}
 
 /** Runs tasks, and returns their recorded events. */
 async function record(tasks: TaskList<unknown>, options: Partial<RecordOptions> = {}, inputs = {}) {

@@ -1,52 +1,19 @@
-import { execSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
-import { readKeptRun } from '../../tests/support/kept-run.ts'
-import { writeQuarter } from '../../tests/support/write-quarter.ts'
-import { startedAt, writeRun } from '../../tests/support/write-run.ts'
+import { writeArchive } from '../../tests/support/write-archive.ts'
 import { findChanges, signList } from '../verdict/record/signature.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'archive-'))
 afterAll(() => rmSync(home, { recursive: true }))
 
-const [archive, signers] = [join(home, 'q3.tar.gz'), join(home, 'allowed_signers')]
-const UNPACKED = 'audit-2026-07-01-to-2026-09-30'
-const sh = (command: string, cwd: string) =>
-  execSync(command, {
-    cwd,
-    encoding: 'utf8',
-    stdio: 'pipe',
-    env: { ...process.env, SIGNERS: signers },
-  })
-const verify = (path: string, list = signers) =>
-  callDrill(['evidence', 'verify', path, '--signers', list], { TMPDIR: home })
+const { archive, options, AUTHOR, UNPACKED, written, sh, verify, copy } = await writeArchive(home)
 
 /** Lists the links of a page to other files. */
 const listLinks = (page: string) =>
   new Set([...page.matchAll(/<a href="([^"#][^"]*)"/g)].map(([, link = '']) => link))
-
-function copy(name: string): string {
-  const folder = mkdtempSync(join(home, 'copy-'))
-  cpSync(join(home, name), folder, { recursive: true, verbatimSymlinks: true })
-  return folder
-}
-
-const options = await writeQuarter(home, {
-  project: { evidence: { organization: 'Acme', system: 'Trading Vault' } },
-  runs: [
-    ['failed restore', '08-11'],
-    ['restore', '08-18'],
-  ],
-})
-writeRun(join(home, 'reports'), [
-  startedAt('2026-09-01T02:00:00.000Z', readKeptRun('standby-loss')),
-])
-const AUTHOR = ['--key', join(home, 'ada'), '--operator', 'Ada <ada@example.com>']
-const written = await callDrill(['evidence', 'report', ...options, '--archive', archive, ...AUTHOR])
-sh(`tar -xzf ${archive}`, home)
 
 describe('an archive', { timeout: 60_000 }, () => {
   test('has the signed runs, and is verified packed and unpacked', async () => {
@@ -61,8 +28,8 @@ describe('an archive', { timeout: 60_000 }, () => {
   })
 
   test.each([
-    ['sed -i s/Failed/Passed/ audit-report.html', 'audit-report.html was changed'],
-    [`sed -i 's/"target":"30 min"/"target":"1 min"/' audit.json`, 'audit.json was changed'],
+    ['edit s/Failed/Passed/ audit-report.html', 'audit-report.html was changed'],
+    [`edit 's/"target":"30 min"/"target":"1 min"/' audit.json`, 'audit.json was changed'],
     ['rm -r runs/$(ls runs | head -1)', 'run.json is missing'],
     ['rm SHA256SUMS*', 'the archive is not signed'],
     ['echo Trust us >> README.md', 'README.md was changed'],
@@ -105,30 +72,6 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect(findChanges(folder)).toEqual([])
   })
 
-  test.each([
-    ['truncate -s 8T a/x.log; tar -Sczf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
-    ['truncate -s 8T a/x.log', 'a', 'is a sparse file of'],
-    ['truncate -s 200M x; tar -czf b.tgz x', 'b.tgz', 'more than 100 times its size'],
-    ['ln -s /etc/passwd a/x; tar -czf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
-    ['cd a; tar -Pczf ../b.tgz ../a/README.md', 'b.tgz', 'leads out of the archive'],
-  ])('is refused after %s', async (command, path, says) => {
-    const folder = mkdtempSync(join(home, 'bomb-'))
-    sh(`cp -r ../${UNPACKED} a; ${command}`, folder)
-    const refused = await verify(join(folder, path))
-    expect(refused).toMatchObject({ status: 64, stderr: expect.stringContaining(says) })
-  })
-
-  test.each([
-    ['a global header', `tar --format=pax --pax-option=comment=a -c -C .. ${UNPACKED}`, 1],
-    ['a further empty block', `gzip -dc ${archive}; head -c 512 /dev/zero`, 1],
-    ['only another compression', `gzip -dc ${archive}`, 0],
-  ])('that is packed again with %s', async (_, command, status) => {
-    const folder = mkdtempSync(join(home, 'packed-'))
-    sh(`(${command}) | gzip -1 > b.tgz`, folder)
-    const ended = await verify(join(folder, 'b.tgz'))
-    expect([ended.status, ended.stdout.includes('packed again')]).toEqual([status, status === 1])
-  })
-
   test('tells the auditor its system and period', async () => {
     expect((await verify(archive)).stdout).toMatch(
       /^Audit report: Acme, Trading Vault, 2026-07-01 to 2026-09-30\n/,
@@ -156,7 +99,7 @@ describe('an archive', { timeout: 60_000 }, () => {
 
   test('to whose row another version gave another status says so', async () => {
     const folder = copy(UNPACKED)
-    sh(`sed -i 's/"statuses":\\["met"/"statuses":["overdue"/' audit.json`, folder)
+    sh(`edit 's/"statuses":\\["met"/"statuses":["overdue"/' audit.json`, folder)
     signList(folder, 'operator', join(home, 'ada'))
     expect(await verify(folder)).toMatchObject({
       status: 2,
@@ -192,7 +135,7 @@ describe('an archive', { timeout: 60_000 }, () => {
     ],
     [
       'is unsigned and forged',
-      `rm SHA256SUMS*; sed -i 's/"exitCode": 0/"exitCode": 1/' run.json`,
+      `rm SHA256SUMS*; edit 's/"exitCode": 0/"exitCode": 1/' run.json`,
       undefined,
     ],
   ])('names a run that %s, and has no file of it', async (_, command, key) => {
@@ -220,15 +163,6 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect((await verify(folder, join(folder, 'allowed_signers'))).status).toBe(64)
     expect((await verify(archive, '/none')).stderr).toContain('there is no list of signers')
     expect((await verify(archive, join(home, 'only-ada'))).stdout).toContain('approver is not in')
-  })
-
-  test('is verified by the commands of its README', () => {
-    const folder = copy(UNPACKED)
-    const [, script = ''] =
-      /```sh\n([^`]*)/.exec(readFileSync(join(folder, 'README.md'), 'utf8')) ?? []
-    expect(sh(script, folder).match(/^(Good|NOT)/gm)).toEqual(Array(5).fill('Good'))
-    sh('cd runs/$(ls runs | head -1) && echo >> SHA256SUMS && echo >> review.md', folder)
-    expect(sh(script, folder)).toMatch(/CHANGED.*NOT VERIFIED/s)
   })
 })
 

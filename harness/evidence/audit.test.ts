@@ -38,9 +38,16 @@ async function drill(
 
 const PERIOD = { since: '2026-07-01', until: '2026-09-30' }
 
+/** The policy of each project, as JSON. Planning all its scenarios takes longer than an audit. */
+const policies = new Map<string, string>()
+
 /** Returns each row of the third quarter as `status: sentences`, by the first word of its title. */
 async function audit(drills: readonly VerifiedRun[], settings?: Settings) {
-  const policy = JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), KINDS))
+  const key = JSON.stringify(settings)
+  const policy =
+    policies.get(key) ??
+    JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), KINDS))
+  policies.set(key, policy)
   const { rows } = buildAudit(drills, JSON.parse(policy), PERIOD)
   return Object.fromEntries(
     rows.map((row) => [row.title.split(' ')[0], `${row.status}: ${row.sentences.join(' ')}`]),

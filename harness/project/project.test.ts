@@ -235,6 +235,11 @@ describe('objectivesOf', () => {
 })
 
 describe('resolveSiteNames', () => {
+  test("lets a user's job reach the bucket at its AWS address", () => {
+    const project = load('runbook: { folder: . }\nbackups: { location: "s3://acme/" }')
+    expect(resolveSiteNames(project).s3Origins).toContain('https://acme.s3.amazonaws.com')
+  })
+
   test('takes the names from the project', () => {
     const site = 'site: { address: "https://secrets.eu.acme.io", kms-alias: alias/acme }'
     expect(

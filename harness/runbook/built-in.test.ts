@@ -1,47 +1,18 @@
-import { execFileSync } from 'node:child_process'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { TARGETS } from '../sandbox/targets.ts'
-import { DEFAULT_NAMES, Seal } from '../verdict/record/plan.ts'
-import { readBash } from './bash.ts'
-import { provideRunbook, renderRunbook } from './built-in.ts'
+import { readProcedures, SITES, WITH_DATABASE } from '../../tests/support/runbook-sites.ts'
+import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
+import { renderRunbook } from './built-in.ts'
 import { findProcedure } from './find-procedure.ts'
 import { lintProcedure } from './lint.ts'
 
-const SINGLE = { ...DEFAULT_NAMES, hosts: ['kv'] }
-const WITH_DATABASE = { ...DEFAULT_NAMES, database: true }
 /** The pages that an operator follows in a disaster. */
 const FOR_DISASTERS =
   /^(start-nodes|replace-node|recover-(quorum|secrets)|restore-(cluster|in-place)|region-failover|after-restore)\.md$/
-const SITES = TARGETS.flatMap(({ operator }) => {
-  const common = { operator, platform: operator.platform }
-  return [
-    ...Seal.options.map((seal) => ({ ...common, seal, product: 'vault' as const })),
-    { ...common, seal: 'awskms' as const, product: 'vault' as const, names: WITH_DATABASE },
-    { ...common, seal: 'shamir' as const, product: 'openbao' as const, names: SINGLE },
-  ]
-})
-
-/** Returns the names that `check … --help` lists. */
-function listChecks(...group: readonly string[]): readonly string[] {
-  const check = join(provideRunbook({}), 'bin/check')
-  const help = execFileSync('python3', ['-B', check, ...group, '--help'], { encoding: 'utf8' })
-  return help.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? []
-}
-
-const CHECKS = listChecks()
-const GROUPS = new Map(['may', 'until', 'nodes'].map((name) => [name, listChecks(name)]))
-
 describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => {
   const files = renderRunbook(site)
   const pages = [...files].filter(([file]) => file.endsWith('.md'))
-  // Reading each page by its path applies all rules for a user's procedure.
-  const procedures = pages
-    .filter(([file]) => file !== 'README.md')
-    .map(([file]) => findProcedure(join(provideRunbook(site), file), site))
-  const scripts = procedures
-    .flatMap(({ before, steps }) => [...before, ...steps.flatMap(({ blocks }) => blocks)])
-    .map(readBash)
+  const { procedures, scripts } = readProcedures(site)
 
   test('has no template syntax, and no link to a missing file', () => {
     const problems = pages.flatMap(([file, text]) => {
@@ -52,13 +23,7 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
     expect(problems).toEqual([])
   })
 
-  test('defines no function, and calls only checks that exist', () => {
-    const unknown = scripts
-      .flatMap(({ commands }) => commands.filter(({ name }) => name === 'check'))
-      .filter(({ words: [name = '', second = ''] }) => {
-        return !CHECKS.includes(name) || GROUPS.get(name)?.includes(second) === false
-      })
-    expect(unknown.map(({ words }) => words.join(' '))).toEqual([])
+  test('defines no function', () => {
     expect(scripts.flatMap(({ functions }) => [...functions])).toEqual([])
   })
 
@@ -105,10 +70,6 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
 
 test('a restore of the default site has at most 12 steps', () => {
   expect(findProcedure('restore-cluster').steps.length).toBeLessThanOrEqual(12)
-})
-
-test('check has at most 25 subcommands', () => {
-  expect(CHECKS.length).toBeLessThanOrEqual(25)
 })
 
 test('the settings of a copy come from the project', () => {

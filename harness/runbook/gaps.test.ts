@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
-import { type EndedStep, findGap, hasRejectedCa } from './gaps.ts'
+import { findProcedure } from './find-procedure.ts'
+import { type EndedStep, findGap, findUnknowns, hasRejectedCa } from './gaps.ts'
 import { listUnresolved } from './stubs/observations.ts'
 
 const FAILED = '`./job.sh` ended with exit status 1'
@@ -105,4 +106,14 @@ test.each([
   ["ls: cannot access '/srv/old': No such file or directory", undefined],
 ])('the output %j shows no gap', (output, why) => {
   expect(find({ output, why })).toBeUndefined()
+})
+
+test.each([
+  ['./backup.sh', {}, true],
+  ['./backup.sh', { host: 'leader' }, false],
+  ['ssh vault-1 ./backup.sh', {}, false],
+] as const)('whether the host of `%s` with %j is unknown', (text, where, isUnknown) => {
+  const step = { number: 1, title: '', line: 1, text: '', blocks: [text], ...where }
+  const procedure = { ...findProcedure('backup'), steps: [step] }
+  expect(findUnknowns(procedure, step, [text]).host).toBe(isUnknown)
 })

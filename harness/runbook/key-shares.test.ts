@@ -37,17 +37,17 @@ test('key holders who come after the unsealing do not count', () => {
 })
 
 test.each([
-  ['unseal-only', 'unseal-nodes', true, ['Vault is sealed', 20]],
-  ['unseal-only', 'unseal-nodes', false, [KEY_HOLDERS, undefined]],
-  ['public-unseal', 'unseal-nodes', true, [KEY_HOLDERS, 15]],
-  ['public-unseal', 'unseal-nodes', false, [KEY_HOLDERS, undefined]],
-  ['wrong-keys', 'restore-cluster', true, [KEY_HOLDERS, 10]],
+  ['fixtures/runbooks/unseal-only', 'unseal-nodes', true, ['Vault is sealed', 20]],
+  ['fixtures/runbooks/unseal-only', 'unseal-nodes', false, [KEY_HOLDERS, undefined]],
+  ['tests/cases/public-unseal', 'unseal-nodes', true, [KEY_HOLDERS, 15]],
+  ['tests/cases/public-unseal', 'unseal-nodes', false, [KEY_HOLDERS, undefined]],
+  ['tests/cases/shamir-restore', 'restore-cluster', true, [KEY_HOLDERS, 10]],
 ])(
-  'the case %s: %s with a time for the key holders (%s) begins with %j',
+  'in %s, %s with a time for the key holders (%s) begins with %j',
   (name, procedure, isTimed, first) => {
     const folder = mkdtempSync(join(tmpdir(), 'drill-shares-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
-    cpSync(join(import.meta.dirname, '../../tests/cases', name), folder, { recursive: true })
+    cpSync(join(import.meta.dirname, '../..', name), folder, { recursive: true })
     const path = join(folder, 'vault-drill.yaml')
     const text = readFileSync(path, 'utf8')
     const spoiled = text.replace(/ *Assemble.*\n/, '').replace('20min', '0')
@@ -58,3 +58,12 @@ test.each([
     expect(findProcedure(procedure, { runbook, seal: 'awskms' }).steps[0]?.number).toBe(1)
   },
 )
+
+test.each([
+  [undefined, KEY_HOLDERS],
+  [600_000, undefined],
+])('a script with a manual-time of %s ms may get the step %s', (manualMs, title) => {
+  const procedure = { ...findProcedure('start-nodes', { seal: 'awskms' }), before: [], steps: [] }
+  const source = { path: 'start.sh', ...(manualMs && { manualMs }) }
+  expect(ensureKeyHolderStep(procedure, source).keyHolders?.step.title).toBe(title)
+})

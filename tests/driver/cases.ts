@@ -46,6 +46,7 @@ const Case = z
     about: z.string(),
     files: z.enum(['folder', 'checkout']).default('folder'),
     needs: z.string().optional(),
+    'on-demand': z.boolean().default(false),
     setup: z.string().optional(),
     batch: z.boolean().default(false),
     runs: z.array(Run).min(1),
@@ -55,7 +56,7 @@ const Case = z
   })
 export type Case = z.input<typeof Case>
 
-/** One command of a case. `id` ends with the run's name or number: `damage/2`. */
+/** One command of a case. `id` ends with the run's name or number: `no-tls/2`. */
 export type CaseRun = z.infer<typeof Run> &
   Omit<z.infer<typeof Case>, 'runs'> & { readonly folder: string; readonly id: string }
 
@@ -82,7 +83,7 @@ export function splitCommand({ command }: { readonly command: string }) {
 /** The first scenario that the command runs, if it is a `run` command. */
 export const scenarioOf = (run: CaseRun): string | undefined => splitCommand(run).names[0]
 
-/** Whether a run needs Docker. The other runs are quick, and are end-to-end tests. */
+/** Whether a run needs Docker. The other runs are quick, and are integration tests. */
 export const needsContainers = ({ command, setup, files }: CaseRun): boolean =>
   files === 'checkout' ||
   setup !== undefined ||

@@ -3,11 +3,12 @@ import { needsContainers } from '../driver/cases.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 
 const HELP = `
-The projects check, unit, e2e and load run on every commit. --all adds exclusive, contract and cases.
+By default, the projects check, unit, e2e and load run. On every commit, CI also runs tools and
+integration, which need root and more programs. --all adds these, and exclusive, contract and cases.
 The exit code is 1 if a test failed, and 2 if a test has not run on this commit.
 
 Examples:
-  ./drill test check unit
+  ./drill test tools integration
   ./drill test watch/ controls/slow-election scenarios/leader-crash
   ./drill test --all --shard 1/8
   ./drill test --all --resume`

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { createVitest } from 'vitest/node'
 import { print } from '../../harness/cli/print.ts'
+import type { CaseRun } from '../driver/cases.ts'
 import { CASES, nameOf, Recorder } from './recorder.ts'
 import {
   exitCodeOf,
@@ -11,7 +12,7 @@ import {
   saveResult,
   summarize,
 } from './results.ts'
-import { type Item, type Selection, select } from './selection.ts'
+import { describeLeftOut, type Item, type Selection, select } from './selection.ts'
 
 /**
  * Runs tests of the Vitest configuration in the working directory, and prints the summary.
@@ -23,7 +24,7 @@ import { type Item, type Selection, select } from './selection.ts'
  */
 export async function runTests(
   options: Selection & { readonly resume?: boolean },
-  cases: readonly { readonly id: string; readonly needs?: string | undefined }[],
+  cases: readonly Pick<CaseRun, 'id' | 'needs' | 'on-demand'>[],
 ): Promise<number> {
   const caseIds = cases.map(({ id }) => id)
   const commit = describeCommit()
@@ -43,7 +44,9 @@ export async function runTests(
   const items = vitest.projects.flatMap(({ name: project }): readonly Item[] => {
     if (project === 'scenarios') return [] // the cases run them, from the packed file
     const paths = files.filter((file) => file.project.name === project).map(nameOf)
-    return (project === CASES ? caseIds : paths.sort()).map((name) => ({ project, name }))
+    return project === CASES
+      ? cases.map((run) => ({ project, name: run.id, isOnDemand: run['on-demand'] }))
+      : paths.sort().map((name) => ({ project, name }))
   })
   const selected = select(items, options)
   const pending = selected.filter((item) => !options.resume || isPending(readResult(item), commit))
@@ -56,7 +59,9 @@ export async function runTests(
   })
 
   // Vitest exits on Ctrl-C, and an interrupted run needs its summary most.
-  process.once('exit', () => print(...summarize(selected.map(readResult))))
+  process.once('exit', () =>
+    print(...summarize(selected.map(readResult)), ...describeLeftOut(items, options)),
+  )
   const names = new Set(
     pending.filter((item) => !withoutInput.includes(item)).map(({ name }) => name),
   )

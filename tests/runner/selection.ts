@@ -10,10 +10,12 @@ export type Item = {
   readonly project: string
   /** The relative path of the file, or the ID of the run. */
   readonly name: string
+  /** Neither `--all` nor its project selects the item, but only a part of its name. */
+  readonly isOnDemand?: boolean
 }
 
-/** The projects that run on every commit. */
-const DEFAULT_PROJECTS = ['check', 'unit', 'e2e', 'load']
+/** The projects of `./drill test`. They need no root, and no program that a drill does not need. */
+export const DEFAULT_PROJECTS = ['check', 'unit', 'e2e', 'load']
 
 export type Selection = {
   /** Each is the name of a project, the name of an item, or else a part of such a name. */
@@ -27,7 +29,7 @@ export type Selection = {
 export function select(items: readonly Item[], { filters, all, shard = '1/1' }: Selection) {
   const named = new Set(filters.flatMap((filter) => findItems(items, filter)))
   const wanted = items.filter((item) =>
-    filters.length > 0 ? named.has(item) : all || DEFAULT_PROJECTS.includes(item.project),
+    filters.length > 0 ? named.has(item) : isWantedWithoutFilter(item, all),
   )
   const [index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.slice(1).map(Number) ?? []
   // Vitest's own shards consist of whole files, and one file has all cases.
@@ -36,8 +38,26 @@ export function select(items: readonly Item[], { filters, all, shard = '1/1' }: 
   throw new WrongInput(`The shard "${shard}" has no tests. Use a value such as 1/2.`)
 }
 
+const isWantedWithoutFilter = ({ project, isOnDemand }: Item, all = false): boolean =>
+  !isOnDemand && (all || DEFAULT_PROJECTS.includes(project))
+
+/** Returns the lines that name what a run without filters leaves out, and how to run it. */
+export function describeLeftOut(items: readonly Item[], { filters, all }: Selection): string[] {
+  if (filters.length > 0) return []
+  const leftOut = items.filter((item) => !isWantedWithoutFilter(item, all))
+  const toFilter = ({ project, name, isOnDemand }: Item) =>
+    isOnDemand ? `${name.split('/')[0]}/` : project
+  const groups = [...Map.groupBy(leftOut, toFilter)].map(
+    ([filter, { length }]) => `${filter} (${length})`,
+  )
+  if (groups.length === 0) return []
+  return ['', `Not part of this run: ${groups.join(', ')}. To run one: ./drill test NAME`]
+}
+
 function findItems(items: readonly Item[], filter: string): readonly Item[] {
-  const exact = items.filter(({ project, name }) => filter === project || filter === name)
+  const exact = items.filter(
+    ({ project, name, isOnDemand }) => (filter === project && !isOnDemand) || filter === name,
+  )
   const found = exact.length > 0 ? exact : items.filter(({ name }) => name.includes(filter))
   if (found.length > 0) return found
   const [near] = findSimilarNames(filter, [

@@ -1,8 +1,11 @@
+import type { TestProject } from 'vitest/node'
 import { STACK_IMAGES } from '../../harness/drill/clusters.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
+import { DEFAULT_PROJECTS } from '../runner/selection.ts'
 
 /** Gets the common images before the first test, because a build would starve a running cluster. */
-export default async function getImages(): Promise<void> {
-  await resolveImages(await connectEngine(), ['vault', 'kubernetes', ...STACK_IMAGES])
+export default async function getImages({ name }: TestProject): Promise<void> {
+  const ofKubernetes = DEFAULT_PROJECTS.includes(name) ? [] : (['kubernetes'] as const)
+  await resolveImages(await connectEngine(), ['vault', ...STACK_IMAGES, ...ofKubernetes])
 }

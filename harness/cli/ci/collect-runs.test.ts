@@ -1,23 +1,25 @@
 /** No CI service can be reached from a test, so a local server gives the responses of their APIs. */
 
-import { execSync } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { zipSync } from 'fflate'
 import { afterAll, beforeEach, expect, test } from 'vitest'
 import { callDrill } from '../../../tests/support/call-drill.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'collect-'))
-execSync(
-  `mkdir evidence-1; echo {} | tee run.json > evidence-1/run.json
-  python3 -m zipfile -c github.zip run.json; python3 -m zipfile -c gitlab.zip evidence-1
-  head -c 100M /dev/zero > zeros; python3 -m zipfile -c bomb.zip run.json zeros
-  echo text > text.zip; python3 -m zipfile -c other.zip text.zip`,
-  { cwd: home },
-)
+
+const RUN_FILE = { 'run.json': Buffer.from('{}\n') }
+const ZIPS: Readonly<Record<string, Uint8Array>> = {
+  github: zipSync(RUN_FILE),
+  gitlab: zipSync({ 'evidence-1': RUN_FILE }),
+  bomb: zipSync({ ...RUN_FILE, zeros: Buffer.alloc(100 * 2 ** 20) }, { level: 1 }),
+  text: Buffer.from('text\n'),
+  other: zipSync({ 'text.zip': Buffer.from('text\n') }),
+}
 
 /** An artifact of the default branch `trunk`, except for what it states. */
 type Kept = {
@@ -58,7 +60,7 @@ function respond({ pathname, searchParams }: URL): object | undefined {
   })
   const id = /\d+(?=(\/zip|\/artifacts)?$)/.exec(pathname)?.[0]
   const { zip, event = 'schedule', comparison } = kept.find((each) => `${each.id}` === id) ?? {}
-  const read = (name: string) => readFileSync(join(home, `${zip ?? name}.zip`))
+  const read = (name: string) => Buffer.from(ZIPS[zip ?? name] ?? [])
   return {
     '/repos/acme/dr': repository,
     '/repos/acme/dr/actions/artifacts': { artifacts },

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { createReadStream, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -111,20 +110,11 @@ const gpg = (format: 'armored' | 'binary') => async () =>
   )
 const text = (content: string) => () => Buffer.from(content)
 
-/** Sends the snapshot through a program of this host. */
-const by = (command: string) => () => {
-  const { stdout, stderr } = spawnSync('bash', ['-c', command], { input: valid })
-  expect(String(stderr)).toBe('')
-  return stdout
-}
-
 describe('a backup is found', () => {
   test.each<[string, () => Buffer | Promise<Buffer>]>([
     ['below a second gzip', () => gzipSync(valid)],
     ['without its compression', () => unpacked],
     ['below zstd', () => zstdCompressSync(valid)],
-    ['below xz', by('xz')],
-    ['below base64 and bzip2', by('base64 | bzip2')],
     [
       'in a packed archive',
       () => pack({ 'etc/vault.hcl': Buffer.from('ui = true'), 'a.snap': valid }),

@@ -318,3 +318,11 @@ test('a scenario that requires standby reads is skipped on Vault, whose standbys
     'runs only on openbao',
   )
 })
+
+test('the plan has the side effects that the project declares', () => {
+  const declared = { 'start-nodes': ['removes policies backup'] }
+  const runbook = { ...DEFAULT_PROJECT.runbook, 'side-effects': declared }
+  const system = resolveSystem({ ...DEFAULT_PROJECT, runbook })
+  const plan = resolvePlan(scenario('', { objectives: [] }), { ...options, name: 'a' }, system)
+  expect(plan.sideEffects).toEqual(declared)
+})

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { createOwnerFinder, type SamplerLine, toSample } from './host-sampler.ts'
 
@@ -31,15 +30,4 @@ test('a second in which the cluster gets no CPU time is foreign, once the cluste
   expect(await measure(starved)).toBeUndefined()
   expect(await measure(reading)).toBe(0.3)
   expect(await measure(starved)).toBe(1)
-})
-
-test('the CPU time of a process counts once, although its parent inherits it', () => {
-  // The shell 2 and its child 3 exit after 5 more ticks, and process 1 uses 1 tick itself.
-  const script = `import runpy
-sampler = runpy.run_path("sample-host.py")
-process = lambda parent, ticks: sampler["Process"]("dockerd", parent, 0, ticks, "0")
-before = {"1": process("0", 100), "2": process("1", 20), "3": process("2", 300)}
-print(sampler["sum_by_owner"](before, {"1": process("0", 426)})["harness"] / sampler["TICK_MS"])`
-  const options = { cwd: import.meta.dirname, encoding: 'utf8' } as const
-  expect(Number(execFileSync('python3', ['-c', script], options))).toBe(6)
 })

@@ -2,10 +2,15 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse, parseDocument, stringify } from 'yaml'
-import { buildServerConfig } from '../../cluster/vault/config.ts'
+import {
+  adapt,
+  configFor,
+  LISTENER,
+  REGISTRATION,
+  withConfig,
+} from '../../../tests/support/helm-values.ts'
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
-import { buildPodSandbox } from './local/install-vault.ts'
-import { adaptValues, builtInValues, KEPT } from './values.ts'
+import { builtInValues, KEPT } from './values.ts'
 
 const PRODUCTION = `
 global: { tlsDisable: false } # password: planted-secret
@@ -37,21 +42,9 @@ server:
         max_lease_ttl = "48h"
         service_registration "kubernetes" {}
 `
-const REGISTRATION = 'service_registration "kubernetes" {}'
-const LISTENER = 'listener "tcp" { address = ":8200" tls_disable = 1 }'
-const adapt = (text: string) => adaptValues(text, 'values.yaml')
 /** Lists the paths of the user's values that are replaced or left out. */
 const listedFor = (text: string) =>
   adapt(text).replacements.flatMap(({ setting, written }) => (written ? setting : []))
-const withConfig = (config: unknown, server = {}, raft = {}) =>
-  stringify({
-    server: { ...server, ha: { enabled: true, raft: { enabled: true, config, ...raft } } },
-  })
-const configFor = (text: string) =>
-  buildServerConfig(
-    buildPodSandbox({ product: 'vault', version: '2.0.1' }, adapt(text)),
-    adapt(text),
-  )
 const SMALLEST = 'ha: { enabled: true, raft: { enabled: true } }'
 
 describe('the values of a chart', () => {
@@ -276,7 +269,7 @@ describe('the values of a chart', () => {
   })
 
   test('keep a misplaced retry_join, with its line in the file', () => {
-    const file = join(import.meta.dirname, '../../../tests/cases/retry-join-misplaced/values.yaml')
+    const file = join(import.meta.dirname, '../../../fixtures/configs/misplaced-retry-join.yaml')
     const text = readFileSync(file, 'utf8')
     expect(configFor(text).match(/^ *retry_join/gm)).toEqual(['retry_join'])
     expect(quoteWeaknesses('node-replacement:standby', adapt(text))).toContain(
@@ -299,29 +292,6 @@ describe('the values of a chart', () => {
   test('are refused when no Service could find the leader', () => {
     const text = withConfig(`storage "raft" {} ${LISTENER}`)
     expect(() => adapt(text)).toThrow('no Service can find the leader')
-  })
-
-  test.each([
-    [
-      '{{ include "vault.fullname" $ }}-{{ $i }}.{{ $.Release.Name }}-internal',
-      'vault-0.vault-internal vault-1.vault-internal vault-2.vault-internal',
-    ],
-    ['{{ $.Release.Name }}-1.{{ $.Release.Name }}-internal', 'vault-1.vault-internal'],
-    ['prod-2.prod-internal.security.svc.cluster.local', 'vault-2.vault-internal'],
-    ['prod-active', 'vault-active'],
-    ['vault-0', 'vault-0'],
-  ])('may join %s', (host, expected) => {
-    const hcl = `storage "raft" {
-      {{- range $i := until ${expected.split(' ').length} }}
-      retry_join { leader_api_addr = "http://${host}:8200" }
-      {{- end }}
-    }
-    ${LISTENER} ${REGISTRATION}`
-    expect(
-      configFor(withConfig(hcl))
-        .match(/(?<=http:\/\/)[^:]+/g)
-        ?.join(' '),
-    ).toBe(expected)
   })
 
   test('are refused when there is only one node, or no YAML', () => {
@@ -373,23 +343,3 @@ test('a data path outside the volume is refused', () => {
   const text = PRODUCTION.replace(/path += "[^"]*"/, 'path = "/tmp/raft"')
   expect(() => adapt(text)).toThrow(/line \d+: this path is on no volume/)
 })
-
-test.each([
-  [true, ['seal']],
-  [false, []],
-])('Helm decides about a seal whose condition is %s', (kms, seals) => {
-  const seal = '{{ if .Values.server.kms }}seal "awskms" {}{{ end }}'
-  const { config } = adapt(
-    withConfig(`storage "raft" {} ${LISTENER} ${REGISTRATION} ${seal}`, { kms }),
-  )
-  expect(config.settings.slice(3).map(({ name }) => name)).toEqual(seals)
-})
-
-test.each(['{{ include "acme" . }}', '{{ acme }}', '{{ .Values.acme.key }}'])(
-  '%s is refused with the reason, and without the rest of the text',
-  (template) => {
-    expect(() => adapt(withConfig(`token = "planted"\n${template}`))).toThrow(
-      /^Helm (?!.*planted).*acme/,
-    )
-  },
-)

@@ -1,142 +1,41 @@
-import { spawn } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { z } from 'zod'
 import { request, step } from '../../../tests/records/small-run.ts'
-import {
-  CANARY,
-  CANARY_SETTINGS,
-  findCanary,
-  writeCanaryProcedure,
-} from '../../../tests/support/canary.ts'
-import { findKind } from '../../../tests/support/judge-run.ts'
+import { CANARY } from '../../../tests/support/canary.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
-import { HEADER, HOST } from '../../../tests/support/write-run.ts'
+import { record } from '../../../tests/support/record-body.ts'
 import { formatVaultErrors } from '../../backup/probes.ts'
 import { parseSetupFailures } from '../../backup/server-log.ts'
 import { KINDS } from '../../cli/kinds.ts'
 import { detectFileKind } from '../../cluster/snapshot/file-kinds.ts'
 import { VaultError } from '../../cluster/vault/api.ts'
 import { DRILL } from '../../drill/kind.ts'
-import type { Plan } from '../../drill/record/plan.ts'
-import { RunFolder } from '../../drill/run-folder.ts'
-import { recordTasks, type TaskRun } from '../../drill/runner.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
 import { CommandFailed } from '../../lib/command.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { WaitTimeoutError } from '../../lib/until.ts'
-import { loadProject } from '../../project/project.ts'
-import { readRun } from '../../report/read-run.ts'
-import { writeReport } from '../../report/report.ts'
 import type { RunKind } from '../../report/run-kind.ts'
-import { Operator } from '../../runbook/operator.ts'
-import { createContainerHost } from '../../runbook/procedure-host.ts'
-import { Terminal } from '../../runbook/terminal.ts'
-import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { WATCH } from '../../watch/kind.ts'
 import type { WatchPlan } from '../../watch/record/plan.ts'
 import { filterEvent, filterOperation, filterPlan, saveLog } from './allow-list.ts'
-import type { EventLog } from './event-log.ts'
-import { type AnyPlan, DEFAULT_NAMES } from './plan.ts'
+import type { AnyPlan } from './plan.ts'
 import { CommonEvent, type Event, Operation, type Substitution } from './record.ts'
 import { RunHeader } from './run-header.ts'
-import { findTokens } from './secrets.ts'
 
-const SANDBOX: Plan = {
-  ...readKeptRun('made-step-failed').plan,
-  clients: { ...readKeptRun('made-step-failed').plan.clients, write: 0 },
-}
 const SNAPSHOT_PLAN = readKeptRun<AnyPlan>('made-snapshot-test').plan
 const WATCH_PLAN = readKeptRun<WatchPlan>('watch-failover').plan
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'allow-list-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  return folder
-}
-
-type Body = (events: EventLog, folder: string, stop: AbortController) => unknown
-
-/** Writes all files of a run. `shown` is what the terminal gets. */
-async function record(planned: AnyPlan | Plan, body: Body) {
-  const kind = findKind(planned)
-  const run = RunFolder.create(kind, newFolder(), 'run', HEADER, [planned])
-  const [plan] = run.plans as [AnyPlan]
-  const [folder, stop] = [run.begin(plan, HOST), new AbortController()]
-  let shown = ''
-  const setup = ({ events }: TaskRun) => body(events, folder, stop)
-  const { verdict } = await recordTasks<unknown>([{ title: 'body', phase: 'body', setup }], {
-    plan,
-    kind,
-    folder,
-    signal: stop.signal,
-    onEvent: (event) => {
-      shown += JSON.stringify(event)
-    },
-  })
-  run.end(plan, verdict)
-  run.close([])
-  await writeReport(await readRun(run.path, KINDS))
-  return { path: run.path, folder, verdict, shown, leaks: await findCanary(run.path) }
-}
-
-/** Runs a procedure with the bash of this host. */
-const runProcedure =
-  (text: string, settings: object = CANARY_SETTINGS): Body =>
-  (events) => {
-    const cwd = newFolder()
-    writeFileSync(join(cwd, 'check.md'), text)
-    writeFileSync(join(cwd, 'data'), `${CANARY}-data`)
-    writeFileSync(
-      join(cwd, 'vault-drill.yaml'),
-      JSON.stringify({ objectives: { rto: '1h', rpo: '1h' }, runbook: settings }),
-    )
-    // A procedure starts in `~/runbook`, where an operator's host has the project's files.
-    const env = { ...process.env, HOME: newFolder() }
-    symlinkSync(cwd, join(env.HOME, 'runbook'))
-    const host = {
-      ...createContainerHost(() => expect.unreachable(), { secrets: [] }),
-      beginProcedure: async () => undefined,
-      openTerminal: () =>
-        Terminal.open(async ([program = '', ...args]) => {
-          const child = spawn(program, args, { detached: true, env })
-          return { stream: child.stdin, output: child.stdout.setEncoding('utf8') }
-        }),
-    }
-    const runbook = resolveRunbook(loadProject(join(cwd, 'vault-drill.yaml')))
-    return new Operator(host, events).run(join(cwd, 'check.md'), { runbook })
-  }
 
 const REFUSAL = new VaultError('kv-a', 'GET', 'apps/a', 500, { errors: [`bad ${CANARY}`] })
 
 describe('the record of a snapshot test', () => {
   const plan = SNAPSHOT_PLAN
-
-  test('has no text, variable or output of a procedure', async () => {
-    const { leaks, shown, verdict } = await record(
-      plan,
-      runProcedure(writeCanaryProcedure('cat data')),
-    )
-    expect(shown).toContain(`${CANARY}-data`)
-    expect(leaks).toEqual([])
-    expect(verdict.caveats.filter(({ code }) => code === 'substitution')).toHaveLength(3)
-  })
-
-  test('names a failed step by its file, line and exit status', async () => {
-    const procedure = writeCanaryProcedure(`cat data; test -e ${CANARY}`)
-    const { leaks, verdict } = await record(plan, runProcedure(procedure))
-    expect(leaks).toEqual([])
-    expect(verdict.because).toMatch(
-      /check\.md, step 3 \(line \d+\): a command in line 13 ended with exit status 1/,
-    )
-  })
 
   test.for<[string, Error]>([
     ["a server's error", REFUSAL],
@@ -156,15 +55,6 @@ describe('the record of a snapshot test', () => {
   ])('omits %s, which the terminal shows', async ([, error]) => {
     const { leaks, shown } = await record(plan, () => Promise.reject(error))
     expect(shown).toContain(CANARY)
-    expect(leaks).toEqual([])
-  })
-
-  test('does not quote a procedure that cannot be read', async () => {
-    const { leaks, shown } = await record(
-      plan,
-      runProcedure(writeCanaryProcedure(`cat <${CANARY}>`)),
-    )
-    expect(shown).toContain(`<${CANARY}>`)
     expect(leaks).toEqual([])
   })
 
@@ -229,31 +119,6 @@ test.for([
   const check = { type: 'check', at: 1, kind, title: 'a', outcome: 'missed' } as const
   const texts = { saw: `ours ${markForeign(CANARY)}`, detail: CANARY }
   expect(filterEvent({ ...check, ...texts }, true)).toEqual({ ...check, saw })
-})
-
-test('the record of a sandbox keeps the output of a step', async () => {
-  const { folder } = await record(SANDBOX, runProcedure(writeCanaryProcedure('cat data')))
-  expect(readFileSync(join(folder, 'events.jsonl'), 'utf8')).toContain(`${CANARY}-data`)
-})
-
-test('a sandbox masks unmarked credentials in the terminal and all files, and can be signed', async () => {
-  const settings = {
-    environment: { PGPASSWORD: `*${CANARY} 1` },
-    substitutions: {
-      HOOK: `https://hooks.slack.com/services/T0/${CANARY}`,
-      '<db password>': `${CANARY}2`,
-    },
-  }
-  const commands = `echo "$PGPASSWORD" HOOK <db password> AKIAIOSFODNN7EXAMPLE\ntest -e 'Authorization: Bearer ${CANARY}'`
-  const names = { ...DEFAULT_NAMES, environment: { API_TOKEN: CANARY } }
-  const { leaks, shown, path } = await record({ ...SANDBOX, cluster: { names } }, (...all) => {
-    saveLog(all[1], 'vault-1', `postgres://vault:${CANARY}@db/app`)
-    return runProcedure(`# Notify\n\n\`\`\`sh\n${commands}\n\`\`\`\n`, settings)(...all)
-  })
-  expect(shown).toContain('ended with exit status 1')
-  expect(shown).not.toContain(CANARY)
-  expect(leaks).toEqual([])
-  expect(await findTokens(path)).toEqual([])
 })
 
 /** Returns a value with every field of a schema. Each text has a part of ours, and a quotation. */

@@ -4,9 +4,3 @@ runs:
     result: failed
     prints: ["✓ RTO of shop, started before the backup", which the restore has lost]
     fails-with: [{ objective: application-shop-after-backup, reason: no-recovery }]
-  - name: corrected
-    title: it logs in again
-    edits: [[shop.sh, '$DRILL_CLOCK"; done', '$DRILL_CLOCK" -f || exec bash shop.sh; done']]
-    command: run full-restore
-    result: passed
-    prints: ["✓ RTO of shop, started after the backup"]

@@ -3,23 +3,13 @@ runs:
   - command: run node-replacement:standby --dry-run
     result: passed
     prints:
-      - &path leader_ca_cert in line 15 of vault.hcl cannot work
+      - leader_ca_cert in line 15 of vault.hcl cannot work
       - &name needs a server name or IP SANs
   - name: unspecified-address
     edits: [[vault.hcl, "vault-1:8201", "0.0.0.0:8201"]]
     command: run node-replacement:standby --dry-run
     result: refused
     prints: ["line 2: cluster_addr is unspecified"]
-  - name: path-as-pem
-    edits:
-      - &add-name [
-          vault.hcl,
-          "retry_join {",
-          'retry_join { leader_tls_servername = "vault.internal"',
-        ]
-    command: run node-replacement:standby
-    result: failed
-    prints: [*path]
   - name: no-server-name
     edits:
       - &use-pem [vault.hcl, /opt/vault/tls/ca.crt, '-----BEGIN CERTIFICATE-----\nMIIB']
@@ -27,7 +17,9 @@ runs:
     result: failed
     prints: [*name]
   - name: corrected
-    edits: [*add-name, *use-pem]
+    edits:
+      - [vault.hcl, "retry_join {", 'retry_join { leader_tls_servername = "vault.internal"']
+      - *use-pem
     command: run node-replacement:standby
     result: passed
     prints: ["not tested: discovery by auto_join, leader_tls_servername, seal gcpckms"]

@@ -2,6 +2,7 @@ about: >-
   Each bug of docs/bugs.md fails its scenario on a release that has it. The scenario passes on a release
   without the bug. If no such release exists, a scenario that avoids the cause passes.
 files: checkout
+on-demand: true # they download and test old releases
 runs:
   - name: standby-wraps
     command: run known-bug:standby-wraps --project tests/scenarios --product openbao --vault-version 2.6.1

@@ -6,12 +6,7 @@ runs:
     result: refused
     prints: [alone take 48 min, "45 min: restore-cluster.md:3"]
   - title: the closing step alone
-    edits: [&quick-approval [restore-cluster.md, 45 min, 5 min]]
+    edits: [[restore-cluster.md, 45 min, 5 min]]
     command: run full-restore --dry-run
     result: refused
     prints: ["1 h: restore-cluster.md:41"]
-  - name: corrected
-    edits: [*quick-approval, [restore-cluster.md, 60 min, 3 min]]
-    command: run full-restore
-    result: passed
-    prints: [8 min assumed for manual steps]

@@ -1,22 +1,5 @@
 about: The restore takes the first backup of a sorted list, which is the oldest.
 runs:
-  - name: oldest
-    command: run full-restore
-    result: failed
-    fails-with: &old [{ objective: rpo, reason: old-loss }]
-    prints: [the restored backup is not the newest]
-  - name: newest
-    edits: [[restore-cluster.md, head -1, tail -1]]
-    command: run full-restore
-    result: passed
-  - name: previous
-    title: the backup before the newest costs a second interval
-    edits:
-      - [restore-cluster.md, head -1, tail -2 | head -1]
-      - [vault-drill.yaml, 30min, 10min]
-    command: run full-restore
-    result: passed
-    prints: [10 min assumed because the restored backup is not the newest]
   - name: encrypted
     title: the backups are encrypted, named by their date, and have checksum files
     edits:
@@ -39,7 +22,8 @@ runs:
           gpg --batch --passphrase ours -o last.snap -d "$key"
     command: run full-restore
     result: failed
-    fails-with: *old
+    fails-with: [{ objective: rpo, reason: old-loss }]
+    prints: [the restored backup is not the newest]
   - name: folders
     title: each day has a folder, and the restore takes the one that was modified last
     edits:

@@ -5,6 +5,3 @@ runs:
     command: run full-restore
     result: passed
     prints: ["s3://acme-backups/raft/vault-snapshot-"]
-  - name: no-node-id
-    command: run quorum-loss:disks-lost
-    result: passed

@@ -4,14 +4,6 @@ runs:
     command: run full-restore
     result: passed
     prints: ["./backup.sh, restore.yml", 5 min assumed, replaced the lost hosts]
-  - name: oldest
-    edits:
-      - - vault-drill.yaml
-        - $(drill-value snapshot)
-        - s3://example-vault-backups/$(aws s3 ls example-vault-backups | awk 'NR == 1 {print $4}')
-    command: run full-restore
-    result: failed
-    fails-with: [{ objective: rpo, reason: old-loss }]
   - title: nobody provides hosts
     edits: [[vault-drill.yaml, "replaces-hosts: true", "replaces-hosts: UNANSWERED"]]
     command: run full-restore --dry-run

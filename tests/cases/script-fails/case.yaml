@@ -1,10 +1,5 @@
-about: The off-site copy is refused in a script without "set -e". The run once passed.
+about: The off-site copy is refused in a script without "set -e".
 runs:
-  - name: refused
-    command: run full-restore
-    result: failed
-    prints: ['AWS refused "PutObject s3://acme-backups-ofsite/', NoSuchBucket]
-    fails-with: [{ check: "postcondition:no-write-refused" }]
   - name: declared
     title: the refusal is declared, and the restore stops at a damaged snapshot in its own words
     edits:
@@ -18,8 +13,3 @@ runs:
     command: run damaged-backup
     result: passed
     prints: [NoSuchBucket; declared, "from outside, by exit status and effects: ./offsite.sh"]
-  - name: gap
-    edits: [[offsite.sh, aws s3 cp, rclone copy]]
-    command: run runbook:backup
-    result: refused
-    prints: ['the sandbox has no "rclone"']

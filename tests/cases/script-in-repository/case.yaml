@@ -7,6 +7,3 @@ runs:
     command: run leader-crash --dry-run
     result: refused
     prints: [there is no script ./bin/start.sh]
-  - name: run
-    command: run standby-loss
-    result: passed

@@ -11,7 +11,3 @@ runs:
     command: run manual-unseal
     result: failed
     prints: [vault operator unseal]
-  - name: shamir
-    edits: [[vault-drill.yaml, "# seal", "seal: shamir"]]
-    command: run manual-unseal
-    result: passed

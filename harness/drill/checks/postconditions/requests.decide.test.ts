@@ -25,6 +25,15 @@ test.each([
 test.each([
   ['succeeded later', [refused, write(3, refused.name)]],
   ['a read', [{ ...refused, isWrite: false }]],
+  [
+    'the root token has no lease',
+    [
+      {
+        ...write(1, 'write auth/token/renew-self', 'invalid request'),
+        caller: { policies: ['root'] },
+      },
+    ],
+  ],
   ['declared', [write(1, 'CreateBucket s3://acme-backups', 'BucketAlreadyOwnedByYou')]],
 ])('a refusal is only listed as "%s"', (excuse, requests) => {
   expect(noWriteRefused(requests, rules)).toContain(`; ${excuse})`)

@@ -91,6 +91,7 @@ test('systemctl changes the state of the server as systemd does', () =>
     [`${COUNT_STARTS} > /tmp/starts`, 0], // the cluster's setup restarts its nodes
     ['sudo -u nobody systemctl stop secrets', 4, /Access denied/],
     ['systemctl is-active secrets', 0, 'active'],
+    ['sudo systemctl start secrets', 0], // the server runs, so this counts as no start
     ['sudo systemctl stop secrets.service', 0],
     ['sudo systemctl try-restart secrets; systemctl is-active secrets', 3, 'inactive'],
     ['systemctl status -n 0 secrets', 3, /Active: inactive \(dead\)$/],
@@ -175,6 +176,7 @@ test('docker exec passes only what its options say, and has files of its own', (
     ['docker stop kv; docker exec kv true', 1, /is not running/],
     ["docker ps --format '{{.Names}}'; docker inspect -f '{{.State.Status}}' kv", 0, 'exited'],
     ['docker compose down; docker start kv', 1, /No such container/],
+    ['docker compose start server', 1, /No such container/],
     ['docker compose up -d; docker exec kv cat /tmp/b', 1, /No such file/],
   ]))
 

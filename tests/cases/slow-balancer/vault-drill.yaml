@@ -1,5 +1,0 @@
-objectives: { rto: 30min, rpo: 1h, failover: 5s }
-backups: { every: 20min }
-server: { raft: { performance-multiplier: 1, autopilot-interval: 500ms } }
-site:
-  health-check: { interval: 5s }
