@@ -34,10 +34,9 @@ test('an encrypted file passes with the option that the verdict names', async ()
   writeFileSync(inHome('backups/100.snap.gpg'), execFileSync('gpg', GPG.split(' '), { input, env }))
 
   const command = ['snapshot', 'rpo', '--project', home, '--out', inHome('reports')]
-  expect(await callDrill(command, env)).toMatchObject({
-    status: 2,
-    stdout: expect.stringContaining('--passphrase-fd'),
-  })
+  const { status, stdout } = await callDrill([...command, '--json'], env)
+  const because = expect.stringContaining('--passphrase-fd')
+  expect({ status, ...JSON.parse(stdout) }).toMatchObject({ status: 2, because })
   await using passphrase = await open(inHome('passphrase'))
   const measured = await callDrill([...command, '--passphrase-fd', String(passphrase.fd)], env)
   expect(measured).toMatchObject({ status: 0 })

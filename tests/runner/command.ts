@@ -18,7 +18,7 @@ export const testCommand = (): Command =>
   new Command('test')
     .description('run the tests of vault-drill itself')
     .argument('[filter...]', "a project, or a part of a test file's path or of a case's name")
-    .option('--all', 'run every test, case and scenario; this takes hours')
+    .option('--all', 'run all projects, without the cases that run on demand; this takes hours')
     .option('--shard <i/n>', 'run only this share of the tests')
     .option('--resume', 'keep the results in reports/tests, except failures on other commits')
     .addHelpText('after', HELP)

@@ -34,6 +34,7 @@ test.for(['0/2', '3/2', '1/0', '1', '3/3'])('the shard %s is refused', (shard) =
 test.for<[Partial<Selection>, string | undefined]>([
   [{}, 'contract (1), cases (2), known-bugs/ (1)'],
   [{ all: true, shard: '1/2' }, 'known-bugs/ (1)'],
+  [{ filters: ['cases'] }, 'known-bugs/ (1)'],
   [{ filters: ['unit'] }, undefined],
 ])('%j says that it leaves out %s', ([selection, expected]) => {
   const text = describeLeftOut(ITEMS, { filters: [], ...selection }).join('')

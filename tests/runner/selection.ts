@@ -14,7 +14,7 @@ export type Item = {
   readonly isOnDemand?: boolean
 }
 
-/** The projects of `./drill test`. They need no root, and no program that a drill does not need. */
+/** The projects of `./drill test`. They need no root, and beside Docker only ssh-keygen and basic programs. */
 export const DEFAULT_PROJECTS = ['check', 'unit', 'e2e', 'load']
 
 export type Selection = {
@@ -41,10 +41,14 @@ export function select(items: readonly Item[], { filters, all, shard = '1/1' }: 
 const isWantedWithoutFilter = ({ project, isOnDemand }: Item, all = false): boolean =>
   !isOnDemand && (all || DEFAULT_PROJECTS.includes(project))
 
-/** Returns the lines that name what a run without filters leaves out, and how to run it. */
+/** Returns the lines that name what a run, or a project that it names, leaves out. */
 export function describeLeftOut(items: readonly Item[], { filters, all }: Selection): string[] {
-  if (filters.length > 0) return []
-  const leftOut = items.filter((item) => !isWantedWithoutFilter(item, all))
+  const named = filters.flatMap((filter) => findItems(items, filter))
+  const leftOut = items.filter((item) =>
+    filters.length > 0
+      ? filters.includes(item.project) && !named.includes(item)
+      : !isWantedWithoutFilter(item, all),
+  )
   const toFilter = ({ project, name, isOnDemand }: Item) =>
     isOnDemand ? `${name.split('/')[0]}/` : project
   const groups = [...Map.groupBy(leftOut, toFilter)].map(

@@ -10,7 +10,7 @@ const BASIC = `basename cat cp diff dirname find grep gzip head ls mkdir mkfifo 
   ssh-keygen tar tee touch uname`.split(/\s+/)
 
 /** vault-drill would download these programs if they were missing. */
-const DOWNLOADED = ['age', 'helm', 'rclone']
+const DOWNLOADED = ['actionlint', 'age', 'docker-compose', 'helm', 'rclone']
 
 /**
  * The global set-up of the unit tests. Their `PATH` has only Node and the basic programs. So a test

@@ -46,7 +46,12 @@ export async function runShell(
   const stopAfter = (limit: number, signal: NodeJS.Signals) =>
     setTimeout(() => {
       printed += `\nThe script has not ended after ${limit} min, and gets ${signal}.\n`
-      process.kill(-(child.pid as number), signal)
+      try {
+        process.kill(-(child.pid as number), signal)
+      } catch {
+        // The group is empty, and a process outside of it holds the output open.
+        for (const stream of [stdout, stderr]) stream.destroy()
+      }
     }, minutes(limit))
   using _term = stopAfter(limitMinutes, 'SIGTERM')
   using _kill = stopAfter(limitMinutes + 1, 'SIGKILL')

@@ -1,6 +1,6 @@
 about: A team's own verification script is drilled, although the runbook has no built-in one.
 runs:
-  - name: corrected
+  - name: correct
     command: run runbook:verify-backup
     result: passed
   - name: none
