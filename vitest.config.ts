@@ -55,7 +55,7 @@ const PROJECTS = [
     globalSetup: ['tests/support/basic-programs.ts'],
     ...IN_SHARED_WORKERS,
   },
-  // These mostly wait for servers. `vault-drill run` also runs two clusters on two cores.
+  // These mostly wait for servers, and assert no time.
   { name: 'e2e', include: ['tests/e2e/*.test.ts'], ...WITH_CLUSTERS, maxWorkers: 2 },
   // A load test needs the host to itself, as in `vault-drill run`.
   { name: 'load', include: ['tests/load.test.ts'], ...WITH_CLUSTERS },

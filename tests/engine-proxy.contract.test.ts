@@ -34,10 +34,10 @@ test('the smoke suite passes', async () => {
   expect(withheld.exitCodes).toBeGreaterThan(0)
 })
 
-test('the next cluster starts while a scenario waits', async () => {
+test('the next cluster starts while a scenario reads its data back', async () => {
   await useEngineProxy()
   const events = await inNewFolder(async (out) => {
-    await drill(`run kms-outage:refused load-slo:small --parallel 2 --out ${out}`)
+    await drill(`run kms-outage:refused load-slo:small --limit p99=5s --out ${out}`)
     return readEventFile(join(out, 'latest/load-slo-small'), DRILL)
   })
   const [cluster] = ofType(events, 'cluster')

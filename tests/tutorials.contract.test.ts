@@ -35,7 +35,8 @@ async function type(command: string): Promise<string> {
   const key = readFileSync(join(user.home, 'drill-key'), 'utf8')
   const { commands } = await runGitHubJob(user, 'drill', { 'secrets.DRILL_SIGNING_KEY': key })
   for (const { status, printed } of Object.values(commands)) expect.soft(status, printed).toBe(0)
-  await user.shell(`grep -F "run: ${NIGHT}" .github/workflows/vault-drill.yml`)
+  const workflow = readFileSync(join(user.project, '.github/workflows/vault-drill.yml'), 'utf8')
+  expect(workflow.replaceAll(/ \$\{\{.*?\}\}/g, '')).toContain(`run: ${NIGHT}`)
   signed = commands['Sign the run, whatever its result']?.printed ?? ''
   return commands['Run the drills']?.printed ?? ''
 }

@@ -1,7 +1,7 @@
 name: vault-drill
 on:
   # Each night, and on the first day of a quarter for the report of the last one.
-  schedule: [{ cron: '0 3 * * *' }, { cron: '0 7 1 1,4,7,10 *' }]
+  schedule: [{ cron: '0 3 * * 1-6' }, { cron: '0 3 * * 0' }, { cron: '0 7 1 1,4,7,10 *' }]
   workflow_dispatch:
 permissions: { contents: read }
 env:
@@ -45,7 +45,8 @@ jobs:
           key: vault-drill-results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: vault-drill-results-${{ strategy.job-index }}-
       - name: Run the drills
-        run: vault-drill run --suite nightly --on docker --project './'
+        # On Sundays, the night includes the load test that the audit report needs.
+        run: vault-drill run --suite nightly ${{ github.event.schedule == '0 3 * * 0' && 'load-slo:sustained' || '' }} --on docker --project './'
       # Signing refuses a run that contains a secret. Such a run does not leave the runner.
       - name: Sign the run, whatever its result
         id: sign

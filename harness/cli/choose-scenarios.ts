@@ -18,6 +18,8 @@ export type Selection = Pick<Catalogue, 'scenarios' | 'userScenarios'> & {
   /** The scenarios and files that the command line names. */
   readonly named: readonly string[]
   readonly suite: string | undefined
+  /** The built-in scenarios that only the suite `smoke` has selected, and no name. */
+  readonly onlyInSmoke: readonly string[]
   /** The applicable scenarios of all shards. */
   readonly all: readonly string[]
   /** The applicable scenarios of this shard. */
@@ -48,13 +50,16 @@ export async function chooseScenarios(
   checkAlertEntries(system, [...scenarios.keys()])
   const { all, notApplicable } = splitApplicable(system, selected, { scenarios, named })
   const [index, count] = options.shard
-  const shards = splitIntoShards(pick(scenarios, all), count, target.cores ?? 1)
+  const shards = splitIntoShards(pick(scenarios, all), count)
   const chosen = pick(scenarios, shards[index - 1] ?? [])
   if (chosen.size === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
   }
   for (const scenario of chosen.values()) readProcedures(scenario, runbook, target.operator)
-  return { scenarios, userScenarios, named, suite, all, chosen, notApplicable }
+  const byName = select(catalogue, { names: named.map(stripScenarioPath) })
+  const onlyInSmoke =
+    suite === 'smoke' ? all.filter((name) => ![...byName, ...userScenarios].includes(name)) : []
+  return { scenarios, userScenarios, named, suite, onlyInSmoke, all, chosen, notApplicable }
 }
 
 /**
@@ -66,8 +71,10 @@ export function skipUnavailable(
   selection: Selection,
   available: Available,
 ): Selection {
-  const { all, notApplicable } = splitApplicable(system, selection.all, selection, available)
-  const shard = splitApplicable(system, [...selection.chosen.keys()], selection, available)
+  // A scenario that is added to a suite, as in the CI job, must not cancel the suite on a small host.
+  const required = { ...selection, named: selection.suite === undefined ? selection.named : [] }
+  const { all, notApplicable } = splitApplicable(system, selection.all, required, available)
+  const shard = splitApplicable(system, [...selection.chosen.keys()], required, available)
   return {
     ...selection,
     all,

@@ -74,6 +74,18 @@ test.each([
   expect(readRunFile(write(...attempts)).scenarios).toMatchObject([{ result }])
 })
 
+test('a pass after an attempt that ended before its fault is not flaky, and mentions it', async () => {
+  const events = [
+    { type: 'error', blame: 'cluster', kind: 'unsteady', message: 'a timeout' },
+  ] as const
+  const folder = write(busy(checkRecord('a', { events })), checkRecord('a') as DrillRecord)
+  expect(readRunFile(folder).scenarios).toMatchObject([{ result: 'passed' }])
+  const { stdout } = await callDrill(['report', folder])
+  expect(stdout + readFileSync(join(folder, 'report.md'), 'utf8')).toContain(
+    'The first attempt had no result: A timeout.',
+  )
+})
+
 test.each([
   ['a miss on a calm host', [slow, good]],
   ['two misses', [busy(slow), busy(slow), good]],
@@ -155,14 +167,18 @@ test('the audit report shows both numbers of a flaky pass', async () => {
   expect(renderAuditPage(audit, { locate: () => '', hasSigners: false })).toContain('1 flaky')
 })
 
-/** A wait runs out in the first attempt of each night with a host, and the second attempt passes. */
+const TOO_SLOW = [
+  { type: 'restart', node: 'a', from: 0, to: 0 },
+  { type: 'error', blame: 'cluster', kind: 'timeout', message: 'slow' },
+] as const
+
+/** A wait for a restarted node runs out in the first attempt of each night with a host, and the second attempt passes. */
 async function readNights(hosts: readonly (Spoil | undefined)[]) {
   const out = mkdtempSync(join(tmpdir(), 'nights-'))
-  const events = [{ type: 'error', blame: 'harness', kind: 'timeout', message: 'slow' }] as const
   const nights = []
   for (const [i, host] of hosts.entries()) {
     const at = (minute: number) => new Date(Date.UTC(2026, 0, i + 1, 2, minute)).toISOString()
-    const first = host ? [host(checkRecord('a', { started: at(0), events }))] : []
+    const first = host ? [host(checkRecord('a', { started: at(0), events: TOO_SLOW }))] : []
     const folder = writeRun(out, [[...first, checkRecord('a', { started: at(1) })]])
     nights.push({ run: await readRun(folder, KINDS), isSigned: false, review: { actions: [] } })
   }

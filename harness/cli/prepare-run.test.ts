@@ -2,9 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { resolveSystem } from '../drill/plan/system.ts'
+import type { Plan } from '../drill/record/plan.ts'
 import { loadProject } from '../project/project.ts'
-import { chooseScenarios } from './choose-scenarios.ts'
+import { chooseScenarios, skipUnavailable } from './choose-scenarios.ts'
 import { buildRunHeader } from './prepare-run.ts'
 import type { Options } from './run-options.ts'
 
@@ -69,4 +71,33 @@ test('a log beside the project file is no input, and a procedure there is one', 
   writeFileSync(join(home, 'drill.log'), 'cluster started')
   expect((await headerOf({ project })).inputs).toEqual(before.inputs)
   expect(before.inputs).toHaveProperty([relative('.', procedure)])
+})
+
+test.each([
+  ['', false],
+  ['--suite smoke', false],
+  ['--suite smoke --limit p99=60ms', true],
+  ['--suite smoke load-slo:small', true],
+  ['load-slo:small', true],
+  ['--suite weekly', true],
+])('whether "run %s" enforces the p99 of load-slo:small', async (args, isEnforced) => {
+  const { stdout } = await callDrill(`run --dry-run --json ${args}`.trim().split(' '))
+  const plan = (JSON.parse(stdout) as Plan[]).find(({ name }) => name === 'load-slo:small')
+  const enforced = plan?.objectives.filter((each) => !each.isInformational).map(({ id }) => id)
+  expect(enforced).toEqual(isEnforced ? ['p99', 'errors'] : ['errors'])
+})
+
+test('a named load that needs more cores is refused alone, and left out of a suite', async () => {
+  const system = resolveSystem(loadProject())
+  const onOneCore = async (suite?: string) => {
+    const options = { ...OPTIONS, shard: [1, 1], ...(suite && { suite }) } as Options
+    const selection = await chooseScenarios(system, ['load-slo:sustained'], options)
+    return skipUnavailable(system, selection, {
+      servers: [{ product: 'vault' }],
+      cores: 1,
+    })
+  }
+  await expect(onOneCore()).rejects.toThrow('2 cores')
+  const { notApplicable } = await onOneCore('nightly')
+  expect(notApplicable.flatMap(({ scenarios }) => scenarios)).toContain('load-slo:sustained')
 })

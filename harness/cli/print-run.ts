@@ -88,8 +88,9 @@ function describeResult({ label, plan }: Job, verdict: Verdict, first?: StoredVe
     ([name, figure]) => `${name} ${describeFigure(figure)}`,
   )
   const why = verdict.result === 'passed' ? describePass(verdict, first) : verdict.because
-  const word = formatResultWord(getScenarioResult(verdict, first))
-  return `${word} ${chalk.bold(label)}  ${why ?? numbers.join(', ')}`.trimEnd()
+  const result = getScenarioResult(verdict, first)
+  const parts = result === 'passed' ? [numbers.join(', '), why] : [why]
+  return `${formatResultWord(result)} ${chalk.bold(label)}  ${parts.filter(Boolean).join('. ')}`.trimEnd()
 }
 
 const describeRepetition = ({ label }: Job, { because }: Verdict): string =>

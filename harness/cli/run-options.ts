@@ -55,7 +55,11 @@ export const buildRunCommand = (): Command =>
     )
     .option('--vault-version <version>', 'a release such as 2.0.1, or "previous"', parseVersion)
     .option('--upgrade-to <version>', 'the target release of upgrade scenarios', parseVersion)
-    .option('--parallel <n>', 'concurrent scenarios; default: one for each core', parseCount(32))
+    .option(
+      '--parallel <n>',
+      'concurrent scenarios; default: one for each two cores',
+      parseCount(32),
+    )
     .addOption(
       buildPairsOption(
         '--limit <objective=value>',

@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Target } from '../cluster/target.ts'
 import type { Release } from '../cluster/vault/products.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import { say } from '../lib/say.ts'
@@ -16,13 +17,7 @@ import {
   resolveImages,
   resolveRelease,
 } from '../sandbox/images/images.ts'
-import {
-  getTarget,
-  isReplaceable,
-  replaceCluster,
-  startAnyCluster,
-  TARGETS,
-} from '../sandbox/targets.ts'
+import { getTarget, isReplaceable, replaceCluster, startAnyCluster } from '../sandbox/targets.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
@@ -169,7 +164,7 @@ export class Clusters {
   }
 
   /**
-   * Starts the cluster of the next scenario while others still run, unless that scenario can expect
+   * Starts the cluster of the next scenario while another one ends, unless that scenario can expect
    * a used cluster. Idempotent. {@link take} returns the cluster, or throws its error.
    * @param ending the cluster that will be returned next
    */
@@ -192,13 +187,12 @@ export class Clusters {
     const [known] = index < 0 ? [] : this.#free.splice(index, 1)
     const early = this.#early.get(plan)
     this.#early.delete(plan)
-    if (early === undefined && known !== undefined && !mustBeNew && !measuresFailover(plan)) {
-      return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
-    }
+    const isReused = early === undefined && !mustBeNew && !measuresFailover(plan)
     if (early !== undefined && known !== undefined) this.#discard(known.cluster)
-    // A scenario that runs alone must not share the host with a removal.
-    if (early === undefined || plan.load !== undefined) await Promise.all(this.#removals)
-    return early ?? this.#begin(plan, known?.cluster)
+    // A scenario must not share the host with the removal of an earlier cluster.
+    await Promise.all(this.#removals)
+    if (known === undefined || !isReused) return early ?? this.#begin(plan, known?.cluster)
+    return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
   }
 
   #begin(plan: ClusterPlan, retired?: Cluster): Promise<Taken> {
@@ -262,7 +256,7 @@ export class Clusters {
     this.#names.delete(cluster.data.run)
   }
 
-  /** Removes a cluster while the next scenario begins. */
+  /** Removes a cluster while the next one starts. */
   #discard({ data }: Cluster): void {
     this.#removals.push(this.#remove(data.run))
   }
@@ -305,11 +299,12 @@ export const buildPoolKey = ({ product, version, upgradeTo, cluster, load }: Clu
 export const countClustersInMemory = (engine: Engine): number =>
   Math.floor(getAvailableMemory(engine) / (0.75 * 2 ** 30))
 
-/**
- * Returns how many scenarios can run in parallel. Each needs one core. With three scenarios on two
- * cores, many verdicts were inconclusive.
- */
-export const chooseParallelism = (engine: Engine, target = TARGETS[0]): number => {
-  const fits = Math.min(availableParallelism(), engine.cores, countClustersInMemory(engine))
-  return Math.max(1, Math.min(12, Math.floor(fits / target.cores)))
+/** Returns how many scenarios can have two cores each. With one core, a restore took twice as long. */
+export const countPairsOfCores = ({ cores }: Pick<Engine, 'cores'>): number =>
+  Math.floor(Math.min(availableParallelism(), cores) / 2)
+
+/** Returns how many scenarios run in parallel by default. A larger target also needs more memory. */
+export function chooseParallelism(engine: Engine, target: Target): number {
+  const inMemory = Math.floor(countClustersInMemory(engine) / target.cores)
+  return Math.max(1, Math.min(12, countPairsOfCores(engine), inMemory))
 }

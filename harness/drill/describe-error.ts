@@ -13,6 +13,7 @@ import { ScriptFailed } from './load/inspect.ts'
 import { findScenarioFrame, formatFrame, isThrownByScenario } from './scenario/place.ts'
 import { Undeclared } from './session.decide.ts'
 import { ProcessFailed } from './traffic/child-process.ts'
+import { Unsteady } from './traffic/start-clients.ts'
 
 /**
  * Converts the error of a task into an event. The judge reads only `blame` and `kind`.
@@ -37,6 +38,9 @@ export function buildErrorEvent(blame: Blame, error: unknown): EventBody {
   }
   if (error instanceof PostconditionMissed) {
     return { type: 'error', blame: 'cluster', kind: 'postcondition', message: error.message }
+  }
+  if (error instanceof Unsteady) {
+    return { type: 'error', blame: 'cluster', kind: 'unsteady', message: error.message }
   }
   const isHarness = error instanceof ProcessFailed || isBug(error) || isDockerError(error)
   // The runtime quotes the data that it could not handle, as in an error of JSON.parse.

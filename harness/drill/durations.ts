@@ -27,23 +27,17 @@ export function readDurations(target = TARGETS[0].name): (scenario: string) => n
   }
 }
 
-/** A constant, because all shards must compute the same split on different hosts. */
-const RUNNER_CORES = 2
 export const UNKNOWN_MS = minutes(1)
 
 /**
  * Splits scenarios into shards of similar duration: longest first, each goes to the shard with the
- * least work. A load scenario occupies the whole runner. Shards keep the order of `scenarios`.
- * @param cores how many cores one cluster keeps busy
+ * least work. Shards keep the order of `scenarios`.
  */
 export function splitIntoShards(
-  scenarios: ReadonlyMap<string, Pick<Scenario, 'takesMs' | 'load'>>,
+  scenarios: ReadonlyMap<string, Pick<Scenario, 'takesMs'>>,
   count: number,
-  cores: number,
 ): readonly (readonly string[])[] {
-  const costs = [...scenarios].map(([name, { takesMs = UNKNOWN_MS, load }]) => {
-    return { name, cost: takesMs * (load === undefined ? cores : RUNNER_CORES) }
-  })
+  const costs = [...scenarios].map(([name, { takesMs = UNKNOWN_MS }]) => ({ name, cost: takesMs }))
   const shards = Array.from({ length: count }, () => ({ cost: 0, names: new Set<string>() }))
   for (const { name, cost } of costs.toSorted((a, b) => b.cost - a.cost)) {
     const least = shards.reduce((a, b) => (b.cost < a.cost ? b : a))

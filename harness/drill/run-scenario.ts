@@ -20,7 +20,7 @@ import type { Taken } from './clusters.ts'
 import { dropEarlierLines } from './earlier-logs.ts'
 import { DRILL } from './kind.ts'
 import type { Plan } from './record/plan.ts'
-import { runSteps, waitUntilRecovered } from './run-steps.ts'
+import { runSteps, useRates, waitUntilRecovered } from './run-steps.ts'
 import {
   type RecordOptions,
   recordTasks,
@@ -29,6 +29,7 @@ import {
   type TaskRun,
 } from './runner.ts'
 import type { Scenario } from './scenario/scenario.ts'
+import { findServerErrors } from './server-errors.ts'
 import { Session } from './session.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
 import type { HostRecording, HostSampler } from './traffic/host-sampler.ts'
@@ -299,6 +300,7 @@ async function runUnderLoad(run: DrillRun): Promise<void> {
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error
   } finally {
     await load?.stop()
+    useRates(run, { kind: 'hold', step: plan.steps.length })
   }
   run.isBodyDone = true
 }
@@ -349,13 +351,18 @@ async function checkNodes(run: DrillRun, serving: Cluster, reads: Promise<void>)
   await recordReplicas(serving, events, signal)
 }
 
-/** Saves the server logs, and checks for leftovers of the faults. */
+/** Saves the server logs with their errors, and checks for leftovers of the faults. */
 async function collect({ plan, folder, signal, events, cluster, earlierLogs }: DrillRun) {
   // Record the server versions again. If that fails, the versions from the start remain.
   if (cluster.wasChanged || plan.upgradeTo) await recordServers(cluster, events).catch(() => {})
   const logs = await cluster.logs()
   for (const [name, log] of Object.entries(logs)) {
-    saveLog(folder, name, dropEarlierLines(log, earlierLogs[name] ?? ''))
+    const own = dropEarlierLines(log, earlierLogs[name] ?? '')
+    saveLog(folder, name, own)
+    if (!cluster.nodes.includes(name)) continue
+    for (const error of findServerErrors(own, cluster.now() - events.clock.now())) {
+      events.add({ type: 'server-error', node: name, ...error })
+    }
   }
   await recordUnseenRestores(cluster, events, logs)
   if (!signal.aborted) for (const trouble of await cluster.findLeftovers()) events.add(trouble)

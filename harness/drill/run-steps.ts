@@ -12,6 +12,7 @@ import type { Action, Incident, Step } from './scenario/steps.ts'
 import type { Session } from './session.ts'
 import { getFailoverLimitMs, getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import type { Load } from './traffic/load.ts'
+import { chooseRates } from './traffic/rates.ts'
 import type { Clients } from './traffic/start-clients.ts'
 
 type Run = {
@@ -51,6 +52,7 @@ export async function runSteps(steps: readonly Step[], run: Run): Promise<void> 
 async function runPeriod(run: Run, period: Period, work?: () => Promise<unknown>): Promise<void> {
   const { plan, events, load, clients } = run
   events.add({ type: 'period', ...period })
+  useRates(run, period)
   const begun = events.clock.now()
   await work?.()
   const objectives = plan.objectives.filter(isOfLoad).filter((each) => isEnforcedIn(each, period))
@@ -60,6 +62,12 @@ async function runPeriod(run: Run, period: Period, work?: () => Promise<unknown>
     // Requests during an outage do not count for the SLO.
     await load?.measure({ from: Math.max(begun, clients.servedSince), atLeastMs: 0, objectives })
   }
+}
+
+/** Gives the clients the rates of a period, and records a change. */
+export function useRates({ plan, clients, events }: Run, period: Period): void {
+  const rates = chooseRates(plan, period)
+  if (clients.setRates(rates)) events.add({ type: 'client-rates', ...rates })
 }
 
 /** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
@@ -78,7 +86,7 @@ async function breakAndRepair(run: Run, step: number, incident: Incident): Promi
   // An extension of the period would count as a part of a repair that is timed.
   const load = isRepairTimed(incident, step, run.plan) ? undefined : run.load
   await runPeriod({ ...run, load }, { kind: 'fault', step }, async () => {
-    await session.inject(...injects)
+    await session.beginIncident(injects)
     await leaveFaultsAlone(session, incident)
   })
   if (repair.length > 0) {

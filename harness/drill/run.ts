@@ -13,13 +13,18 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
-import { buildPoolKey, Clusters, countClustersInMemory, type RunImages } from './clusters.ts'
+import {
+  buildPoolKey,
+  Clusters,
+  countClustersInMemory,
+  countPairsOfCores,
+  type RunImages,
+} from './clusters.ts'
 import { needsTwoCores } from './plan/needs.ts'
 import type { Plan } from './record/plan.ts'
 import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
 import type { Scenario } from './scenario/scenario.ts'
-import { getFailoverLimitMs } from './timeouts.ts'
 import { HostSampler } from './traffic/host-sampler.ts'
 
 /** A plan, with the code and the secret values that a plan cannot hold. */
@@ -63,35 +68,38 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   const clusters = new Clusters(engine, images, signal)
   clusters.expect(open.map(({ plan }) => plan))
   const sampler = new HostSampler(engine.docker, images.toolbox)
-  const loads = open.filter(({ plan }) => plan.load !== undefined)
-  /** @param onWait called with a scenario's cluster if a core is idle after its recovery */
-  const runEach = async (queue: Job[], onWait = (_: Cluster) => {}) => {
-    for (let job = queue.shift(); job && !signal.aborted; job = queue.shift()) {
-      await runJob(job, { ...options, clusters, sampler }, onWait)
-    }
-  }
   /** @param following the job that runs after these */
   const runTogether = async (some: readonly Job[], parallel: number, following?: Job) => {
-    const queue = [...orderJobs(some, parallel)] // shared by all workers
-    // A serial run is meant to be quiet, so it starts no cluster during a scenario.
-    const mayStartEarly = parallel > 1 && countClustersInMemory(engine) > parallel
+    const queue = [...some] // shared by all workers
     const startNext = (ending: Cluster) => {
       const next = queue[0] ?? following
-      if (next && mayStartEarly) clusters.startEarly(next.plan, ending)
+      if (next === undefined || folder.getState(next.plan) !== 'open') return
+      if (countClustersInMemory(engine) > parallel) clusters.startEarly(next.plan, ending)
     }
-    await Promise.all(Array.from({ length: parallel }, () => runEach(queue, startNext)))
+    const work = async () => {
+      for (let job = queue.shift(); job && !signal.aborted; job = queue.shift()) {
+        await runJob(job, { ...options, clusters, sampler }, startNext)
+      }
+    }
+    await Promise.all(Array.from({ length: parallel }, work))
   }
-  const { small = [], large = [] } = Object.groupBy(
-    open.filter(({ plan }) => plan.load === undefined),
-    ({ plan }) => (needsTwoCores(plan) ? 'large' : 'small'),
-  )
+  const {
+    small = [],
+    large = [],
+    loads = [],
+  } = Object.groupBy(open, ({ plan }) => {
+    if (plan.load !== undefined) return 'loads'
+    return needsTwoCores(plan) ? 'large' : 'small'
+  })
   try {
-    await runTogether(small, options.parallel, large.length > 0 ? undefined : loads[0])
-    await runTogether(large, countLargeAtOnce(large, options))
-    await runEach(loads)
+    const { parallel } = options
+    await runTogether(orderJobs(small, parallel), parallel, large.length > 0 ? undefined : loads[0])
+    const largeAtOnce = countLargeAtOnce(large, options)
+    await runTogether(orderJobs(large, largeAtOnce), largeAtOnce)
+    await runTogether(loads, 1)
     const again = jobs.filter(({ plan }) => folder.getState(plan) === 'again-alone')
     clusters.expect(again.map(({ plan }) => plan))
-    await runEach([...orderJobs(again, 1)])
+    await runTogether(orderJobs(again, 1), 1)
   } finally {
     await Promise.all([sampler.close(), clusters.close()])
   }
@@ -105,7 +113,7 @@ function countLargeAtOnce(jobs: readonly Job[], { engine, parallel }: RunOptions
     const needed = estimateResources(cluster.synthetic, cluster)
     return countFittingClusters(needed, measureFreeResources(engine))
   })
-  return Math.max(1, Math.min(Math.floor(parallel / 2), ...fitting))
+  return Math.max(1, Math.min(parallel, countPairsOfCores(engine), ...fitting))
 }
 
 /**
@@ -133,25 +141,18 @@ export const describeRunHost = ({
   engine: title,
 })
 
-/** Runs one attempt of a scenario, and returns its cluster to the pool. */
+/**
+ * Runs one attempt of a scenario, and returns its cluster to the pool.
+ * @param onMeasured called with the cluster when the clients have stopped, so that no time is measured
+ */
 async function runJob(
   job: Job,
   options: RunOptions & { readonly clusters: Clusters; readonly sampler: HostSampler },
-  onWait: (cluster: Cluster) => void,
+  onMeasured: (cluster: Cluster) => void,
 ): Promise<void> {
   const { engine, folder, clusters, sampler, keep, signal, askWho, onEvent, onVerdict } = options
   const { plan } = job
   const mustBeNew = folder.getState(plan) === 'again-alone'
-  let timer: NodeJS.Timeout | undefined
-  let isLastStep = false
-  const ended = new AbortController()
-  // Without a spare core, the start of a third cluster made requests of other scenarios time out.
-  const beginWait = (): void => {
-    Promise.all([run.started, sampler.waitForSpareCore(ended.signal)]).then(
-      ([{ cluster }]) => onWait(cluster),
-      () => {}, // the scenario has ended first
-    )
-  }
   const run = {
     ...job,
     folder: folder.begin(plan, describeRunHost(engine)),
@@ -161,21 +162,12 @@ async function runJob(
     askWho,
     onEvent(event: Event) {
       onEvent?.(job, event)
-      if (event.type === 'period') isLastStep = event.step === plan.steps.length
-      if (!isLastStep) return
-      if (event.type === 'period' && event.kind === 'hold') beginWait()
-      else if (event.type === 'phase' && event.name === 'heal') beginWait()
-      else if (event.type === 'witnessed' && !measuresRepair(plan)) {
-        clearTimeout(timer)
-        timer = setTimeout(beginWait, getFailoverLimitMs(plan))
-      }
+      if (event.type !== 'phase' || event.name !== 'read-back') return
+      void run.started.then(({ cluster }) => onMeasured(cluster))
     },
   }
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
-  const verdict = await runScenario(run).finally(() => {
-    clearTimeout(timer)
-    ended.abort()
-  })
+  const verdict = await runScenario(run)
   folder.end(plan, verdict)
   const isFinal = signal.aborted || folder.getState(plan) === 'done'
   onVerdict?.(job, verdict, isFinal, folder.findFirstVerdict(plan))
@@ -185,7 +177,3 @@ async function runJob(
   if (!isPassed && isFinal && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
   else await clusters.giveBack(cluster, verdict)
 }
-
-/** Whether a scenario times a recovery that takes longer than a failover. */
-const measuresRepair = ({ objectives }: Plan): boolean =>
-  objectives.some((each) => each.kind === 'recovery' && !each.isFailover)

@@ -52,6 +52,9 @@ import type { Clients } from './traffic/start-clients.ts'
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
 const AFTER_PROCEDURE_MS = seconds(20)
 
+/** A burst of writes goes on this long after its fault, so it has ended before the hold time has. */
+const BURST_AFTER_MS = 1500
+
 /** After an abort, a step has this long to finish an injection or a command. */
 const ABANDON_AFTER_MS = seconds(30)
 
@@ -131,6 +134,7 @@ export class Session implements Drill {
   async beginStep(number: number, step: ScenarioStep): Promise<void> {
     this.#step = number
     this.#running = step
+    await this.#deletions.tryToMark()
     if (step.faults.length > 0 && this.#faults > 0) this.#earlierAlerts = this.alerts.length
     if ([step, ...listRepairSteps(step)].some(({ type }) => type === 'code')) {
       this.vault ??= await this.cluster.vault('balancer').verbs({ signal: this.signal })
@@ -155,7 +159,21 @@ export class Session implements Drill {
   }
 
   /** Injects faults at the same time, and returns when each one was witnessed. */
-  async inject(...faults: readonly Fault[]): Promise<void> {
+  inject(...faults: readonly Fault[]): Promise<void> {
+    return this.#inject(faults)
+  }
+
+  /**
+   * Injects the faults of an incident. Code may inject a fault at any time, but an incident begins
+   * only in a steady cluster.
+   * @throws {Unsteady} instead of the injection, if a request has just failed
+   */
+  beginIncident(faults: readonly Fault[]): Promise<void> {
+    return this.#inject(faults, () => this.#parts.clients?.requireSteady())
+  }
+
+  /** @param lastCheck runs just before the injection */
+  async #inject(faults: readonly Fault[], lastCheck?: () => void): Promise<void> {
     const { plan, clients, applications, events, signal } = this.#parts
     if (this.#running) decide.requireDeclaredFaults(this.#running, faults)
     await this.checkPostconditions()
@@ -179,8 +197,9 @@ export class Session implements Drill {
       clients?.burst(true)
       await pause(1000, signal)
       await clients?.waitForWrites(0.65 * plan.clients.burst)
-      this.#burstTimer = setTimeout(() => clients?.burst(false), 1500).unref()
+      this.#burstTimer = setTimeout(() => clients?.burst(false), BURST_AFTER_MS).unref()
     }
+    lastCheck?.()
     for (const fault of planned) this.#activeFaults.set(fault, 'nothing')
     this.targets = [...new Set([...this.targets, ...planned.flatMap(({ on }) => on)])]
     await injectFaults(this.cluster, planned, events, signal)
@@ -370,8 +389,11 @@ export class Session implements Drill {
       const onStep = this.#withTimeForApplications(options.onStep)
       const perform = () =>
         operator.run(procedure, { ...setup, askWho, ...options, values, onStep })
-      if (isBackup && !isRepair) await this.#deletions.mark(this.signal)
+      // Any procedure may take a snapshot, which the markers before and after it date.
+      if (!isRepair)
+        await (isBackup ? this.#deletions.mark(this.signal) : this.#deletions.tryToMark())
       await (isBackup && !isRepair && !isPartial ? this.#backUp(context, perform) : perform())
+      if (!isRepair) await this.#deletions.tryToMark()
       this.#hasRunBackup ||= isBackup
       // A scenario may have healed a fault meanwhile.
       for (const fault of faults.filter((each) => this.#activeFaults.has(each))) {
@@ -487,13 +509,13 @@ export class Session implements Drill {
   }
 
   /**
-   * Waits until clients are served for 5 s without an error.
+   * Waits until clients are served for the hold time without an error.
    * @param withinMs default: 2 min, or the tightest recovery objective if that is longer
    * @throws when the timeout expires
    */
   async served(withinMs = Math.max(minutes(2), getRecoveryWaitMs(this))): Promise<void> {
-    const { clients, events } = this.#parts
-    await clients?.waitUntilServed(events.clock.now(), seconds(5), withinMs, this.signal)
+    const { clients, events, plan } = this.#parts
+    await clients?.waitUntilServed(events.clock.now(), plan.holdMs, withinMs, this.signal)
   }
 
   /**

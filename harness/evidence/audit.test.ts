@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
+import { bad } from '../../tests/records/spoil.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import {
   OBJECTIVES,
@@ -13,6 +14,7 @@ import {
 import { writeRun } from '../../tests/support/write-run.ts'
 import { SnapshotPlan } from '../backup/record/plan.ts'
 import { KINDS } from '../cli/kinds.ts'
+import type { DrillRecord } from '../drill/record/plan.ts'
 import { hours, minutes } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
@@ -282,18 +284,28 @@ describe('a failed restore', async () => {
 describe('a time beyond its limit on a busy host', async () => {
   const server = { raft: { 'performance-multiplier': 1 } }
   const team = { server, objectives: { ...OBJECTIVES, failover: '5s' } }
-  const busy = { ...(await drill('busy failover', '08-10', team)), isSigned: false }
+  const slow = (record: RunRecord) => bad(0, 9000)(record as DrillRecord)
+  const busy = { ...(await drill('busy failover', '08-10', team, slow)), isSigned: false }
 
   test('is not hidden behind an older pass, even if it is unsigned', async () => {
     const { Failover } = await audit([await drill('failover', '08-01', team), busy], team)
     expect(Failover).toMatch(/^not met: Failover.*limit 5 s/)
   })
 
+  test('counts if it is a later outage', async () => {
+    const relapse = (record: RunRecord) => bad(8500, 14_500)(record as DrillRecord)
+    const failed = await drill('failover', '08-10', team, relapse)
+    expect((await audit([failed], team)).Failover).toMatch(/^not met: Later outage.*limit 5 s/)
+    const looser = { ...team, objectives: { ...OBJECTIVES, failover: '30s' } }
+    const passed = await drill('failover', '08-10', looser, relapse)
+    expect((await audit([passed], team)).Failover).toMatch(/^not met: Later outage.*looser limit/)
+  })
+
   test.each(['4s', '6s'])('counts too if its run had a limit of %s', async (failover) => {
     const other = { ...team, objectives: { ...OBJECTIVES, failover } }
     const drills = [
       await drill('failover', '08-01', team),
-      await drill('busy failover', '08-10', other),
+      await drill('busy failover', '08-10', other, slow),
     ]
     expect((await audit(drills, team)).Failover).toMatch(/^not met/)
   })

@@ -10,6 +10,7 @@ import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
+import { getPlannedId } from '../verdict/record/objectives.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { type Finding, isFailure, listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
@@ -185,7 +186,10 @@ function judgeSample(
   const { result, because, reasons, objectives, caveats } = sample.scenario.verdict
   const ids = shown.flatMap((id) => [id, ...InstanceName.options.map((each) => `${id}-${each}`)])
   const own = objectives
-    .filter(({ id, kind }) => ids.includes(id) || (kind === 'application' && ids.includes(kind)))
+    .filter(
+      ({ id, kind }) =>
+        ids.includes(getPlannedId(id)) || (kind === 'application' && ids.includes(kind)),
+    )
     .map((each) => applyBackupGap(each, sample.scenario, gaps, policy))
   // A limit that another objective has missed leaves this measurement intact. Nothing else does.
   const limits = objectives.filter(({ target, isInformational }) => target && !isInformational)
@@ -217,7 +221,8 @@ function judgeSample(
     (each) => each.result === 'missed',
   )
   const pass = describePass(sample.scenario.verdict, sample.scenario.first)
-  const qualification = pass ? [`The run was ${sample.scenario.entry.result}. ${pass}`] : []
+  const word = sample.scenario.entry.result
+  const qualification = pass ? [word === 'passed' ? pass : `The run was ${word}. ${pass}`] : []
   const sentences = [
     ...worst.map((each) => each.because ?? `${each.label}: ${describeMeasurement(each)}`),
     ...listHeadlinePhrases(caveats).map((phrase) => `Caveat: ${phrase}`),

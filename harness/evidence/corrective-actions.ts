@@ -5,6 +5,7 @@ import { buildTrends, type PastResult, toPastResult } from '../report/history.ts
 import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatLimit } from '../verdict/judge/describe-objective.ts'
+import { getPlannedId } from '../verdict/record/objectives.ts'
 import { isPass } from '../verdict/record/run-file.ts'
 import { listDifferences } from './proofs.ts'
 
@@ -108,7 +109,7 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
     ({ isInformational, result }) => !isInformational && result === 'met',
   )
   const isMet = ({ id, limit = Infinity }: (typeof met)[number]) =>
-    met.some((each) => each.id === id && (each.limit ?? Infinity) <= limit)
+    met.some((each) => each.id === getPlannedId(id) && (each.limit ?? Infinity) <= limit)
   return (
     isDeepStrictEqual(getRequiredSetup(passed), getRequiredSetup(failed)) &&
     passed.kind === failed.kind &&

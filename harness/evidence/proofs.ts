@@ -5,7 +5,7 @@ import { isBuiltIn } from '../report/read-run.ts'
 import type { Proof, RunKind, ScenarioRun } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { coversSize } from '../verdict/record/amounts.ts'
-import type { Objective } from '../verdict/record/objectives.ts'
+import { getPlannedId, type Objective } from '../verdict/record/objectives.ts'
 import type { Setup } from '../verdict/record/plan.ts'
 
 /**
@@ -106,13 +106,14 @@ function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): st
   if (judged === undefined || judged.isInformational)
     return run.entry.result !== 'failed' && `it did not enforce "${label}"`
   const isMet = run.verdict.objectives.every(
-    ({ id, result }) => id !== wanted.id || result === 'met',
+    ({ id, result }) => getPlannedId(id) !== wanted.id || result === 'met',
   )
   const sign = isRetention(wanted) ? -1 : 1
   const slack = sign * (getLimit(judged) - getLimit(wanted))
   // A miss of a stricter limit says nothing about today's limit, unless it exceeds that too.
   const missesBoth = run.verdict.objectives.some(
-    ({ id, low, value = 0 }) => id === wanted.id && sign > 0 && (low ?? value) > getLimit(wanted),
+    ({ id, low, value = 0 }) =>
+      getPlannedId(id) === wanted.id && sign > 0 && (low ?? value) > getLimit(wanted),
   )
   if (slack > 0 ? !findExcess(run, [wanted]) : slack < 0 && !isMet && !missesBoth) {
     return describeChange(`limit for "${label}"`, describeObjective(judged).target, target)
@@ -144,7 +145,7 @@ export function findExcess(run: ScenarioRun, today: readonly Objective[]) {
     const limit = getLimit(wanted)
     const isLooser = plan.objectives.some((each) => each.id === wanted.id && getLimit(each) > limit)
     const found = verdict.objectives.find(
-      ({ id, low, value = 0 }) => id === wanted.id && (low ?? value) > limit,
+      ({ id, low, value = 0 }) => getPlannedId(id) === wanted.id && (low ?? value) > limit,
     )
     if (isLooser && found) return { ...found, target: describeObjective(wanted).target }
   }
@@ -179,7 +180,7 @@ export function listDifferences(earlier: ScenarioRun, later: ScenarioRun): reado
     const slack = getLimit(now) - getLimit(old)
     const explains = earlier.verdict.objectives.some(
       ({ id, kind, hasEnded = true, value = 0, limit = Infinity }) =>
-        (kind === 'application' ? kind === now.kind : id === now.id) &&
+        (kind === 'application' ? kind === now.kind : getPlannedId(id) === now.id) &&
         hasEnded &&
         value > limit &&
         value <= limit + slack,

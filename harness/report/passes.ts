@@ -2,6 +2,7 @@
 
 import { formatMs } from '../lib/time.ts'
 import { formatShare } from '../verdict/judge/judgement.ts'
+import { hasMissedLimit } from '../verdict/record/run-file.ts'
 import type { ObjectiveResult, StoredVerdict } from '../verdict/record/verdict.ts'
 
 type Measured = StoredVerdict['objectives'][number] & Partial<ObjectiveResult>
@@ -17,7 +18,8 @@ type Pair = { readonly objective: Measured; readonly missed: number; readonly me
 
 /** Pairs each number that the first attempt did not meet with that of the second. */
 function pairAttempts(last: AnyVerdict, first: AnyVerdict | undefined): readonly Pair[] {
-  return (first?.objectives ?? []).flatMap((objective) => {
+  if (first === undefined || !hasMissedLimit(first)) return []
+  return first.objectives.flatMap((objective) => {
     const { id, result, isInformational, value: missed, unit } = objective
     const again = last.objectives.find((each) => each.id === id && each.unit === unit)
     const isOpen = !isInformational && result !== 'met' && unit !== 'count'
@@ -42,7 +44,8 @@ export function listBothNumbers(last: AnyVerdict, first: AnyVerdict | undefined)
 }
 
 /**
- * Says why a pass is flaky or noisy, with both numbers. Returns `undefined` for any other result.
+ * Says why a pass is flaky or noisy, with both numbers, or why it needed a second attempt. Returns
+ * `undefined` for any other result.
  * @param first the first attempt, if `last` is the second
  */
 export function describePass(last: AnyVerdict, first: AnyVerdict | undefined): string | undefined {
@@ -55,7 +58,8 @@ export function describePass(last: AnyVerdict, first: AnyVerdict | undefined): s
     })
   const attempts = compare(pairAttempts(last, first), 'in the first attempt', 'in the second')
   if (first !== undefined && attempts.length === 0) {
-    attempts.push(`The first attempt did not pass: ${first.because ?? `${first.reasons[0]}.`}`)
+    const what = hasMissedLimit(first) ? 'did not pass' : 'had no result'
+    attempts.push(`The first attempt ${what}: ${first.because ?? `${first.reasons[0]}.`}`)
   }
   const seconds = compare(pairSeconds(last), 'in all seconds', 'in the undisturbed ones')
   return [...attempts, ...seconds].join(' ') || undefined

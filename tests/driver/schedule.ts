@@ -12,7 +12,7 @@ const UNTIMED: readonly Reason[] = ['lost-write', 'old-loss', 'empty-vault']
  * Sorts runs by how they use the host.
  * @param scenarios all scenarios that the commands can name
  * @returns `batches`: each is one command, which schedules its scenarios itself. `alone`: one at a
- *   time. `paired`: two at a time, as in `vault-drill run` on two cores.
+ *   time. `paired`: two at a time.
  */
 export function schedule(runs: readonly CaseRun[], scenarios: ReadonlyMap<string, Scenario>) {
   const place = (run: CaseRun) =>

@@ -33,5 +33,5 @@ test.for<[string, Partial<Case['runs'][number]>, string]>([
 
 test('the installed command plans the night of the example project, as our workflow does', async () => {
   const plan = await shell('vault-drill run --suite nightly --dry-run', CHECKOUT)
-  expect(plan).toContain('load-slo:sustained')
+  expect(plan).toContain('bad-day')
 })

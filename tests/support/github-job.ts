@@ -16,6 +16,9 @@ type Step = {
   readonly with?: Variables
 }
 
+/** `${{ NAME == 'WANTED' && 'VALUE' || '' }}` */
+const CHOICE = /\$\{\{ (\S+) == '([^']*)' && '([^']*)' \|\| '' \}\}/g
+
 /**
  * Runs the commands of a job in the user's generated workflow, with their conditions, as a GitHub
  * runner would. Actions are only listed.
@@ -26,7 +29,9 @@ export async function runGitHubJob(user: OrdinaryUser, job: string, context: Var
   const workflow = parse(readFileSync(join(user.project, CI_FILES.github), 'utf8'))
   const values = new Map(Object.entries(context))
   const expand = (text: string) =>
-    text.replaceAll(/\$\{\{ (\S+) \}\}/g, (_, name) => values.get(name) ?? '')
+    text
+      .replaceAll(/\$\{\{ (\S+) \}\}/g, (_, name) => values.get(name) ?? '')
+      .replaceAll(CHOICE, (_, name, wanted, value) => (values.get(name) === wanted ? value : ''))
   const files = {
     GITHUB_PATH: join(user.home, 'path'),
     GITHUB_OUTPUT: join(user.home, 'output'),

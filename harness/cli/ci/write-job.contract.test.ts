@@ -62,6 +62,8 @@ const listStored = ({ actions }: GitHubJob) =>
     .filter(({ uses }) => /upload|save/.test(uses ?? ''))
     .map((step) => step.with?.path?.split('\n')[0])
 
+const ON_MONDAY = { CI_PIPELINE_CREATED_AT: '2027-01-04T03:00:00Z' }
+
 const IMAGES = expect.stringContaining('images.tar')
 
 test('actionlint accepts the jobs for GitHub, and our own workflows', async () => {
@@ -121,7 +123,7 @@ test('with shards, the job for GitLab signs a red night, and stays red', async (
   const { variables, before_script: before } = user.file['.vault-drill']
   const { script, after_script: after } = user.file['vault-drill']
   for (const index of ['1', '2']) {
-    const env = { ...variables, CI_NODE_INDEX: index, CI_NODE_TOTAL: '2' }
+    const env = { ...variables, ...ON_MONDAY, CI_NODE_INDEX: index, CI_NODE_TOTAL: '2' }
     await user.run([...before, ...script].join('\n'), { env })
     await user.shell([...after, 'rm -r reports'].join('\n'), { env })
   }
@@ -136,7 +138,7 @@ test('the job for GitLab stores no night with a secret', async () => {
   using user = await writeJob('gitlab', ['leak'])
   const { variables, before_script: before } = user.file['.vault-drill']
   const { script, cache, artifacts } = user.file['vault-drill']
-  const env = { ...variables, CI_JOB_ID: '7', DRILL_SIGNING_KEY: user.key }
+  const env = { ...variables, ...ON_MONDAY, CI_JOB_ID: '7', DRILL_SIGNING_KEY: user.key }
   expect(await user.run([...before, ...script].join('\n'), { env })).toEqual({
     status: 64,
     printed: expect.stringContaining('there is a secret'),
@@ -145,3 +147,31 @@ test('the job for GitLab stores no night with a secret', async () => {
   expect(existsSync(join(user.project, 'evidence-7'))).toBe(false)
   expect(globSync(cache.paths, { cwd: user.project })).toEqual([])
 })
+
+test.for([
+  ['Sunday', '0 3 * * 0', '2027-01-03T03:00:00Z', true],
+  ['Monday', '0 3 * * 1-6', ON_MONDAY.CI_PIPELINE_CREATED_AT, false],
+] as const)(
+  'whether the night of %s has the sustained load',
+  async ([, cron, created, hasLoad]) => {
+    const toDryRun = (system: CiSystem) =>
+      `sed -i 's/vault-drill run /&--dry-run /' ${CI_FILES[system]}`
+    using github = await writeJob('github', ['red'])
+    expect(github.file.on.schedule).toContainEqual({ cron })
+    await github.shell(toDryRun('github'))
+    const { commands } = await runGitHubJob(github, 'drill', { 'github.event.schedule': cron })
+
+    using gitlab = await writeJob('gitlab', ['red'])
+    const { variables, before_script: before } = gitlab.file['.vault-drill']
+    const script = [...before, ...gitlab.file['vault-drill'].script].join('\n')
+    const env = { ...variables, CI_PIPELINE_CREATED_AT: created }
+    const { printed } = await gitlab.run(script.replace('vault-drill run ', '$&--dry-run '), {
+      env,
+    })
+
+    for (const plan of [commands['Run the drills']?.printed, printed]) {
+      expect(plan).toMatch(/^red /m)
+      expect(plan?.includes('load-slo:sustained')).toBe(hasLoad)
+    }
+  },
+)

@@ -5,6 +5,7 @@ import { runGit } from '../../lib/code-version.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { Project } from '../../project/project.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
+import { getTarget } from '../../sandbox/targets.ts'
 import { readPackageVersion } from '../package-version.ts'
 
 export const CI_FILES = {
@@ -64,7 +65,9 @@ export function writeCiJob(system: CiSystem, project: Project, shards = 1): stri
   mkdirSync(dirname(path), { recursive: true })
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
   const report = `vault-drill evidence report --project './${folder ?? ''}' --since "${SINCE}" --until "${UNTIL}" --signers './${folder ?? ''}allowed_signers' --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"`
-  const values = { ...fixed, packed, target, folder, shards, report, since: EARLIER }
+  // In Kubernetes, this load needs more cores than a runner has.
+  const weekly = getTarget(target).cores === 1 && 'load-slo:sustained'
+  const values = { ...fixed, packed, target, weekly, folder, shards, report, since: EARLIER }
   const job = liquid.parseAndRenderSync(template, values)
   writeFileSync(path, job)
   return `Wrote ${path}. To finish:

@@ -8,7 +8,7 @@ import { DRILL_FOLDERS, fingerprintSecrets, isMarker } from '../stored-secrets.t
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
 /**
- * Deletes all secrets in a folder, with all versions. The drill writes one secret there until the
+ * Deletes all secrets in a folder, with all versions. The drill writes one secret there before the
  * fault. `rto()` measures until the secrets of the restored backup can be read again, and `rpo()`
  * measures from the newest write that came back.
  * @param path a folder with its mount, which must be `secret/`
@@ -29,6 +29,7 @@ export const SECRETS_DELETED: FaultKind = {
     path: { default: 'secret/tenants', description: 'a folder, with the mount secret/' },
   },
   isRepairable: true,
+  keepsWrites: true,
   changes: (_, { found }) =>
     Object.keys(found).map((path) => `removes secrets secret/${path}` as const),
   async prepare(cluster, { settings: { path } }) {
@@ -44,7 +45,7 @@ export const SECRETS_DELETED: FaultKind = {
   },
   async inject(cluster, { found }) {
     for (const secret of Object.keys(found)) {
-      // Vault removes each version with a write of its own, and the marker has up to 500.
+      // Vault removes each version with a write of its own, and a secret may have 500.
       const url = `secret/metadata/${encodePath(secret)}`
       await cluster.vault('balancer').call('DELETE', url, { withinMs: minutes(1) })
     }

@@ -1,4 +1,5 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
+import { sum } from '../../lib/sum.ts'
 import type { Judgement, Objection } from '../../verdict/judge/judgement.ts'
 import { findChecks } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -6,7 +7,7 @@ import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
 import { describeStaleReads, type MayLag } from './standby-reads.ts'
-import { splitAtLosses } from './timeline.ts'
+import { listRates, splitAtLosses } from './timeline.ts'
 
 /** Responses that are not linearizable. */
 type Violation = Objection & {
@@ -323,12 +324,20 @@ function checkStandbyResponses({ plan, history }: Facts): Objection | undefined 
  * after the outage, when consistency violations are most likely.
  */
 function checkResponseCount(facts: Facts): Objection | undefined {
-  const { plan, history, timeline } = facts
+  const { history, timeline } = facts
   const { faults, outages, watched } = timeline
   const responses = history.filter(({ lane, outcome }) => lane === 'register' && outcome === 'ok')
+  const pauses = listRates(facts, 'register').filter(({ perSecond }) => perSecond === 0)
+  const wasPaused = (from: number, to: number) =>
+    pauses.some((each) => each.from < to && each.to > from)
   const tooFew = (when: string, from: number, to: number, until = to) => {
     const { length } = responses.filter(({ call }) => call >= from && call <= until)
-    if (length > 0 && length >= (plan.clients.register * (to - from)) / 2000) return undefined
+    const planned = listRates(facts, 'register').map(({ perSecond, ...span }) => {
+      return (perSecond * Math.max(0, Math.min(to, span.to) - Math.max(from, span.from))) / 1000
+    })
+    // These clients pause while an SLO is sampled, so a span may have no planned request.
+    const isEnough = wasPaused(from, to) ? responses.length > 0 : length > 0
+    if (isEnough && length >= Math.floor(sum(planned) / 2)) return undefined
     const because = `only ${length} responses for shared secrets ${when}`
     return { reason: 'few-responses', because } as const
   }

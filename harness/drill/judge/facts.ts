@@ -3,7 +3,7 @@ import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { type Deletion, findDeletions } from './deletions.ts'
-import { findRecoveries, type Recovery } from './recoveries.ts'
+import { type Failovers, findFailovers, findRecoveries, type Recovery } from './recoveries.ts'
 import { inferMayLag, type MayLag, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {
   type BlindSpot,
@@ -19,6 +19,7 @@ export type Facts = DrillRecord & {
   /** The time that an objective judges: its step, or else all from the baseline on. */
   readonly scope: Span
   readonly recoveries: readonly Recovery[]
+  readonly failovers: Failovers
   readonly blindSpots: readonly BlindSpot[]
   readonly writes: WritesFound
   readonly dataLosses: readonly DataLoss[]
@@ -42,6 +43,7 @@ export function deriveFacts(record: DrillRecord): Facts {
     scope: { from: timeline.periods[0]?.from ?? timeline.watched.to, to: Number.POSITIVE_INFINITY },
     timeline: { ...timeline, ...(spans.length > 0 && { deletions: spans }) },
     recoveries,
+    failovers: findFailovers(record, timeline),
     blindSpots: findBlindSpots(record, timeline),
     writes: findWrites(record),
     dataLosses,

@@ -1,6 +1,7 @@
 import { minutes } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { judgeChecks } from '../../verdict/judge/checks.ts'
+import { describeObjective } from '../../verdict/judge/describe-objective.ts'
 import {
   type Assessment,
   buildVerdict,
@@ -11,7 +12,7 @@ import {
 } from '../../verdict/judge/judge.ts'
 import { notTested } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import type { Objective } from '../../verdict/record/objectives.ts'
+import { LATER_OUTAGE, type Objective } from '../../verdict/record/objectives.ts'
 import type { ObjectiveResult, Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
@@ -27,7 +28,7 @@ import { tabulateLatencies } from './latency-table.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage, judgeUncoveredOutages } from './no-outage.ts'
 import { findStepSpan, narrowFacts } from './periods.ts'
-import { judgeRecovery } from './recovery.ts'
+import { judgeLaterOutages, judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
 import { decideSecondAttempt } from './second-attempt.ts'
 import { judgeThreshold } from './thresholds.ts'
@@ -85,13 +86,24 @@ const isByPlatform = ({ kind, result, isInformational }: ObjectiveResult): boole
   isInformational && result === 'met' && kind === 'check'
 
 /** Judges an objective on the facts of its step, or else on those of the whole run. */
-function judgeInScope(objective: Objective, facts: Facts): ObjectiveResult {
+function judgeInScope(objective: Objective, facts: Facts): readonly ObjectiveResult[] {
   const { kind, step } = objective
-  if (step === undefined) return judgeObjective(objective, JUDGES, facts)
-  const span = findStepSpan(facts.timeline, step)
-  if (span !== undefined) return judgeObjective(objective, JUDGES, narrowFacts(facts, span))
-  const unreached = () => notTested(`the run ended before step ${step}`, 'not reached')
-  return judgeObjective(objective, { [kind]: unreached }, facts)
+  const span = step === undefined ? undefined : findStepSpan(facts.timeline, step)
+  if (step !== undefined && span === undefined) {
+    const unreached = () => notTested(`the run ended before step ${step}`, 'not reached')
+    return [judgeObjective(objective, { [kind]: unreached }, facts)]
+  }
+  const own = span === undefined ? facts : narrowFacts(facts, span)
+  return [judgeObjective(objective, JUDGES, own), ...listLaterOutages(objective, own)]
+}
+
+/** A failover has a second result if clients saw another outage in its incident. */
+function listLaterOutages(objective: Objective, facts: Facts): readonly ObjectiveResult[] {
+  const judged = objective.kind === 'recovery' && judgeLaterOutages(objective, facts)
+  if (!judged) return []
+  const label = describeObjective(objective).label.replace('Failover', 'Later outage')
+  const later = { ...objective, id: LATER_OUTAGE + objective.id }
+  return [judgeObjective(later, { recovery: () => ({ ...judged, label }) }, facts)]
 }
 
 const JUDGES: Judges<Facts> = {

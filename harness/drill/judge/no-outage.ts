@@ -1,12 +1,20 @@
 import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
 import { describePeriod } from '../../verdict/judge/describe-objective.ts'
-import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
+import {
+  duration,
+  type Judgement,
+  NO_FAULT,
+  pickWorst,
+  unended,
+} from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { ObjectiveResult, Outage } from '../../verdict/record/verdict.ts'
+import { describeSingleRequests, describeStart, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
 import { isAtRest, isInside } from './periods.ts'
 import { TOGETHER_MS } from './recoveries.ts'
@@ -29,7 +37,9 @@ export function judgeNoOutage(
     ignoreBelowMs === 0
       ? judgeCoverage(spots, { from, to: Math.min(scope.to, timeline.watched.to) }, facts)
       : []
-  return pickWorstOutage([...judged, ...unseen], limitMs, facts, from)
+  const unsteadyAt = findUnsteady(facts)
+  const untested = unsteadyAt !== undefined && isInside(scope, unsteadyAt) ? [NO_FAULT] : []
+  return pickWorstOutage([...judged, ...unseen, ...untested], limitMs, facts, from)
 }
 
 /**
@@ -45,7 +55,7 @@ export function judgeUncoveredOutages(facts: Facts): readonly ObjectiveResult[] 
     const outages = timeline.outages.filter(({ from, isHole }) => !isHole && isInside(period, from))
     const detail = describePeriod(period)
     return judgeOutages(outages, 0, facts).map((each) => {
-      const because = `no objective covers ${each.measured} (${detail}); ${each.because}`
+      const because = `${each.measured} (${detail}), which no objective covers; ${each.because}`
       return { ...each, detail, because }
     })
   })
@@ -65,26 +75,37 @@ const REQUESTS = { write: 'writes', read: 'reads', fresh: 'new connections' }
 
 function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: Facts) {
   const { timeline } = facts
-  return joinFlapping(outages).map((outage): Judgement => {
+  const counted = outages.filter((each) => !hasEndedAttempt(each, facts))
+  const single = describeSingleRequests(counted, facts)
+  return joinFlapping(counted).map((outage): Judgement => {
     // If clients sent nothing just before the outage, it may have begun during that gap.
     const hole = timeline.outages.find(({ lane, to, isHole }) => {
       return isHole && lane === outage.lane && to === outage.from
     })
     const high = outage.to - (hole ?? outage).from
     const low = (outage.lastBad ?? outage.from) - outage.from
-    const about = { ...duration(high, low), measured: `an outage of ${formatMs(high)}` }
+    const about = { ...duration(high, low), measured: single ?? `an outage of ${formatMs(high)}` }
     if (outage.isOpen && low < ignoreBelowMs) {
       const because = `the record ends during an outage of ${REQUESTS[outage.lane]}, which began ${describeStart(outage)}`
       return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
     }
     if (high < ignoreBelowMs) return { result: 'met', ...about }
-    const because = `it began ${describeStart(outage)}, and affected ${REQUESTS[outage.lane]}`
+    const because = `${single ? 'that was' : 'it began'} ${describeStart(outage)}, and affected ${REQUESTS[outage.lane]}${quoteDiagnosis(outage, facts)}`
     if (low < ignoreBelowMs)
       return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }
     return weighMiss(missed, facts.host, outage, low - ignoreBelowMs)
   })
 }
+
+/** Whether an outage is why a fault was not injected. That makes the attempt inconclusive. */
+function hasEndedAttempt({ from }: Span, facts: Facts): boolean {
+  const at = findUnsteady(facts)
+  return at !== undefined && from < at && from > at - facts.plan.steadyMs - CLIENT_TIMEOUT_MS
+}
+
+const findUnsteady = ({ events }: Facts): number | undefined =>
+  ofType(events, 'error').find(({ kind }) => kind === 'unsteady')?.at
 
 /**
  * Merges consecutive outages of a lane if the errors lasted longer than the service in between.
@@ -122,5 +143,3 @@ function judgeCoverage(spots: readonly BlindSpot[], span: Span, facts: Facts): J
     }
   })
 }
-
-const describeStart = ({ from }: Span): string => `${formatMs(from)} after the start of the run`

@@ -56,11 +56,11 @@ test.each<[string, readonly Objective[], [from: number, to: number][], string[]]
     ['rto missed'],
   ],
   [
-    'a relapse extends its recovery',
+    'a relapse within the hold time extends its recovery',
     BOTH,
     [
       [11, 12],
-      [18, 19],
+      [12.5, 17],
     ],
     ['failover missed'],
   ],

@@ -23,13 +23,14 @@ export const isInside = ({ from, to }: Span, at: number): boolean => from <= at 
 
 /** Keeps the faults and outages of one step, for the objectives of that step. */
 export function narrowFacts(facts: Facts, scope: Span): Facts {
-  const { timeline, recoveries, blindSpots } = facts
+  const { timeline, recoveries, failovers, blindSpots } = facts
   const overlaps = ({ from, to }: Span) => from < scope.to && to > scope.from
   return {
     ...facts,
     scope,
     deletions: facts.deletions.filter(({ from }) => isInside(scope, from)),
     recoveries: recoveries.filter(overlaps),
+    failovers: { first: failovers.first.filter(overlaps), later: failovers.later.filter(overlaps) },
     blindSpots: blindSpots.filter(overlaps),
     timeline: {
       ...timeline,

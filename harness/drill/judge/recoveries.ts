@@ -38,7 +38,57 @@ export const HELD = 0.9
  * injection, a healing, or the start or end of a step. Without a fault, the recovery begins with
  * the first failed request. A change during an outage does not restart the clock.
  */
-export function findRecoveries(record: DrillRecord, timeline: Timeline): readonly Recovery[] {
+export const findRecoveries = (record: DrillRecord, timeline: Timeline): readonly Recovery[] =>
+  groupOutages(timeline).map((group) => measure(group, record, timeline))
+
+/** The recoveries that a failover limit judges. */
+export type Failovers = {
+  /** Each has ended when clients were served for the hold time. */
+  readonly first: readonly Recovery[]
+  /** The outages that followed in the same incident. Each begins with its first failed request. */
+  readonly later: readonly Recovery[]
+}
+
+/** Splits each recovery wherever clients were served for the hold time. */
+export function findFailovers(record: DrillRecord, timeline: Timeline): Failovers {
+  const heldMs = Math.max(TOGETHER_MS, HELD * record.plan.holdMs)
+  const first: Recovery[] = []
+  const later: Recovery[] = []
+  for (const group of groupOutages(timeline)) {
+    for (const [i, part] of splitAtService(group, heldMs).entries()) {
+      const isLater = i > 0 || isAfterFailover(part, timeline, heldMs)
+      if (isLater) later.push(measure({ ...part, cause: undefined }, record, timeline))
+      else first.push(measure(part, record, timeline))
+    }
+  }
+  return { first, later }
+}
+
+function splitAtService({ cause, outages }: Group, heldMs: number): readonly Group[] {
+  const parts: Group[] = []
+  for (const outage of outages) {
+    const last = parts.at(-1)
+    if (last !== undefined && outage.from - last.to < heldMs) extend(last, outage)
+    else parts.push({ cause, outages: [outage], to: outage.to })
+  }
+  return parts
+}
+
+/**
+ * Whether even the first outage after a change is no failover: it follows a healing, or is a single
+ * request long after the fault. Any other first outage is the failover, however late it begins.
+ */
+function isAfterFailover({ cause, outages }: Group, timeline: Timeline, heldMs: number): boolean {
+  const from = findMin(outages.map((outage) => outage.from))
+  if (cause !== undefined) {
+    const isSingle = outages.length === 1 && outages[0]?.lastBad === from && !outages[0].isOpen
+    return isSingle && from - cause.effective >= heldMs
+  }
+  const begun = listStarts(timeline).findLast((at) => at <= from) ?? 0
+  return timeline.faults.some(({ issued }) => begun <= issued && issued < from)
+}
+
+function groupOutages(timeline: Timeline): readonly Group[] {
   const changes = listChanges(timeline)
   const groups: Group[] = []
   for (const outage of timeline.outages) {
@@ -47,11 +97,15 @@ export function findRecoveries(record: DrillRecord, timeline: Timeline): readonl
     if (change === undefined) continue
     const last = groups.at(-1)
     if (last !== undefined && (change.at < last.to || outage.from - last.to < TOGETHER_MS)) {
-      last.outages.push(outage)
-      last.to = Math.max(last.to, outage.to)
+      extend(last, outage)
     } else groups.push({ cause: change.cause, outages: [outage], to: outage.to })
   }
-  return groups.map((group) => measure(group, record, timeline))
+  return groups
+}
+
+function extend(group: Group, outage: Outage): void {
+  group.outages.push(outage)
+  group.to = Math.max(group.to, outage.to)
 }
 
 type Group = {
@@ -62,15 +116,18 @@ type Group = {
 }
 
 /** Lists the recorded instants from which a new recovery can begin, in order. */
-function listChanges({ periods, faults }: Timeline): readonly { at: number; cause?: Cause }[] {
-  // The repair and the hold continue their incident.
-  const starts = periods.filter(({ kind }) => kind !== 'repair' && kind !== 'hold')
+function listChanges(timeline: Timeline): readonly { at: number; cause?: Cause }[] {
+  const { faults } = timeline
   return [
-    ...starts.map(({ from }) => ({ at: from })),
+    ...listStarts(timeline).map((at) => ({ at })),
     ...faults.flatMap(({ healed }) => (healed === undefined ? [] : { at: healed })),
     ...listCauses(faults).map((cause) => ({ at: cause.issued, cause })),
   ].sort((a, b) => a.at - b.at)
 }
+
+/** Lists when each period began, except for a repair and a hold, which continue their incident. */
+const listStarts = ({ periods }: Timeline): readonly number[] =>
+  periods.filter(({ kind }) => kind !== 'repair' && kind !== 'hold').map(({ from }) => from)
 
 function measure(group: Group, record: DrillRecord, timeline: Timeline): Recovery {
   const { cause, outages, to } = group

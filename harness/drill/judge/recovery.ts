@@ -21,48 +21,75 @@ import {
   requireStepDurations,
 } from './added-time.ts'
 import type { Deletion } from './deletions.ts'
+import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
 
 /** Judges whether service returned within the limit after every outage and every deletion. */
-export function judgeRecovery(
-  { withinMs, includesManualSteps, isFailover, from: start, step }: ObjectiveOf<'recovery'>,
-  facts: Facts,
-): Judgement {
-  const { timeline, recoveries } = facts
+export function judgeRecovery(objective: ObjectiveOf<'recovery'>, facts: Facts): Judgement {
+  const { withinMs, isFailover, step } = objective
   if (lacksFault(step, facts)) return NO_FAULT
+  const recoveries = isFailover ? facts.failovers.first : facts.recoveries
   const deletions = isFailover ? [] : facts.deletions
   const restored = deletions.filter(({ problem }) => problem === undefined).map(toRecovery)
   const unrestored = deletions.filter(({ problem }) => problem !== undefined).map(judgeUnrestored)
-  const judged = [...recoveries, ...restored].map((recovery) => {
-    const addUntil = (to: number): AddedTime =>
-      includesManualSteps
-        ? findAddedTime(facts, { from: recovery.from, to })
-        : { steps: [], end: to, manualMs: 0, assumedMs: 0 }
-    const added = { certain: addUntil(recovery.certainTo), all: addUntil(recovery.to) }
-    const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
-    const limitAt = counted.from + withinMs - added.all.assumedMs
-    const compared = judgeOne(withinMs, counted, added)
-    // Only the first outage counts here: noise can cause a later one, which adds further steps.
-    const isAssumed = addUntil(recovery.outages[0]?.to ?? recovery.to).assumedMs >= withinMs
-    const time = { from: counted.from, to: added.certain.end }
-    const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
-    const judgement = {
-      ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
-      ...(recovery.isOver &&
-        added.all.steps.length > 0 && { parts: listTimeParts(counted.from, added.all) }),
-      ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
-    }
-    if (judgement.result === 'met') {
-      if (isEndedByCleanUp(recovery, facts)) return notTested(BY_CLEAN_UP, 'not measured')
-      if (isFailover) return requireNoHelp(judgement, recovery, timeline)
-      return requireStepDurations(judgement, added.all)
-    }
-    if (judgement.because === undefined) return judgement
-    const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
-    return { ...judgement, because: judgement.because + hints + nameLateSteps(recovery, added.all) }
-  })
+  const judged = [...recoveries, ...restored].map((each) =>
+    judgeOneRecovery(objective, each, facts),
+  )
   return pickWorstOutage([...judged, ...unrestored], withinMs, facts, facts.scope.from)
+}
+
+/**
+ * Judges the outages that followed a failover in its incident, against the failover's limit.
+ * Returns `undefined` if clients saw none.
+ */
+export function judgeLaterOutages(
+  objective: ObjectiveOf<'recovery'>,
+  facts: Facts,
+): Judgement | undefined {
+  const later = objective.isFailover ? facts.failovers.later : []
+  const single = describeSingleRequests(
+    later.flatMap(({ outages }) => outages),
+    facts,
+  )
+  const worst = pickWorst(later.map((each) => judgeOneRecovery(objective, each, facts)))
+  if (worst === undefined) return undefined
+  if (single !== undefined && worst.result === 'met') return { result: 'met', measured: single }
+  return { ...worst, ...(later.length > 1 && { scope: `longest of ${later.length} outages` }) }
+}
+
+function judgeOneRecovery(
+  { withinMs, includesManualSteps, isFailover, from: start }: ObjectiveOf<'recovery'>,
+  recovery: Recovery,
+  facts: Facts,
+): Judgement {
+  const { timeline } = facts
+  const addUntil = (to: number): AddedTime =>
+    includesManualSteps
+      ? findAddedTime(facts, { from: recovery.from, to })
+      : { steps: [], end: to, manualMs: 0, assumedMs: 0 }
+  const added = { certain: addUntil(recovery.certainTo), all: addUntil(recovery.to) }
+  const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
+  const limitAt = counted.from + withinMs - added.all.assumedMs
+  const compared = judgeOne(withinMs, counted, added)
+  // Only the first outage counts here: noise can cause a later one, which adds further steps.
+  const isAssumed = addUntil(recovery.outages[0]?.to ?? recovery.to).assumedMs >= withinMs
+  const time = { from: counted.from, to: added.certain.end }
+  const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
+  const judgement = {
+    ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
+    ...(recovery.isOver &&
+      added.all.steps.length > 0 && { parts: listTimeParts(counted.from, added.all) }),
+    ...((limitAt !== recovery.from + withinMs || facts.plan.steps.length > 1) && { limitAt }),
+  }
+  if (judgement.result === 'met') {
+    if (isEndedByCleanUp(recovery, facts)) return notTested(BY_CLEAN_UP, 'not measured')
+    if (isFailover) return requireNoHelp(judgement, recovery, timeline)
+    return requireStepDurations(judgement, added.all)
+  }
+  if (judgement.because === undefined) return judgement
+  const hints = explainElection(recovery, facts) + quoteDiagnosis(recovery, facts)
+  return { ...judgement, because: judgement.because + hints + nameLateSteps(recovery, added.all) }
 }
 
 /** Whether the planned faults were never injected. Only a procedure has an outage without one. */
@@ -89,8 +116,11 @@ function requireNoHelp(met: Judgement, recovery: Recovery, { faults, steps }: Ti
   const { cause, from, outages } = recovery
   const starts = [...faults.flatMap(({ healed }) => healed ?? []), ...steps.map(({ from }) => from)]
   const isHelped = starts.some((at) => at > from && at < (outages[0]?.lastBad ?? from))
-  if (cause === undefined || !isHelped) return met
-  const because = `a healing or a procedure began during the outage after ${cause}, so the run does not show an automatic failover`
+  // A later outage has no cause of its own. It belongs to its fault until a repair or healing begins.
+  const issued = faults.findLast((fault) => fault.issued <= from)?.issued
+  const isLeftAlone = issued !== undefined && !starts.some((at) => at > issued && at <= from)
+  if (!isHelped || (cause === undefined && !isLeftAlone)) return met
+  const because = `a healing or a procedure began during the outage after ${cause ?? 'the fault'}, so the run does not show an automatic failover`
   return { ...met, result: 'inconclusive', reason: 'not-repaired', because }
 }
 
@@ -132,12 +162,6 @@ function nameLateSteps({ to }: Recovery, { steps }: AddedTime): string {
   const late = steps.filter((step) => step.from > to && (step.manualMs > 0 || step.by))
   const titles = late.map(({ title }) => `"${title}"`).join(', ')
   return titles && `; this includes ${titles}, which is not declared as "after-recovery"`
-}
-
-/** Returns the target's last diagnosis of the outage, if there is one. */
-function quoteDiagnosis({ from, to }: Recovery, { events }: Facts): string {
-  const last = ofType(events, 'diagnosis').findLast(({ at }) => at >= from && at <= to)
-  return last === undefined ? '' : `; ${last.text}`
 }
 
 /** Subtracts the time until an alert was delivered, if one was. */

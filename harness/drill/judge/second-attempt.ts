@@ -1,5 +1,6 @@
 import type { Ending } from '../../verdict/judge/ending.ts'
 import { isMostlyDisturbed, wasBusy } from '../../verdict/judge/noise.ts'
+import { findPhaseStart } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveResult, Reason, Verdict } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
 
@@ -15,6 +16,8 @@ const NOT_OF_HOST: readonly Reason[] = [
   'too-few-requests',
 ]
 
+const OF_READ_BACK: readonly Reason[] = ['disturbed', 'not-read-back']
+
 /** Whether an objective may be missed only because an error of the harness aborted the repair. */
 const isUnfinished = ({ hasEnded, reason }: ObjectiveResult): boolean =>
   hasEnded === false || reason === 'no-recovery' || reason === 'not-repaired'
@@ -29,7 +32,14 @@ export function decideSecondAttempt(
   { plan, host, timeline }: Facts,
 ): Pick<Verdict, 'runAgainAlone' | 'wasDisturbed'> {
   const { result, reasons, objectives } = verdict
-  const whole = { from: timeline.watched.from, to: timeline.phases.at(-1)?.to ?? 0 }
+  // The next cluster starts during the read-back, so that phase counts only for its own problems.
+  const isOfReadBack =
+    ending?.kind === 'timeout' || reasons.some((each) => OF_READ_BACK.includes(each))
+  const measuredUntil = isOfReadBack ? undefined : findPhaseStart(timeline, 'read-back')
+  const whole = {
+    from: timeline.watched.from,
+    to: measuredUntil ?? timeline.phases.at(-1)?.to ?? 0,
+  }
   const hasFinalMiss = objectives
     .filter((each) => !each.isInformational && !(result === 'error' && isUnfinished(each)))
     .some((each) => each.result === 'missed' && !each.wasHostBusy)

@@ -1,3 +1,4 @@
+import { findMin } from '../../lib/extremes.ts'
 import {
   buildTimeline,
   listServiceRequests,
@@ -26,16 +27,35 @@ export function buildDrillTimeline(record: DrillRecord): Timeline {
   const outages = SERVICE_LANES.flatMap((lane) => {
     if (plan.clients[lane] <= 0) return []
     const ofLane = requests.filter((request) => request.lane === lane)
-    return findLaneOutages(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
+    return findLaneOutages(lane, ofLane, createIntervalFinder(record, lane), timeline.watched)
   }).sort((a, b) => a.from - b.from)
   const instances = plan.applications && listInstances(record, outages)
   return { ...timeline, outages, ...(instances && { instances }) }
 }
 
+/** Lists the rates of a lane in requests per second, each with the time in which it applied. */
+export function listRates({ plan, events }: DrillRecord, lane: ServiceLane | 'register') {
+  const changes = [{ at: 0, ...plan.clients }, ...ofType(events, 'client-rates')]
+  return changes.map((change, i) => {
+    return { from: change.at, to: changes[i + 1]?.at ?? Infinity, perSecond: change[lane] }
+  })
+}
+
+/** Returns the longest planned time between two requests of a lane during a span. */
+type IntervalFinder = (from: number, to: number) => number
+
+function createIntervalFinder(record: DrillRecord, lane: ServiceLane): IntervalFinder {
+  const rates = listRates(record, lane)
+  return (from, to) => {
+    const during = rates.filter((each) => each.from <= to && each.to > from)
+    return 1000 / findMin(during.map(({ perSecond }) => perSecond))
+  }
+}
+
 function findLaneOutages(
   lane: ServiceLane,
   requests: readonly ServiceRequest[],
-  intervalMs: number,
+  findIntervalMs: IntervalFinder,
   watched: Timeline['watched'],
 ): readonly Outage[] {
   const outages: Outage[] = []
@@ -44,6 +64,7 @@ function findLaneOutages(
   // Treats a long gap between requests as an outage. Between two successful requests, the gap must
   // also exceed the clients' timeout.
   const checkForHole = (next: number, isGood: boolean): void => {
+    const intervalMs = findIntervalMs(previous, next)
     if (next - previous <= Math.max(HOLE * intervalMs, isGood ? CLIENT_TIMEOUT_MS : 0)) return
     open ??= { from: previous, noticed: next, isHole: true, hasErrors: false }
   }
@@ -69,17 +90,15 @@ function findLaneOutages(
 export type BlindSpot = Span & { readonly lane: ServiceLane }
 
 /** Finds where a lane skipped at least one request of its schedule. */
-export function findBlindSpots(
-  { plan, history }: DrillRecord,
-  { watched }: Timeline,
-): readonly BlindSpot[] {
+export function findBlindSpots(record: DrillRecord, { watched }: Timeline): readonly BlindSpot[] {
+  const { plan, history } = record
   return SERVICE_LANES.flatMap((lane) => {
     if (plan.clients[lane] <= 0) return []
-    const intervalMs = 1000 / plan.clients[lane]
+    const findIntervalMs = createIntervalFinder(record, lane)
     const calls = history.filter((each) => each.lane === lane).map(({ call }) => call)
     return [...calls, watched.to]
       .map((to, i) => ({ lane, from: calls[i - 1] ?? calls[0] ?? watched.from, to }))
-      .filter(({ from, to }) => to - from >= SKIPPED * intervalMs)
+      .filter(({ from, to }) => to - from >= SKIPPED * findIntervalMs(from, to))
   })
 }
 

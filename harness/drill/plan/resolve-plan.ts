@@ -17,13 +17,7 @@ import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { listDeletedFolders } from '../faults/deletion.ts'
 import { listEffects } from '../faults/effects.ts'
 import { checkSelector } from '../faults/fault.ts'
-import {
-  CLIENTS_UNDER_LOAD,
-  FEW_CLIENTS,
-  Plan,
-  USUAL_CLIENTS,
-  WITH_STANDBY_CLIENTS,
-} from '../record/plan.ts'
+import { CLIENTS_UNDER_LOAD, Plan, USUAL_CLIENTS, WITH_STANDBY_CLIENTS } from '../record/plan.ts'
 import { listFaults, type Scenario } from '../scenario/scenario.ts'
 import { listRepairSteps } from '../scenario/steps.ts'
 import { checkSteps } from './check-steps.ts'
@@ -173,7 +167,7 @@ export function resolvePlan(
 function chooseClientRates(scenario: Scenario): Plan['clients'] {
   if (scenario.requires?.includes('standbyReads')) return WITH_STANDBY_CLIENTS
   if (scenario.load === undefined) return USUAL_CLIENTS
-  return scenario.steps.length > 0 ? CLIENTS_UNDER_LOAD : FEW_CLIENTS
+  return scenario.steps.length > 0 ? CLIENTS_UNDER_LOAD : { ...CLIENTS_UNDER_LOAD, register: 0 }
 }
 
 function planStandbyReads(

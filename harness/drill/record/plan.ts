@@ -40,21 +40,8 @@ export const USUAL_CLIENTS: ClientsPlan = {
 
 export const WITH_STANDBY_CLIENTS: ClientsPlan = { ...USUAL_CLIENTS, standby: 5 }
 
-/** The rates beside k6. A burst of writes before a fault would decide the p99 of that phase. */
+/** The rates beside k6, which adds its own writes. `traffic/rates.ts` lowers them during an SLO. */
 export const CLIENTS_UNDER_LOAD: ClientsPlan = { ...USUAL_CLIENTS, burst: USUAL_CLIENTS.write }
-
-/**
- * The rates in a load test without faults, which suffice to detect data loss. The register clients
- * are off: they must send at the same instant, which doubled k6's p99 for the next 100 ms.
- */
-export const FEW_CLIENTS: ClientsPlan = {
-  write: 3,
-  read: 3,
-  fresh: 1,
-  register: 0,
-  health: 2,
-  burst: 3,
-}
 
 const Share = z.number().min(0).max(1)
 
@@ -99,6 +86,7 @@ export const Plan = AnyPlan.extend({
   /** Decides every random choice of the run. */
   seed: z.string(),
   steps: list(PlannedStep),
+  /** The rates of the clients, until an event `client-rates` changes them. */
   clients: ClientsPlan,
   load: LoadPlan.optional(),
   /** How long clients are watched before the fault, and after service is back. */

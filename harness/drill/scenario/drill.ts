@@ -61,8 +61,8 @@ export type Drill = {
    */
   restart(node: string): Promise<void>
   /**
-   * Waits until clients are served for 5 s without an error. It throws after 2 min, or after the
-   * tightest recovery limit if that is longer.
+   * Waits until clients are served for the scenario's `hold` without an error. It throws after
+   * 2 min, or after the tightest recovery limit if that is longer.
    * @example await drill.served()
    */
   served(): Promise<void>

@@ -54,8 +54,8 @@ type Judged = { readonly objectives?: readonly ScenarioObjective[] }
 export type IncidentOptions = {
   /**
    * How long the faults are left alone. Without it, a repair begins at once. If the incident has no
-   * repair either, its faults last until clients are served for 5 s, and for at most 1 min. The
-   * faults always outlast a `failover()` limit that is not met yet.
+   * repair either, its faults last until clients are served for the scenario's `hold`, and for at
+   * most 1 min. The faults always outlast a `failover()` limit that is not met yet.
    * @example lasts: '20s'
    */
   readonly lasts?: Duration

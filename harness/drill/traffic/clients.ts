@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { randomNumber } from '../../lib/choose.ts'
 import type { Endpoint, Lookup } from '../../lib/http.ts'
 import { Clock } from '../../lib/time.ts'
-import type { Lane, Operation } from '../../verdict/record/record.ts'
+import type { ClientRates, Lane, Operation } from '../../verdict/record/record.ts'
 import type { ClientsPlan } from '../record/plan.ts'
 import { createLookup, type Dns } from './dns-lookup.ts'
 import { LaneClients, type LaneStatus, type LaneTarget } from './lane-clients.ts'
@@ -47,6 +47,8 @@ class AllClients {
   /** A run ID in the paths of secrets, because a cluster may serve several runs. */
   readonly #run: string
   readonly #lanes: LaneClients[] = []
+  readonly #schedules: Schedule[] = []
+  #rates: ClientRates
   readonly #writers: LaneClients
   #written = 0
   /** The times of the write acknowledgements in the last second. */
@@ -72,6 +74,7 @@ class AllClients {
 
   constructor(setup: ClientsSetup) {
     this.#setup = setup
+    this.#rates = setup.rates
     this.#clock = new Clock(setup.origin)
     const access = { path: setup.path, token: () => setup.token }
     this.#recorder = new Recorder(setup.folder, this.#clock, access)
@@ -83,25 +86,44 @@ class AllClients {
   start(): void {
     const { rates, nodes } = this.#setup
     this.#start = this.#clock.now()
-    this.#every(rates.write, PHASE.write, (due) => void this.#write(due))
+    this.#schedule('write', PHASE.write, (due) => void this.#write(due))
     for (const lane of ['read', 'fresh'] as const) {
       const clients = this.#createLane(lane)
-      this.#every(rates[lane], PHASE[lane], (due) => this.#readNewest(clients, due))
+      this.#schedule(lane, PHASE[lane], (due) => this.#readNewest(clients, due))
     }
     const clients = this.#createLane('register')
-    this.#every(rates.register / REGISTER_CLIENTS, PHASE.register, (due, slot) => {
+    this.#schedule('register', PHASE.register, (due, slot) => {
       for (let free = REGISTER_CLIENTS - clients.inFlight; free > 0; free--) {
         void this.#useRegister(clients, due, slot, free)
       }
     })
     for (const [i, node] of Object.keys(nodes).entries()) {
       const clients = this.#createLane('health', node)
-      this.#every(rates.health, PHASE.health * (i + 1), (due) => {
+      this.#schedule('health', PHASE.health * (i + 1), (due) => {
         void clients.send({ f: 'health', key: node, due })
       })
       this.#readAtStandby(node, clients)
     }
+    this.setRates(rates)
     setInterval(() => process.send?.(this.#status()), STATUS_EVERY_MS)
+  }
+
+  /** Changes the requests per second of the lanes. */
+  setRates(rates: ClientRates): void {
+    this.#rates = rates
+    for (const schedule of this.#schedules) {
+      const { lane, phase, send } = schedule
+      schedule.end?.()
+      schedule.end = this.#every(
+        rates[lane] / (lane === 'register' ? REGISTER_CLIENTS : 1),
+        phase,
+        send,
+      )
+    }
+  }
+
+  #schedule(lane: Schedule['lane'], phase: number, send: Schedule['send']): void {
+    this.#schedules.push({ lane, phase, send })
   }
 
   /**
@@ -228,6 +250,7 @@ class AllClients {
     this.#reported = at
     const lanes = this.#lanes
       .map((clients) => clients.status(at))
+      .filter(({ lane }) => lane !== 'register' || this.#rates.register > 0)
       .map((lane) => ({ ...lane, since: Math.max(lane.since, this.#resumed) }))
     return { at, lanes, recentWrites: this.#acknowledged.length }
   }
@@ -251,7 +274,10 @@ export type ClientsSetup = {
   readonly dns?: Dns | undefined
 }
 
-export type ToClients = { readonly burst: boolean } | { readonly stop: true }
+export type ToClients =
+  | { readonly burst: boolean }
+  | { readonly rates: ClientRates }
+  | { readonly stop: true }
 
 /** The current state of all lanes. It is used only for waiting; verdicts come from the files. */
 export type ClientsStatus = {
@@ -284,6 +310,14 @@ const REGISTER_CLIENTS = 4
 const REGISTERS_IN_USE = 3
 const OPERATIONS_PER_REGISTER = 200
 
+/** What a lane sends at its rate. `end` stops that. */
+type Schedule = {
+  readonly lane: keyof ClientRates
+  readonly phase: number
+  readonly send: (due: number, slot: number) => void
+  end?: () => void
+}
+
 type Register = { readonly key: string; operations: number; version: number }
 
 // In an outage, most requests fail, and nobody reads the full stacks of their errors.
@@ -294,6 +328,7 @@ process.once('message', (setup: ClientsSetup) => {
   clients.start()
   process.on('message', async (message: ToClients) => {
     if ('burst' in message) return clients.burst(message.burst)
+    if ('rates' in message) return clients.setRates(message.rates)
     await clients.stop()
     process.exit()
   })

@@ -12,12 +12,14 @@ import type { Fault, PlannedFault } from '../faults/fault.ts'
 import { findDeletions } from '../judge/deletions.ts'
 import { isMarker, MARKER } from '../stored-secrets.ts'
 
-/** The precision of the RTO and the RPO of a deletion. A shorter pause would disturb k6. */
+/** The precision of the RTO of a deletion. */
 const PAUSE_MS = 500
 
 /**
  * The client of the folders that a scenario deletes. Until a deletion, it rewrites one secret in the
  * folder, the marker, whose restored value dates the backup. After the deletion, it reads the folder.
+ * The marker is written rarely: Vault deletes each version with a write of its own, and meanwhile
+ * blocks the requests for one in 256 of all secrets.
  * It only records; `judge/deletions.ts` decides.
  */
 export class DeletionClient {
@@ -33,12 +35,10 @@ export class DeletionClient {
   #queue: Promise<unknown> = Promise.resolve()
   #running: Promise<void> | undefined
 
-  /** Starts to write a marker in each of the folders. */
   constructor(cluster: Cluster, events: EventLog, folders: readonly string[] = []) {
     this.#cluster = cluster
     this.#events = events
     this.#folders = folders
-    if (folders.length > 0) this.#start()
   }
 
   /** Writes each marker now, so that the next backup differs from all earlier ones. */
@@ -47,6 +47,11 @@ export class DeletionClient {
     for (const folder of this.#folders) {
       await until(`secret/${folder} accepts a write`, () => this.#write(folder), wait)
     }
+  }
+
+  /** Writes each marker if Vault is available, so that a backup of any step can be dated. */
+  async tryToMark(): Promise<void> {
+    for (const folder of this.#folders) await this.#write(folder).catch(asRequestError)
   }
 
   /** Stops using the folders that these faults will delete. Call it before they are planned. */
@@ -125,7 +130,6 @@ export class DeletionClient {
   async #run(): Promise<void> {
     const { signal } = this.#closed
     while (!signal.aborted) {
-      for (const folder of this.#folders) await this.#write(folder).catch(asRequestError)
       for (const fault of this.#watched.keys()) await this.#read(fault)
       await pause(PAUSE_MS, signal).catch(() => {})
     }

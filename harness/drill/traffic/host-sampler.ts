@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { EventEmitter, on } from 'node:events'
+import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
@@ -110,16 +110,6 @@ export class HostSampler {
       await written.finally(() => file.close())
     }
     return { samples, stop }
-  }
-
-  /** Resolves when a whole core was idle in two consecutive seconds. @throws if `signal` aborts */
-  async waitForSpareCore(signal: AbortSignal): Promise<void> {
-    let seconds = 0
-    for await (const [line] of on(this.#readings, 'reading', { signal })) {
-      const { idleMs, lengthMs }: SamplerLine = line
-      seconds = idleMs >= lengthMs ? seconds + 1 : 0
-      if (seconds === 2) return
-    }
   }
 
   /** Removes the containers. A failure is printed, not thrown. */

@@ -15,6 +15,8 @@ export type LaneStatus = {
   readonly knownUntil: number
   /** The error of the latest failed request. */
   readonly error?: string | undefined
+  /** When a request has last failed. */
+  readonly failedAt?: number | undefined
 }
 
 /** This timeout lets a leader without a quorum step down and return an error. */
@@ -32,7 +34,8 @@ export class LaneClients {
   /** The pending requests, oldest first. */
   readonly #inFlight = new Set<ClientRequest>()
   #latest = 0
-  readonly #streak = { state: 'unknown', since: 0, error: undefined as string | undefined }
+  readonly #streak = { state: 'unknown', since: 0 }
+  #failure: Pick<LaneStatus, 'error' | 'failedAt'> = {}
 
   constructor(lane: Lane, via: string, target: LaneTarget, recorder: Recorder) {
     this.#about = { lane, via }
@@ -72,14 +75,14 @@ export class LaneClients {
 
   status(at: number): LaneStatus {
     const [oldest] = this.#inFlight
-    return { ...this.#about, ...this.#streak, knownUntil: oldest?.due ?? at }
+    return { ...this.#about, ...this.#streak, ...this.#failure, knownUntil: oldest?.due ?? at }
   }
 
   /** Updates the lane's state. Requests can complete out of order, such as after a timeout. */
-  #note({ f, call, value, error }: Operation, isGood: boolean): void {
+  #note({ f, call, end, value, error }: Operation, isGood: boolean): void {
     const streak = this.#streak
     const state = isGood ? (f === 'health' ? String(value) : 'good') : 'bad'
-    if (!isGood) streak.error = error ?? `read ${value}`
+    if (!isGood) this.#failure = { error: error ?? `read ${value}`, failedAt: end }
     if (call < this.#latest) {
       if (state !== streak.state && call > streak.since) streak.since = this.#latest
       return

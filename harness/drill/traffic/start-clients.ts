@@ -1,6 +1,8 @@
 import type { Secret } from '../../lib/secret.ts'
 import { formatMs } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
+import { SERVICE_LANES } from '../../verdict/judge/timeline.ts'
+import type { ClientRates, Lane } from '../../verdict/record/record.ts'
 import { startProcess } from './child-process.ts'
 import type { ClientsSetup, ClientsStatus, ToClients } from './clients.ts'
 import type { LaneStatus } from './lane-clients.ts'
@@ -23,6 +25,12 @@ export async function startClients(options: ClientsOptions): Promise<Clients> {
   return clients
 }
 
+/** The lanes that decide whether clients are served. */
+const SERVICE: readonly Lane[] = SERVICE_LANES
+
+/** The cluster was not steady just before a fault, so nothing that follows could be measured. */
+export class Unsteady extends Error {}
+
 /** The harness's handle on the clients of a run. `clients.ts` describes the workload. */
 export class Clients {
   /** Aborted, with the cause, if the process exits unexpectedly. */
@@ -30,6 +38,7 @@ export class Clients {
   readonly #child
   readonly #steadyMs: number
   readonly #waits: AbortSignal
+  #rates: ClientRates
   #latest: ClientsStatus | undefined
   #isStopping = false
 
@@ -38,6 +47,7 @@ export class Clients {
     this.died = death.signal
     this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
     this.#steadyMs = steadyMs
+    this.#rates = setup.rates
     this.#child = startProcess('drill/traffic/clients')
     this.#child.send({ ...setup, token: token.reveal() })
     this.#child.process.on('message', (status: ClientsStatus) => {
@@ -74,6 +84,31 @@ export class Clients {
     })
   }
 
+  /** Changes the requests per second of the lanes. Returns false if they have these rates already. */
+  setRates(rates: ClientRates): boolean {
+    const lanes = Object.keys(rates) as (keyof ClientRates)[]
+    if (lanes.every((lane) => rates[lane] === this.#rates[lane])) return false
+    this.#rates = rates
+    this.#child.send({ rates } satisfies ToClients)
+    return true
+  }
+
+  /** @throws {Unsteady} if a request through the load balancer has failed in the last `steadyMs` */
+  requireSteady(): void {
+    const failed = this.#findRecentFailure()
+    if (failed === undefined) return
+    throw new Unsteady(
+      `the fault was not injected, because a request had just failed: ${failed.error}`,
+    )
+  }
+
+  #findRecentFailure(): LaneStatus | undefined {
+    const { at, lanes } = this.status
+    return lanes.find(({ lane, failedAt = -Infinity }) => {
+      return SERVICE.includes(lane) && failedAt > at - this.#steadyMs
+    })
+  }
+
   /** Starts or ends the burst of writes around a fault; see `ClientsPlan.burst`. */
   burst(isOn: boolean): void {
     this.#child.send({ burst: isOn } satisfies ToClients)
@@ -101,6 +136,9 @@ export class Clients {
     const check = () => {
       // The lane `standby` is idle at the leader.
       for (const each of this.status.lanes) if (each.lane !== 'standby') assertGood(ms, each)
+      // A request times out later than its successors succeed.
+      const failed = this.#findRecentFailure()
+      if (failed !== undefined) throw new NotYet(`${failed.lane}: ${failed.error}`)
     }
     await this.#until(`all clients are served for ${formatMs(ms)}`, check, ms + 30_000)
   }
@@ -113,7 +151,7 @@ export class Clients {
   async waitUntilServed(sinceMs: number, holdMs: number, withinMs: number, signal?: AbortSignal) {
     const check = () => {
       for (const each of this.status.lanes) {
-        if (['write', 'read', 'fresh'].includes(each.lane)) assertGood(holdMs, each, sinceMs)
+        if (SERVICE.includes(each.lane)) assertGood(holdMs, each, sinceMs)
       }
     }
     await this.#until(`clients are served for ${formatMs(holdMs)}`, check, withinMs, signal)

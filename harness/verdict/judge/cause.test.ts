@@ -18,6 +18,19 @@ test.each([
   expect(describeBusyHost(threeSeconds(sample))).toBe(sign && `The host was busy: ${sign}.`)
 })
 
+/** The host is busy for 3 s, and the read-back begins at the given time. */
+const busyUntilReadBack = (at: number) => ({
+  ...checkRecord('a'),
+  events: [{ type: 'phase', name: 'read-back', at }] as const,
+  host: threeSeconds({ idle: 0 }),
+})
+
+test('the start of the next cluster during the read-back is not named as a busy host', () => {
+  const conclusion = { result: 'inconclusive', because: '', reasons: ['limit-inside'] } as const
+  const cause = findCause(busyUntilReadBack(500), conclusion, { ending: undefined, objectives: [] })
+  expect(cause.host).toBeUndefined()
+})
+
 test.each([
   ['inconclusive', 'disturbed', true],
   ['inconclusive', 'no-duration', false],
@@ -25,7 +38,7 @@ test.each([
   ['error', 'wrong-input', false],
   ['failed', 'unexplained-outage', false],
 ] as const)('a result %s for the reason %s names a busy host: %s', (result, reason, isNamed) => {
-  const record = { ...checkRecord('a'), host: threeSeconds({ idle: 0 }) }
+  const record = busyUntilReadBack(3000)
   const { host } = findCause(
     record,
     { result, because: '', reasons: [reason] },

@@ -21,9 +21,13 @@ export function findCause(
           (each) => each.wasMostlyDisturbed && !each.isInformational && each.reason === reason,
         )
       : isTimeout || HOST_REASONS.includes(reason)
-  // Starting a cluster saturates most hosts, which says nothing about a later measurement.
-  const started = ofType(record.events, 'phase').find(({ name }) => name === 'steady')?.at ?? 0
-  const samples = record.host.filter(({ at }) => at > started)
+  // Starting a cluster saturates most hosts, which says nothing about a measurement. The next
+  // cluster starts during the read-back.
+  const findStart = (phase: string) =>
+    ofType(record.events, 'phase').find(({ name }) => name === phase)?.at
+  const started = findStart('steady') ?? 0
+  const ended = (isTimeout ? undefined : findStart('read-back')) ?? Number.POSITIVE_INFINITY
+  const samples = record.host.filter(({ at }) => at > started && at <= ended)
   return {
     lastPass: last && { run: last.run, changes: last.changes },
     host: mayBeHost ? describeBusyHost(samples) : undefined,

@@ -49,6 +49,9 @@ export function findFailure(record: RunRecord, timeline: Timeline): Ending | und
   if (error !== undefined) {
     const { at, kind, message } = error
     const { faults, steps, restarts } = timeline
+    if (kind === 'unsteady') {
+      return { result: 'inconclusive', reason: 'early-outage', kind, because: message }
+    }
     if (kind === 'assertion' || kind === 'postcondition') {
       return { result: 'failed', reason: 'check', kind, because: message }
     }

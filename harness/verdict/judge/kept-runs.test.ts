@@ -19,7 +19,7 @@ const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: strin
   'backup-job-broken-off': ['error', 'what the harness broke is no verdict on the cluster'],
   'bring-up': ['inconclusive', 'no data was read back'],
   'busy-leader-crash': ['passed', 'the limit is met with all unsent requests counted as failed'],
-  'busy-late-timeouts': ['failed', RUNS_AGAIN],
+  'busy-late-timeouts': ['passed', 'the failover and a later outage each meet the limit'],
   'busy-leader-loses-lease': ['failed', RUNS_AGAIN],
   'busy-load-slo': ['failed', RUNS_AGAIN],
   'busy-standby-loss': ['passed', 'the verdict names its blind spot of 206 ms'],

@@ -142,6 +142,7 @@ const EVENTS: EventRules<CommonEvent> = {
   wait: {},
   'last-pass': { run: 'name', changes: 'sentence' },
   period: names('kind'),
+  'client-rates': {},
   unresponsive: { node: 'name', dump: 'omit' },
   snapshot: names('sha256'),
   restore: names('sha256'),
@@ -168,6 +169,7 @@ const EVENTS: EventRules<CommonEvent> = {
   alert: names('name', 'status', 'receiver', 'procedure'),
   note: { text: 'sentence' },
   diagnosis: { text: 'sentence' },
+  'server-error': { node: 'name', text: () => NOT_RECORDED },
   doubt: { kind: 'name', text: 'sentence' },
   error: { ...names('blame', 'kind'), message: 'sentence', excerpt: 'omit' },
 }

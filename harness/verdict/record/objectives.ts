@@ -144,3 +144,10 @@ export const coversOutages = ({ kind, step }: Objective, number: number): boolea
 /** Returns an ID without the suffix that makes it unique among the steps: `rto` for `rto@3`. */
 export const getObjectiveName = ({ id }: Pick<Objective, 'id'>): string =>
   id.replace(/@\d+(-repair)?$/, '')
+
+/** Begins the ID of a failover's second result, which judges the later outages of its incident. */
+export const LATER_OUTAGE = 'later-outage-of-'
+
+/** Returns the ID of the planned objective that a result belongs to. */
+export const getPlannedId = (id: string): string =>
+  id.startsWith(LATER_OUTAGE) ? id.slice(LATER_OUTAGE.length) : id

@@ -182,6 +182,18 @@ export const DOUBTS = [
   'doubt',
 ] as const
 
+const PerSecond = z.number().nonnegative()
+
+/** The requests per second of a drill's clients; see `Lane`. `health` is the rate for each node. */
+const ClientRates = z.strictObject({
+  write: PerSecond,
+  read: PerSecond,
+  fresh: PerSecond,
+  register: PerSecond,
+  health: PerSecond,
+})
+export type ClientRates = z.infer<typeof ClientRates>
+
 /** How k6 has judged a threshold. `value` is unset if the metric has no samples. */
 const ThresholdResult = z.strictObject({
   id: z.string(),
@@ -199,6 +211,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('phase', { name: Phase }),
   /** A period of the scenario begins, and the previous one ends. */
   event('period', Period.shape),
+  /** The clients change to these requests per second, such as fewer while an SLO is sampled. */
+  event('client-rates', ClientRates.shape),
   /** The wall-clock time, which aligns server logs and k6 samples with the run's clock. */
   event('clock', { utc: z.iso.datetime() }),
   event('cluster', {
@@ -308,11 +322,16 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('note', { text: z.string() }),
   /** The target's explanation of the current outage, with a hint. */
   event('diagnosis', { text: z.string() }),
+  /** A server has logged this error from `from` to `to`. A verdict quotes it for a missed time. */
+  event('server-error', { node: z.string(), from: Ms, to: Ms, text: z.string() }),
   event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),
-  /** What ended a phase early. `assertion`: an `assert` in the code of the scenario failed. */
+  /**
+   * What ended a phase early. `assertion`: an `assert` in the code of the scenario failed.
+   * `unsteady`: a request failed just before a fault, which was therefore not injected.
+   */
   event('error', {
     blame: Blame,
-    kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'other']),
+    kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'unsteady', 'other']),
     message: z.string(),
     /** The length of the wait that ran out, if it is known. */
     waitedMs: Ms.optional(),

@@ -32,7 +32,7 @@ const ScenarioEntry = z.strictObject({
   name: z.string(),
   ...AttemptEntry.shape,
   /**
-   * Two kinds of pass are counted apart: `flaky` needed a second attempt, and `noisy` met a limit only
+   * Two kinds of pass are counted apart: `flaky` missed a limit in its first attempt, and `noisy` met a limit only
    * without the disturbed seconds of its load.
    */
   result: z.enum([...StoredVerdict.shape.result.options, 'flaky', 'noisy']),
@@ -98,10 +98,20 @@ export const findFirstAttempt = <Each extends StoredVerdict>(
     )
   })
 
+/** Whether an attempt has missed a limit, with or without a disturbance that may explain it. */
+export const hasMissedLimit = ({
+  result,
+  reasons,
+  objectives,
+}: Pick<StoredVerdict, 'result' | 'reasons' | 'objectives'>): boolean =>
+  result === 'failed' ||
+  reasons.includes('disturbed') ||
+  objectives.some((each) => !each.isInformational && each.result === 'missed')
+
 /** Derives the result of a scenario. @param first the first attempt, if `last` is the second */
 export function getScenarioResult(last: StoredVerdict, first?: StoredVerdict): ScenarioResult {
   if (last.result !== 'passed') return last.result
-  if (first !== undefined) return 'flaky'
+  if (first !== undefined && hasMissedLimit(first)) return 'flaky'
   const isNoisy = last.objectives.some(
     (each) => !each.isInformational && each.undisturbed !== undefined,
   )

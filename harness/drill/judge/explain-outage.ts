@@ -1,0 +1,41 @@
+/** Says what an outage was, and what the record knows about its cause. */
+
+import { formatMs } from '../../lib/time.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { Span } from '../../verdict/record/record.ts'
+import type { Outage } from '../../verdict/record/verdict.ts'
+import type { Facts } from './facts.ts'
+
+/** Whether an outage is one failed request, while the requests before and after it succeeded. */
+function isSingleRequest(outage: Outage, { timeline }: Facts): boolean {
+  const { lane, from, to, lastBad, isOpen } = outage
+  const hasNeighbour = timeline.outages.some((other) => {
+    return other.lane === lane ? other.to === from : other.from <= to && other.to >= from
+  })
+  return lastBad === from && !isOpen && !hasNeighbour
+}
+
+/** Returns a text such as `1 request timed out`, or `undefined` unless all are single requests. */
+export function describeSingleRequests(outages: readonly Outage[], facts: Facts) {
+  const { length } = outages
+  if (length === 0 || !outages.every((each) => isSingleRequest(each, facts))) return undefined
+  const how = outages.some(({ hasErrors }) => hasErrors) ? 'failed' : 'timed out'
+  return `${length} request${length === 1 ? '' : 's'} ${how}`
+}
+
+/** Returns a text such as `12 s after the start of the run`. */
+export const describeStart = ({ from }: Span): string =>
+  `${formatMs(from)} after the start of the run`
+
+/**
+ * Returns clauses with the target's last diagnosis of an outage, and with the first error that a
+ * server has logged during it. The text is empty if the record has neither.
+ */
+export function quoteDiagnosis({ from, to }: Span, { events }: Facts): string {
+  const diagnosis = ofType(events, 'diagnosis').findLast(({ at }) => at >= from && at <= to)
+  const errors = ofType(events, 'server-error').filter((each) => each.from <= to && each.to >= from)
+  const text = errors.toSorted((a, b) => a.from - b.from)[0]?.text
+  const nodes = new Set(errors.filter((each) => each.text === text).map(({ node }) => node))
+  const logged = text && `${[...nodes].sort().join(' and ')} logged "${text}"`
+  return [diagnosis?.text, logged].map((clause) => (clause ? `; ${clause}` : '')).join('')
+}
