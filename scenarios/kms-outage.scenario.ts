@@ -17,7 +17,7 @@ const cluster = { seal: 'awskms' } as const
 export default {
   // A running server calls the KMS only every 10 min, so a slow KMS or disabled key acts the same.
   refused: scenario('The KMS refuses connections for 5 s, and an unsealed cluster keeps serving', {
-    suites: ['smoke', 'nightly'],
+    suites: ['nightly'],
     cluster,
     fault: awsUnreachable('all'),
     lasts: '5s',
