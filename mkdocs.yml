@@ -19,6 +19,7 @@ nav:
       - Backups: [snapshots.md, scheduled-tests.md, rpo.md, locations.md, seals.md, keys.md]
       - Your runbook: [runbook.md, shell.md, names.md, side-effects.md, stubs.md]
       - Your system: [configuration.md, kubernetes.md, applications.md, alerts.md, size.md, load.md, noise.md]
+      - incidents.md
       - watch.md
       - CI and audits: [ci.md, inconclusive.md, images.md, container.md, evidence.md]
       - More drills: [library.md, compose.md, bugs.md]

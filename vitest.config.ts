@@ -26,7 +26,7 @@ const EXCLUSIVE = [
   'harness/backup/large-snapshot',
   'harness/cli/ci/write-job',
   'harness/cli/watch',
-  'harness/drill/noise',
+  'harness/drill/suite/noise',
   'harness/drill/traffic/clients',
   'harness/watch/memory',
   'tests/{compose,engine-proxy,red-night,tutorials}',
@@ -36,7 +36,7 @@ const EXCLUSIVE = [
   'harness/sandbox/images/*',
   'tests/package',
   // They start Kubernetes.
-  'harness/drill/faults',
+  'harness/drill/faults/faults',
   'harness/sandbox/kubernetes/**/*',
   'tests/scheduled',
 ].map((name) => `${name}.contract.test.ts`)

@@ -4,11 +4,17 @@ import http from 'k6/http'
 import type { Options } from 'k6/options'
 
 const { VAULT_ADDR, VAULT_TOKEN = '' } = __ENV
+const RATE = Number(__ENV.RATE ?? 20)
 const params = { headers: { 'X-Vault-Token': VAULT_TOKEN }, timeout: '5s' }
 
 export const options: Options = {
   scenarios: {
-    logins: { executor: 'constant-arrival-rate', rate: 20, duration: '1m', preAllocatedVUs: 50 },
+    logins: {
+      executor: 'constant-arrival-rate',
+      rate: RATE,
+      duration: '1m',
+      preAllocatedVUs: Math.max(50, RATE),
+    },
   },
   thresholds: {
     http_req_duration: ['p(95)<200'],
@@ -33,7 +39,6 @@ export function setup() {
 export default function (credentials: object): void {
   const url = `${VAULT_ADDR}/v1/auth/load-approle/login`
   const login = http.post(url, JSON.stringify(credentials), { timeout: '5s' })
-  // http_req_failed counts the failures. A check would count those of a planned outage too.
-  if (login.status !== 200) return
+  if (!check(login, { 'the status is 200': ({ status }) => status === 200 })) return
   check(login, { 'the login returns a token': () => Boolean(login.json('auth.client_token')) })
 }

@@ -4,15 +4,16 @@ import http from 'k6/http'
 import type { Options } from 'k6/options'
 
 const { VAULT_ADDR, VAULT_TOKEN = '' } = __ENV
+const RATE = Number(__ENV.RATE ?? 20)
 const params = { headers: { 'X-Vault-Token': VAULT_TOKEN }, timeout: '5s' }
 
 export const options: Options = {
   scenarios: {
     certificates: {
       executor: 'constant-arrival-rate',
-      rate: 20,
+      rate: RATE,
       duration: '1m',
-      preAllocatedVUs: 50,
+      preAllocatedVUs: Math.max(50, RATE),
     },
   },
   thresholds: {
@@ -37,7 +38,6 @@ export function setup(): void {
 export default function (): void {
   const request = JSON.stringify({ common_name: `service-${__VU}.example.com` })
   const issued = http.post(`${VAULT_ADDR}/v1/load-pki/issue/service`, request, params)
-  // http_req_failed counts the failures. A check would count those of a planned outage too.
-  if (issued.status !== 200) return
+  if (!check(issued, { 'the status is 200': ({ status }) => status === 200 })) return
   check(issued, { 'a certificate is issued': () => Boolean(issued.json('data.certificate')) })
 }

@@ -5,11 +5,17 @@ import http from 'k6/http'
 import type { Options } from 'k6/options'
 
 const { VAULT_ADDR, VAULT_TOKEN = '' } = __ENV
+const RATE = Number(__ENV.RATE ?? 30)
 const params = { headers: { 'X-Vault-Token': VAULT_TOKEN }, timeout: '5s' }
 
 export const options: Options = {
   scenarios: {
-    orders: { executor: 'constant-arrival-rate', rate: 30, duration: '1m', preAllocatedVUs: 50 },
+    orders: {
+      executor: 'constant-arrival-rate',
+      rate: RATE,
+      duration: '1m',
+      preAllocatedVUs: Math.max(50, RATE),
+    },
   },
   thresholds: {
     'http_req_duration{name:encrypt}': ['p(95)<100'],
@@ -38,7 +44,6 @@ function transit(name: string, data: object) {
 export default function (): void {
   const plaintext = b64encode(`order ${__VU}-${__ITER}`)
   const encrypted = transit('encrypt', { plaintext })
-  // http_req_failed counts the failures. A check would count those of a planned outage too.
   if (encrypted.status !== 200) return
   const decrypted = transit('decrypt', { ciphertext: encrypted.json('data.ciphertext') })
   if (decrypted.status !== 200) return

@@ -26,7 +26,7 @@ export default {
   'rate-limit': reported(10191, 'A rate limit quota rejects the clients of a healthy cluster', {
     suites: ['weekly'],
     keywords: ['429'],
-    fault: rateLimited(),
+    ...rateLimited,
     uses: [runbook('writes-fail'), runbook('lift-rate-limit')],
     async repair(drill) {
       await checkStops(drill, 'writes-fail')
@@ -39,7 +39,7 @@ export default {
     keywords: ['recovery mode'],
     cluster: { settings: { hasRawStorage: true } },
     requires: ['threeNodesOrMore', 'logins'],
-    fault: damagedLease(),
+    ...damagedLease,
     repair: runbook('recovery-mode'),
     objectives: [rto(), noLostWrites()],
   }),
@@ -47,7 +47,7 @@ export default {
   'data-owner': reported(24837, 'The data belongs to root, so no server starts', {
     suites: ['weekly'],
     keywords: ['permission denied'],
-    fault: dataOfRoot(),
+    ...dataOfRoot,
     repair: runbook('repair-ownership'),
   }),
 }

@@ -41,7 +41,10 @@ export const only = (title: string, fault: Fault, ...rule: Parameters<typeof fir
     suites,
     cluster,
     fault,
-    repair: step('the alert is delivered', ({ alert }) => alert(rule[0])),
+    repair: step('the alert is delivered', async ({ alert, heal }) => {
+      await alert(rule[0])
+      await heal()
+    }),
     objectives: [
       fires(...rule),
       noLostWrites(),

@@ -19,7 +19,7 @@ import {
   step,
 } from 'vault-drill'
 import { readAlerts } from '../harness/cluster/user-alerts.ts'
-import { withSession } from '../harness/drill/session.ts'
+import { withSession } from '../harness/drill/session/session.ts'
 import { minutes, seconds } from '../harness/lib/time.ts'
 import { run } from '../scenarios/support/changes-after-backup.ts'
 import { withTenants } from './tenants.ts'

@@ -12,7 +12,7 @@ import {
   syntheticData,
 } from 'vault-drill'
 import { limitUploads } from '../harness/cluster/bandwidth.ts'
-import { withSession } from '../harness/drill/session.ts'
+import { withSession } from '../harness/drill/session/session.ts'
 
 export default {
   'endless-join': scenario('A new node never catches up: the leader truncates its log too soon', {

@@ -1,7 +1,7 @@
 /** HLD, in transit. Vault's default also allows TLS 1.2, so other projects are not held to this. */
 
 import { noLostWrites, noOutage, scenario, step } from 'vault-drill'
-import { type Session, withSession } from '../harness/drill/session.ts'
+import { type Session, withSession } from '../harness/drill/session/session.ts'
 import { minutes } from '../harness/lib/time.ts'
 
 export default scenario('The listeners accept only TLS 1.3, and can ask for a client certificate', {

@@ -2,7 +2,7 @@
 
 import { regionLost, rto, runbook, scenario, step } from 'vault-drill'
 import { nameReplicaBucket } from '../harness/cluster/aws/aws.ts'
-import { type Session, withSession } from '../harness/drill/session.ts'
+import { type Session, withSession } from '../harness/drill/session/session.ts'
 import { common } from '../scenarios/region.scenario.ts'
 
 export default {

@@ -7,7 +7,7 @@ import { noLostWrites, noOutage, runbook, scenario, step } from 'vault-drill'
 import { CREDENTIALS, REGION } from '../harness/cluster/aws/aws.ts'
 import { listStored } from '../harness/cluster/backup-store.ts'
 import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
-import { type Session, withSession } from '../harness/drill/session.ts'
+import { type Session, withSession } from '../harness/drill/session/session.ts'
 
 /** Runs `vault-drill snapshot test` on the sandbox's bucket, as a timer does. Returns its headline. */
 async function testNewest({ cluster, signal }: Session, cwd: string): Promise<string> {

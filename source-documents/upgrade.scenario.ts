@@ -1,7 +1,7 @@
 /** RB 3.2, for the built-in procedure: the checks name its steps. */
 
 import { noLostWrites, plannedFailover, runbook, scenario, step } from 'vault-drill'
-import { type Session, withSession } from '../harness/drill/session.ts'
+import { type Session, withSession } from '../harness/drill/session/session.ts'
 import { minutes } from '../harness/lib/time.ts'
 import { awaitFailedStep } from '../scenarios/support/failed-step.ts'
 import { backup } from '../scenarios/upgrade.scenario.ts'

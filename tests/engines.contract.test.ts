@@ -1,7 +1,7 @@
 /** The matrix of docs/platforms.md: the packed file, as an ordinary user, on each engine. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { STACK_IMAGES } from '../harness/drill/clusters.ts'
+import { STACK_IMAGES } from '../harness/drill/suite/clusters.ts'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../harness/sandbox/engine/sweep.ts'
 import { startUserMachine } from './support/user-machine.ts'

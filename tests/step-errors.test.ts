@@ -2,8 +2,11 @@
 
 import assert from 'node:assert'
 import { expect, test } from 'vitest'
-import { buildErrorEvent } from '../harness/drill/describe-error.ts'
-import { findDeclaredValues, requireDeclaredFaults } from '../harness/drill/session.decide.ts'
+import { describeDrillError } from '../harness/drill/session/describe-error.ts'
+import {
+  findDeclaredProcedure,
+  requireDeclaredFaults,
+} from '../harness/drill/session/session.decide.ts'
 import { freeze, kill, runbook, step } from '../harness/index.ts'
 import { until } from '../harness/lib/until.ts'
 
@@ -19,16 +22,16 @@ test.each<[string, () => unknown, string, string]>([
   ['a bug in the code', () => JSON.parse('{'), 'harness', 'other'],
   ['a wait', () => until('never', fail, { withinMs: 0 }), 'cluster', 'timeout'],
   ['an undeclared fault', () => requireDeclaredFaults(declared, [freeze()]), 'input', 'other'],
-  ['an undeclared procedure', () => findDeclaredValues(declared, 'upgrade'), 'input', 'other'],
+  ['an undeclared procedure', () => findDeclaredProcedure(declared, 'upgrade'), 'input', 'other'],
 ])('the error of %s', async (_, act, blame, kind) => {
   const error = await Promise.try(act).catch((thrown) => thrown)
   const message = expect.stringMatching(
     kind === 'timeout' ? /^waited/ : /step-errors.test.ts:\d+: /,
   )
-  expect(buildErrorEvent('cluster', error)).toMatchObject({ blame, kind, message })
+  expect(describeDrillError('cluster', error)).toMatchObject({ blame, kind, message })
 })
 
 test('a step may aim a declared fault at another node, and gets its declared values', () => {
   expect(() => requireDeclaredFaults(declared, [kill('vault-2')])).not.toThrow()
-  expect(findDeclaredValues(declared, 'backup')).toEqual({ a: 'b' })
+  expect(findDeclaredProcedure(declared, 'backup').values).toEqual({ a: 'b' })
 })

@@ -57,6 +57,9 @@ test.for(['backup', 'disaster', 'nightly', 'evidence', 'scenario'])(
     for (const [, code = '', file = ''] of page.matchAll(/```ts\n(\/\/ (\S+)\n.*?)```/gs)) {
       writeFileSync(join(user.project, file), code)
     }
+    for (const [, file = '', text = ''] of page.matchAll(/````md\n<!-- (\S+) -->\n(.*?)````/gs)) {
+      writeFileSync(join(user.project, file), text)
+    }
     const steps = [...page.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)]
     expect(steps).not.toEqual([])
     for (const [, command = '', shown = ''] of steps) {

@@ -1,12 +1,12 @@
 import { platform } from 'node:os'
 import { type BackupSource, inNewFolder } from '../cluster/snapshot/unpack.ts'
-import { describeRunHost } from '../drill/run.ts'
-import { recordRun, type SinglePlan, type Task, type TaskRun } from '../drill/runner.ts'
 import { hours } from '../lib/time.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
+import { describeRunHost } from '../runner/run-host.ts'
+import { recordRun, type SinglePlan, type Task, type TaskRun } from '../runner/runner.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import {
   buildLocationObjectives,

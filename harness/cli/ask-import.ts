@@ -1,11 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs'
+import { parse } from 'node:path'
 import * as prompts from '@clack/prompts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { listProcedureNames } from '../runbook/built-in.ts'
 import { type ImportFinding, mergeProposedEntries } from '../runbook/import/findings.ts'
 import type { FileImport } from '../runbook/import/import-file.ts'
-import { getProcedureByRole } from '../runbook/procedure-table.ts'
 import { NAMED_VALUES } from '../runbook/substitutions.ts'
+import { splitHeading } from '../runbook/user-runbook.ts'
 
 /** The text to import, and the procedure that it replaces. */
 export type Choice = { readonly reference: string; readonly as: string | undefined }
@@ -60,9 +61,18 @@ async function chooseProcedure(
   }
   const isNew = findings.some(({ entry }) => /^(file|run)$/.test(entry?.keys[3] ?? ''))
   if (given.as !== undefined || !isNew) return given
-  const options = listProcedureNames().map((value) => ({ value }))
+  const builtIn = listProcedureNames()
+  const { file, heading = parse(file).name } = splitHeading(given.reference.replace(/#\*$/, ''))
+  const own =
+    replaces && !builtIn.includes(replaces)
+      ? replaces
+      : (heading.toLowerCase().match(/\w+/g)?.join('-') ?? 'procedure')
+  const options = [
+    { value: own, hint: 'none; keep this name' },
+    ...builtIn.map((value) => ({ value })),
+  ].slice(builtIn.includes(own) ? 1 : 0)
   const message = 'Which built-in procedure does it replace?'
-  const initialValue = replaces ?? getProcedureByRole('backup')
+  const initialValue = replaces ?? own
   return {
     ...given,
     as: await answer(prompts.select({ message, options, initialValue, maxItems: 8 })),

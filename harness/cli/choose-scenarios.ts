@@ -1,11 +1,11 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
-import { splitIntoShards } from '../drill/durations.ts'
 import { type Catalogue, readCatalogue, select } from '../drill/plan/catalogue.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
 import { type Available, explainSkip, findSkipReason } from '../drill/plan/skip-reasons.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario/scenario.ts'
+import { splitIntoShards } from '../drill/suite/durations.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
@@ -46,7 +46,14 @@ export async function chooseScenarios(
   const isNamed = broken.some(({ file }) => files.some((name) => resolve(name) === file))
   if (isNamed || (suite !== undefined && lines.length > 0)) throw new WrongInput(lines.join('\n'))
   for (const line of lines) say(line)
-  const selected = select(catalogue, { names: named.map(stripScenarioPath), suite })
+  const ofSuite = select(catalogue, { names: [], suite })
+  const byName = named.flatMap((name) => {
+    const found = select(catalogue, { names: [stripScenarioPath(name)] })
+    // A user's file, such as incident.scenario.ts, may have the name of a built-in group.
+    const own = found.filter((each) => userScenarios.includes(each))
+    return stripScenarioPath(name) !== name && own.length > 0 ? own : found
+  })
+  const selected = [...new Set([...ofSuite, ...byName])]
   checkAlertEntries(system, [...scenarios.keys()])
   const { all, notApplicable } = splitApplicable(system, selected, { scenarios, named })
   const [index, count] = options.shard
@@ -56,7 +63,6 @@ export async function chooseScenarios(
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
   }
   for (const scenario of chosen.values()) readProcedures(scenario, runbook, target.operator)
-  const byName = select(catalogue, { names: named.map(stripScenarioPath) })
   const onlyInSmoke =
     suite === 'smoke' ? all.filter((name) => ![...byName, ...userScenarios].includes(name)) : []
   return { scenarios, userScenarios, named, suite, onlyInSmoke, all, chosen, notApplicable }

@@ -279,6 +279,12 @@ function printAudit(audit: Audit): void {
       ...[...sentences, ...origins].map((line) => `    ${line}`),
     )
   }
+  if (audit.otherScenarios.length > 0) print('', 'Your other scenarios, which prove no row:')
+  for (const { drill, scenario, passed } of audit.otherScenarios) {
+    print(
+      `  ${scenario.plan.name}: ${scenario.entry.result} on ${getDay(drill)}  (${passed} runs passed)`,
+    )
+  }
   const { title, sentence } = summarizeAudit(audit)
   print('', `${title}. ${sentence}`.trimEnd())
   process.exitCode = audit.isMet ? 0 : 1

@@ -1,6 +1,6 @@
 import { Argument, Command } from 'commander'
 import { products } from '../cluster/vault/products.ts'
-import { STACK_IMAGES } from '../drill/clusters.ts'
+import { STACK_IMAGES } from '../drill/suite/clusters.ts'
 import { imageNames } from '../lib/packages/recipe.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import {

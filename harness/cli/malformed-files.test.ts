@@ -109,7 +109,7 @@ test.each([
   ],
   ['steps: [], fault: kill()', 'a scenario has "steps" or "fault"'],
   ["steps: [runbook('backup', { name: 'a' })]", 'runbook() has no option "name"; it has: values'],
-  ["repair: runbook('backup')", '"lasts", "repair" and "uses" need a "fault"'],
+  ["repair: runbook('backup')", '"repair" needs a "fault"'],
   ['cluster: { nodes: 4 }', 'cluster.nodes must be one of: 1, 3, 5'],
   ['cluster: { sael: 1 }', 'cluster has the unknown field "sael"'],
   ['fault: kill', "fault must be a fault, such as kill('leader'), or a list of faults"],

@@ -3,20 +3,19 @@ import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import type { Release } from '../cluster/vault/products.ts'
-import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { listScriptInputs } from '../drill/load/script-files.ts'
 import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
 import { listEngineFeatures } from '../drill/plan/needs.ts'
 import { getApplicationImages, listApplicationFiles } from '../drill/plan/plan-applications.ts'
 import { chooseScript } from '../drill/plan/plan-load.ts'
-import { findScenariosRunning } from '../drill/plan/procedures.ts'
+import { collectProcedures, findScenariosRunning } from '../drill/plan/procedures.ts'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { Plan } from '../drill/record/plan.ts'
-import { describeRunHost, type Job, type PreparedRun } from '../drill/run.ts'
-import { RunFolder, rememberPlans, requireOwnPlans } from '../drill/run-folder.ts'
 import type { Scenario } from '../drill/scenario/scenario.ts'
+import { chooseServers, resolveClusterImages } from '../drill/suite/clusters.ts'
+import type { Job, PreparedRun } from '../drill/suite/run-all.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import {
   BUILT_IN_INPUTS,
@@ -28,7 +27,10 @@ import {
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, loadProject } from '../project/project.ts'
-import { resolveRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
+import { getProcedureOrigin } from '../runbook/find-procedure.ts'
+import { resolveRunbook, splitHeading, type UserRunbook } from '../runbook/user-runbook.ts'
+import { RunFolder, rememberPlans, requireOwnPlans } from '../runner/run-folder.ts'
+import { describeRunHost } from '../runner/run-host.ts'
 import { connectEngine, type Engine, EngineMissing } from '../sandbox/engine/engine.ts'
 import { sweep } from '../sandbox/engine/sweep.ts'
 import { type ImageOptions, resolveImages, resolveRelease } from '../sandbox/images/images.ts'
@@ -128,7 +130,16 @@ export function buildRunHeader(
   ])
   // The project folder is not hashed: it may hold files that change, such as this command's log.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
-  const userFiles = [...Object.values(files), ...procedurePaths, ...listApplicationFiles(project)]
+  const namedPages = all
+    .flatMap((name) => Object.keys(collectProcedures(scenarios.get(name) as Scenario)))
+    .filter((name) => !Object.hasOwn(procedures, name) && getProcedureOrigin(name) === 'user')
+    .map((name) => splitHeading(name).file)
+  const userFiles = [
+    ...Object.values(files),
+    ...procedurePaths,
+    ...namedPages,
+    ...listApplicationFiles(project),
+  ]
   const scripts = all.map((name) => chooseScript(scenarios.get(name)?.load, project))
   const paths = [...userFiles, ...scripts.flatMap(listScriptInputs)].flatMap((path) =>
     path && existsSync(path) && !isProjectFolder(path) ? path : [],
@@ -239,7 +250,7 @@ export async function reopenRun(
       `${path} has its own scenarios and options; leave out ${surplus}: vault-drill run --resume ${path}`,
     )
   }
-  const folder = await RunFolder.resume(path, KINDS)
+  const folder = await RunFolder.resume<Plan>(path, KINDS)
   requireOwnPlans(path, folder.plans)
   const [first] = folder.plans as [Plan]
   const { inputs = {} } = first.run ?? {}

@@ -7,8 +7,8 @@ import { describeSize } from '../drill/judge/user-inputs.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { LoadPlan, Plan } from '../drill/record/plan.ts'
-import type { Job } from '../drill/run.ts'
 import type { Step } from '../drill/scenario/steps.ts'
+import type { Job } from '../drill/suite/run-all.ts'
 import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { sum } from '../lib/sum.ts'
@@ -72,6 +72,7 @@ function describeScenarioStep(step: Step, i: number): readonly string[] {
   const { title, lastsMs, repair } = step
   return [
     `${i + 1}. incident: ${title}${lastsMs === undefined ? '' : `, for ${formatMs(lastsMs)}`}`,
+    ...(step.probe ? [`   probe: must pass again within ${formatMs(step.recoversWithinMs)}`] : []),
     ...repair.map((part) => `   repair: ${describeAction(part)}`),
   ]
 }
@@ -86,7 +87,8 @@ function describeLoad(load: LoadPlan, hasSteps: boolean): string {
   const length = `${formatMs(lengthMs)}${hasSteps ? ' as a baseline, and then during all steps' : ''}`
   if (script !== undefined) {
     const ramp = script.rampMs ? `, after a ramp-up of ${formatMs(script.rampMs)}` : ''
-    return `k6 script ${script.name} for at least ${length}${ramp}`
+    const rate = script.rate ? ` with ${count(script.rate, 'iteration')} a second` : ''
+    return `k6 script ${script.name}${rate} for at least ${length}${ramp}`
   }
   const mix = `${Math.round(100 * writes)} % writes, ${Math.round(100 * lists)} % lists`
   const growth = doublings ? `, then doubled ${count(doublings, 'time')}` : ''

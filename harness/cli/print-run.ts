@@ -1,7 +1,7 @@
 import chalk from 'chalk'
 import { listInputCaveats } from '../drill/judge/user-inputs.ts'
 import { listOrderWarnings } from '../drill/plan/check-steps.ts'
-import type { Job } from '../drill/run.ts'
+import type { Job } from '../drill/suite/run-all.ts'
 import { isLive, showLive } from '../lib/live.ts'
 import { listObjectiveSections } from '../report/content.ts'
 import { describeFigure, findMainFigures } from '../report/figures.ts'
@@ -9,11 +9,12 @@ import { toMoment } from '../report/moments.ts'
 import { describePass } from '../report/passes.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { renderTerminal } from '../report/section.ts'
+import { listNameWarnings } from '../runbook/user-runbook.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
 import type { Event, EventOf } from '../verdict/record/record.ts'
 import { getScenarioResult } from '../verdict/record/run-file.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
-import { printText } from './print.ts'
+import { printText, printWarnings } from './print.ts'
 import { formatResultWord } from './print-verdict.ts'
 import { RunStatus } from './run-status.ts'
 
@@ -107,10 +108,14 @@ export function printInputCaveats(jobs: readonly Job[]): void {
   printText(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
 }
 
-/** Prints the warnings about the order of steps. */
-export function printOrderWarnings(jobs: readonly Job[]): void {
-  const warnings = new Set(jobs.flatMap(({ scenario, plan }) => listOrderWarnings(scenario, plan)))
-  for (const text of warnings) printText(`${chalk.yellow('warning')} ${text}`)
+/** Prints the warnings about the order of steps, and about the names of procedures. */
+export function printPlanWarnings(jobs: readonly Job[]): void {
+  printWarnings(
+    jobs.flatMap(({ scenario, plan, runbook }) => [
+      ...listOrderWarnings(scenario, plan),
+      ...listNameWarnings(runbook),
+    ]),
+  )
 }
 
 /** Formats the time since the start of a run, as the prefix of a line. */

@@ -107,7 +107,7 @@ test('an SLO without an enforced limit still shows its number', async () => {
 
 test.for([
   ['frozen-leader-reads-old-data', /^✗ \S+ +Consistency: /],
-  ['step-failed-after-edit', /^✗ .* Scenario: ended early$/],
+  ['step-failed-after-edit', /^✗ .* not recovered \/ 30 min$/],
   ['made-fault-not-witnessed', /^\? \S+ +Measurements: in doubt$/],
   ['vault-standby-loss-overloaded', /Availability: an outage of 2.63 s$/],
   ['deleted-tenant', /^✗ tenant vault +5 min 35 s\* \/ 5 s/],

@@ -1,3 +1,4 @@
+import chalk from 'chalk'
 import { fitToWidth } from '../lib/columns.ts'
 import { escapeForTerminal } from '../lib/escape.ts'
 
@@ -21,4 +22,9 @@ export async function printResultAsJson(work: () => Promise<unknown>): Promise<v
     process.stdout.write = write
   })
   printJson(result)
+}
+
+/** Prints each distinct warning once. */
+export function printWarnings(warnings: readonly string[]): void {
+  for (const text of new Set(warnings)) printText(`${chalk.yellow('warning')} ${text}`)
 }

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
-import type { Job } from '../drill/run.ts'
+import type { Job } from '../drill/suite/run-all.ts'
 import { RunStatus } from './run-status.ts'
 
 const steps = [{ title: 'runbook backup' }, { title: 'kill leader', procedures: ['start-nodes'] }]

@@ -1,6 +1,6 @@
 import chalk from 'chalk'
-import { UNKNOWN_MS } from '../drill/durations.ts'
-import type { Job } from '../drill/run.ts'
+import { UNKNOWN_MS } from '../drill/suite/durations.ts'
+import type { Job } from '../drill/suite/run-all.ts'
 import { align } from '../lib/columns.ts'
 import { formatElapsed } from '../lib/progress.ts'
 import type { Event, Phase } from '../verdict/record/record.ts'

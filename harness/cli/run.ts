@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
-import { chooseParallelism } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
-import { type PreparedRun, runAll } from '../drill/run.ts'
+import { chooseParallelism } from '../drill/suite/clusters.ts'
+import { type PreparedRun, runAll } from '../drill/suite/run-all.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
@@ -20,7 +20,7 @@ import { NotApplicableError, type NotApplicableOutput } from './not-applicable.t
 import { planDry, prepareRun, reopenRun } from './prepare-run.ts'
 import { print, printJson, printResultAsJson, printText } from './print.ts'
 import { describePlans } from './print-plan.ts'
-import { printInputCaveats, printOrderWarnings, RunScreen } from './print-run.ts'
+import { printInputCaveats, printPlanWarnings, RunScreen } from './print-run.ts'
 import { describeSummary } from './print-summary.ts'
 import { buildRunCommand, type Options } from './run-options.ts'
 import { keepCluster } from './sandbox.ts'
@@ -59,7 +59,7 @@ async function showPlans(project: Project, names: readonly string[], options: Op
   const jobs = await planDry(system, names, options)
   await printWeaknesses(system)
   printInputCaveats(jobs)
-  printOrderWarnings(jobs)
+  printPlanWarnings(jobs)
   print(...describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
   print(...describePlans(system, jobs))
   return jobs.map(({ plan }) => filterPlan(plan, DRILL))
@@ -104,7 +104,7 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const open = work.jobs.filter(({ plan }) => work.folder.getState(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
-  printOrderWarnings(open)
+  printPlanWarnings(open)
   using screen = new RunScreen(open, {
     isVerbose: options.verbose ?? false,
     isAttended,

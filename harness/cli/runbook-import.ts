@@ -6,19 +6,24 @@ import { findUnmetNeed } from '../drill/plan/needs.ts'
 import { findScenariosRunning } from '../drill/plan/procedures.ts'
 import type { Scenario } from '../drill/scenario/scenario.ts'
 import { align } from '../lib/columns.ts'
-import { suggestName } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
 import { GAP } from '../project/yaml-file.ts'
-import { listProcedureNames } from '../runbook/built-in.ts'
 import { formatStepNote } from '../runbook/describe-procedure.ts'
 import { formatProposedEntries, mergeProposedEntries } from '../runbook/import/findings.ts'
 import { type FileImport, importFile } from '../runbook/import/import-file.ts'
 import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
-import { resolveAnsweredRunbook, SNAPSHOT_CHECKS, splitHeading } from '../runbook/user-runbook.ts'
+import {
+  listNameWarnings,
+  NAME_HINT,
+  PROCEDURE_NAME,
+  resolveAnsweredRunbook,
+  SNAPSHOT_CHECKS,
+  splitHeading,
+} from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
 import type { Choice } from './ask-import.ts'
-import { print } from './print.ts'
+import { print, printWarnings } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
 type Options = {
@@ -33,16 +38,16 @@ export const importCommand = (): Command =>
     .description('add your procedure to the project file; in a terminal, ask its open questions')
     .argument('<file>', 'Markdown (FILE or FILE#HEADING), a script, a playbook or a Job manifest')
     .addOption(PROJECT)
-    .option('--as <procedure>', 'the built-in procedure that your procedure replaces')
+    .option('--as <procedure>', 'its name; a built-in name replaces that procedure')
     .addOption(ON)
     .option('--write', 'ask nothing: add the proposals, and mark the open questions as gaps')
     .action(runImport)
 
 async function runImport(reference: string, options: Options): Promise<void> {
-  const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
-  if (options.as !== undefined && !known.includes(options.as)) {
-    const hint = suggestName(options.as, known)
-    throw new WrongInput(`--as: there is no procedure "${options.as}"; ${hint}`)
+  const { as: name } = options
+  if (name !== undefined) {
+    if (!PROCEDURE_NAME.test(name)) throw new WrongInput(`--as: ${NAME_HINT}`)
+    printWarnings(listNameWarnings({ procedures: { [name]: { path: reference } } }))
   }
   const { file } = splitHeading(reference)
   if (isBuiltInFormat(readMarkdown(file))) {
@@ -160,7 +165,9 @@ function write({ findings, needsSection }: FileImport, project: Project): void {
     throw new WrongInput('--write needs a project file of your own; "vault-drill init" writes one')
   }
   if (findings.some(({ entry }) => entry?.keys[2] === 'NAME')) {
-    throw new WrongInput('--write needs --as, with a name from "vault-drill runbook list"')
+    throw new WrongInput(
+      '--write needs --as, with a name of your own or from "vault-drill runbook list"',
+    )
   }
   if (!needsSection) writeFileSync(file, mergeProposedEntries(readFileSync(file, 'utf8'), findings))
 }

@@ -9,9 +9,14 @@ import { describeStep } from '../runbook/describe-procedure.ts'
 import { findProcedure, getProcedureOrigin } from '../runbook/find-procedure.ts'
 import { shortenPath } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
-import { listProcedures, resolveRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
+import {
+  listNameWarnings,
+  listProcedures,
+  resolveRunbook,
+  type UserRunbook,
+} from '../runbook/user-runbook.ts'
 import { getTarget } from '../sandbox/targets.ts'
-import { print } from './print.ts'
+import { print, printWarnings } from './print.ts'
 import { buildPairsOption, ON, PROJECT } from './run-options.ts'
 import { importCommand } from './runbook-import.ts'
 import { openSandbox } from './sandbox.ts'
@@ -42,10 +47,12 @@ const PROCEDURE = 'a name from "runbook list", or a Markdown file: FILE or FILE#
 const SET = buildPairsOption('--set <name=value>', 'a variable of the procedure', 'node=vault-2')
 
 function list({ project }: Options): void {
-  const all = listProcedures(resolveRunbook(loadProject(project)))
+  const runbook = resolveRunbook(loadProject(project))
+  const all = listProcedures(runbook)
   const builtIn = chalk.dim('built-in')
   const rows = all.map(({ name, title, file }) => [chalk.bold(name), title, file ?? builtIn])
   print(...align(rows, Infinity))
+  printWarnings(listNameWarnings(runbook))
 }
 
 function show(name: string, { project, set, on }: Options & { readonly on?: string }): void {

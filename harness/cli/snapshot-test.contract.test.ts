@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { TUNED_CLUSTER } from '../../tests/support/tuned-raft.ts'
 import { CREDENTIALS, createS3Client, REGION } from '../cluster/aws/aws.ts'
-import { pickImages, resolveClusterImages } from '../drill/clusters.ts'
+import { pickImages, resolveClusterImages } from '../drill/suite/clusters.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet, until } from '../lib/until.ts'
 import type { DockerCluster } from '../sandbox/docker/docker-cluster.ts'

@@ -16,7 +16,7 @@ export async function prepareVault(
   audit: Readonly<Record<string, string>>,
   signal: AbortSignal | undefined,
 ): Promise<Secret> {
-  const verbs = await root.verbs({ withinMs: 10_000, signal })
+  const verbs = root.verbs({ withinMs: 10_000, signal })
   if (products[product].auditBy === 'api') {
     for (const [name, file] of Object.entries(audit)) {
       await verbs.enableAudit({ name, type: 'file', options: { file_path: file, mode: '0600' } })

@@ -12,7 +12,8 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson } from '../verdict/record/signature.ts'
 import { judgeDrill } from './judge/judge.ts'
 import { findStepSpan } from './judge/periods.ts'
-import { listDrillProofs } from './proofs.ts'
+import { listRecordedDisasters } from './plan/disasters.ts'
+import { listDrillProofs } from './plan/proofs.ts'
 import { Plan } from './record/plan.ts'
 
 /** A scenario that runs in a sandbox. */
@@ -22,6 +23,7 @@ export const DRILL: RunKind<Plan> = {
   judge: judgeDrill,
   listInputLines,
   listProofs: listDrillProofs,
+  listDisasters: listRecordedDisasters,
   describeTested: ({ name, upgradeTo, cluster, load, site }) => ({
     name,
     upgradeTo,

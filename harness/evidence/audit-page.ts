@@ -98,6 +98,16 @@ export function renderAuditPage(audit: Audit, options: Options): string {
   )}</div>
 <div class="trends">${rows.slice(0, 2).map((row) => renderTrend(row, period))}</div>
 ${renderSignOff(author && isVerified ? describePerson(author, true) : author)}
+${renderPart(
+  "The team's other scenarios",
+  ['Scenario', 'Newest result', 'Runs passed', 'Evidence'],
+  audit.otherScenarios.map(({ drill, scenario: { entry, verdict }, passed }) => [
+    html`<b>${verdict.name}</b><small>${verdict.title}</small>`,
+    html`<b class="${entry.result}">${entry.result}</b><small>${verdict.because}</small>`,
+    passed,
+    link(drill),
+  ]),
+)}
 ${renderPart('Requirements that no drill tests', ['Requirement', 'Source', 'Reason'], policy.untested)}
 ${renderPart(
   'Findings',

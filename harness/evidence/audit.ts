@@ -5,13 +5,14 @@ import { prefer } from '../lib/prefer.ts'
 import { toSentence } from '../lib/sentence.ts'
 import { formatDate, formatMs, hours } from '../lib/time.ts'
 import { describePass } from '../report/passes.ts'
+import { isBuiltIn } from '../report/read-run.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
 import { getPlannedId } from '../verdict/record/objectives.ts'
-import type { ObjectiveResult } from '../verdict/record/verdict.ts'
+import { isAboutData, type ObjectiveResult } from '../verdict/record/verdict.ts'
 import { type Finding, isFailure, listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
@@ -98,6 +99,7 @@ export function buildAudit(
     policy,
     period,
     rows,
+    otherScenarios: listOtherScenarios(samples, demands, period),
     findings,
     runs,
     drills,
@@ -105,6 +107,25 @@ export function buildAudit(
     invalid,
     isMet: rows.every(({ status }) => status === 'met'),
   }
+}
+
+/** Summarizes each scenario of the team that has run in the period, and that belongs to no row. */
+function listOtherScenarios(
+  samples: readonly Sample[],
+  demands: readonly Demand[],
+  { since }: Period,
+) {
+  const others = samples
+    .filter(({ drill, scenario }) => getDay(drill) >= since && !isBuiltIn(scenario))
+    .filter(({ drill, scenario }) => countsAsEvidence(drill) || isFailure(scenario))
+    .filter(
+      ({ scenario }) =>
+        !demands.some(({ proofs }) => proofs.some((proof) => isRunOf(proof, scenario))),
+    )
+  return [...Map.groupBy(others, ({ scenario }) => scenario.plan.name).values()].map((runs) => {
+    const passes = runs.filter(({ scenario }) => scenario.verdict.result === 'passed')
+    return { ...(runs.at(-1) as Sample), passed: `${passes.length} of ${runs.length}` }
+  })
 }
 
 export const getDay = ({ run }: VerifiedRun): string => run.file.started.slice(0, 10)
@@ -178,13 +199,17 @@ function explainAbsence(proof: Proof | undefined): string {
 /** Judges a demand by one run. */
 function judgeSample(
   sample: Sample,
-  { objectives: today }: Proof,
+  { objectives: today, required }: Proof,
   { shown, isRequirement }: Demand,
   gaps: Sample | undefined,
   policy: Policy,
 ): Pick<Row, 'status' | 'sentences' | 'evidence'> & Pick<Result, 'valueMs' | 'limitMs'> {
   const { result, because, reasons, objectives, caveats } = sample.scenario.verdict
-  const ids = shown.flatMap((id) => [id, ...InstanceName.options.map((each) => `${id}-${each}`)])
+  // A scenario that counts for its disaster may use the usual IDs for its other incidents.
+  const ids = (required ? today.map(({ id }) => id) : shown).flatMap((id) => [
+    id,
+    ...InstanceName.options.map((each) => `${id}-${each}`),
+  ])
   const own = objectives
     .filter(
       ({ id, kind }) =>
@@ -212,7 +237,10 @@ function judgeSample(
     return { status: 'not met', sentences: [miss], evidence: [sample], ...measured }
   }
   if (result !== 'passed' && (isRequirement || !isIntact)) {
-    const status = result === 'failed' ? 'not met' : 'not measured'
+    const status =
+      result === 'failed' && !hasFailedElsewhere(sample.scenario, required, own)
+        ? 'not met'
+        : 'not measured'
     return { status, sentences: [because], evidence: [sample], ...measured }
   }
   const judged = prefer(own, (each) => !each.isInformational)
@@ -226,7 +254,12 @@ function judgeSample(
   const sentences = [
     ...worst.map((each) => each.because ?? `${each.label}: ${describeMeasurement(each)}`),
     ...listHeadlinePhrases(caveats).map((phrase) => `Caveat: ${phrase}`),
-    ...(own.some(({ id }) => id === 'rto') ? qualifyRto(sample.scenario) : []),
+    ...(own.some(
+      ({ id, kind }) =>
+        id === 'rto' || (kind === 'recovery' && required?.[0]?.kind === 'total-loss'),
+    )
+      ? qualifyRto(sample.scenario)
+      : []),
   ]
   const statuses = { met: 'met', missed: 'not met', inconclusive: 'not measured' } as const
   return {
@@ -235,6 +268,20 @@ function judgeSample(
     evidence: gaps && own.some((each) => !objectives.includes(each)) ? [sample, gaps] : [sample],
     ...measured,
   }
+}
+
+/** A failure in another step of a scenario is a finding, but says nothing about the row's disaster. */
+function hasFailedElsewhere(
+  { verdict }: ScenarioRun,
+  required: Proof['required'],
+  own: readonly ObjectiveResult[],
+): boolean {
+  if (required === undefined || verdict.reasons.some(isAboutData)) return false
+  const lastStep = verdict.timeline.periods.at(-1)?.step
+  return (
+    required.every(({ step }) => step !== lastStep) &&
+    own.every(({ result }) => result !== 'missed')
+  )
 }
 
 /** Whether even the lower bound of a measurement exceeds its limit. */

@@ -4,7 +4,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed } from '../project/objectives.ts'
 import type { Project } from '../project/project.ts'
 import { describeLimit, type Requirement, readRequirements } from '../project/requirements.ts'
-import type { Proof, RunKind } from '../report/run-kind.ts'
+import type { Disaster, Proof, RunKind } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { getObjectiveName, type Objective } from '../verdict/record/objectives.ts'
 import { getLimit, getPart, listProofs } from './proofs.ts'
@@ -43,7 +43,7 @@ const RESTORES = [
   'watch:restore',
 ]
 
-/** The title of each general objective, and the runs that prove it. The first run sets the limit. */
+/** The title of each general objective, and its usual runs. The first run sets the limit. */
 const OBJECTIVES = [
   ['rto', 'RTO of the cluster', RESTORES],
   ['rpo', 'RPO', RESTORES],
@@ -126,9 +126,14 @@ function listObjectives(project: Project, all: readonly Proof[]): readonly Deman
     const { every } = evidence
     return { title, target, source: own[0]?.source, every, proofs, shown, isRequirement: false }
   }
-  const general = OBJECTIVES.flatMap(([key, title, names]) =>
-    objectives[key] ? build(key, title, named(names)) : [],
-  )
+  const general = OBJECTIVES.flatMap(([key, title, names]) => {
+    if (!objectives[key]) return []
+    const demand = build(key, title, named(names))
+    const others = all.filter((each) => !named(names).includes(each))
+    return key === 'latency' || key === 'alert'
+      ? demand
+      : addEquivalentProofs(demand, key, others, project)
+  })
   const ofApplications = Object.keys(applications).map((name) => {
     const running = [...named(RESTORES), ...all].filter(({ setup }) =>
       getPart(setup, `application ${name}`),
@@ -160,6 +165,50 @@ function listObjectives(project: Project, all: readonly Proof[]): readonly Deman
     }),
   )
   return [...general, ...ofApplications, ...specific]
+}
+
+/** What a scenario of any name needs to prove a general objective: a disaster, and its measurement. */
+const EQUIVALENTS = {
+  rto: {
+    kind: 'total-loss',
+    measures: (each) => each.kind === 'recovery' && each.includesManualSteps && !each.from,
+  },
+  rpo: { kind: 'total-loss', measures: (each) => each.kind === 'rpo' },
+  failover: {
+    kind: 'leader-loss',
+    measures: (each) => each.kind === 'recovery' && each.isFailover === true,
+  },
+} satisfies Record<string, { kind: Disaster['kind']; measures: (objective: Objective) => boolean }>
+
+/** Adds each scenario that has the disaster of a row, on the same system and with no looser limit. */
+function addEquivalentProofs(
+  demand: Demand,
+  key: keyof typeof EQUIVALENTS,
+  candidates: readonly Proof[],
+  project: Project,
+): Demand {
+  const { kind, measures } = EQUIVALENTS[key]
+  const [usual] = demand.proofs
+  const [limited] = usual?.objectives ?? []
+  if (usual === undefined || limited === undefined) return demand
+  const isStrict = (each: Objective) =>
+    getLimit(each) <= getLimit(limited) &&
+    (each.kind !== 'rpo' || (each.backupEveryMs ?? 0) >= (project.backups.every ?? 0))
+  const added = candidates.flatMap((proof) => {
+    const required = proof.disasters?.filter((each) => each.kind === kind) ?? []
+    const objectives = proof.objectives
+      .filter((each) => measures(each) && isStrict(each))
+      .filter((each) => required.some(({ step }) => (each.step ?? step) === step))
+      // A miss of the scenario's stricter limit is not a miss of the row.
+      .map((each) => ({ ...each, withinMs: getLimit(limited) }))
+    const isSameSystem = ['sandbox', 'number of nodes'].every((part) =>
+      demand.proofs.some(({ setup }) => getPart(setup, part) === getPart(proof.setup, part)),
+    )
+    return objectives.length > 0 && isSameSystem && !proof.notApplicable
+      ? { ...proof, objectives, required }
+      : []
+  })
+  return { ...demand, proofs: [...demand.proofs, ...added] }
 }
 
 /** Returns the key below `objectives` in the project file that sets an objective's limit. */

@@ -64,8 +64,24 @@ export function listChanges(run: ScenarioRun, proof: Proof): readonly string[] {
       'it had less data or more bandwidth',
     tested.rate !== undefined && tested.rate < rate && 'it had a lower request rate',
     ...proof.objectives.map((wanted) => compareObjective(run, wanted, proof)),
+    findMissingDisaster(run, proof),
     proof.notApplicable && `the scenario ${proof.notApplicable}`,
   ].filter((change) => typeof change === 'string')
+}
+
+/** A run that has ended early lacks its disaster too, but its failure must count. */
+function findMissingDisaster(run: ScenarioRun, { required = [] }: Proof): string | false {
+  if (required.length === 0 || run.verdict.cause?.hasEndedRun) return false
+  const had = run.kind.listDisasters?.(run) ?? []
+  const missing = required.find(
+    ({ kind, step }) => !had.some((each) => each.kind === kind && each.step === step),
+  )
+  if (missing === undefined) return false
+  const what =
+    missing.kind === 'total-loss'
+      ? 'repair a loss of all disks with a procedure'
+      : 'kill only the leader'
+  return `its step ${missing.step} did not ${what}`
 }
 
 function describeChange(part: string, was = 'not set', is = 'not set'): string | false {
@@ -100,7 +116,10 @@ export const getPart = (setup: Setup, part: string): string | undefined =>
 function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): string | false {
   const { label, target } = describeObjective(wanted)
   const judged = run.plan.objectives.find(
-    ({ id, kind }) => id === wanted.id && kind === wanted.kind,
+    (each) =>
+      each.id === wanted.id &&
+      each.kind === wanted.kind &&
+      (!proof.required || describeObjective(each).label === label),
   )
   // The test of a damaged snapshot fails before it has any limits.
   if (judged === undefined || judged.isInformational)

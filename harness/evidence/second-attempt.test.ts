@@ -7,7 +7,7 @@ import { judgeRun } from '../../tests/support/judge-run.ts'
 import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { DRILL } from '../drill/kind.ts'
-import { RunFolder } from '../drill/run-folder.ts'
+import { RunFolder } from '../runner/run-folder.ts'
 import { verifyRun } from './verify.ts'
 
 const out = mkdtempSync(join(tmpdir(), 'second-attempt-'))

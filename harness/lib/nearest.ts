@@ -16,6 +16,14 @@ export function findSimilarNames(written: string, names: readonly string[]): rea
     .map(({ name }) => name)
 }
 
+/** Whether two names differ only in case, separators, the order of their words, or two letters. */
+export function isNearMiss(written: string, name: string): boolean {
+  const [a = [], b = []] = [written, name].map((text) => text.toLowerCase().split(/[^a-z0-9]+/))
+  return (
+    levenshtein.distance(a.join(''), b.join('')) <= 2 || a.toSorted().join() === b.toSorted().join()
+  )
+}
+
 /** Returns `did you mean "NAME"?`, or else `hint`, which by default lists all names. */
 export function suggestName(written: string, names: readonly string[], hint?: string): string {
   const [near] = findSimilarNames(written, names)

@@ -677,10 +677,10 @@ export const ProjectFile = z.strictObject({
   runbook: z
     .strictObject({
       folder: Path.optional().describe(
-        'Your procedures, in Markdown. A file replaces the built-in procedure of the same name.',
+        'Your procedures, in Markdown. `NAME.md` is the procedure NAME, and replaces a built-in procedure of that name.',
       ),
       procedures: Procedures.describe(
-        'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
+        'The file or command of each procedure, under a built-in name or your own: `restore-cluster: "DR.md#Everything is gone"`.',
       ),
       substitutions: Substitutions.describe(
         'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-value root-token)`. The verdict lists those that were applied.',

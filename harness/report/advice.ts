@@ -56,12 +56,12 @@ export const ADVICE: readonly Advice[] = [
     reasons: ['no-witness', 'fault-ended', 'not-healed'],
     cause: 'A fault did not take effect, ended early, or could not be healed.',
     action:
-      'If the verdict names a cause, remove it. Otherwise run it again alone, and report a bug if it happens again.',
+      'If the fault is a function, let its probe use what the function breaks. Otherwise remove the cause that the verdict names, or run it again alone.',
   },
   {
     reasons: ['interference', 'early-outage', 'early-election'],
-    cause: 'Another person or program disturbed the cluster.',
-    action: 'Close other programs, and run it again alone.',
+    cause: 'The cluster was not steady: a person, another program or the load disturbed it.',
+    action: 'Close other programs or lower the load, and run it again alone.',
   },
   {
     reasons: ['node-down', 'unexplained-outage'],
@@ -89,7 +89,8 @@ export const ADVICE: readonly Advice[] = [
     reasons: ['not-repaired'],
     cause:
       'vault-drill healed the fault during the outage, or a procedure began during a failover.',
-    action: 'For a failover, wait with "await drill.served()". For an RTO, run a procedure.',
+    action:
+      'For an RTO, give the incident a "repair", or state how long its fault "lasts". For a failover, wait with "await drill.served()".',
   },
   {
     reasons: ['no-fault', 'no-objective'],
@@ -98,8 +99,8 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['not-tested', 'doubt'],
-    cause: 'The snapshot test or the scenario lacked a prerequisite, such as a key.',
-    action: 'Provide what the verdict names, and run it again.',
+    cause: 'An objective could not see the fault, or the run lacked a prerequisite, such as a key.',
+    action: 'Change or provide what the verdict names, and run it again.',
   },
   {
     reasons: ['stopped'],

@@ -51,17 +51,15 @@ test('a scenario with a further problem has its own block', async () => {
   expect(failures).toMatchObject([{ names: 'a' }, { names: 'b', because: failures[0]?.because }])
 })
 
-test.each(['step-failed', 'postcondition'] as const)(
-  'the consequences of %s are folded',
-  (kind) => {
-    const events = record.events.map((event) =>
-      event.type === 'error' ? { ...event, kind } : event,
-    )
-    const lines = renderTerminal(listVerdictSections(judgeRun({ ...record, events })))
-    expect(lines).toContain('3 objectives left unmeasured by this failure: see the report')
-    expect(lines.join()).not.toContain('RTO of shop')
-  },
-)
+test.each([
+  ['step-failed', 2],
+  ['postcondition', 3],
+] as const)('the consequences of %s are folded', (kind, count) => {
+  const events = record.events.map((event) => (event.type === 'error' ? { ...event, kind } : event))
+  const lines = renderTerminal(listVerdictSections(judgeRun({ ...record, events })))
+  expect(lines).toContain(`${count} objectives left unmeasured by this failure: see the report`)
+  expect(lines.join()).not.toContain('RTO of shop')
+})
 
 test('the source is that of the first failure, not of a step that failed afterwards', () => {
   const failed = record.events.findLast((event) => event.type === 'step')
@@ -85,9 +83,9 @@ test.each([
   expect(renderTerminal(sections).join().includes('review the limit')).toBe(isSuggested)
 })
 
-test('the tiles of a scenario with a failed step show that, and no RTO', () => {
+test('the tiles of a scenario with a failed step show that, and a missed RTO', () => {
   const results = listTileFigures(judgeRun(record)).map(({ result }) => result)
-  expect(results).toEqual(['missed', 'met'])
+  expect(results).toEqual(['missed', 'missed', 'met'])
 })
 
 test('a failure names the host only if most of its missed time was disturbed', () => {

@@ -23,6 +23,8 @@ export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   listProofs(project: Project): readonly Proof[] | Promise<readonly Proof[]>
   /** Returns what the audit report compares with a proof, besides the fields that all plans have. */
   describeTested?(plan: Planned): Tested
+  /** Lists the disasters that a run has really had, by its record. */
+  listDisasters?(scenario: ScenarioRun<Planned>): readonly Disaster[]
   /** The next step after a failure for which no specific advice is known. */
   readonly generalAdvice?: string
   /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
@@ -58,9 +60,20 @@ export type Proof = {
   readonly size?: Size
   readonly rate?: number | undefined
   readonly provisioningMs?: number | undefined
+  /** The disasters that the scenario plans. Empty unless it has the project's cluster and data. */
+  readonly disasters?: readonly Disaster[]
+  /** The disasters that a run must have had, if it counts for a row only because of them. */
+  readonly required?: readonly Disaster[]
   /** Why the scenario does not apply to the project. */
   readonly notApplicable?: string | undefined
 }
+
+/**
+ * A step with which any scenario proves a general objective.
+ * - `total-loss`: all nodes lose their disks, and a procedure repairs that
+ * - `leader-loss`: the leader is killed, without another fault
+ */
+export type Disaster = { readonly kind: 'total-loss' | 'leader-loss'; readonly step: number }
 
 /** The fields of a {@link Proof}, as a run had them. */
 type Tested = Pick<Proof, 'name' | 'size' | 'rate' | 'provisioningMs'> & {

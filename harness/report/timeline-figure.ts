@@ -173,9 +173,11 @@ type Bar = ReturnType<typeof bar> & { readonly step?: number }
 /** Returns the bars of the timeline, keyed by the name of their row. */
 function buildBars(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
   const { faults, steps, leaders, outages, regions, instances = [], remarks = [] } = timeline
-  const { deletions = [] } = timeline
-  /** A step-down ends when a node leads, and a deletion when its secrets are back. */
-  const findEnd = ({ fault, kind, effective, healed = end }: FaultOnTimeline) => {
+  const { deletions = [], probes = [] } = timeline
+  /** A function's fault ends with its probe, a step-down with an election, a deletion with its repair. */
+  const findEnd = ({ fault, kind, nodes, effective, healed = end }: FaultOnTimeline) => {
+    if (nodes.length === 0)
+      return probes.find(({ to }) => to >= effective)?.downtimes.at(-1)?.to ?? healed
     if (kind === 'step-down') return leaders.find(({ from }) => from > effective)?.from ?? healed
     return deletions.find((each) => each.fault === fault && !each.isOpen)?.to ?? healed
   }
@@ -203,6 +205,7 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
     'Writes fail': listOutages('write'),
     'Reads fail': listOutages('read'),
     'Connects fail': listOutages('fresh'),
+    Probe: probes.flatMap(buildHealthBars),
     'Secrets gone': deletions.map(({ path, from, to, isOpen }) => {
       const length = isOpen ? 'not recovered' : formatMs(to - from)
       return bar(from, to, 'bad', `${path}: ${length}`, length)
@@ -210,7 +213,7 @@ function buildBars(timeline: Timeline, end: number): Readonly<Record<string, rea
     ...Object.fromEntries(
       instances.map((each) => [
         `${each.application}, ${INSTANCE_NAMES[each.instance]}`,
-        buildInstanceBars(each),
+        buildHealthBars(each),
       ]),
     ),
   }
@@ -239,8 +242,12 @@ function buildProcedureBars(steps: Timeline['steps']): readonly Bar[] {
   return bars
 }
 
-/** Divides the lifetime of an application instance into healthy and unhealthy periods. */
-function buildInstanceBars({ from, to, downtimes }: InstanceOnTimeline): readonly Bar[] {
+/** Divides the lifetime of an application instance or a probe into healthy and unhealthy periods. */
+function buildHealthBars({
+  from,
+  to,
+  downtimes,
+}: Span & Pick<InstanceOnTimeline, 'downtimes'>): readonly Bar[] {
   const down = downtimes.map((each) =>
     bar(each.from, each.to, 'bad', each.isOpen ? 'still down' : formatMs(each.to - each.from)),
   )

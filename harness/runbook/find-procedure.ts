@@ -37,7 +37,6 @@ import {
   type Step,
   shortenPath,
 } from './procedure.ts'
-import { hasRole } from './procedure-table.ts'
 import { DEFAULT_HOST } from './programs.ts'
 import { answerPrompts } from './prompts.ts'
 import { checkSettings } from './settings.ts'
@@ -74,15 +73,16 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
     checkSettings(read, site, source !== undefined)
     const procedure = read.isFreeForm ? read : setValues(prepareSteps(read, operator, site), values)
     checkStubCalls(procedure, names, operator.stubs, name)
-    const role = hasRole(name, 'follow-up') && { continuesRepair: true as const }
-    const prepared = addPreparation({ ...procedure, ...role }, seal)
+    const prepared = addPreparation(procedure, seal)
     return seal === 'shamir' ? ensureKeyHolderStep(prepared, source) : prepared
   }
   if (source !== undefined)
     return readMasked(() => checked(readUserProcedure(name, source, options)), runbook)
   if (!listProcedureNames().includes(name)) {
+    const all = [...Object.keys(runbook?.procedures ?? {}), ...listProcedureNames()]
+    const hint = suggestName(name, all, '"vault-drill runbook list" shows all.')
     throw new WrongInput(
-      `there is no procedure "${name}"; ${suggestName(name, listProcedureNames())}`,
+      `there is no procedure "${name}"; ${hint} To add yours, save it as ${name}.md in the folder that runbook.folder names in the project file`,
     )
   }
   if (!listBuiltInNames().includes(name)) {
@@ -115,9 +115,9 @@ export const getProcedureOrigin = (name: string, runbook?: UserRunbook): Procedu
 
 /** Returns the user's procedure for a name or path, or `undefined` if the built-in one applies. */
 function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure | undefined {
+  if (runbook && Object.hasOwn(runbook.procedures, name)) return runbook.procedures[name]
   const { file, heading } = splitHeading(name)
-  if (/[./]/.test(file)) return { path: file, heading }
-  return runbook && Object.hasOwn(runbook.procedures, name) ? runbook.procedures[name] : undefined
+  return /[./]/.test(file) ? { path: file, heading } : undefined
 }
 
 function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {

@@ -10,16 +10,8 @@ import type { ChangeRule } from '../verdict/record/changes.ts'
  * - `restore-secrets`: brings back single secrets, while the cluster serves
  * - `start`: brings back the nodes that do not serve
  * - `unseal`: does the same for sealed nodes, also after the loss of the KMS key
- * - `follow-up`: continues the repair that another procedure began
  */
-type Role =
-  | 'backup'
-  | 'restore'
-  | 'restore-in-place'
-  | 'restore-secrets'
-  | 'start'
-  | 'unseal'
-  | 'follow-up'
+type Role = 'backup' | 'restore' | 'restore-in-place' | 'restore-secrets' | 'start' | 'unseal'
 
 /**
  * - `peers`: a cluster with more than one node
@@ -106,7 +98,7 @@ const TABLE = {
     title: /start|crash|\bdown\b/i,
   },
 
-  'after-restore': { role: 'follow-up', postcondition: ['revocations-repeated', 'roles-unlocked'] },
+  'after-restore': { postcondition: ['revocations-repeated', 'roles-unlocked'] },
   'audit-blocked': { postcondition: ['writes-succeed'] },
   'check-readiness': { postcondition: ['newest-backup-tested'] },
   'generate-root-token': {
@@ -141,7 +133,6 @@ const TABLE = {
     changes: ['changes settings PutSecretValue *'],
   },
   'repair-logins': {
-    role: 'follow-up',
     postcondition: ['pods-log-in'],
     changes: [
       'changes settings auth/*',
@@ -193,9 +184,7 @@ export const hasNeed = (procedure: string, need: Need): boolean =>
   PROCEDURES.get(procedure)?.needs?.includes(need) ?? false
 
 /** Returns the name of the procedure with a role that only one has. */
-export function getProcedureByRole(
-  role: Exclude<Role, 'restore-secrets' | 'start' | 'follow-up'>,
-): string {
+export function getProcedureByRole(role: Exclude<Role, 'restore-secrets' | 'start'>): string {
   const name = PROCEDURES.keys().find((each) => hasRole(each, role))
   if (name === undefined) throw new Error(`no procedure has the role ${role}`)
   return name

@@ -25,8 +25,6 @@ export type Procedure = {
   readonly title: string
   /** True if the file does not follow the format of the built-in procedures. */
   readonly isFreeForm?: boolean
-  /** True for the second part of a repair, whose manual steps count like those of the first. */
-  readonly continuesRepair?: true
   readonly before: readonly string[]
   /** The substitutions that were applied to the blocks in `before`. */
   readonly openingSubstitutions?: readonly Substitution[]

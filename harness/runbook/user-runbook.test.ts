@@ -35,7 +35,7 @@ function runbookWith(yaml: string, files: Readonly<Record<string, string>> = {},
 }
 
 test.each([
-  ['start-node: DR.md', /:4: runbook.procedures\["start-node"\]: unknown .* mean "start-nodes"/],
+  ['start/nodes: DR.md', /:4: runbook.procedures.*: the name of a procedure has only letters/],
   ['backup: dr.mb', /:4: runbook.procedures.backup: there is no file .* mean "DR.md"/],
   ['backup: { hosts: down }', /:4: .* "file" and "run" are missing.* no backup.md/],
   ['backup: DR.md#Restart a nod3', /:4: .* has no heading .* mean "Restart a node"/],

@@ -1,6 +1,6 @@
 import { existsSync, globSync, statSync } from 'node:fs'
-import { isAbsolute, join } from 'node:path'
-import { suggestName } from '../lib/nearest.ts'
+import { basename, isAbsolute, join } from 'node:path'
+import { isNearMiss, suggestName } from '../lib/nearest.ts'
 import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project.ts'
@@ -43,9 +43,9 @@ export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
 export const SNAPSHOT_CHECKS = 'check-backup'
 
 /**
- * Finds the procedures of a project: those that `runbook.procedures` names, and the files of
- * `runbook.folder` that have the name of a built-in procedure.
- * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file or heading
+ * Finds the procedures of a project: those that `runbook.procedures` names, and each page of
+ * `runbook.folder` except its README.
+ * @throws {WrongInput} with file, line and nearest name, for an unknown file or heading
  */
 export function resolveRunbook(project: Project): UserRunbook {
   const { folder, procedures, substitutions, environment, tools, setup } = project.runbook
@@ -81,17 +81,20 @@ export function resolveRunbook(project: Project): UserRunbook {
   // A copy of the built-in runbook has one page for several procedures.
   const pageOf = (name: string) =>
     has('start.sh') && !has(`${name}.md`) ? namePage(name) : `${name}.md`
-  const inFolder = known.filter((name) => has(pageOf(name)))
+  // The default folder is that of the project, whose other pages are not a runbook.
+  const pages = project.hasKey(['runbook', 'folder']) ? listPages(folder) : []
+  const inFolder = [...known.filter((name) => has(pageOf(name))), ...pages]
   const found = [...new Set([...inFolder, ...Object.keys(procedures)])].map((name) => {
     const refuse: Refuse = (why) => {
       const place = project.citeKey(['runbook', 'procedures', name])
       throw new WrongInput(`${place}: ${why}`)
     }
-    if (!known.includes(name)) refuse(`unknown procedure; ${suggestName(name, known)}`)
+    if (!PROCEDURE_NAME.test(name) && Object.hasOwn(procedures, name) && !pages.includes(name))
+      refuse(NAME_HINT)
     const entry: ProcedureEntry = procedures[name] ?? {}
     const { file, run, 'manual-time': manualMs, ...settings } = entry
     if (file && run) refuse('a procedure has either "file" or "run", not both')
-    if (!file && !run && !inFolder.includes(name))
+    if (!file && !run && !has(pageOf(name)))
       refuse(`"file" and "run" are missing or still ${GAP}, and there is no ${name}.md`)
     const source = run
       ? toProgram(run, 'procedures', name, 'run')
@@ -106,6 +109,33 @@ export function resolveRunbook(project: Project): UserRunbook {
     return [name, procedure] as const
   })
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
+}
+
+/** A name that the project file or the command line may give to a procedure. */
+export const PROCEDURE_NAME = /^\w[\w-]*$/
+export const NAME_HINT =
+  'the name of a procedure has only letters, digits, "_" and "-", as in restore-policy'
+
+const listPages = (folder: string): readonly string[] =>
+  globSync('*.md', { cwd: folder })
+    .filter((file) => statSync(join(folder, file), { throwIfNoEntry: false })?.isFile())
+    .map((file) => basename(file, '.md'))
+    .filter((name) => name.toUpperCase() !== 'README' && !name.includes('#'))
+    .sort()
+
+/** Warns of each procedure whose name is nearly a built-in name, because it replaces nothing. */
+export function listNameWarnings({
+  procedures,
+}: Pick<UserRunbook, 'procedures'>): readonly string[] {
+  const known = [...listProcedureNames(), SNAPSHOT_CHECKS]
+  const unreplaced = known.filter((name) => !Object.hasOwn(procedures, name))
+  return Object.entries(procedures).flatMap(([name, { path }]) => {
+    const meant = known.includes(name)
+      ? undefined
+      : unreplaced.find((each) => isNearMiss(name, each))
+    if (meant === undefined) return []
+    return `${shortenPath(path)}: "${name}" is a procedure of its own, and does not replace "${meant}". To run it in the built-in scenarios, and to check its postcondition, rename it to ${meant}.`
+  })
 }
 
 /**

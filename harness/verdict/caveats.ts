@@ -105,6 +105,25 @@ const CAVEATS = {
     () =>
       'the platform would have repaired a fault by itself, so the run does not prove that the procedure does',
   ),
+  'fault-healed': gap<{ fault: string; afterMs: number; by: 'vault-drill' | 'the scenario' }>(
+    ({ fault, afterMs, by }) => `${by} ended "${fault}" after ${formatMs(afterMs)}`,
+    ({ fault, afterMs, by }) =>
+      `${by} ended "${fault}" after ${formatMs(afterMs)}, so the run does not show how long your team needs to end that fault`,
+  ),
+  'procedure-failed': gap<{ procedure: string; number: number }>(
+    ({ procedure, number }) => `${procedure} stopped at its step ${number}`,
+    ({ procedure, number }) =>
+      `the procedure ${procedure} stopped at its step ${number}, and the scenario continued`,
+  ),
+  'recovered-before-repair': gap<{ step: number }>(
+    () => 'the probe passed before the repair',
+    ({ step }) =>
+      `the probe of step ${step} passed before the repair began, so it does not show that the repair works`,
+  ),
+  'not-restored': gap<{ items: readonly string[] }>(({ items }) => {
+    const more = items.length > 3 ? `, and ${items.length - 3} more` : ''
+    return `not restored: ${items.slice(0, 3).join(', ')}${more}`
+  }),
   'little-data': important(
     () => 'the restored Vault was nearly empty',
     () => 'To enlarge it, set "data"',

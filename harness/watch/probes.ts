@@ -1,7 +1,7 @@
-import { isServed, type Recorder } from '../drill/traffic/recorder.ts'
 import { type Endpoint, HttpClient } from '../lib/http.ts'
 import type { Clock } from '../lib/time.ts'
 import { pause } from '../lib/until.ts'
+import { isServed, type Recorder } from '../runner/recorder.ts'
 import type { Lane, Operation } from '../verdict/record/record.ts'
 
 /** The number of secrets in the ring. At two probes a second, each write is read 16 s later. */

@@ -19,7 +19,15 @@ const wait = (from: number, to: number): Event => {
 
 function fault(at: number): Event {
   const times = { at: seconds(at), issued: seconds(at), effective: seconds(at) }
-  return { type: 'fault', fault: 1, kind: 'kill', nodes: ['vault-1'], isFinal: false, ...times }
+  return {
+    type: 'fault',
+    fault: 1,
+    kind: 'kill',
+    nodes: ['vault-1'],
+    affects: ['nodes'],
+    isFinal: false,
+    ...times,
+  }
 }
 
 /** Its body begins after 10 s, and 10 s follow it. */

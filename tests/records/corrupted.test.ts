@@ -762,7 +762,7 @@ const DEFECTS: readonly Defect[] = [
     bad(0, 15_000),
   ],
   [
-    'nothing',
+    'not-repaired',
     'a procedure refused to go on, and clients were served when the harness healed',
     withObjectives(),
     bad(0, 15_000),

@@ -6,6 +6,7 @@ import type { DrillRecord, Plan } from '../../harness/drill/record/plan.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
 import type { WatchPlan } from '../../harness/watch/record/plan.ts'
+import { describeKind } from './describe-kind.ts'
 import { NO_CLIENTS } from './no-clients.ts'
 
 export type Parts = Partial<RunRecord<Partial<Plan> | Partial<SnapshotPlan> | Partial<WatchPlan>>>
@@ -62,7 +63,7 @@ export const fault = (at: number, rest?: Partial<EventOf<'fault'>>): EventOf<'fa
   type: 'fault',
   at,
   fault: at,
-  kind: 'kill',
+  ...describeKind(rest?.kind ?? 'kill'),
   nodes: ['a'],
   issued: at,
   effective: at,

@@ -5,6 +5,7 @@ import { coversOutages, type Objective } from '../../harness/verdict/record/obje
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { Event, EventBody, Lane, Operation } from '../../harness/verdict/record/record.ts'
 import { readKeptRun } from '../support/kept-run.ts'
+import { describeKind } from './describe-kind.ts'
 
 /** They were recorded on a busy host. It counts as idle here, so that a miss is believed. */
 const onIdleHost = (name: string): RunRecord<Plan> => ({ ...readKeptRun(name), host: [] })
@@ -118,7 +119,7 @@ export const disksLost: Spoil = (run) => ({
   ...run,
   events: run.events.map((each) =>
     each.type === 'fault'
-      ? { ...each, kind: 'host-destroyed', nodes: ['vault-1', 'vault-2'], isFinal: true }
+      ? { ...each, ...describeKind('host-destroyed'), nodes: ['vault-1', 'vault-2'], isFinal: true }
       : each,
   ),
 })
@@ -237,7 +238,7 @@ export const fault =
     const issued = faultOf(run) + after
     const about = {
       fault: after,
-      kind,
+      ...describeKind(kind),
       nodes: target.split(', '),
       issued,
       effective: issued + 50,

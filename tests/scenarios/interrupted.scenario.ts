@@ -11,7 +11,7 @@ import {
   step,
 } from 'vault-drill'
 import { PATH } from '../../harness/cluster/shell.ts'
-import { type Session, withSession } from '../../harness/drill/session.ts'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 import { minutes } from '../../harness/lib/time.ts'
 import { pause } from '../../harness/lib/until.ts'
 

@@ -19,7 +19,7 @@ import {
   stepDown,
   wait,
 } from 'vault-drill'
-import { type Session, withSession } from '../../harness/drill/session.ts'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 import { seconds } from '../../harness/lib/time.ts'
 import { letNewNodeLead } from './support/upgrade.ts'
 

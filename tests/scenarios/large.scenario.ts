@@ -18,7 +18,7 @@ import {
   syntheticData,
 } from 'vault-drill'
 import { listKeys } from '../../harness/cluster/vault/api.ts'
-import { type Session, withSession } from '../../harness/drill/session.ts'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 import { minutes, seconds } from '../../harness/lib/time.ts'
 import builtIn from '../../scenarios/large.scenario.ts'
 import { slowLinks } from '../../source-documents/large.scenario.ts'

@@ -11,7 +11,7 @@ import {
   secretsDeleted,
   step,
 } from 'vault-drill'
-import { type Session, withSession } from '../../harness/drill/session.ts'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 import { pause } from '../../harness/lib/until.ts'
 import { followPage } from './support/person.ts'
 

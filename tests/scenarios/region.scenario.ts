@@ -1,7 +1,7 @@
 /** The RPO follows from the snapshot that was restored, and not from the newest one. */
 
 import { regionLost, runbook, scenario, step, wait } from 'vault-drill'
-import { type Session, withSession } from '../../harness/drill/session.ts'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 import { common } from '../../scenarios/region.scenario.ts'
 
 export default {

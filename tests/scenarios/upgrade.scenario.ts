@@ -10,7 +10,7 @@ import {
   scenario,
   step,
 } from 'vault-drill'
-import { type Session, withSession } from '../../harness/drill/session.ts'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 import { awaitFailedStep } from '../../scenarios/support/failed-step.ts'
 import builtIn, {
   backup,

@@ -1,5 +1,5 @@
 import type { TestProject } from 'vitest/node'
-import { STACK_IMAGES } from '../../harness/drill/clusters.ts'
+import { STACK_IMAGES } from '../../harness/drill/suite/clusters.ts'
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
 import { DEFAULT_PROJECTS } from '../runner/selection.ts'

@@ -1,6 +1,8 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import type nodeVault from 'node-vault'
 import { findKnownErrors, markForeign } from '../../lib/foreign-text.ts'
 import type { HttpClient } from '../../lib/http.ts'
+import { loadOnUse } from '../../lib/load-on-use.ts'
 import { Secret } from '../../lib/secret.ts'
 import { NotYet } from '../../lib/until.ts'
 import { DEFAULT_KEY_SHARES, type Seal } from '../../verdict/record/plan.ts'
@@ -11,6 +13,19 @@ type CallOptions = {
   readonly withinMs?: number
   readonly signal?: AbortSignal | undefined
 }
+
+/** Loading takes 0.1 s. */
+const loadNodeVault = loadOnUse<typeof nodeVault>('node-vault')
+
+const collected = new AsyncLocalStorage<Set<string>>()
+
+/**
+ * Runs a function, and adds the name of each request that it sends to `names`, such as
+ * `write sys/policy/shop`. The audit log cannot tell who has used a token.
+ */
+export const collectRequests = <T>(names: Set<string>, run: () => T): T => collected.run(names, run)
+
+const VERBS: Readonly<Record<string, string>> = { GET: 'read', LIST: 'list', DELETE: 'delete' }
 
 /**
  * The API of one node, or of the leader through the load balancer. `verbs` returns a node-vault
@@ -41,6 +56,7 @@ export class VaultApi {
     path: string,
     { body, withinMs = 5000, signal }: CallOptions & { readonly body?: unknown } = {},
   ): Promise<T> {
+    collected.getStore()?.add(`${VERBS[method] ?? 'write'} ${path.split('?')[0]}`)
     const response = await this.http.send({
       method,
       path: `/v1/${path}`,
@@ -59,9 +75,8 @@ export class VaultApi {
     return parsed as T
   }
 
-  async verbs(options: CallOptions = {}): Promise<nodeVault.client> {
-    // Imported lazily, because loading takes 0.1 s.
-    const { default: createClient } = await import('node-vault')
+  verbs(options: CallOptions = {}): nodeVault.client {
+    const createClient = loadNodeVault()
     type Sent = { method: string; path: string; json?: unknown }
     const send = async ({ method, path, json }: Sent) => ({
       statusCode: 200,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { newFolder } from '../../../tests/support/new-folder.ts'
 import { Clock } from '../../lib/time.ts'
 import { EventLog } from '../../verdict/record/event-log.ts'
-import { buildErrorEvent } from '../describe-error.ts'
+import { describeDrillError } from '../session/describe-error.ts'
 import type { Deployment } from './instance.ts'
 import { Redactor } from './redactor.ts'
 import { RunningInstance } from './running-instance.ts'
@@ -51,7 +51,7 @@ test('an application that exits before the fault is an error of the input', asyn
   const { instance } = start('no database', 'shop has exited with 3')
   const error = await instance.waitUntilHealthy(new AbortController().signal).catch((it) => it)
   await instance.close([])
-  expect(buildErrorEvent('cluster', error)).toMatchObject({
+  expect(describeDrillError('cluster', error)).toMatchObject({
     blame: 'input',
     message: expect.stringMatching(/shop has exited with 3.*no database/s),
   })

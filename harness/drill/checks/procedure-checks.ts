@@ -1,3 +1,4 @@
+import { basename } from 'node:path'
 import { explainCheck } from '../../verdict/judge/checks.ts'
 import { type Check, type CheckScope, runCheck } from './check.ts'
 import type { PreparedCheck, ProcedureRun } from './postconditions/condition.ts'
@@ -45,7 +46,8 @@ export class ProcedureChecks {
     const job = JSON.stringify([procedure, values])
     const checks = this.#unfinished.get(job) ?? (await prepare?.()) ?? []
     this.#unfinished.set(job, checks)
-    await this.sideEffects?.track(procedure, isRepair)
+    // The rules of a file must not depend on the working directory, as its path does.
+    await this.sideEffects?.track(basename(procedure), isRepair)
     this.#isMidProcedure = true
     await run()
     this.#isMidProcedure = isPartial

@@ -3,11 +3,10 @@ import { deriveValues, secretsDeleted } from './deletion.ts'
 import { kill } from './processes.ts'
 
 test.each([
-  ['tenants/acme', 'with the mount secret/'],
-  ['secrets/acme', 'with the mount secret/'],
-  ['secret/', 'with the mount secret/'],
-  ['secret//acme', 'with the mount secret/'],
-  ['secret/tenants/*', 'with the mount secret/'],
+  ['/tenants/acme', 'with its mount'],
+  ['secret/', 'with its mount'],
+  ['secret//acme', 'with its mount'],
+  ['secret/tenants/*', 'with its mount'],
   ['secret/data/tenants', 'leave out data/'],
   ['secret/journal', 'the drill itself uses it'],
 ])('the path %s is refused', (path, hint) => {

@@ -2,7 +2,7 @@
 
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
-import { type Effect, type Fault, selectHosts, splitSelector } from './fault.ts'
+import { type Effect, type Fault, selectHosts } from './fault.ts'
 
 const OUTAGES = ['nodes', 'requests', 'latency'] as const
 
@@ -28,7 +28,8 @@ export function findMeasure(objective: Objective): Measure | undefined {
 export function canSee(measure: Measure, { kind, selector }: Fault): boolean {
   if (measure === 'failover' && selector === 'standby') return false
   const seen: readonly Effect[] = SEEN_EFFECTS[measure]
-  return kind.affects.some((effect) => seen.includes(effect))
+  // Only the record shows what a function has done, so the judge decides about it.
+  return kind.affects.some((effect) => effect === 'unknown' || seen.includes(effect))
 }
 
 /** Lists the objectives that see only some faults, and can see one of these. */
@@ -65,9 +66,7 @@ function listLostNodes({ kind, selector }: Fault, names: NetworkNames, leader: s
   if (!kind.affects.includes('nodes')) return []
   const nodes = names.hosts
   const standbys = nodes.filter((node) => node !== leader)
-  const selected = splitSelector(selector).flatMap((part) =>
-    part === 'leader' ? leader : selectHosts(part, names, standbys),
-  )
+  const selected = selectHosts(selector, names, { leader, standbys }).flat()
   const hit = nodes.filter((node) => selected.includes(node))
   const keepsQuorum = kind.splitsCluster && hit.length > nodes.length / 2
   return keepsQuorum ? nodes.filter((node) => !hit.includes(node)) : hit

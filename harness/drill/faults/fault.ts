@@ -7,10 +7,10 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { findNode } from '../../project/network.ts'
 import type { Incident } from '../../runbook/stubs/values.ts'
 import type { Values } from '../../runbook/substitutions.ts'
+import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import type { ChangeRule } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { NetworkNames } from '../../verdict/record/plan.ts'
-import type { Cluster as PublicCluster } from '../scenario/cluster.ts'
 
 /**
  * A fault as a scenario or a user requests it. Nothing happens until it is injected.
@@ -27,8 +27,9 @@ export type Fault = {
  * Selects the hosts of a fault: `leader`, `standby` (one), `standbys`, `majority` (the leader and
  * as many standbys as cost the quorum), `all` (nodes), `first`,
  * `second` or `third` (of `site.hosts`), a node name, `balancer`, `operator`, or a comma-separated list.
+ * Each entry of a list selects other hosts, so `standby,standby` selects two standbys.
  * The compiler finds a misspelled word. Node names are checked when the fault is planned.
- * @example const marker = <const S extends string>(selector: Selector<S>) => aim(MARKER, selector)
+ * @example const loseNodes = <const S extends string>(selector: Selector<S>) => incident(kill<S>(selector))
  */
 export type Selector<S extends string> = [UnknownParts<S>] extends [never] ? S : SelectorPart
 
@@ -44,16 +45,13 @@ type UnknownParts<S extends string> = string extends S
 
 type Settings = Readonly<Record<string, number | string>>
 
-/**
- * A fault whose selector is resolved. Each function of an `OwnFault` gets it.
- * @example inject: (cluster, { on: [node] }: PlannedFault) => cluster.server(node).restart()
- */
+/** A fault whose selector is resolved. Each function of a {@link FaultKind} gets it. */
 export type PlannedFault = {
   /** An ID that is unique within the cluster. It names resources such as a firewall chain. */
   readonly id: number
   readonly kind: FaultKind
-  /** The selected hosts. */
-  readonly on: readonly [string, ...string[]]
+  /** The selected hosts. Only a function has none. */
+  readonly on: readonly string[]
   /** The validated settings, with the defaults filled in. */
   readonly settings: Settings
   /** The result of `prepare`. */
@@ -62,38 +60,8 @@ export type PlannedFault = {
 
 type Found = Readonly<Record<string, string | number>>
 
-/**
- * Defines a fault of your own: what it [`affects`](reference.md#faults),
- * how to `inject` it, a `witness` that sees it only
- * while it is active, and optionally how to `heal` it. With `isRepairable`, the fault must be gone
- * after a procedure. `aim()` turns the definition into a fault.
- * @example
- * const MARKER: OwnFault = {
- *   name: 'marker',
- *   affects: ['requests'],
- *   description: 'creates a file on a node',
- *   selectors: ['leader', '<node>'],
- *   async inject(cluster, { on }) {
- *     for (const node of on) await (await cluster.rootShell(node)).script('touch /tmp/marker')
- *   },
- *   async heal(cluster, { on }) {
- *     for (const node of on) await (await cluster.rootShell(node)).script('rm -f /tmp/marker')
- *   },
- *   witness: (cluster, { on }) =>
- *     on.map((node) => async () => {
- *       const shell = await cluster.rootShell(node)
- *       if (await shell.has('/tmp/marker')) return `${node} has the file`
- *       throw new NotYet(`${node} has no such file`)
- *     }),
- * }
- */
-export type OwnFault = Omit<
-  FaultKind<never, PublicCluster>,
-  'splitsCluster' | 'isBetweenNodes' | 'getMetric' | 'changes'
->
-
 /** Defines a fault: how to inject it, how to prove that it is active, and how to heal it. */
-export type FaultKind<C extends Capability = never, On = ClusterWith<C>> = Needs<C> & {
+export type FaultKind<C extends Capability = never> = Needs<C> & {
   readonly name: string
   /** One sentence that says what the fault does. */
   readonly description: string
@@ -107,6 +75,10 @@ export type FaultKind<C extends Capability = never, On = ClusterWith<C>> = Needs
   readonly isRepairable?: true
   /** Restarting the server ends the fault, so a service manager may end it without a procedure. */
   readonly endsWithRestart?: true
+  /** The servers get no time to step down. A service manager restarts only a server that `crashed`. */
+  readonly exit?: 'killed' | 'crashed'
+  /** The selected hosts are gone, so a repair has to provision new hosts. */
+  readonly destroysHosts?: true
   /** The fault cannot lose acknowledged writes, so clients send no burst of writes before it. */
   readonly keepsWrites?: true
   /** The selected nodes still reach each other and the clients, so the larger side keeps serving. */
@@ -119,24 +91,24 @@ export type FaultKind<C extends Capability = never, On = ClusterWith<C>> = Needs
    * Lists the changes that injecting or healing makes, such as `adds audit-devices remote/`. They
    * do not count as side effects of a procedure.
    */
-  changes?(cluster: On, fault: PlannedFault): readonly ChangeRule[]
+  changes?(cluster: ClusterWith<C>, fault: PlannedFault): readonly ChangeRule[]
   /** Collects what the other functions need, and starts their tools. Changes nothing else. */
-  prepare?(cluster: On, fault: PlannedFault): Promise<Found> | Promise<void>
-  inject(cluster: On, fault: PlannedFault): Promise<void>
+  prepare?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<Found> | Promise<void>
+  inject(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
   /** Returns one probe for each affected place. The probes must be independent of `inject`. */
-  witness(cluster: On, fault: PlannedFault): readonly Probe[]
+  witness(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
   /**
    * Returns probes for whether the fault is still active; defaults to `witness`. Define this if the
    * witness stays true after a repair, as "the old process is gone" does.
    */
-  remains?(cluster: On, fault: PlannedFault): readonly Probe[]
+  remains?(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
   /** Timeout of the witness in milliseconds; 30 s by default. */
   seenWithinMs?(fault: PlannedFault): number
   /**
    * Undoes the fault. Must be idempotent, and must work after a partial injection. If unset, only a
    * procedure can repair the fault.
    */
-  heal?(cluster: On, fault: PlannedFault): Promise<void>
+  heal?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
 }
 
 /** What a fault can harm, and when the cluster has recovered from that. */
@@ -152,6 +124,7 @@ export const EFFECTS = {
   seal: 'The KMS or the unsealing server fails. Clients notice nothing until a server restarts.',
   backups: 'A backup is damaged. Clients notice nothing until a restore.',
   metrics: 'Only an alert can notice the fault.',
+  unknown: 'The fault is a function. Only the probe of its incident knows what it has broken.',
 } as const
 export type Effect = keyof typeof EFFECTS
 
@@ -163,13 +136,8 @@ type Needs<C extends Capability> = [C] extends [never]
 /**
  * Checks that a fault is active in one place, and returns the evidence as a sentence for the report.
  * @throws {NotYet} if it is not active. Any other error means that the state is unknown.
- * @example
- * const isStopped: Probe = async () => {
- *   if ((await cluster.server(node).state())?.running) throw new NotYet(`${node} is running`)
- *   return `${node} has exited`
- * }
  */
-export type Probe = () => Promise<string>
+type Probe = () => Promise<string>
 
 type Setting = {
   readonly default: number | string
@@ -183,7 +151,6 @@ type Setting = {
 /**
  * Creates a fault of a kind. The kind provides the defaults for the `Selector` and the settings.
  * @throws {WrongInput} for an unknown setting, or a value out of bounds
- * @example fault: aim(MARKER, 'standbys')
  */
 export function aim(kind: FaultKind, selector = kind.selectors[0], settings: Settings = {}): Fault {
   const known = kind.settings ?? {}
@@ -233,11 +200,30 @@ export function checkSelector(selector: string, names: NetworkNames): void {
   const unknown = splitSelector(selector).find(
     (part) => !known.includes(findNode(part, names) ?? part),
   )
-  if (unknown === undefined) return
+  if (unknown === undefined) {
+    checkOverlap(selector, names)
+    return
+  }
   const [near] = findSimilarNames(unknown, ROLES)
   const hint = near === undefined ? 'use' : `did you mean ${near}? Use`
   throw new WrongInput(`unknown selector "${unknown}"; ${hint} one of: ${known.join(', ')}`)
 }
+
+/** @throws {WrongInput} if a list selects fewer hosts than it names, whichever node is the leader */
+function checkOverlap(selector: string, names: NetworkNames): void {
+  const isPossible = names.hosts.some((leader) => {
+    const standbys = names.hosts.filter((node) => node !== leader)
+    return areDistinct(selectHosts(selector, names, { leader, standbys }))
+  })
+  if (isPossible || splitSelector(selector).length === 1) return
+  throw new WrongInput(
+    `the selector "${selector}" names a host twice, or more hosts than the cluster has; remove an entry`,
+  )
+}
+
+const areDistinct = (selected: readonly (readonly string[])[]): boolean =>
+  selected.every((hosts) => hosts.length > 0) &&
+  new Set(selected.flat()).size === selected.flat().length
 
 const BY_STANDBYS: readonly string[] = ['standby', 'standbys', 'majority']
 const PEER_SELECTORS: readonly string[] = [...BY_STANDBYS, 'second', 'third']
@@ -248,7 +234,7 @@ export const needsPeers = (fault: Fault): boolean =>
   splitSelector(fault.selector).some((part) => PEER_SELECTORS.includes(part))
 
 /** Splits a list such as `leader,standby`. */
-export const splitSelector = (selector: string): readonly string[] =>
+const splitSelector = (selector: string): readonly string[] =>
   selector.split(',').map((part) => part.trim())
 
 /**
@@ -326,10 +312,12 @@ export async function injectFaults(
       type: 'fault',
       fault: id,
       kind: kind.name,
+      affects: kind.affects,
       nodes: on,
       issued,
       effective: events.clock.now(),
       isFinal: kind.heal === undefined,
+      ...(kind.exit && { exit: kind.exit }),
       ...(kind.keepsWrites && { keepsWrites: true }),
       ...(kind.endsWithRestart && { endsWithRestart: true }),
       ...(kind.endsWithRestart && cluster.restartsServers && { endsByItself: true }),
@@ -392,7 +380,7 @@ export const summarizeProbes = ([first = '', ...more]: readonly string[]): strin
 
 /** Formats a fault for messages, such as `"kill vault-1, vault-2"`. */
 export const formatPlannedFault = ({ kind, on }: PlannedFault): string =>
-  `"${kind.name} ${on.join(', ')}"`
+  `"${formatFaultName({ kind: kind.name, nodes: on })}"`
 
 /** Maps each node to the result of `find`, or to ''. A helper for `prepare`. */
 export async function findForEach(
@@ -411,27 +399,43 @@ export async function startTools(cluster: Cluster, { on }: PlannedFault): Promis
 async function resolveSelector(cluster: Cluster, selector: string): Promise<PlannedFault['on']> {
   const names = { ...cluster.names, hosts: cluster.nodes }
   checkSelector(selector, names)
-  const parts = splitSelector(selector).map(async (part): Promise<readonly string[]> => {
-    if (part === 'leader') return [await cluster.waitForLeader()]
-    // The other selectors must also work in a cluster that has no leader.
-    const standbys = BY_STANDBYS.includes(part) ? await cluster.standbys() : []
-    return selectHosts(part, names, standbys)
-  })
-  const [first, ...more] = new Set((await Promise.all(parts)).flat())
-  if (first === undefined) throw new WrongInput(`no running node matches "${selector}"`)
-  return [first, ...more]
+  const parts = splitSelector(selector)
+  // The other selectors must also work in a cluster that has no leader.
+  const leader = parts.includes('leader') ? await cluster.waitForLeader() : ''
+  const standbys = parts.some((part) => BY_STANDBYS.includes(part)) ? await cluster.standbys() : []
+  const selected = selectHosts(selector, names, { leader, standbys })
+  if (areDistinct(selected)) return selected.flat()
+  const hosts = [...new Set(selected.flat())].join(', ')
+  if (hosts === '') throw new WrongInput(`no running node matches "${selector}"`)
+  throw new WrongInput(
+    `"${selector}" selects only ${hosts} at this time; select by role alone, such as "leader,standby"`,
+  )
 }
 
-/** Returns the hosts for one part of a selector, other than `leader`. */
+type Roles = { readonly leader: string; readonly standbys: readonly string[] }
+
+/** Returns the hosts of each entry of a selector. `standby` takes a node that no other entry has. */
 export function selectHosts(
+  selector: string,
+  names: NetworkNames,
+  roles: Roles,
+): readonly (readonly string[])[] {
+  const fixed = splitSelector(selector).map((part) =>
+    part === 'standby' ? undefined : selectFixedHosts(part, names, roles),
+  )
+  const free = roles.standbys.filter((node) => !fixed.flat().includes(node))
+  return fixed.map((hosts) => hosts ?? free.splice(0, 1))
+}
+
+function selectFixedHosts(
   part: string,
   names: NetworkNames,
-  standbys: readonly string[],
+  { leader, standbys }: Roles,
 ): readonly string[] {
   const nodes = names.hosts
   if (part === 'all') return nodes
   if (part === 'standbys') return standbys
-  if (part === 'standby') return standbys.slice(0, 1)
+  if (part === 'leader') return [leader]
   if (part === 'majority') {
     const left = standbys.slice(0, (nodes.length - 1) / 2)
     return nodes.filter((node) => !left.includes(node))
@@ -445,7 +449,7 @@ export function describeFault({ kind, selector, settings }: Fault): string {
   const pairs = Object.entries(settings)
     .filter(([name, value], i) => i === 0 || value !== kind.settings?.[name]?.default)
     .map(([name, value]) => `${name}=${value}`)
-  return [kind.name, selector, ...pairs].join(' ')
+  return [kind.name, selector, ...pairs].join(' ').trimEnd()
 }
 
 /** Returns what the person on call is told about these faults. `values` are the procedure's. */
@@ -454,11 +458,11 @@ export function describeIncident(
   faults: readonly PlannedFault[],
   values: Values,
 ): Incident {
-  const deletion = faults.find(({ kind }) => kind.name === 'secrets-deleted')
+  const deletion = faults.find(({ kind }) => kind.affects.includes('secrets'))
   return {
     failedNodes: nodes.filter((node) =>
       faults.some((each) => each !== deletion && each.on.includes(node)),
     ),
-    deletedSecret: Object.keys(deletion?.found ?? {})[0] ?? values.path,
+    deletedSecret: Object.keys(deletion?.found ?? {})[0]?.replace(/^[^/]+\//, '') ?? values.path,
   }
 }

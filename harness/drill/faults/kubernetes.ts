@@ -76,13 +76,13 @@ const DRAINED: FaultKind<'drain' | 'power'> = {
     'drains the hosts of nodes one by one with "kubectl drain", as before a Kubernetes upgrade',
   selectors: ['leader,standby', '<nodes>'],
   async prepare({ can }, { on }) {
-    const { pod = '', graceSeconds } = await can.drain.getPlacement(on[0])
+    const { pod = '', graceSeconds } = await can.drain.getPlacement(on[0] ?? '')
     return { ...(await findForEach(on, can.power.findMachine)), pod, graceSeconds }
   },
   inject: ({ can }, fault) => can.drain.start(listFaultMachines(fault)),
   seenWithinMs: ({ found }) => seconds(30 + Number(found.graceSeconds)),
   // Check only the first node, because a disruption budget may block the other evictions.
-  witness: ({ can }, { on: [node], found }) => [
+  witness: ({ can }, { on: [node = ''], found }) => [
     async () => {
       const left = String(found[node])
       const { machine: host, pod } = await can.drain.getPlacement(node)

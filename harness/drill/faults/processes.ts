@@ -46,6 +46,7 @@ const EXITED: Omit<FaultKind, 'name' | 'affects' | 'description' | 'inject'> = {
 const KILL: FaultKind = {
   ...EXITED,
   name: 'kill',
+  exit: 'killed',
   affects: ['nodes'],
   description:
     'kills a server with SIGKILL, without a step-down; it stays down, except in Kubernetes',
@@ -55,6 +56,7 @@ const KILL: FaultKind = {
 const CRASH: FaultKind = {
   ...EXITED,
   name: 'crash',
+  exit: 'crashed',
   affects: ['nodes'],
   description: 'kills a server with SIGKILL, and leaves it to its service manager',
   inject: (cluster, { on }) => each(on, cluster.process.crash),
@@ -87,6 +89,8 @@ const FREEZE: FaultKind = {
 
 const HOST_DESTROYED: FaultKind = {
   name: 'host-destroyed',
+  exit: 'killed',
+  destroysHosts: true,
   affects: ['nodes', 'disks'],
   description: 'destroys the host of a node, with its disks',
   selectors: ['standby', 'leader', 'all', '<node>'],
@@ -116,7 +120,9 @@ const STEP_DOWN: FaultKind = {
   selectors: ['leader'],
   inject: (cluster, { on }) =>
     each(on, (leader) => cluster.vault(leader).call('PUT', 'sys/step-down')),
-  prepare: async (cluster, { on: [leader] }) => ({ since: await readActiveTime(cluster, leader) }),
+  prepare: async (cluster, { on: [leader = ''] }) => ({
+    since: await readActiveTime(cluster, leader),
+  }),
   witness: (cluster, { on, found }) => [
     async () => {
       const healths = await cluster.healths()

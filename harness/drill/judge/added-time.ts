@@ -30,7 +30,7 @@ export function findAddedTime({ plan, events, timeline }: Facts, { from, to }: S
 }
 
 /**
- * Lists the steps during an outage, and the rest of the repair that was running. The drill's
+ * Lists the steps during an outage, and all further steps of its repair. The drill's
  * clients do not wait for a closing step such as a DNS change, but real clients do. A step that is
  * declared to follow the recovery counts only if a later command began during the outage.
  */
@@ -38,20 +38,12 @@ function listCountedSteps(timeline: Timeline, { from, to }: Span): Steps {
   const { steps } = timeline
   const during = steps.filter((step) => step.to >= from && step.from <= to)
   const counted = during.filter((step) => step.from >= from)
-  const incident = findPeriod(timeline, to)?.step
-  const later = steps.filter(
-    (step) => step.from > to && findPeriod(timeline, step.from)?.step === incident,
-  )
-  // The numbers start again when the procedure runs again. Each new shell repeats step 0.
-  let { procedure, number: reached = 0 } = during.at(-1) ?? {}
-  for (const step of later) {
-    if (procedure && step.procedure !== procedure && step.continuesRepair) {
-      procedure = step.procedure
-      reached = 0
-    }
-    if (step.procedure !== procedure || (step.number > 0 && step.number < reached)) break
-    if (step.number > 0 || reached === 0) counted.push(step)
-    reached = Math.max(reached, step.number)
+  const period = findPeriod(timeline, to)
+  // A repair that began only after the recovery has not delayed it.
+  if (during.length > 0 || period?.kind === 'repair') {
+    const nextFault = timeline.faults.find(({ issued }) => issued > to)?.issued ?? Infinity
+    const later = steps.filter((step) => step.from > to && step.from < nextFault)
+    counted.push(...later.filter((step) => findPeriod(timeline, step.from)?.step === period?.step))
   }
   const command = during.findLast(({ outcome }) => outcome !== 'manual' && outcome !== 'skipped')
   return counted.filter((step) => !step.isAfterRecovery || step.from < (command?.from ?? 0))
@@ -103,6 +95,6 @@ export function listTimeParts(from: number, added: AddedTime): readonly TimePart
     { title: 'Before the repair', ms: (starts[0] ?? end) - from, isAssumed: false },
     { title: 'Provisioning of hosts', ms: assumedMs - manualMs, isAssumed: true },
     ...ofSteps,
-    { title: 'Until clients were served', ms: end - lastEnd, isAssumed: false },
+    { title: 'Until the recovery', ms: end - lastEnd, isAssumed: false },
   ].filter(({ ms }) => ms > 0)
 }

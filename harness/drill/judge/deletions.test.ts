@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { fault, request, smallFacts, step, traffic } from '../../../tests/records/small-run.ts'
 import type { Event, SecretVersion } from '../../verdict/record/record.ts'
-import { MARKER } from '../stored-secrets.ts'
+import { MARKER } from '../checks/stored-secrets.ts'
 import { findDeletions } from './deletions.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeRecovery } from './recovery.ts'
 
 // Each value is named by the time of its write.
-const folder = 'acme/'
+const folder = 'secret/acme/'
 
 const mark = (from: number) =>
   ({ type: 'marker-write', folder, from, at: from + 10, valueId: from, createdMs: from }) as const
@@ -38,9 +38,9 @@ test.each([
   ['later values', { marker: 4000, db: 7000, new: 4001 }, undefined],
   ['a marker whose response was lost', { ...BACKUP, marker: 5000 }, undefined],
   ['nothing', {}, '3 of 3 secrets below secret/acme are gone'],
-  ['only the marker', { marker: 4000 }, 'such as acme/db'],
+  ['only the marker', { marker: 4000 }, 'such as secret/acme/db'],
   ['all but the marker', { db: 7000, new: 4001 }, MARKER],
-  ['a part of a newer backup', { ...BACKUP, marker: 6000 }, 'such as acme/new'],
+  ['a part of a newer backup', { ...BACKUP, marker: 6000 }, 'such as secret/acme/new'],
   ['a value that is older than the backup', { ...BACKUP, db: 1000 }, 'db, which has another'],
   ['the value of another secret', { ...BACKUP, db: 4001 }, 'db, which has another'],
   ['a wrong value of a newer secret', { ...BACKUP, new: 1 }, 'new, which has another'],
@@ -55,7 +55,7 @@ test.each([
   ['after the backup may not be missing', 4001, { marker: 4000 }, false],
   ['after the backup comes back', 4001, { marker: 4000, db: 1000 }, true],
 ])('a version that was soft-deleted %s', (_, deletedMs, values, isBack) => {
-  const versions = [{ key: 'acme/db', createdMs: 1000, deletedMs }, version('db', 7000)]
+  const versions = [{ key: 'secret/acme/db', createdMs: 1000, deletedMs }, version('db', 7000)]
   const [found] = findDeletions([...MARKS, ...deletion(10_000, ...versions), read(20_000, values)])
   expect(found?.problem === undefined).toBe(isBack)
 })
@@ -100,7 +100,7 @@ test('a deletion is on the timeline, but is no outage', () => {
   const facts = toFacts([...DELETED, ...RESTORED])
   const deletions = [{ path: 'secret/acme', from: 10_000, to: 20_010, isOpen: false }]
   expect(facts.timeline).toMatchObject({ outages: [], deletions })
-  expect(judgeRecovery({ ...RTO, isFailover: true }, facts).measured).toBe('no outage')
+  expect(judgeRecovery({ ...RTO, isFailover: true }, facts).measured).toBe('not measured')
 })
 
 const RPO = { id: 'rpo', kind: 'rpo', withinMs: 66_000, backupEveryMs: 60_000 } as const

@@ -6,6 +6,7 @@ import { wasBusy } from '../../verdict/judge/noise.ts'
 import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
 import { getEndTime } from '../../verdict/judge/writes.ts'
 import type { Operation } from '../../verdict/record/record.ts'
+import { isFunctionFault } from '../faults/function.ts'
 import type { Facts } from './facts.ts'
 import { findPeriod } from './periods.ts'
 import { findFirstAction, findFirstChange } from './timeline.ts'
@@ -142,8 +143,15 @@ const describeUntargetedExit = (probe: Operation): string =>
 /** For each untargeted node, returns the first of three consecutive refused health probes. */
 function findNodesDown({ history, timeline }: Facts, from: number, to: number): Operation[] {
   const aimedAt = timeline.faults.flatMap(({ nodes }) => nodes)
+  // A function may stop any node.
+  const unknown = timeline.faults
+    .filter(isFunctionFault)
+    .map(({ issued }) => findPeriod(timeline, issued)?.step)
+  const isExplained = (at: number) => unknown.includes(findPeriod(timeline, at)?.step)
   const probes = history.filter(({ lane, key, call }) => {
-    return call > from && call < to && lane === 'health' && !aimedAt.includes(key)
+    return (
+      call > from && call < to && lane === 'health' && !aimedAt.includes(key) && !isExplained(call)
+    )
   })
   return [...Map.groupBy(probes, ({ key }) => key).values()].flatMap((all) => {
     return all.find((_, i) => [0, 1, 2].every((next) => isRefused(all[i + next]))) ?? []

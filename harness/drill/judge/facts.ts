@@ -3,6 +3,7 @@ import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { type Deletion, findDeletions } from './deletions.ts'
+import { findProbes, type ProbeHistory } from './probes.ts'
 import { type Failovers, findFailovers, findRecoveries, type Recovery } from './recoveries.ts'
 import { inferMayLag, type MayLag, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {
@@ -24,6 +25,7 @@ export type Facts = DrillRecord & {
   readonly writes: WritesFound
   readonly dataLosses: readonly DataLoss[]
   readonly deletions: readonly Deletion[]
+  readonly probes: readonly ProbeHistory[]
   readonly mayLag: MayLag
   /** Set only if standbys serve reads. */
   readonly staleReads: StaleReads | undefined
@@ -38,16 +40,23 @@ export function deriveFacts(record: DrillRecord): Facts {
   const spans = deletions.map(({ fault, path, from, to, problem }) => {
     return { fault, path, from, to, isOpen: problem !== undefined }
   })
+  const probes = findProbes(record, timeline)
+  const rows = probes.map(({ step, from, to, downtimes }) => ({ step, from, to, downtimes }))
   return {
     ...record,
     scope: { from: timeline.periods[0]?.from ?? timeline.watched.to, to: Number.POSITIVE_INFINITY },
-    timeline: { ...timeline, ...(spans.length > 0 && { deletions: spans }) },
+    timeline: {
+      ...timeline,
+      ...(spans.length > 0 && { deletions: spans }),
+      ...(rows.length > 0 && { probes: rows }),
+    },
     recoveries,
     failovers: findFailovers(record, timeline),
     blindSpots: findBlindSpots(record, timeline),
     writes: findWrites(record),
     dataLosses,
     deletions,
+    probes,
     mayLag,
     staleReads: record.plan.standbyReads && measureStaleReads(record.history, dataLosses, mayLag),
   }

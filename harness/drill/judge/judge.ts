@@ -23,13 +23,15 @@ import { findDoubts } from './doubts.ts'
 import { judgeEmptyVault } from './empty-vault.ts'
 import { findDrillEnding } from './ending.ts'
 import { deriveFacts, type Facts } from './facts.ts'
+import { listHealingCaveats } from './healings.ts'
 import { judgeLoad } from './latency.ts'
 import { tabulateLatencies } from './latency-table.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage, judgeUncoveredOutages } from './no-outage.ts'
 import { findStepSpan, narrowFacts } from './periods.ts'
+import { judgeProbes, listProbeCaveats } from './probes.ts'
 import { judgeLaterOutages, judgeRecovery } from './recovery.ts'
-import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
+import { judgeRepairs, judgeRepairTime, listFailedProcedures, needsNoProcedure } from './repairs.ts'
 import { decideSecondAttempt } from './second-attempt.ts'
 import { judgeThreshold } from './thresholds.ts'
 import { describeData, listInputCaveats } from './user-inputs.ts'
@@ -55,6 +57,7 @@ function assessDrill(facts: Facts): Assessment {
     ),
     ...judgeUncoveredOutages(facts),
     ...judgeRepairs(facts),
+    ...judgeProbes(facts.probes),
     ...judgeChecks(events, facts.host, (check) => needsNoProcedure(check, facts)),
   ]
   return {
@@ -66,6 +69,12 @@ function assessDrill(facts: Facts): Assessment {
     doubts: findDoubts(facts),
     summary: summarizeDrill(objectives),
     caveats: [
+      ...listFailedProcedures(facts),
+      ...listHealingCaveats(facts),
+      ...listProbeCaveats(facts.probes, timeline),
+      ...ofType(events, 'not-restored').map(
+        ({ items }): Caveat => ({ code: 'not-restored', items }),
+      ),
       ...listDrillCaveats(facts),
       ...(objectives.some(isByPlatform) ? [{ code: 'no-credit' } as const] : []),
       ...listApplicationCaveats(facts, objectives),

@@ -1,5 +1,5 @@
 import { count } from '../../lib/count.ts'
-import { findMin } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { sum } from '../../lib/sum.ts'
 import {
   describeObjective,
@@ -24,11 +24,13 @@ import {
 import { isEnforcedIn, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, LoadSample, Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
+import { isFunctionFault } from '../faults/function.ts'
 import type { LoadPlan } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
 import { isAtRest, isInside } from './periods.ts'
 
 type LoadObjective = ObjectiveOf<'latency' | 'errors'>
+type RequestLine = Exclude<LoadLine, { metric: string }>
 
 /** k6's users connect all at once, which alone makes responses late on a small host. */
 export const WARM_UP_MS = 3000
@@ -67,35 +69,89 @@ export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
   })
   const isComplete = judged.length > 0 && periods.length === objective.periods?.length
   const unreached = isComplete ? [] : [notTested('k6 did not measure each period of the SLO')]
-  return pickWorst([...judged, ...judgeCount(facts), ...unreached]) as Judgement
+  const worst = pickWorst([...judged, ...judgeCount(facts), ...unreached]) as Judgement
+  return objective.kind === 'errors' ? addOtherFailures(worst, objective, facts) : worst
+}
+
+/** Says beside an error rate how many failures it leaves out, such as those during a failover. */
+function addOtherFailures(judged: Judgement, objective: LoadObjective, facts: Facts): Judgement {
+  const countFailed = (part: LoadPart) => buildLoadSample(objective, part).failed
+  const periods = facts.timeline.periods.filter((period) => isEnforcedIn(objective, period))
+  const inside = sum(periods.map((period) => countFailed(selectPeriod(objective, facts, period))))
+  const outside = countFailed({ lines: selectLines(objective, facts.load) }) - inside
+  const others =
+    outside > 0 && `${count(outside, nameSample(objective))} failed outside the SLO periods`
+  const join = (...texts: readonly unknown[]) => texts.filter(Boolean).join('; ') || undefined
+  const unit = objective.threshold?.metric && 'share of failed checks'
+  if (!others && !unit) return judged
+  return {
+    ...judged,
+    scope: join(unit, judged.scope, others),
+    detail: join(unit, judged.detail, others),
+  }
+}
+
+const nameSample = ({ threshold }: LoadObjective): string =>
+  threshold?.metric === 'checks' ? 'check' : 'request'
+
+/** Returns the lines that an objective judges. A check or a value of a Trend becomes a request. */
+export function selectLines(
+  { kind, threshold }: LoadObjective,
+  load: readonly LoadLine[],
+): readonly RequestLine[] {
+  return load.flatMap((line): RequestLine | [] => {
+    if (!('metric' in line)) return 'dropped' in line || threshold?.metric === undefined ? line : []
+    const { at, to, metric, value, filters } = line
+    if (metric !== threshold?.metric) return []
+    const sample = { at, operation: metric, filters }
+    return kind === 'errors'
+      ? { ...sample, ms: to - at, ok: value === 1 }
+      : { ...sample, ms: value, ok: true }
+  })
+}
+
+/** Judges one period. Returns `undefined` if an outage has left too few requests for a verdict. */
+function judgePeriod(objective: LoadObjective, facts: Facts, period: Timeline['periods'][number]) {
+  const part = selectPeriod(objective, facts, period)
+  return part.isCutShort && hasTooFewRequests(objective, part)
+    ? undefined
+    : judgePart(objective, facts, part)
 }
 
 /**
- * Judges the requests of one period, except those of an outage, which has its own objective. Under
+ * Selects the requests of one period, except those of an outage, which has its own objective. Under
  * a fault that adds latency, a timeout is a slow request, so all requests count.
- * @returns `undefined` if an outage has left too few requests for a verdict
  */
-function judgePeriod(objective: LoadObjective, facts: Facts, period: Timeline['periods'][number]) {
-  const { plan, load, recoveries } = facts
+function selectPeriod(
+  objective: LoadObjective,
+  facts: Facts,
+  period: Timeline['periods'][number],
+): LoadPart {
+  const { plan, load, recoveries, probes } = facts
   const affects = plan.steps[period.step - 1]?.affects ?? []
   const countsAll = isAtRest(period) || affects.join() === 'latency'
   // Between two outages, the SLO applies.
-  const outages = (countsAll ? [] : recoveries)
+  const ofClients = recoveries
     .flatMap((recovery) => recovery.outages)
     .filter(({ isHole }) => !isHole)
-    .map(({ from, to }) => ({ from: from - MARGIN_MS, to: to + MARGIN_MS }))
+  // Only the probe sees the outage that a function causes.
+  const ofProbes = isFunctionFault({ affects })
+    ? probes.flatMap(({ recovery }) => recovery ?? [])
+    : []
+  const outages = (countsAll ? [] : [...ofClients, ...ofProbes]).map(({ from, to }) => ({
+    from: from - MARGIN_MS,
+    to: to + MARGIN_MS,
+  }))
   const isInOutage = (from: number, to: number) =>
     outages.some((outage) => from < outage.to && to >= outage.from)
   const from = Math.max(period.from, (load[0]?.at ?? 0) + WARM_UP_MS)
-  const served = load.filter((line) => !isInOutage(line.at, line.at + ('ms' in line ? line.ms : 0)))
+  const served = selectLines(objective, load).filter(
+    (line) => !isInOutage(line.at, line.at + ('ms' in line ? line.ms : 0)),
+  )
   const part = sliceLoad(served, { from, to: period.to })
   const healings = facts.timeline.faults.flatMap(({ healed = 0 }) => (healed > from ? healed : []))
   const end = findMin([period.to, ...healings])
-  if (!isInOutage(end, end) || !hasTooFewRequests(objective, part)) {
-    return judgePart(objective, facts, part)
-  }
-  const cut = { ...part, isCutShort: true }
-  return hasTooFewRequests(objective, cut) ? undefined : judgePart(objective, facts, cut)
+  return { ...part, isCutShort: isInOutage(end, end) && hasTooFewRequests(objective, part) }
 }
 
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
@@ -106,7 +162,7 @@ const FEW_SAMPLES = { result: 'inconclusive', reason: 'few-samples', measured: '
 /** Returns an inconclusive result if k6 has sent fewer requests than planned. */
 function judgeCount({ plan, load }: Facts): readonly Judgement[] {
   const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
-  const due = sum(load.map((line) => ('dropped' in line ? line.dropped : 1)))
+  const due = sum(load.map((line) => ('dropped' in line ? line.dropped : Number('ms' in line))))
   if (due >= 0.99 * planned) return []
   return [{ ...FEW_SAMPLES, because: `k6 sent only ${due} of ${Math.round(planned)} requests` }]
 }
@@ -121,7 +177,7 @@ function judgeGrowth(
   const judgeAt = (doubled: number): Judgement => {
     const from = start + doubled * lengthMs
     const span = { from: from + WARM_UP_MS, to: from + lengthMs }
-    return judgePart(objective, facts, sliceLoad(facts.load, span))
+    return judgePart(objective, facts, sliceLoad(selectLines(objective, facts.load), span))
   }
   const first = judgeAt(0)
   const measured = `${first.measured} at ${perSecond} requests a second`
@@ -143,12 +199,12 @@ function judgeGrowth(
 
 /** What k6 sent in one period. */
 type LoadPart = {
-  readonly lines: readonly LoadLine[]
+  readonly lines: readonly RequestLine[]
   /** An outage lasted until the end of the period, so the run could not wait for more requests. */
   readonly isCutShort?: boolean
 }
 
-const sliceLoad = (load: readonly LoadLine[], span: Span): LoadPart => ({
+const sliceLoad = (load: readonly RequestLine[], span: Span): LoadPart => ({
   lines: load.filter(({ at }) => isInside(span, at)),
 })
 
@@ -165,9 +221,13 @@ type Sample = {
  * Judges all requests of a period. If they do not meet the limit, the undisturbed seconds decide. The
  * value is always that of all requests.
  */
-function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPart): Judgement {
+export function judgePart(
+  objective: LoadObjective,
+  { host }: Pick<Facts, 'host'>,
+  part: LoadPart,
+): Judgement {
   const all = judgeRequests(objective, part)
-  const sent = { from: part.lines[0]?.at ?? 0, to: part.lines.at(-1)?.at ?? 0 }
+  const sent = { from: part.lines[0]?.at ?? 0, to: findMax([0, ...part.lines.map(({ at }) => at)]) }
   if (all.result === 'met' || !wasBusy(host, sent)) return all
   const onBusyHost = all.result === 'missed' ? { ...all, wasHostBusy: true as const } : all
   const disturbedMs = measureDisturbed(host, sent)
@@ -176,7 +236,7 @@ function judgePart(objective: LoadObjective, { host }: Facts, part: LoadPart): J
   if (isMostlyDisturbed(host, sent)) return blameDisturbance(all, share)
   const disturbances = findDisturbances(host)
   const isDisturbed = ({ at }: LoadLine) => disturbances.some((span) => isInside(span, at))
-  const judgeWithout = (maySetAside: (line: LoadLine) => boolean) => {
+  const judgeWithout = (maySetAside: (line: RequestLine) => boolean) => {
     const lines = part.lines.filter((line) => !(maySetAside(line) && isDisturbed(line)))
     return judgeRequests(objective, { ...part, lines })
   }
@@ -197,8 +257,8 @@ function judgeRequests(objective: LoadObjective, part: LoadPart): Judgement {
   const sample = buildLoadSample(objective, part)
   const { length } = sample.times
   if (hasTooFewRequests(objective, part)) {
-    const because = `k6 completed ${count(length, 'request')}, and the SLO needs ${Math.ceil(countNeeded(objective))}`
-    return { ...FEW_SAMPLES, measured: `${length} requests`, because }
+    const because = `k6 completed ${count(length, nameSample(objective))}, and the SLO needs ${Math.ceil(countNeeded(objective))}`
+    return { ...FEW_SAMPLES, measured: `${length} ${nameSample(objective)}s`, because }
   }
   return objective.kind === 'errors'
     ? judgeErrors(objective, sample)
@@ -218,10 +278,11 @@ function hasTooFewRequests(objective: LoadObjective, part: LoadPart): boolean {
 }
 
 /** Returns how many requests an objective needs for a verdict. */
-export const countNeeded = (objective: LoadObjective): number =>
-  objective.kind === 'errors'
-    ? Math.max(100, 1 / (objective.atMost || 1))
-    : Math.min(1000, 1000 / (100 - objective.percentile))
+export function countNeeded(objective: LoadObjective): number {
+  if (objective.kind === 'errors') return Math.max(100, 1 / (objective.atMost || 1))
+  // k6 judges a Trend with any number of values, and the run does not wait for more.
+  return objective.threshold?.metric ? 1 : Math.min(1000, 1000 / (100 - objective.percentile))
+}
 
 /** Whether a request has the operation and the tags that an objective asks for. */
 export function isCounted(objective: LoadObjective, { operation, filters }: LoadSample): boolean {
@@ -252,7 +313,7 @@ function isWithinLimit(objective: LoadObjective, value: number): boolean {
 function judgeErrors(objective: ObjectiveOf<'errors'>, sample: Sample): Judgement {
   const { times, failed, dropped } = sample
   const value = failed / times.length
-  const detail = count(times.length, 'request')
+  const detail = count(times.length, nameSample(objective))
   const about = { measured: formatShare(value), detail, unit: 'share', value } as const
   if (!isWithinLimit(objective, value)) {
     const because = `${failed} of ${detail} failed`

@@ -40,8 +40,9 @@ const TWICE = [
 ]
 
 test.each<[string, string, readonly Event[], number, Outcome]>([
-  ['ten writes are kept', '..........', [], 0, 'met'],
-  ['nine writes are kept', '.........', [], 0, 'few-writes'],
+  ['ten writes are kept', '..........', [fault(20_000, { keepsWrites: true })], 0, 'met'],
+  ['nothing has happened', '..........', [], 0, 'not-tested'],
+  ['nine writes are kept', '.........', [fault(20_000, { keepsWrites: true })], 0, 'few-writes'],
   [
     'the run ends before its fault',
     '..........',

@@ -19,6 +19,7 @@ import { findUnverifiedData } from './doubts.ts'
 import type { Facts } from './facts.ts'
 import { findPeriod, isInside } from './periods.ts'
 import type { DataLoss } from './timeline.ts'
+import { whyRpoIsUnseen } from './unseen.ts'
 
 /** Judges lost writes or the RPO. A lost acknowledged write fails even on a disturbed run. */
 export function judgeWrites(
@@ -63,6 +64,9 @@ export function judgeWrites(
   if (objective.kind === 'rpo' && unknown !== undefined) {
     return { result: 'inconclusive', reason: unknown.reason, ...about, because: unknown.because }
   }
+  const isRpo = objective.kind === 'rpo' && Number.isFinite(objective.withinMs)
+  const unseen = isRpo ? whyRpoIsUnseen(facts) : undefined
+  if (unseen !== undefined) return notTested(unseen, 'not measured')
   const few = checkWriteCount(facts)
   if (few !== undefined) return { result: 'inconclusive', ...about, ...few }
   return objective.kind === 'rpo' ? requireSchedule(objective, judged) : judged

@@ -29,6 +29,7 @@ export function narrowFacts(facts: Facts, scope: Span): Facts {
     ...facts,
     scope,
     deletions: facts.deletions.filter(({ from }) => isInside(scope, from)),
+    probes: facts.probes.filter(({ step }) => step === findPeriod(timeline, scope.from)?.step),
     recoveries: recoveries.filter(overlaps),
     failovers: { first: failovers.first.filter(overlaps), later: failovers.later.filter(overlaps) },
     blindSpots: blindSpots.filter(overlaps),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { describeKind } from '../../../tests/records/describe-kind.ts'
 import { period, repairCheck } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
@@ -25,7 +26,14 @@ function judge(
     { type: 'cluster', nodes: ['a', 'b', 'c'], leader: 'a', bootMs: 0 },
     {
       type: 'fault',
-      ...{ fault: 1, kind: 'kill', nodes: ['a'], issued: 6, effective: 6, isFinal: false },
+      ...{
+        fault: 1,
+        ...describeKind(fault?.kind ?? 'kill'),
+        nodes: ['a'],
+        issued: 6,
+        effective: 6,
+        isFinal: false,
+      },
       ...{ endsByItself: true, ...fault },
     },
     ...decisions.map(

@@ -7,6 +7,8 @@ import type { DrillRecord } from '../record/plan.ts'
 export type Recovery = {
   /** The fault, such as `"kill vault-1"`. Unset after a healing, and in a step without a fault. */
   readonly cause: string | undefined
+  /** What ends the recovery, such as `clients were served again`. */
+  readonly goal: string
   /** When the fault was issued, or when the first bad request was sent, if that was earlier. */
   readonly from: number
   readonly to: number
@@ -141,6 +143,7 @@ function measure(group: Group, record: DrillRecord, timeline: Timeline): Recover
   const calm = findMax(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
   return {
     cause: cause?.what,
+    goal: 'clients were served again',
     from,
     to,
     certainTo: findMax(outages.flatMap((each, i) => (each.isHole && i > 0 ? [] : each.to))),

@@ -111,12 +111,19 @@ function run({
     host,
     load: [],
     events: [
+      { at: 0, type: 'cluster', nodes: [], leader: 'vault-1' },
       { at: 0, type: 'phase', name: 'steady' },
       { at: 9000, type: 'phase', name: 'body' },
       period(1000 * Math.min(9, step?.[0] ?? 9, manualAt), 'step'),
       ...faults.map((at, i) => {
         const issued = 1000 * at
-        const fault = { fault: i, kind: 'kill', nodes: [`vault-${i + 1}`], isFinal } as const
+        const fault = {
+          fault: i,
+          kind: 'kill',
+          affects: ['nodes'],
+          nodes: [`vault-${i + 1}`],
+          isFinal,
+        } as const
         return { at: issued + 20, type: 'fault', issued, effective: issued + 20, ...fault } as const
       }),
       ...(step === undefined ? [] : [{ ...STEP, ...spanOf(step) }]),
@@ -498,7 +505,7 @@ test.each<[string, number, Parts, Outcome]>([
   ],
   [
     'manual steps around it',
-    4009,
+    5009,
     { events: EDGES.map((at) => step(at, at, { manualMs: 1000, procedure: `at ${at}` })) },
     'limit-inside',
   ],
@@ -573,14 +580,14 @@ describe('after an outage from 10 s to 12 s, with an RTO of 15 s,', () => {
       [manual(11_100, declared), step(11_200, 11_900, { number: 3 })],
     ],
     [
-      'a step of after-restore',
-      'slow-recovery',
-      [manual(13_000, { procedure: 'b', continuesRepair: true })],
+      'a step after the incident',
+      'met',
+      [period(10_000, 'fault'), period(12_900, 'step', 2), manual(13_000)],
     ],
-    ['a step of the next procedure', 'met', [manual(13_000, { procedure: 'backup' })]],
+    ['a step of the next procedure', 'slow-recovery', [manual(13_000, { procedure: 'backup' })]],
     [
       'a step of the next run of the procedure',
-      'met',
+      'slow-recovery',
       [step(13_000, 13_100, { number: 3 }), manual(14_000)],
     ],
   ])('%s gives %s', (_, outcome, steps) => {

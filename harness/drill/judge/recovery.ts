@@ -1,5 +1,6 @@
 import { findMax } from '../../lib/extremes.ts'
 import { formatInterval, formatMs } from '../../lib/time.ts'
+import { findFirstError } from '../../verdict/judge/ending.ts'
 import {
   compareWithLimit,
   duration,
@@ -23,9 +24,12 @@ import {
 import type { Deletion } from './deletions.ts'
 import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
+import { judgeHealedFaults } from './healings.ts'
+import type { ProbeHistory } from './probes.ts'
 import { HELD, type Recovery } from './recoveries.ts'
+import { whyFailoverIsUnseen, whyRtoIsUnseen } from './unseen.ts'
 
-/** Judges whether service returned within the limit after every outage and every deletion. */
+/** Judges whether service returned within the limit after every outage, deletion and failing probe. */
 export function judgeRecovery(objective: ObjectiveOf<'recovery'>, facts: Facts): Judgement {
   const { withinMs, isFailover, step } = objective
   if (lacksFault(step, facts)) return NO_FAULT
@@ -36,8 +40,39 @@ export function judgeRecovery(objective: ObjectiveOf<'recovery'>, facts: Facts):
   const judged = [...recoveries, ...restored].map((each) =>
     judgeOneRecovery(objective, each, facts),
   )
-  return pickWorstOutage([...judged, ...unrestored], withinMs, facts, facts.scope.from)
+  const probed = isFailover
+    ? []
+    : facts.probes.flatMap((each) => judgeProbe(objective, each, facts))
+  const helped = isFailover
+    ? []
+    : judgeHealedFaults(facts).filter(({ result }) => result === 'missed')
+  const all = [...judged, ...unrestored, ...probed, ...helped.map(toUnrecovered)]
+  const worst = pickWorstOutage(all, withinMs, facts, facts.scope.from)
+  const unseen = isFailover ? whyFailoverIsUnseen(facts) : whyRtoIsUnseen(facts)
+  return worst.result === 'met' && unseen !== undefined ? notTested(unseen, 'not measured') : worst
 }
+
+/** A probe that still fails after its repair has ended or stopped misses any limit. */
+function judgeProbe(
+  objective: ObjectiveOf<'recovery'>,
+  { recovery, hasTimedOut, downtimes, lastError }: ProbeHistory,
+  facts: Facts,
+): readonly Judgement[] {
+  if (recovery === undefined) return []
+  const hasStopped = downtimes.at(-1)?.isOpen && findFirstError(facts)?.kind === 'step-failed'
+  if (!hasTimedOut && !hasStopped) return [judgeOneRecovery(objective, recovery, facts)]
+  const because = `${formatMs(recovery.high)} after ${recovery.cause}, the probe still failed: ${lastError}`
+  return [toUnrecovered({ value: recovery.high, because })]
+}
+
+const toUnrecovered = ({ value = 0, because, wasHostBusy }: Partial<Judgement>): Judgement => ({
+  result: 'missed',
+  reason: 'not-repaired',
+  ...unended(value),
+  measured: 'not recovered',
+  because,
+  ...(wasHostBusy && { wasHostBusy }),
+})
 
 /**
  * Judges the outages that followed a failover in its incident, against the failover's limit.
@@ -126,6 +161,7 @@ function requireNoHelp(met: Judgement, recovery: Recovery, { faults, steps }: Ti
 
 const toRecovery = ({ path, from, effective, lastBad, to }: Deletion): Recovery => ({
   cause: `the deletion of ${path}`,
+  goal: 'the secrets were back',
   from,
   to,
   certainTo: to,
@@ -136,13 +172,11 @@ const toRecovery = ({ path, from, effective, lastBad, to }: Deletion): Recovery 
 })
 
 /** Deleted secrets do not return by themselves, so they miss any limit. */
-const judgeUnrestored = ({ from, to, problem }: Deletion): Judgement => ({
-  result: 'missed',
-  reason: 'not-repaired',
-  ...unended(to - from),
-  measured: 'not recovered',
-  because: `${formatMs(to - from)} after the deletion, ${problem}`,
-})
+const judgeUnrestored = ({ from, to, problem }: Deletion): Judgement =>
+  toUnrecovered({
+    value: to - from,
+    because: `${formatMs(to - from)} after the deletion, ${problem}`,
+  })
 
 /**
  * Returns a hint if `performance_multiplier` delayed the election, with an estimate of
@@ -227,7 +261,7 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
 
 function judgeOne(
   withinMs: number,
-  { cause, isOver, ...recovery }: Recovery,
+  { cause, goal, isOver, ...recovery }: Recovery,
   { certain, all }: { readonly certain: AddedTime; readonly all: AddedTime },
 ): Judgement {
   const measuredMs = recovery.high + (all.end - recovery.to)
@@ -235,17 +269,16 @@ function judgeOne(
   const high = measuredMs + all.assumedMs
   const start = cause ?? 'the first failed request'
   if (!isOver) {
-    const because = `clients were still not served reliably after ${start}`
-    const unclear = `the record ends before clients were served again after ${start}`
+    const because = `${recovery.outages.length > 0 ? 'clients were still not served' : 'the probe still did not pass'} reliably after ${start}`
+    const unclear = `the record ends before ${goal} after ${start}`
     const miss = { reason: 'no-recovery', because } as const
     return { ...unended(low), ...compareWithLimit([low, undefined], withinMs, miss, unclear) }
   }
   const { assumedMs } = all
   const sum = { measured: formatMs(high), assumedMs, detail: describeSum(measuredMs, all) }
   const about = { ...duration(high, low), ...(assumedMs > 0 && sum) }
-  const end = recovery.outages.length > 0 ? 'clients were served again' : 'the secrets were back'
   const assumed = assumedMs > 0 ? `, and includes ${formatMs(assumedMs)} of assumed time` : ''
-  const because = `the time runs from ${start} until ${end}${assumed}`
+  const because = `the time runs from ${start} until ${goal}${assumed}`
   const unclear = `the limit lies inside the measured interval, ${formatInterval(low, high)} after ${start}`
   const miss = { reason: 'slow-recovery', because } as const
   return { ...about, ...compareWithLimit([low, high], withinMs, miss, unclear) }

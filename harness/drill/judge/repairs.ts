@@ -1,22 +1,23 @@
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
+import { findFirstError } from '../../verdict/judge/ending.ts'
 import {
   duration,
   formatFaultName,
   type Judgement,
   NO_FAULT,
+  pickWorst,
 } from '../../verdict/judge/judgement.ts'
 import { weighMiss, weighTimeout } from '../../verdict/judge/noise.ts'
 import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { EventOf, Operation } from '../../verdict/record/record.ts'
+import type { EventOf } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
 import type { Facts } from './facts.ts'
-import { findPeriod, isInside } from './periods.ts'
-
-/** Healing may break a request that was sent up to this long before it. */
-const ON_ITS_WAY_MS = 1000
+import { judgeHealedFaults } from './healings.ts'
+import { isInside } from './periods.ts'
 
 /**
  * Judges whether procedures repaired the faults. It is a miss if a fault remained, or if service
@@ -24,7 +25,10 @@ const ON_ITS_WAY_MS = 1000
  * before the incident's end. Repairs by the platform are informational.
  */
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
-  return [...judgeRepairEvents(facts), ...judgeHealedFaults(facts).slice(0, 1)]
+  // A step that has ended the run is already the headline.
+  const hasStopped = findFirstError(facts)?.kind === 'step-failed'
+  const healed = hasStopped ? undefined : pickWorst(judgeHealedFaults(facts))
+  return [...judgeRepairEvents(facts), ...(healed ? [{ ...REPAIR, ...healed }] : [])]
 }
 
 const REPAIR = {
@@ -66,63 +70,6 @@ function judgeRepairEvents({ events, host, timeline }: Facts): readonly Objectiv
       ? missed
       : weighTimeout(missed, host, { from: at - waitedMs, to: at })
   })
-}
-
-/** Reports faults whose outage lasted until vault-drill itself healed them. */
-function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
-  const { events, timeline } = facts
-  const { faults, steps, outages } = timeline
-  // An aborted scenario might have healed the fault later.
-  const isComplete = ofType(events, 'error').length === 0
-  const isCleanUp = (at: number) => isComplete && findPeriod(timeline, at)?.kind === 'hold'
-  return faults.flatMap((injected): readonly ObjectiveResult[] => {
-    const { fault, kind, nodes, issued, healed = 0, endsByItself } = injected
-    const what = `"${formatFaultName({ kind, nodes })}"`
-    const step = steps.findLast(({ to }) => to <= healed)
-    const hasProcedure = step !== undefined && step.from >= issued
-    // A failed step is not blamed here: some procedures must refuse to destroy a working cluster.
-    if (hasProcedure ? step.outcome === 'failed' : !isCleanUp(healed)) return []
-    const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
-      const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
-      return !isHole && !isOpen && isBefore && to > healed
-    })
-    if (outage === undefined) return []
-    const measured = `${formatMs(outage.to - healed)} after the healing began`
-    if (!hasProcedure) {
-      const because = `vault-drill ended ${what} before clients were served again, so the run does not show a recovery`
-      const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
-      return [{ ...REPAIR, detail: what, measured, ...open }]
-    }
-    // Do not blame the procedure if another fault was injected after it.
-    if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
-    const isGone = findChecks(events, 'repair', 'met').some((each) => each.fault === fault)
-    // The healing did not restore service if the fault was already gone.
-    if (isGone && (endsByItself || awaitedElection(facts, healed, outage.to))) return []
-    const detail = `${what}, by ${step.procedure}`
-    const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
-    const about = { ...REPAIR, detail, measured, because }
-    const missed: ObjectiveResult = { ...about, result: 'missed', reason: 'not-repaired' }
-    // Only the length of the outage speaks against the procedure, and that is a time.
-    return [weighMiss(missed, facts.host, outage, healed - outage.from)]
-  })
-}
-
-/**
- * Whether the cluster was only waiting for an election when the healing began: a majority of nodes
- * was unsealed, and one of them became the leader before service returned.
- */
-function awaitedElection({ history, timeline }: Facts, healed: number, served: number): boolean {
-  const says = new Map<string, Operation['value']>()
-  for (const { lane, key, value, call, end = call } of history) {
-    if (lane === 'health' && end < healed) says.set(key, value)
-  }
-  const unsealed = [...says.keys()].filter((node) => {
-    return says.get(node) === 'leader' || says.get(node) === 'standby'
-  })
-  const elected = timeline.leaders.filter(({ from }) => {
-    return from > healed - ON_ITS_WAY_MS && from <= served
-  })
-  return unsealed.length > says.size / 2 && elected.some(({ node }) => unsealed.includes(node))
 }
 
 /**
@@ -176,4 +123,16 @@ export function needsNoProcedure(
   if (destroyed.size > 0 && quoteWeaknesses('node-replacement:standby', plan.cluster)) return false
   const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
   return faults.every(({ endsByItself }) => endsByItself) && destroyed.size < nodes.length / 2
+}
+
+/** Names each procedure that has failed, unless that has ended the run and so is its headline. */
+export function listFailedProcedures({ events, timeline }: Facts): readonly Caveat[] {
+  const failed = timeline.steps.filter(({ outcome }) => outcome === 'failed')
+  const error = ofType(events, 'error').find(
+    ({ kind, blame }) => kind === 'step-failed' || blame !== 'cluster',
+  )
+  const last = timeline.steps.findLast(({ from }) => error !== undefined && from <= error.at)
+  return failed
+    .filter((step) => step !== last)
+    .map(({ procedure, number }) => ({ code: 'procedure-failed', procedure, number }))
 }

@@ -1,14 +1,15 @@
 import type { Judgement } from '../../verdict/judge/judgement.ts'
+import { wasBusy } from '../../verdict/judge/noise.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { restateTrend } from '../load/thresholds.ts'
 import type { Facts } from './facts.ts'
+import { judgePart, selectLines } from './latency.ts'
 
 /** Reports how k6 has judged a threshold over the whole run. */
-export function judgeThreshold(
-  { id, metric }: ObjectiveOf<'threshold'>,
-  { events }: Pick<Facts, 'events'>,
-): Judgement {
-  const found = ofType(events, 'k6')[0]?.thresholds?.find((each) => each.id === id)
+export function judgeThreshold(objective: ObjectiveOf<'threshold'>, facts: Facts): Judgement {
+  const { id, metric } = objective
+  const found = ofType(facts.events, 'k6')[0]?.thresholds?.find((each) => each.id === id)
   // k6 itself passes a threshold whose metric has no samples.
   if (found?.value === undefined) {
     const because = found
@@ -19,5 +20,20 @@ export function judgeThreshold(
   const measured = String(Number(found.value.toPrecision(6)))
   if (found.isMet) return { result: 'met', measured }
   const because = `threshold ${id} missed: k6 measured ${measured} over the whole run`
-  return { result: 'missed', reason: 'threshold', measured, because }
+  const missed: Judgement = { result: 'missed', reason: 'threshold', measured, because }
+  return found.isTime ? weighTrend(missed, objective, facts) : missed
+}
+
+/** Applies the rule for a noisy host to a Trend of times, as to the latency of requests. */
+function weighTrend(
+  missed: Judgement,
+  objective: ObjectiveOf<'threshold'>,
+  facts: Facts,
+): Judgement {
+  const latency = restateTrend(objective)
+  if (latency === undefined) return missed
+  const lines = selectLines(latency, facts.load).filter((line) => 'ms' in line)
+  const judged = judgePart(latency, facts, { lines })
+  if (judged.undisturbed !== undefined || judged.reason === 'disturbed') return judged
+  return wasBusy(facts.host, facts.timeline.watched) ? { ...missed, wasHostBusy: true } : missed
 }

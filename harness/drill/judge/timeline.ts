@@ -113,15 +113,6 @@ export const findFirstChange = (timeline: Timeline): number =>
 export const findFirstAction = ({ steps, restarts, watched }: Timeline): number =>
   Math.min(steps[0]?.from ?? watched.to, restarts[0]?.from ?? watched.to)
 
-/** Faults that leave a node without its data. */
-const DESTROY_DATA: readonly string[] = [
-  'host-destroyed',
-  'data-file-damaged',
-  'second-init',
-  'namespace-lost',
-  'kubernetes-lost',
-]
-
 /** Lists restores by start time. A restore found only in a server log is recorded out of order. */
 export const listRecordedRestores = (events: readonly Event[]): readonly EventOf<'restore'>[] =>
   ofType(events, 'restore').sort((a, b) => a.from - b.from)
@@ -146,7 +137,7 @@ export function findDataLosses(
   const restores = listRecordedRestores(events)
   if (restores.length > 0) return restores.map((each) => ({ ...each, needsBackup: true }))
   const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
-  const destroying = faults.filter(({ kind }) => DESTROY_DATA.includes(kind))
+  const destroying = faults.filter(({ affects }) => affects.includes('disks'))
   const isBack = (node: string, from: number, to: number) =>
     history.some(({ lane, key, value, call }) => {
       const isThere = lane === 'health' && key === node && call > from && call < to

@@ -13,12 +13,12 @@ import { resolveAmounts } from '../../sandbox/synthetic/count.ts'
 import { startAnyCluster, TARGETS } from '../../sandbox/targets.ts'
 import { describeCaveat, describeReplacements } from '../../verdict/caveats.ts'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
-import { chooseServers, pickImages, resolveClusterImages } from '../clusters.ts'
 import { listInputCaveats } from '../judge/user-inputs.ts'
 import { planReplacements } from '../plan/replacements.ts'
 import { planCluster } from '../plan/resolve-plan.ts'
 import { resolveSystem } from '../plan/system.ts'
 import { scenario } from '../scenario/scenario.ts'
+import { chooseServers, pickImages, resolveClusterImages } from '../suite/clusters.ts'
 import { Sandbox } from './sandbox.ts'
 
 /**

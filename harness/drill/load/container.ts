@@ -77,6 +77,7 @@ for (const name of ['get', 'head', 'post', 'put', 'patch', 'del', 'request', 'as
   http[name] = (...args) => {
     const { metadata } = exec.vu.metrics
     metadata.sent = String(Date.now())
+    metadata.lastSent = metadata.sent // stays, and dates the checks of the response
     try {
       return send(...args)
     } finally {

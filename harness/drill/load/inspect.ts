@@ -20,10 +20,14 @@ export async function inspectScript(
   engine: Engine,
   image: ImageRef,
   script: string,
-  { access = NO_CLUSTER, signal }: { access?: Access; signal?: AbortSignal | undefined } = {},
+  {
+    access = NO_CLUSTER,
+    env = {},
+    signal,
+  }: { access?: Access; env?: Record<string, string>; signal?: AbortSignal | undefined } = {},
 ): Promise<K6Options> {
   const command = ['inspect', '--execution-requirements', '--log-format=raw']
-  const spec = buildK6Container(image, script, access, { command })
+  const spec = buildK6Container(image, script, access, { command, env })
   await using container = await createTemporary(engine.docker, 'check-k6', spec)
   await container.start()
   const readStatus = async () => {

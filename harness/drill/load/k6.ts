@@ -10,7 +10,7 @@ import { LoadPlan } from '../record/plan.ts'
 
 const Defined = z.union([
   LoadPlan.omit({ script: true }).required({ perSecond: true, writes: true }),
-  LoadPlan.pick({ lengthMs: true }).extend({ script: z.string() }),
+  LoadPlan.pick({ lengthMs: true, perSecond: true }).extend({ script: z.string() }),
 ])
 
 /** What `k6()` returns. `script` is the name of a built-in script, or a path. */
@@ -20,13 +20,16 @@ export const ScenarioLoad = z.custom((value) => Defined.safeParse(value).success
 })
 
 type ScriptOptions = {
+  /**
+   * Iterations per second. Without a script, the default is 90, and the project's
+   * `objectives.latency.rate` overrides it. Your own script sets its rate in its `options`.
+   */
+  readonly rate?: number
   /** The least time for which latency is measured. Default: `15s`. */
   readonly duration?: string
 }
 
 type KeyValueOptions = ScriptOptions & {
-  /** Requests per second. Default: 90. The project's `objectives.latency.rate` overrides it. */
-  readonly rate?: number
   /** The share of writes, from 0 to 1. Default: 0.1. */
   readonly writes?: number
   /** The share of lists, from 0 to 1. Default: 0. */
@@ -37,10 +40,10 @@ type KeyValueOptions = ScriptOptions & {
 
 const Share = z.number().min(0).max(1, 'must be a share from 0 to 1').optional()
 const ScriptOptions = z.strictObject({
+  rate: z.int('must be a whole number above 0').positive().optional(),
   duration: z.string("must be a duration such as '15s'").optional(),
 })
 const KeyValueOptions = ScriptOptions.extend({
-  rate: z.int('must be a whole number above 0').positive().optional(),
   writes: Share,
   lists: Share,
   doublings: LoadPlan.shape.doublings,
@@ -56,16 +59,25 @@ export const BUILT_IN_SCRIPTS = ['kv', 'approle', 'transit', 'pki']
  * @throws {WrongInput} if the script does not exist, or an option is wrong
  * @example k6({ rate: 180, duration: '1min', writes: 0.2 })
  * @example k6('./load/shop.ts', { duration: '30s' })
- * @example k6('transit')
+ * @example k6('approle', { rate: 100 })
  */
 export function k6(
   ...args: [options?: KeyValueOptions] | [script: string, options?: ScriptOptions]
 ): ScenarioLoad {
   const [first = {}, options = {}] = args
   if (typeof first !== 'string') return defineKeyValueLoad(first)
-  const { duration = USUAL_DURATION } = checkShape(ScriptOptions, options, ['k6'])
+  const { duration = USUAL_DURATION, rate } = checkShape(ScriptOptions, options, ['k6'])
+  if (rate !== undefined && !BUILT_IN_SCRIPTS.includes(first)) {
+    throw new WrongInput(
+      `${first} sets its own rate; remove "rate" here, and change the options in the script`,
+    )
+  }
   const caller = getCallSites(2)[1]?.scriptName ?? ''
-  return { script: findScript(first, caller), lengthMs: parseMs(duration) }
+  return {
+    script: findScript(first, caller),
+    lengthMs: parseMs(duration),
+    ...(rate && { perSecond: rate }),
+  }
 }
 
 function defineKeyValueLoad(options: KeyValueOptions): ScenarioLoad {

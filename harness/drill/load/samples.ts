@@ -4,7 +4,8 @@ import { maskCredentials } from '../../lib/secret.ts'
 import { minutes } from '../../lib/time.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { LoadLine } from '../../verdict/record/record.ts'
-import { listFilters, parseFilter } from './thresholds.ts'
+import { WARM_UP_MS } from '../judge/latency.ts'
+import { listFilters, listMetrics, parseFilter } from './thresholds.ts'
 
 /** The same instant on the clock of the run and on the wall clock, which k6 uses; in ms. */
 export type BothClocks = { readonly at: number; readonly utc: number }
@@ -15,6 +16,8 @@ type Context = {
   readonly begun: BothClocks
   /** The two clocks drift, so they are compared again once the load is over. */
   readonly over?: BothClocks
+  /** Called for each iteration that has ended, with or without an exception. */
+  readonly onIteration?: () => void
 }
 
 /** The columns of a line of k6's CSV output, and its custom tags. */
@@ -22,7 +25,8 @@ type Row = Readonly<Record<string, string | undefined>>
 
 /**
  * Converts k6's CSV output to the lines of `load.jsonl`. They have no URL, which may hold a secret.
- * The requests of `setup()` and `teardown()` are no part of the load.
+ * The requests of `setup()` and `teardown()` are no part of the load. Their checks count in the
+ * baseline, because no other period would judge them.
  * @throws {Error} if the output is truncated
  */
 export async function* readSamples(csv: Readable, context: Context): AsyncGenerator<LoadLine> {
@@ -32,27 +36,51 @@ export async function* readSamples(csv: Readable, context: Context): AsyncGenera
     Math.round(1000 * (begun.at + speed * (utc - begun.utc))) / 1000
   const nameOperation = createOperationNamer(context)
   const matchFilters = createFilterMatcher(objectives)
-  for await (const row of readRows(csv)) {
+  const metrics = listMetrics(objectives)
+  const ofSetup: { metric: string; value: number; filters: string[] }[] = []
+  let firstAt: number | undefined
+  for await (const row of readRows(csv, [...USUAL_METRICS, ...metrics])) {
+    const { metric_name: metric = '' } = row
     const value = Number(row.metric_value)
     const end = Number(row.timestamp)
-    const sent = Number(parsePairs(row.metadata).sent ?? end - value)
+    const metadata = parsePairs(row.metadata)
+    const sent = Number(metric === 'http_req_duration' ? (metadata.sent ?? end - value) : end)
     if (row.metadata === undefined || !(end - sent < minutes(60))) {
       throw new Error("k6's output is truncated")
     }
-    if (row.metric_name === 'dropped_iterations') {
-      yield { at: onRunClock(end), dropped: value }
-    } else if (!isOfSetup(row)) {
-      const filters = matchFilters(row)
+    const filters = matchFilters(row)
+    if (isOfSetup(row)) {
+      if (metric === 'checks') ofSetup.push({ metric, value, filters })
+      continue
+    }
+    firstAt ??= onRunClock(end)
+    if (metric === 'iterations') context.onIteration?.()
+    else if (metric === 'dropped_iterations') yield { at: onRunClock(end), dropped: value }
+    else if (metrics.includes(metric)) {
+      const at = onRunClock(Number(metadata.lastSent ?? end))
+      yield { at, to: onRunClock(end), metric, value, ...(filters.length > 0 && { filters }) }
+    } else {
       yield {
         at: onRunClock(sent),
         // k6 reports a duration of 0 if the request never got a connection.
         ms: value || end - sent,
         operation: nameOperation(row),
         ok: isExpected(row),
+        ...(!isExpected(row) && { failure: describeFailure(row) }),
         ...(filters.length > 0 && { filters }),
       }
     }
   }
+  const at = (firstAt ?? 0) + WARM_UP_MS
+  for (const check of ofSetup) yield { at, to: at, ...check }
+}
+
+const USUAL_METRICS = ['http_req_duration', 'dropped_iterations', 'iterations']
+
+/** In k6, 1050 is the timeout of a request, and 1211 is the timeout of its connection. */
+function describeFailure({ status = '0', error_code: code = '' }: Row): string {
+  if (code === '1050' || code === '1211') return 'timeout'
+  return Number(status) > 0 ? status : `error ${code}`.trim()
 }
 
 /** A script can give a group of its load the same name, but those requests belong to a scenario. */
@@ -61,11 +89,11 @@ const isOfSetup = ({ group = '', scenario }: Row): boolean =>
 
 const FIELD = /,(?:"((?:[^"]|"")*)"|([^,]*))/g
 
-async function* readRows(csv: Readable): AsyncGenerator<Row> {
+async function* readRows(csv: Readable, metrics: readonly string[]): AsyncGenerator<Row> {
   let columns: readonly string[] | undefined
   for await (const line of createInterface({ input: csv })) {
     columns ??= line.split(',')
-    if (!/^(http_req_duration|dropped_iterations),/.test(line)) continue
+    if (!metrics.some((name) => line.startsWith(`${name},`))) continue
     const fields = [...`,${line}`.matchAll(FIELD)]
     const values = fields.map(([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain)
     const row = Object.fromEntries(columns.map((name, i) => [name, values[i]]))

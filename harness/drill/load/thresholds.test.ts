@@ -13,13 +13,14 @@ test('k6 judges only the thresholds that the samples cannot decide, and never ab
   const aborts = { threshold: 'rate>0.9', abortOnFail: true }
   const thresholds = {
     checks: [aborts],
+    logins: [aborts],
     'http_req_duration{scenario:a}': ['p(95)<200', 'max>=0'],
     http_req_failed: ['rate<0.01'],
     http_req_waiting: ['p(99.9)<9'],
   }
   expect(buildMetricOptions(planThresholds('', { scenarios: {}, thresholds }))).toEqual({
     thresholds: {
-      checks: ['rate>0.9'],
+      logins: ['rate>0.9'],
       'http_req_duration{scenario:a}': ['max>=0'],
       http_req_waiting: ['p(99.9)<9'],
     },
@@ -69,5 +70,5 @@ test.for<[Metric['type'], string, Metric['values'], boolean, string]>([
   const thresholds = readThresholds({ own: { type, values, thresholds: { [expression]: { ok } } } })
   const events = [{ type: 'k6', at: 0, version: '1.2.3', thresholds }] as const
   const objective = plan('own', expression) as ObjectiveOf<'threshold'>
-  expect(judgeThreshold(objective, { events }).result).toBe(result)
+  expect(judgeThreshold(objective, smallFacts({ events })).result).toBe(result)
 })

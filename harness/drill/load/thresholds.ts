@@ -1,6 +1,6 @@
 /** Turns the thresholds of a k6 script into objectives, and reads what k6 says about them. */
 
-import type { Objective } from '../../verdict/record/objectives.ts'
+import type { Objective, ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { ThresholdResult } from '../../verdict/record/record.ts'
 import type { K6Options } from './options.ts'
 
@@ -19,20 +19,47 @@ export function planThresholds(source: string, { thresholds }: K6Options): reado
   })
 }
 
-/** Returns the objective for an upper limit on latency or errors, which the samples decide. */
+/** Returns the objective for a limit on latency, errors or checks, which the samples decide. */
 function planFromSamples(metric: string, expression: string) {
   const { name, filter } = parseMetric(metric)
-  const { statistic, operator, limit } = parseExpression(expression)
-  const isUpperLimit = operator.startsWith('<') || (operator.startsWith('==') && limit === 0)
-  if (!isUpperLimit || !(limit >= 0)) return undefined
-  const threshold = { isExclusive: operator === '<', ...(filter && { filter }) }
-  if (name === 'http_req_failed' && limit <= 1) {
+  const { operator, limit } = parseExpression(expression)
+  const isMinimum = operator.startsWith('>') || (operator.startsWith('==') && limit === 1)
+  if (name === 'checks' && isMinimum && limit >= 0 && limit <= 1) {
+    const threshold = { isExclusive: operator === '>', ...(filter && { filter }), metric: name }
+    return { kind: 'errors', atMost: Number((1 - limit).toFixed(12)), threshold } as const
+  }
+  if (name === 'http_req_failed' && isUpperLimit(operator, limit) && limit <= 1) {
+    const threshold = { isExclusive: operator === '<', ...(filter && { filter }) }
     return { kind: 'errors', atMost: limit, threshold } as const
   }
+  return name === 'http_req_duration' ? planLatency(expression, filter) : undefined
+}
+
+const isUpperLimit = (operator: string, limit: number): boolean =>
+  limit >= 0 && (operator.startsWith('<') || (operator.startsWith('==') && limit === 0))
+
+function planLatency(expression: string, filter: string | undefined, metric?: string) {
+  const { statistic, operator, limit } = parseExpression(expression)
   const percentile = PERCENTILES[statistic] ?? Number(/^p\((.*)\)$/.exec(statistic)?.[1])
-  if (name !== 'http_req_duration' || !(percentile > 0)) return undefined
+  if (!isUpperLimit(operator, limit) || !(percentile > 0)) return undefined
+  const threshold = {
+    isExclusive: operator === '<',
+    ...(filter && { filter }),
+    ...(metric && { metric }),
+  }
   const mean = statistic === 'avg' && { isMean: true }
   return { kind: 'latency', percentile, ...mean, withinMs: limit, threshold } as const
+}
+
+/** Restates an upper limit on a Trend as a latency objective, to which the rule for noise applies. */
+export function restateTrend({
+  id,
+  metric,
+  expression,
+}: ObjectiveOf<'threshold'>): ObjectiveOf<'latency'> | undefined {
+  const { name, filter } = parseMetric(metric)
+  const latency = planLatency(expression, filter, name)
+  return latency && { ...latency, id }
 }
 
 /** Like the maximum, the mean depends on every request. */
@@ -58,12 +85,23 @@ export function parseFilter(filter: string): readonly (readonly [tag: string, va
   })
 }
 
-/** Lists the tag filters of the objectives that the samples decide. */
+const listSampled = (objectives: readonly Objective[]) =>
+  objectives
+    .flatMap((each): Objective | [] =>
+      each.kind === 'threshold' ? (restateTrend(each) ?? []) : each,
+    )
+    .flatMap((each) => ('threshold' in each && each.threshold) || [])
+
+/** Lists the tag filters of the objectives that need samples. */
 export const listFilters = (objectives: readonly Objective[]): readonly string[] => [
-  ...new Set(objectives.flatMap((each) => ('threshold' in each && each.threshold?.filter) || [])),
+  ...new Set(listSampled(objectives).flatMap(({ filter }) => filter ?? [])),
 ]
 
-const USUAL_TAGS = ['check', 'expected_response', 'group', 'method', 'status', 'url']
+/** Lists the metrics whose samples the objectives need, besides the requests. */
+export const listMetrics = (objectives: readonly Objective[]): readonly string[] =>
+  listSampled(objectives).flatMap(({ metric }) => metric ?? [])
+
+const USUAL_TAGS = ['check', 'error_code', 'expected_response', 'group', 'method', 'status', 'url']
 const USUAL_STATISTICS = ['count', 'min', 'avg', 'med', 'p(95)', 'p(99)', 'max']
 
 /**
@@ -91,17 +129,19 @@ export function buildMetricOptions(objectives: readonly Objective[]) {
 /** A metric in k6's summary. */
 export type Metric = {
   readonly type: 'counter' | 'gauge' | 'rate' | 'trend'
+  readonly contains?: 'default' | 'time' | 'data'
   readonly values: Readonly<Record<string, number | null>>
   readonly thresholds?: Readonly<Record<string, { readonly ok: boolean }>>
 }
 
 /** Lists the results of the thresholds in k6's summary. */
 export const readThresholds = (metrics: Readonly<Record<string, Metric>>): ThresholdResult[] =>
-  Object.entries(metrics).flatMap(([metric, { type, values, thresholds = {} }]) => {
+  Object.entries(metrics).flatMap(([metric, { type, contains, values, thresholds = {} }]) => {
     const isEmptyRate = type === 'rate' && !values.passes && !values.fails
     const isEmpty = isEmptyRate || (type === 'trend' && !values.count)
     return Object.entries(thresholds).map(([expression, { ok }]) => {
       const value = isEmpty ? null : values[parseExpression(expression).statistic]
-      return { id: `${metric} ${expression}`, isMet: ok, ...(value != null && { value }) }
+      const unit = type === 'trend' && contains === 'time' && { isTime: true as const }
+      return { id: `${metric} ${expression}`, isMet: ok, ...unit, ...(value != null && { value }) }
     })
   })

@@ -5,6 +5,7 @@ import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { describePeriod } from '../../verdict/judge/describe-objective.ts'
 import { FAULTS } from '../faults/catalogue.ts'
 import { listMeasures } from '../faults/effects.ts'
+import { aim } from '../faults/fault.ts'
 import { listOrderWarnings } from './check-steps.ts'
 import { findFirstTarget } from './needs.ts'
 import { resolvePlan } from './resolve-plan.ts'
@@ -52,7 +53,7 @@ test.each<[refusal: string, wrong: Options, correction: Options]>([
   [
     '"kill first,vault-2" causes an outage',
     { fault: kill('first,vault-2'), objectives: [noOutage()] },
-    { fault: kill('first,vault-1') },
+    { fault: kill('first') },
   ],
   [
     '"kill standbys" leaves no quorum',
@@ -169,7 +170,7 @@ describe.each(FAULTS)('the fault $name', (kind) => {
   test.each(['failover', 'rto', 'rpo', 'dnsFailover', 'noEmptyVault'] as const)(
     'is refused as invisible to %s only if nothing that it affects is seen',
     (measure) => {
-      const fault = api.aim(kind)
+      const fault = aim(kind)
       const objectives = [
         measure === 'noEmptyVault' ? api.noEmptyVault() : { ...api }[measure]('1h'),
       ]

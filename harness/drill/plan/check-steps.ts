@@ -21,7 +21,7 @@ import {
 import { describeFault, type Fault } from '../faults/fault.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
-import type { Step } from '../scenario/steps.ts'
+import { hasProbe, type Step } from '../scenario/steps.ts'
 import { isRepairTimed } from './scope-objectives.ts'
 
 /** @throws {WrongInput} with the file, the line and the way out */
@@ -43,7 +43,7 @@ export function checkSteps(scenario: Scenario, plan: Plan): void {
     refuse(whyUnrepaired(step, plan), step)
     refuse(whyOutageFails(step, covering, plan), step)
     refuse(whyRestoreFails(step, steps.slice(0, i + 1), plan), step)
-    refuse(whyDeletionIsUnseen(step, i + 1, plan), step)
+    if (!hasProbe(step)) refuse(whyDeletionIsUnseen(step, i + 1, plan), step)
     refuse(whySamplesDelayRepair(step, i + 1, plan), step)
   }
 }
@@ -54,7 +54,7 @@ function whyLoadFails({ load, steps, objectives, deletedFolders }: Plan): string
   if (load === undefined || steps.length === 0) return undefined
   if (load.doublings)
     return 'a load that doubles ends before the first step; remove "doublings" or the steps'
-  if ((load.script?.name ?? 'kv') === 'kv' && deletedFolders?.includes('tenants/')) {
+  if ((load.script?.name ?? 'kv') === 'kv' && deletedFolders?.includes('secret/tenants/')) {
     return 'k6 uses secrets in secret/tenants; delete another folder, such as secret/tenants/acme'
   }
   const periods = objectives.flatMap((each) => each.periods ?? [])
@@ -89,13 +89,14 @@ function whyBlind(objective: Objective, steps: readonly Step[]): string | undefi
   if (objective.isInformational) return undefined
   const faults = steps.flatMap((step) => step.faults)
   if (objective.kind === 'repair' && !steps.some(repairsFault)) {
-    return 'repairTime() needs a procedure that removes a fault, such as a killed server; for other faults, use rto()'
+    return 'repairTime() needs a procedure that removes a fault, such as a killed server; to time anything else, give the incident a probe that throws until it works again, and use rto()'
   }
   if (objective.kind === 'alert' && steps.filter((step) => step.faults.length > 0).length !== 1) {
     return 'alertWithin() measures from one fault; move it to the incident that causes the alert'
   }
   const measure = findMeasure(objective)
   if (measure === undefined || faults.some((fault) => canSee(measure, fault))) return undefined
+  if (measure === 'rto' && steps.some(hasProbe)) return undefined
   if (faults.length > 0) {
     const others = [...listMeasures(faults), 'noOutage'].map((name) => `${name}()`).join(', ')
     return `${measure}() cannot see ${faults.map(quote).join(' or ')}; use one of: ${others}`

@@ -4,8 +4,8 @@ import type { Project } from '../../project/project.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import { computeMaxLoadMs, countNeeded } from '../judge/latency.ts'
 import type { ScenarioLoad } from '../load/k6.ts'
+import { MAX_SAMPLING_MS } from '../load/load.decide.ts'
 import type { LoadPlan } from '../record/plan.ts'
-import { MAX_SAMPLING_MS } from '../traffic/load.decide.ts'
 import type { System } from './system.ts'
 
 const ADDED_LISTS = 0.05
@@ -34,7 +34,8 @@ export function planLoad(
   const script = chooseScript(load, project)
   if (script !== undefined) {
     const { sha256, rampMs } = scripts?.get(script) ?? {}
-    return { lengthMs: load.lengthMs, script: { name: script, sha256, rampMs } }
+    const rate = load.script && load.perSecond && { rate: load.perSecond }
+    return { lengthMs: load.lengthMs, script: { name: script, sha256, rampMs, ...(rate || {}) } }
   }
   const { script: _, ...keyValue } = load
   // A doubling load keeps its own rates.

@@ -194,10 +194,10 @@ function whyImpossible(objective: Objective, assumedMs: number): string | undefi
  */
 function listAssumedTimes({ site }: Plan, { injects }: Incident, repair?: Procedure) {
   const kinds = injects
-    .filter(({ kind, selector }) => selector === 'all' || kind.name === 'region-lost')
-    .map(({ kind }) => kind.name)
-  const needsHosts = kinds.includes('host-destroyed') || kinds.includes('region-lost')
-  if (!needsHosts && !kinds.includes('kill')) return []
+    .filter(({ kind, selector }) => selector === 'all' || kind.affects.includes('region'))
+    .map(({ kind }) => kind)
+  const needsHosts = kinds.some((kind) => kind.destroysHosts || kind.affects.includes('region'))
+  if (!needsHosts && !kinds.some(({ exit }) => exit === 'killed')) return []
   const { steps = [], path = '' } = repair ?? {}
   const firstCommand = steps.findIndex(({ blocks }) => blocks.length > 0)
   const manual = steps

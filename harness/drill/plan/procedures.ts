@@ -1,8 +1,10 @@
 import type { OperatorHost } from '../../cluster/target.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { refuseToRun } from '../../runbook/import/import.ts'
 import { findMissingHosts } from '../../runbook/import/needs.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
+import { hasNeed } from '../../runbook/procedure-table.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import type { Seal } from '../../verdict/record/plan.ts'
@@ -34,6 +36,11 @@ export const readProcedures = (
   seal?: Seal,
 ): readonly Procedure[] =>
   Object.entries(collectProcedures(scenario)).map(([name, values]) => {
+    if (values.mount && hasNeed(name, 'deleted-folder') && !runbook?.procedures[name]) {
+      throw new WrongInput(
+        `the built-in procedure ${name} covers only the mount secret/; repair ${values.mount}/ with a procedure of your own, or with runbook('restore-in-place')`,
+      )
+    }
     const procedure = findProcedure(name, { runbook, values, operator, seal })
     const source = runbook?.procedures[name]
     if (source && operator && destroysHosts(scenario)) {
@@ -44,7 +51,7 @@ export const readProcedures = (
   })
 
 const destroysHosts = (scenario: Scenario): boolean =>
-  listFaults(scenario).some(({ kind }) => kind.name === 'host-destroyed')
+  listFaults(scenario).some(({ kind }) => kind.destroysHosts)
 
 /**
  * Lists the scenarios that run a procedure, the most typical first. They are sorted by their number

@@ -17,6 +17,7 @@ import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { listDeletedFolders } from '../faults/deletion.ts'
 import { listEffects } from '../faults/effects.ts'
 import { checkSelector } from '../faults/fault.ts'
+import { isFunctionFault } from '../faults/function.ts'
 import { CLIENTS_UNDER_LOAD, Plan, USUAL_CLIENTS, WITH_STANDBY_CLIENTS } from '../record/plan.ts'
 import { listFaults, type Scenario } from '../scenario/scenario.ts'
 import { listRepairSteps } from '../scenario/steps.ts'
@@ -109,7 +110,9 @@ export function resolvePlan(
   const load = scenario.load && planLoad(name, scenario.load, objectives, system)
   readProcedures(scenario, runbook, target.operator, cluster.seal)
   const names = { ...resolveSiteNames(cluster), hosts: target.listNodeNames(product, cluster) }
-  for (const { selector } of listFaults(scenario)) checkSelector(selector, names)
+  for (const { kind, selector } of listFaults(scenario)) {
+    if (!isFunctionFault(kind)) checkSelector(selector, names)
+  }
   const replacements = [
     ...planReplacements(cluster, variant, system),
     ...checkApplications(clients.applications),
@@ -187,7 +190,9 @@ function computeDeadline(scenario: Scenario, objectives: Objective[], cluster: C
       .filter(({ step: number = i + 1 }) => number === i + 1)
       .map((each) => ('withinMs' in each && each.kind !== 'rpo' ? each.withinMs : 0))
     const fixed = [step, ...listRepairSteps(step)].map(({ lastsMs = 0 }) => lastsMs)
-    return sum(fixed) + Math.max(0, ...limits)
+    // The run may wait for a probe both before and after the healing.
+    const probeMs = step.type === 'incident' && step.probe ? 2 * step.recoversWithinMs : 0
+    return sum(fixed) + probeMs + Math.max(0, ...limits)
   })
   const transferMs = (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth
   const extraMs = Math.round(

@@ -11,7 +11,7 @@ import {
 import { canSee, listEffects } from '../faults/effects.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
-import { listRepairSteps, type Step } from '../scenario/steps.ts'
+import { hasProbe, listRepairSteps, type Step } from '../scenario/steps.ts'
 
 /** These objectives judge the whole run, even if a step lists them. */
 const OF_WHOLE_RUN: readonly Objective['kind'][] = [
@@ -120,7 +120,8 @@ export const isRepairTimed = (
   { objectives }: Pick<Plan, 'objectives'>,
 ): boolean =>
   listRepairSteps(step).length > 0 &&
-  (listEffects(step.faults).includes('secrets') ||
+  (hasProbe(step) ||
+    listEffects(step.faults).includes('secrets') ||
     objectives.some((each) => each.kind === 'repair' && (each.step ?? number) === number))
 
 /** Whether an SLO applies while a procedure runs, which then competes with the servers for CPU. */

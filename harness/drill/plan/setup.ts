@@ -114,7 +114,7 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
     files = describeFolder(procedure.folders.root, project, procedure.secrets)
     return [
       reduceProcedure(procedure),
-      project.runbook['side-effects']?.[name],
+      project.runbook['side-effects']?.[basename(name)],
       ...project.runbook.survives,
       ...(token ? [readFile(token.policy, String), token.period] : []),
       ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),

@@ -55,6 +55,8 @@ export const LoadPlan = z.strictObject({
       sha256: z.string().optional(),
       /** How long the script's stages take to reach their last load. */
       rampMs: Ms.optional(),
+      /** The iterations per second of a built-in script, if the scenario sets them. */
+      rate: z.number().positive().optional(),
     })
     .optional(),
   perSecond: z.number().positive().optional(),
@@ -103,7 +105,7 @@ export const Plan = AnyPlan.extend({
   standbyReads: RouteToStandbys.optional(),
   /** The run stops at each manual step, and asks who has done it. */
   attended: z.literal(true).optional(),
-  /** The folders of `secret/` that the faults delete. A client writes to each until then. */
+  /** The folders that the faults delete, with their mounts. A client writes to each until then. */
   deletedFolders: list(z.string()).optional(),
   /** The applications that run during the scenario. */
   applications: list(Application).optional(),

@@ -72,7 +72,7 @@ export type Cluster = {
    */
   readonly server: Internal['server']
   /**
-   * Sends signals to a server, for a fault of your own: `stop`, `crash`, `freeze` and `thaw`.
+   * Sends signals to a server, for a fault that is a function: `stop`, `crash`, `freeze` and `thaw`.
    * @example await drill.cluster.process.stop('vault-1')
    */
   readonly process: Internal['process']

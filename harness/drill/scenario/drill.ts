@@ -1,4 +1,4 @@
-/** What the code of a step can use. `../session.ts` implements it. */
+/** What the code of a step can use. `../session/session.ts` implements it. */
 
 import type nodeVault from 'node-vault'
 import type { Alert } from '../../cluster/monitoring.ts'
@@ -22,6 +22,11 @@ export type Drill = {
    * @example const { data } = await drill.vault.read('secret/data/tenants/acme/api')
    */
   readonly vault: nodeVault.client
+  /**
+   * Returns a client like `vault` that sends another token, such as the token of an application.
+   * @example await drill.vaultAs('the token of the shop').read('secret/data/shop/db')
+   */
+  vaultAs(token: string): nodeVault.client
   /**
    * The nodes and hosts of the sandbox: a {@link Cluster}.
    * @example const leader = await drill.cluster.waitForLeader()
@@ -51,7 +56,7 @@ export type Drill = {
   inject(...faults: readonly Fault[]): Promise<void>
   /**
    * Heals the faults of one kind, or else all, before the incident ends. No procedure gets the
-   * credit for that. `only` is a name from `vault-drill list --faults`, such as `aws-unreachable`.
+   * credit for that, and the result names the healing. `only` is a name from `vault-drill list --faults`, such as `aws-unreachable`.
    * @example await drill.heal({ only: 'kill' })
    */
   heal(options?: { readonly only?: string }): Promise<unknown>

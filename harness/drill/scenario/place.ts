@@ -1,4 +1,4 @@
-import { join, relative } from 'node:path'
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const HARNESS = join(import.meta.dirname, '../..')
@@ -35,4 +35,12 @@ export const formatFrame = ({ path, line }: Frame): string => `${relative('.', p
 export function locateCaller(): string | undefined {
   const frame = findScenarioFrame(new Error())
   return frame && formatFrame(frame)
+}
+
+/** Converts a path that the calling scenario has written to a path from the working directory. */
+export function resolveFromCaller(path: string): string {
+  const frame = findScenarioFrame(new Error())
+  return frame === undefined || isAbsolute(path)
+    ? path
+    : relative('.', resolve(dirname(frame.path), path))
 }

@@ -87,7 +87,7 @@ export type ScenarioOptions = {
 
 type ScenarioCluster = Omit<ClusterOptions, 'target' | 'names' | 'keyShares' | 'secrets'>
 type Releases = { readonly version?: string | undefined; readonly upgradeTo?: string | undefined }
-type ShortForm = IncidentOptions & { readonly fault?: Fault | readonly Fault[] }
+type ShortForm = IncidentOptions & { readonly fault?: Fault | readonly Fault[] | string }
 
 /** A checked scenario, with its defaults. Durations are in milliseconds. */
 export type Scenario = Omit<
@@ -168,15 +168,17 @@ const FIELDS = {
  */
 export function scenario(title: string, options: ScenarioOptions & ShortForm): Scenario {
   checkOptions('scenario()', FIELDS, options)
-  const { fault, lasts, repair, uses, hold = '3s', timeout, cluster: wanted, ...rest } = options
+  const { fault, hold = '3s', timeout, cluster: wanted, ...others } = options
+  const { inject, undo, probe, recoversWithin, lasts, repair, uses, ...rest } = others
   const { version, upgradeTo, ...cluster } = wanted ?? {}
   if (fault !== undefined && rest.steps !== undefined) {
     throw new WrongInput('a scenario has "steps" or "fault"; add incident(FAULT, …) to its steps')
   }
-  if (fault === undefined && (lasts ?? repair ?? uses) !== undefined) {
-    throw new WrongInput('"lasts", "repair" and "uses" need a "fault"; in "steps", use incident()')
+  const ofIncident = { inject, undo, probe, recoversWithin, lasts, repair, uses } as IncidentOptions
+  const [option] = Object.entries(ofIncident).find(([, value]) => value !== undefined) ?? []
+  if (fault === undefined && option !== undefined) {
+    throw new WrongInput(`"${option}" needs a "fault"; in "steps", use incident()`)
   }
-  const ofIncident = { lasts, repair, uses } as IncidentOptions
   const steps = fault === undefined ? (rest.steps ?? []) : [incident(fault, ofIncident)]
   return {
     ...rest,

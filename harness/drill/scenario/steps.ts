@@ -4,13 +4,15 @@ import { basename } from 'node:path'
 import { z } from 'zod'
 import { findAlertProcedure } from '../../cluster/monitoring.ts'
 import { checkOptions, checkShape } from '../../lib/check-shape.ts'
-import { type Duration, parseMs } from '../../lib/time.ts'
+import { type Duration, minutes, parseMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { isSlo, type ScenarioObjective } from '../../project/objectives.ts'
 import type { Values } from '../../runbook/substitutions.ts'
+import { Objective } from '../../verdict/record/objectives.ts'
 import { describeFault, type Fault } from '../faults/fault.ts'
+import { describeFunctionFault } from '../faults/function.ts'
 import type { Drill } from './drill.ts'
-import { locateCaller } from './place.ts'
+import { locateCaller, resolveFromCaller } from './place.ts'
 
 /**
  * One entry of a scenario's `steps`. `incident()`, `runbook()`, `step()` and `wait()` create one.
@@ -29,7 +31,8 @@ export type Incident = About & {
   /** The faults with which the incident begins. */
   readonly injects: readonly Fault[]
   readonly repair: readonly Action[]
-}
+  readonly recoversWithinMs: number
+} & { readonly [Name in 'inject' | 'undo' | 'probe']: IncidentOptions[Name] }
 
 type About = {
   readonly title: string
@@ -38,9 +41,16 @@ type About = {
   readonly objectives: readonly ScenarioObjective[]
   /** All faults and procedures of the step, including those of its repair. */
   readonly faults: readonly Fault[]
-  readonly procedures: readonly { readonly name: string; readonly values: Values }[]
+  readonly procedures: readonly UsedProcedure[]
   /** The length of a wait, or of an incident's faults. */
   readonly lastsMs?: number | undefined
+}
+
+/** `name` is a name, or a path from the working directory. `written` is what the scenario says. */
+export type UsedProcedure = {
+  readonly name: string
+  readonly written: string
+  readonly values: Values
 }
 
 type Code = (drill: Drill) => unknown
@@ -53,9 +63,35 @@ type Judged = { readonly objectives?: readonly ScenarioObjective[] }
  */
 export type IncidentOptions = {
   /**
+   * The fault, as a function. The incident then has a title in place of a built-in fault, and needs
+   * a `probe`. If the probe does not fail within 30 s, or within `lasts`, the run is inconclusive.
+   * @example inject: ({ vault }) => vault.removePolicy({ name: 'shop' })
+   */
+  readonly inject?: Code
+  /**
+   * Undoes `inject` when the incident ends, even after a repair. No repair gets the credit for it.
+   * @example undo: ({ vault }) => vault.delete('sys/quotas/rate-limit/too-low')
+   */
+  readonly undo?: Code
+  /**
+   * Does what your application does, and throws or returns `false` while that does not work. It
+   * must pass before the fault. It then runs four times a second, and a call fails after 2 s. The
+   * RTO ends when clients are served and the probe passes. It gets `vault`, `vaultAs`, `cluster`,
+   * `targets` and `signal` of a {@link Drill}.
+   * @example probe: ({ vault }) => vault.read('secret/data/shop/db')
+   */
+  readonly probe?: (
+    drill: Pick<Drill, 'vault' | 'vaultAs' | 'cluster' | 'targets' | 'signal'>,
+  ) => unknown
+  /**
+   * How long the probe may still fail after the repair, before the run fails. The default is 2 min.
+   * @example recoversWithin: '10min'
+   */
+  readonly recoversWithin?: Duration
+  /**
    * How long the faults are left alone. Without it, a repair begins at once. If the incident has no
    * repair either, its faults last until clients are served for the scenario's `hold`, and for at
-   * most 1 min. The faults always outlast a `failover()` limit that is not met yet.
+   * most 1 min, and until the probe passes. The faults always outlast a `failover()` limit that is not met yet.
    * @example lasts: '20s'
    */
   readonly lasts?: Duration
@@ -85,8 +121,20 @@ export const isStep = (value: unknown): value is Step =>
   isAction(value) || (value as Step | null)?.type === 'incident'
 
 export const DurationShape = z.string({ error: "must be a duration such as '20s'" }).optional()
+const KINDS: readonly unknown[] = [
+  'project',
+  ...Objective.options.map(({ shape }) => shape.kind.value),
+]
 const ObjectivesShape = z
-  .array(z.looseObject({ kind: z.string() }, { error: 'must be an objective, such as rto()' }))
+  .array(
+    z.custom((value) => KINDS.includes((value as ScenarioObjective | null)?.kind), {
+      error:
+        'must be an objective, such as rto(); for a condition of your own, use a probe, drill.check() or a threshold of a k6 script',
+    }),
+  )
+  .optional()
+const CodeShape = z
+  .custom(isCode, { error: 'must be a function, such as ({ vault }) => …' })
   .optional()
 const UsesShape = z
   .array(
@@ -98,11 +146,16 @@ const UsesShape = z
 const FaultsShape = z.custom(
   (value) => [value].flat().length > 0 && [value].flat().every(isFault),
   {
-    error: "must be a fault, such as kill('leader'), or a list of faults",
+    error:
+      "must be a fault, such as kill('leader'), or a list of faults; for a function, write incident('TITLE', { inject, probe })",
   },
 )
 
 export const INCIDENT_FIELDS = {
+  inject: CodeShape,
+  undo: CodeShape,
+  probe: CodeShape,
+  recoversWithin: DurationShape,
   lasts: DurationShape,
   repair: z
     .custom((value) => isCode(value) || [value].flat().every(isAction), {
@@ -115,16 +168,33 @@ export const INCIDENT_FIELDS = {
 
 /**
  * Injects faults into a healthy cluster, and runs their repair. vault-drill then heals what is
- * left. The incident ends when all nodes are back, and clients were served for the hold time.
+ * left. The incident ends when all nodes are back, and clients were served and the probe has
+ * passed for the hold time.
  * Measure a failover first: stale Raft connections to a restarted node delay an election.
- * @param fault one fault, or several that begin together
+ * @param fault one fault, several that begin together, or the title of the function `inject`
  * @throws {WrongInput} for an unknown or invalid option
  * @example incident(kill('leader'), { repair: runbook('start-nodes'), objectives: [failover()] })
  * @example incident(latencyAdded('all', '20ms'), { lasts: '20s', objectives: [noOutage()] })
+ * @example
+ * incident('the mount of the shop is disabled', {
+ *   inject: ({ vault }) => vault.unmount({ mount_point: 'shop' }),
+ *   probe: ({ vault }) => vault.read('shop/data/db'),
+ *   repair: runbook('restore-in-place'),
+ *   objectives: [rto(), rpo()],
+ * })
  */
-export function incident(fault: Fault | readonly Fault[], options: IncidentOptions = {}): Incident {
-  checkShape(FaultsShape, fault, ['fault'])
+export function incident(
+  fault: Fault | readonly Fault[] | string,
+  options: IncidentOptions = {},
+): Incident {
   checkOptions('incident()', INCIDENT_FIELDS, options)
+  const injects = listInjectedFaults(fault, options)
+  const { inject, undo, probe, recoversWithin } = options
+  if (recoversWithin !== undefined && probe === undefined) {
+    throw new WrongInput(
+      '"recoversWithin" limits the wait for a probe; add a "probe", or use rto()',
+    )
+  }
   const { lasts, repair: given = [], uses = [], objectives = [] } = options
   if (uses.length > 0 && !isCode(given)) {
     throw new WrongInput('"uses" describes a repair that is a function; move it into its step()')
@@ -138,18 +208,46 @@ export function incident(fault: Fault | readonly Fault[], options: IncidentOptio
       `"${judged.title}" is a part of a repair, and has an objective other than an SLO; move it to the objectives of the incident, or make the part a step of its own`,
     )
   }
-  const injects = [fault].flat()
   return {
     type: 'incident',
     ...describe(injects.map(describeFault).join(' + '), [...injects, ...repair], objectives),
     injects,
     repair,
     lastsMs: lasts === undefined ? undefined : parseMs(lasts),
+    inject,
+    undo,
+    probe,
+    recoversWithinMs: recoversWithin === undefined ? minutes(2) : parseMs(recoversWithin),
   }
+}
+
+function listInjectedFaults(
+  fault: Parameters<typeof incident>[0],
+  { inject, undo, probe }: IncidentOptions,
+): readonly Fault[] {
+  if (typeof fault === 'string' && inject !== undefined) {
+    if (probe !== undefined) return [describeFunctionFault(fault)]
+    throw new WrongInput(
+      `"${fault}" needs a probe, which throws while the fault lasts; add probe: ({ vault }) => vault.read('PATH')`,
+    )
+  }
+  checkShape(FaultsShape, fault, ['fault'])
+  if ((inject ?? undo) !== undefined) {
+    throw new WrongInput(
+      `"inject" and "undo" replace a built-in fault; write incident('TITLE', { inject, probe })`,
+    )
+  }
+  const faults = [fault].flat().filter(isFault)
+  const repeated = faults.map(describeFault).find((name, i, all) => all.indexOf(name) < i)
+  if (repeated === undefined) return faults
+  throw new WrongInput(
+    `"${repeated}" is listed twice, and would hit the same host; for two standbys, write one fault with 'standby,standby'`,
+  )
 }
 
 /**
  * Runs a procedure of your runbook, or else the built-in one of that name, and checks its effect.
+ * @param name the name of a procedure, or the path of a Markdown file from the calling file
  * @param options `values` replaces shell variables of the procedure
  * @throws {WrongInput} for an unknown or invalid option
  * @example runbook('backup')
@@ -164,9 +262,15 @@ export function runbook(name: string, options: Judged & { readonly values?: Valu
   return {
     type: 'procedure',
     ...describe(`runbook ${basename(name)}`, [], objectives),
-    procedures: [{ name, values }],
+    procedures: [{ name: locateProcedure(name), written: name, values }],
     run: (drill) => drill.runProcedure(name, { values }),
   }
+}
+
+function locateProcedure(name: string): string {
+  const [file = '', ...heading] = name.split('#')
+  const isPath = file.includes('/') || /\.[a-z]+$/i.test(file)
+  return isPath ? [resolveFromCaller(file), ...heading].join('#') : name
 }
 
 /**
@@ -231,3 +335,7 @@ const describe = (title: string, uses: Uses, objectives: About['objectives']): A
 /** Returns the steps of an incident's repair. Other steps have none. */
 export const listRepairSteps = (step: Step): readonly Action[] =>
   step.type === 'incident' ? step.repair : []
+
+/** Whether a step is an incident with a probe. */
+export const hasProbe = (step: Step): boolean =>
+  step.type === 'incident' && step.probe !== undefined

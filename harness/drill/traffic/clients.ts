@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { randomNumber } from '../../lib/choose.ts'
 import type { Endpoint, Lookup } from '../../lib/http.ts'
 import { Clock } from '../../lib/time.ts'
+import { Recorder } from '../../runner/recorder.ts'
 import type { ClientRates, Lane, Operation } from '../../verdict/record/record.ts'
 import type { ClientsPlan } from '../record/plan.ts'
 import { createLookup, type Dns } from './dns-lookup.ts'
 import { LaneClients, type LaneStatus, type LaneTarget } from './lane-clients.ts'
-import { Recorder } from './recorder.ts'
 
 /**
  * The workload of a run. One child process simulates all clients, and writes `history.jsonl`

@@ -1,16 +1,16 @@
 import { hash, randomUUID } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { encodePath, ignoreStatus, type VaultApi, VaultError } from '../../cluster/vault/api.ts'
+import { ignoreStatus, VaultError } from '../../cluster/vault/api.ts'
 import { walkSecrets } from '../../cluster/vault/mounts.ts'
 import { RequestFailed } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
 import { NotYet, pause, until, type Wait } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { SecretVersion } from '../../verdict/record/record.ts'
+import { isMarker, locateSecret, MARKER, SECRET_MOUNT } from '../checks/stored-secrets.ts'
 import { listDeletedFolders } from '../faults/deletion.ts'
 import type { Fault, PlannedFault } from '../faults/fault.ts'
 import { findDeletions } from '../judge/deletions.ts'
-import { isMarker, MARKER } from '../stored-secrets.ts'
 
 /** The precision of the RTO of a deletion. */
 const PAUSE_MS = 500
@@ -45,7 +45,7 @@ export class DeletionClient {
   async mark(signal: AbortSignal): Promise<void> {
     const wait = { withinMs: seconds(20) + this.#cluster.electionSlackMs, everyMs: 250, signal }
     for (const folder of this.#folders) {
-      await until(`secret/${folder} accepts a write`, () => this.#write(folder), wait)
+      await until(`${folder} accepts a write`, () => this.#write(folder), wait)
     }
   }
 
@@ -145,13 +145,23 @@ export class DeletionClient {
   #write(folder: string): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#paused.has(folder)) return
+      // A later step may create the mount.
+      const marker = await this.#locate(folder + MARKER)
+      if (marker === undefined) return
+      const { api, dataUrl, metadataUrl } = marker
+      // The mount may require check-and-set.
+      const metadata = await api
+        .call<{ data: Metadata }>('GET', metadataUrl)
+        .catch(ignoreStatus(404))
+      const options = { cas: metadata?.data.current_version ?? 0 }
       // Two fields expose a procedure that copies only one. The server returns them sorted.
       const data = { first: randomUUID(), second: randomUUID() }
       const write = { folder, valueId: this.#identify(data), from: this.#events.clock.now() }
-      const url = `secret/data/${encodePath(folder + MARKER)}`
       let createdMs: number | undefined
       try {
-        const response = await this.#api.call<{ data: Version }>('POST', url, { body: { data } })
+        const response = await api.call<{ data: Version }>('POST', dataUrl, {
+          body: { data, options },
+        })
         createdMs = Date.parse(response.data.created_time)
       } finally {
         this.#events.add({ type: 'marker-write', ...write, createdMs })
@@ -165,26 +175,36 @@ export class DeletionClient {
       const folder = this.#watched.get(fault)
       if (folder === undefined) return undefined
       const read = { type: 'folder-read', fault, from: this.#events.clock.now() } as const
-      const walk = walkSecrets(this.#api, { url: 'secret/', hasVersions: true }, folder)
-      const found = await Array.fromAsync(walk).catch(asRequestError)
+      const found = await this.#readFolder(folder).catch(asRequestError)
       if (found instanceof Error) {
         this.#events.add(read)
         return found
       }
-      const secrets = found.map(([key, data]) => ({ key, valueId: this.#identify(data) }))
-      this.#events.add({ ...read, secrets })
+      this.#events.add({ ...read, secrets: found })
       return undefined
     })
   }
 
+  async #readFolder(folder: string) {
+    const located = await this.#locate(folder)
+    if (located === undefined) return []
+    const { api, mount, rest } = located
+    return Array.fromAsync(walkSecrets(api, mount, rest), ([key, data]) => {
+      return { key: mount.name + key, valueId: this.#identify(data) }
+    })
+  }
+
   async #readVersions(key: string): Promise<readonly SecretVersion[]> {
-    const get = async <Data>(url: string) => (await this.#api.call<{ data: Data }>('GET', url)).data
-    const metadata = await get<Metadata>(`secret/metadata/${encodePath(key)}`)
+    const located = await this.#locate(key)
+    if (located === undefined) throw new Error(`the mount of ${key} is gone`)
+    const get = async <Data>(url: string) =>
+      (await located.api.call<{ data: Data }>('GET', url)).data
+    const metadata = await get<Metadata>(located.metadataUrl)
     const isPruned = !('1' in metadata.versions)
     const all: SecretVersion[] = []
     if (isPruned) all.push({ key, createdMs: Date.parse(metadata.created_time) })
     for (const [number, { created_time, deletion_time }] of Object.entries(metadata.versions)) {
-      const url = `secret/data/${encodePath(key)}?version=${number}`
+      const url = `${located.dataUrl}?version=${number}`
       const secret = await get<{ data: unknown }>(url).catch(ignoreStatus(404))
       all.push({
         key,
@@ -204,13 +224,21 @@ export class DeletionClient {
     return id
   }
 
-  get #api(): VaultApi {
-    return this.#cluster.vault('balancer').withToken(this.#cluster.data.clientsToken)
+  /** The token of the clients may use only `secret/`, so other mounts need the root token. */
+  async #locate(path: string) {
+    const located = await locateSecret(this.#cluster, path)
+    const { clientsToken, rootToken } = this.#cluster.data
+    const token = located?.mount === SECRET_MOUNT ? clientsToken : rootToken
+    return located && { ...located, api: this.#cluster.vault('balancer').withToken(token) }
   }
 }
 
 type Version = { readonly created_time: string; readonly deletion_time: string }
-type Metadata = { readonly created_time: string; readonly versions: Record<string, Version> }
+type Metadata = {
+  readonly current_version: number
+  readonly created_time: string
+  readonly versions: Record<string, Version>
+}
 
 /** A handler for `catch` that returns the error of a failed request, and throws any other. */
 function asRequestError(error: unknown): Error {

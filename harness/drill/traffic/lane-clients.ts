@@ -1,7 +1,7 @@
 import { type Endpoint, HttpClient, type Lookup } from '../../lib/http.ts'
+import { type ClientRequest, isServed, type Recorder } from '../../runner/recorder.ts'
 import type { Lane, Operation } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import { type ClientRequest, isServed, type Recorder } from './recorder.ts'
 
 export type LaneStatus = {
   readonly lane: Lane

@@ -4,9 +4,9 @@ import { exitWhenIdle } from '../../lib/exit.ts'
 import { type Endpoint, HttpClient } from '../../lib/http.ts'
 import { parseJsonLines } from '../../lib/json-lines.ts'
 import { Clock } from '../../lib/time.ts'
+import { isServed, Recorder } from '../../runner/recorder.ts'
 import type { ClientsSetup } from './clients.ts'
 import { listWritten } from './read-back.decide.ts'
-import { isServed, Recorder } from './recorder.ts'
 
 /** The clients must have stopped, and must have used the same folder, clock and path. */
 export type ReadBackSetup = Pick<ClientsSetup, 'folder' | 'origin' | 'token' | 'path'> & {

@@ -81,7 +81,7 @@ export function importFile(
   }
   const says = name
     ? `this text is imported as ${name}; use --as to change that`
-    : 'NAME is the procedure that this text replaces; give it with --as'
+    : 'NAME is a name of your choice, or the built-in procedure that this text replaces; give it with --as'
   const needsFile = listed === undefined || !Object.hasOwn(project.runbook.procedures, listed)
   const findings = deduplicateFindings([
     ...(needsFile ? [proposeFileEntry(context, says, chosen.parts[0]?.line)] : []),
@@ -101,6 +101,8 @@ function guessBySection({ title, parts }: ReturnType<typeof findSection>): strin
 /** Guesses which procedure a text replaces. A restore without `init` needs a running cluster. */
 function guessProcedure(title: string, text: string): string | undefined {
   const name = guessReplacedProcedure(title)
+  // A page such as "Restore a policy" must not replace the restore of the cluster.
+  if (hasRole(name, 'restore') && !/snap|backup|restor|raft|init/i.test(text)) return undefined
   const isInPlace = /snapshot[ -](restore|force)/.test(text) && !/\binit/i.test(text)
   return hasRole(name, 'restore') && isInPlace ? getProcedureByRole('restore-in-place') : name
 }

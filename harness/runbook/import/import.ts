@@ -193,7 +193,7 @@ export function refuseToRun(findings: readonly ImportFinding[], context: ImportC
   const yaml = formatProposedEntries([...fileEntry, ...stopping])
   const advice = [
     ...(isOwn && name === undefined
-      ? ['NAME is the procedure that this file replaces. Run it by that name.']
+      ? ['NAME is a name of your choice. Run the procedure by that name.']
       : []),
     `Add this to ${runbook.project}. Commented-out entries need a value from you.`,
     ...yaml.filter((line) => !/^ *# Line /.test(line)),
@@ -232,7 +232,8 @@ export function findCandidateSections(
 export function requireSection({ source, name }: ImportContext): void {
   if (readProgram(source)) return
   const { path, heading } = source
-  const rivals = heading === undefined ? findCandidateSections(path, name) : []
+  const rivals =
+    heading === undefined ? findCandidateSections(path, name ?? basename(path, '.md')) : []
   if (rivals.length === 0) return
   const file = basename(path)
   throw new WrongInput(

@@ -3,7 +3,6 @@ import { basename } from 'node:path'
 import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { listSandboxAddresses } from '../../cluster/regions.ts'
 import { readBash, type ShellCommand, unwrapCommand, type Variable } from '../bash.ts'
-import { listProcedureNames } from '../built-in.ts'
 import { readProcedureTexts, resolveScriptPath } from '../files.ts'
 import { adviseProgram } from '../gaps.ts'
 import { ENVIRONMENT } from '../lint.ts'
@@ -11,6 +10,7 @@ import type { Procedure, Step } from '../procedure.ts'
 import { hasNeed, hasRole } from '../procedure-table.ts'
 import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
+import { SNAPSHOT_CHECKS } from '../user-runbook.ts'
 import {
   buildProcedureKeys,
   type ImportContext,
@@ -82,9 +82,8 @@ export function findNeeds(
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
     .flatMap((call) => checkProgram(call, text, folder, context))
-  // Check secret and host names only for a procedure that replaces a built-in one. Any other
-  // procedure may run on a real snapshot, where the sandbox's names do not apply.
-  const inSandbox = listProcedureNames().includes(context.name ?? '') ? calls : []
+  // A file without a name may run on a real snapshot too, where the sandbox's names do not apply.
+  const inSandbox = context.name === undefined || context.name === SNAPSHOT_CHECKS ? [] : calls
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
   const ofNames = inSandbox.flatMap((call, i) => [
     ...checkSecret(call, calls.slice(0, i), context),

@@ -39,7 +39,7 @@ export const describeMeasurement = ({ measured, detail }: Judgement): string =>
 
 /** Returns a text such as `kill vault-1, vault-2`. */
 export const formatFaultName = ({ kind, nodes }: Pick<FaultOnTimeline, 'kind' | 'nodes'>): string =>
-  `${kind} ${nodes.join(', ')}`
+  `${kind} ${nodes.join(', ')}`.trimEnd()
 
 /** Why a run does not pass: a code for programs, and a sentence for the user. */
 export type Objection = { readonly reason: Reason; readonly because: string }

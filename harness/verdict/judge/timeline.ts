@@ -145,7 +145,7 @@ export function listInjectedFaults(events: readonly Event[]): readonly FaultOnTi
  * even if that was faster.
  */
 function isLeftToServiceManager(
-  { fault, kind, nodes, issued, isFinal, endsWithRestart }: Omit<EventOf<'fault'>, 'type' | 'at'>,
+  { fault, exit, nodes, issued, isFinal, endsWithRestart }: Omit<EventOf<'fault'>, 'type' | 'at'>,
   events: readonly Event[],
 ): boolean {
   if (isFinal || !endsWithRestart) return false
@@ -161,7 +161,7 @@ function isLeftToServiceManager(
     const ofNode = decisions.filter((each) => each.node === node)
     const before = ofNode.findLast(({ at }) => at <= (firstStep?.from ?? endedAt))
     // After a crash, assume an automatic restart even if the service manager has not logged it yet.
-    const wasRestarting = before ? before.decision === 'restarts' : kind === 'crash'
+    const wasRestarting = before ? before.decision === 'restarts' : exit === 'crashed'
     return wasRestarting && ofNode.at(-1)?.decision === 'restarts'
   })
 }

@@ -122,10 +122,13 @@ const EVENTS: EventRules<CommonEvent> = {
   k6: { version: 'name', thresholds: names('id') },
   restart: names('node'),
   'service-manager': names('node', 'decision'),
-  fault: names('kind', 'nodes'),
+  fault: names('kind', 'affects', 'nodes', 'exit'),
   witnessed: { saw: 'sentence' },
   'not-witnessed': { saw: 'sentence' },
   healed: { left: 'sentence' },
+  probe: { error: () => NOT_RECORDED },
+  'probe-timeout': {},
+  'not-restored': { items: () => [] },
   step: {
     ...names('procedure', 'origin', 'outcome', 'asked', 'by'),
     // Hide the titles of the user's steps: they are derived from text that may contain secrets.
@@ -210,7 +213,7 @@ export const PLAN_RULES = {
     ...names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
     periods: names('kind'),
     ...names('metric', 'expression'),
-    threshold: names('filter'),
+    threshold: names('filter', 'metric'),
   },
   setup: names('part', 'value'),
   run: {

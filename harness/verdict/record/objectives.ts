@@ -39,6 +39,8 @@ const Threshold = z.strictObject({
   isExclusive: z.boolean(),
   /** The tags of the requests that count, such as `name:login`. */
   filter: z.string().optional(),
+  /** The metric whose samples count in place of the requests, such as `checks`. */
+  metric: z.string().optional(),
 })
 
 /**
@@ -93,7 +95,7 @@ export const Objective = z.discriminatedUnion('kind', [
     isMean: z.boolean().optional(),
     threshold: Threshold.optional(),
   }),
-  /** Share of k6's requests that failed. */
+  /** Share of k6's requests, or of its checks, that failed. */
   kind('errors', { atMost: z.number().min(0).max(1), threshold: Threshold.optional() }),
   /** A threshold that k6 judges over the whole run. */
   kind('threshold', { metric: z.string(), expression: z.string() }),

@@ -54,7 +54,9 @@ export type Span = z.infer<typeof Span>
 export const InjectedFault = z.strictObject({
   fault: z.number(),
   kind: z.string(),
-  /** The affected nodes or other hosts. */
+  /** What the fault can harm; see `EFFECTS` in `drill/faults/fault.ts`. No judge reads `kind`. */
+  affects: list(z.string()),
+  /** The affected nodes or other hosts. A function has none, because they are unknown. */
   nodes: list(z.string()),
   issued: Ms,
   effective: Ms,
@@ -62,6 +64,8 @@ export const InjectedFault = z.strictObject({
   isFinal: z.boolean(),
   /** The fault cannot lose an acknowledged write. */
   keepsWrites: z.boolean().optional(),
+  /** The servers got no time to step down. A service manager restarts only a server that `crashed`. */
+  exit: z.enum(['killed', 'crashed']).optional(),
   /** Restarting the affected servers ends the fault. */
   endsWithRestart: z.boolean().optional(),
   /**
@@ -85,8 +89,6 @@ export const PerformedStep = z.strictObject({
   lacksDuration: z.literal(true).optional(),
   /** A manual step that is declared to follow the recovery. */
   isAfterRecovery: z.literal(true).optional(),
-  /** The procedure is the second part of a repair, such as `after-restore`. */
-  continuesRepair: z.literal(true).optional(),
   /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
   /** Who performed the manual step. Unset if it was skipped. */
@@ -199,6 +201,8 @@ const ThresholdResult = z.strictObject({
   id: z.string(),
   isMet: z.boolean(),
   value: z.number().optional(),
+  /** The metric is a Trend of times. */
+  isTime: z.literal(true).optional(),
 })
 export type ThresholdResult = z.infer<typeof ThresholdResult>
 
@@ -239,6 +243,12 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('not-witnessed', { fault: z.number(), saw: z.string() }),
   /** The harness began to heal a fault at `from`. `left` describes what it could not undo. */
   event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
+  /** One call of an incident's probe, which began at `from`. It has passed unless it has an `error`. */
+  event('probe', { step: z.int(), from: Ms, error: z.string().optional() }),
+  /** The probe has not passed for the hold time, although the run has waited for it since `from`. */
+  event('probe-timeout', { step: z.int(), from: Ms }),
+  /** A function has removed these items as its fault, and they are still missing at the end. */
+  event('not-restored', { items: list(z.string()) }),
   event('step', {
     ...PerformedStep.shape,
     /** The line of the procedure's file on which the step begins. */
@@ -285,7 +295,7 @@ export const CommonEvent = z.discriminatedUnion('type', [
     valueId: z.int(),
     createdMs: z.number().optional(),
   }),
-  /** A fault is about to delete this folder of `secret/`, with these versions. */
+  /** A fault is about to delete this folder, with these versions. Paths include the mount. */
   event('deletion', { fault: z.number(), folder: z.string(), versions: list(SecretVersion) }),
   /** A client has read the folder that a fault deleted. `secrets` is unset if a request failed. */
   event('folder-read', {
@@ -394,7 +404,7 @@ export const Operation = z.strictObject({
   end: Ms.optional(),
   /**
    * Whether the request was applied (`ok`), failed its check-and-set (`conflict`), was certainly
-   * not applied (`refused`), or may have been applied (`unknown`). See `drill/traffic/outcome.ts`.
+   * not applied (`refused`), or may have been applied (`unknown`). See `runner/outcome.ts`.
    */
   outcome: z.enum(['ok', 'conflict', 'refused', 'unknown']),
   status: z.number().optional(),
@@ -429,6 +439,8 @@ const LoadSample = z.strictObject({
   /** The request's tag `operation`, or else `read`, `write` or `list`. */
   operation: z.string(),
   ok: z.boolean(),
+  /** Why the request has failed: an HTTP status, `timeout`, or `error` with the code of k6. */
+  failure: z.string().optional(),
   /** The tag filters of the script's thresholds that select this request. */
   filters: list(z.string()).optional(),
 })
@@ -437,8 +449,20 @@ export type LoadSample = z.infer<typeof LoadSample>
 /** Iterations that k6 could not start in time: all its users were still waiting for responses. */
 const LoadDropped = z.strictObject({ at: Ms, dropped: z.number() })
 
+/**
+ * A check (1 if it has passed) or a value of a Trend, if a threshold judges that metric. It belongs
+ * to the time from the virtual user's last request, at `at`, until k6 has recorded it.
+ */
+const LoadMetric = z.strictObject({
+  at: Ms,
+  to: Ms,
+  metric: z.string(),
+  value: z.number(),
+  filters: list(z.string()).optional(),
+})
+
 /** One line of `load.jsonl.gz`. */
-export const LoadLine = z.union([LoadSample, LoadDropped])
+export const LoadLine = z.union([LoadSample, LoadDropped, LoadMetric])
 export type LoadLine = z.infer<typeof LoadLine>
 
 export const hashPlan = (folder: string): string =>

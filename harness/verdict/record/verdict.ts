@@ -237,6 +237,8 @@ const Timeline = z.strictObject({
   remarks: list(z.strictObject({ at: Ms, text: z.string() })).optional(),
   /** The times in which a folder lacked its deleted secrets. Set only if a fault deleted some. */
   deletions: list(Downtime.extend({ fault: z.number(), path: z.string() })).optional(),
+  /** When the probe of each incident ran, and when it failed. Set only if an incident has a probe. */
+  probes: list(Span.extend({ step: z.int(), downtimes: list(Downtime) })).optional(),
   /** Set only if the scenario has applications. */
   instances: list(InstanceOnTimeline).optional(),
   /** The share of requests for each of two regions: `us-east-1 40 %, us-west-2 60 %`. */

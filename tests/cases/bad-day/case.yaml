@@ -10,7 +10,14 @@ runs:
 
   - name: availability
     title: the second kill costs the quorum, which the plan cannot foresee
-    edits: [[&scenario scenarios/bad-day.scenario.ts, "kill('standby')", "kill('standby,second')"]]
+    edits:
+      [
+        [
+          &scenario scenarios/bad-day.scenario.ts,
+          "kill('standby')",
+          "[kill('standby'), kill('second')]",
+        ],
+      ]
     command: *command
     result: failed
     only: true

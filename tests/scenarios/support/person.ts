@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
 import { NotYet } from 'vault-drill'
 import { PATH } from '../../../harness/cluster/shell.ts'
-import type { Session } from '../../../harness/drill/session.ts'
+import type { Session } from '../../../harness/drill/session/session.ts'
 import { HOME } from '../../../harness/lib/files.ts'
 import { maskSecrets } from '../../../harness/lib/secret.ts'
 import { findDifference } from '../../../harness/runbook/expected.ts'

@@ -41,6 +41,8 @@ export type ProcedureRun = {
   readonly isRepair: boolean
   /** Whether a node is isolated by a fault that no procedure can repair, such as a partition. */
   readonly mayBeUnreachable: (node: string) => boolean
+  /** The names of the requests that probes send while the procedure runs. */
+  readonly probeRequests?: ReadonlySet<string> | undefined
   /** Aborts when the procedure has ended, for whatever reason. */
   readonly ended: AbortSignal
   /** Runs the procedure once more, unattended and unchecked. @throws {StepFailed} */

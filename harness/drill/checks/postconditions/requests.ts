@@ -1,8 +1,7 @@
 import { type LoggedRequest, readAwsRequests } from '../../../cluster/aws/aws.ts'
-import type { Cluster } from '../../../cluster/cluster.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../../verdict/record/event-log.ts'
-import type { Condition } from './condition.ts'
+import type { Condition, ProcedureRun } from './condition.ts'
 import * as decide from './requests.decide.ts'
 
 /**
@@ -12,17 +11,19 @@ import * as decide from './requests.decide.ts'
 export const noWriteRefused = (rules: decide.RefusalRules): Condition => ({
   id: 'no-write-refused',
   title: 'each refused write succeeded later',
-  prepare({ cluster, events }) {
+  prepare({ cluster, events, probeRequests }) {
     const begun = events.clock.now()
     return async () => {
       const negated = listUserSteps(events, begun).flatMap((step) => step.negated ?? [])
-      const requests = await readUserRequests({ cluster, events, ...rules }, begun)
+      const requests = await readUserRequests({ cluster, events, probeRequests, ...rules }, begun)
       return decide.noWriteRefused(requests, rules, negated)
     }
   },
 })
 
-type Source = { cluster: Cluster; events: EventLog; hasOtherClients: boolean }
+type Source = Pick<ProcedureRun, 'cluster' | 'events' | 'probeRequests'> & {
+  hasOtherClients: boolean
+}
 
 /**
  * Returns the requests that the user's procedures have sent, the oldest first. They come from Vault's
@@ -30,7 +31,7 @@ type Source = { cluster: Cluster; events: EventLog; hasOtherClients: boolean }
  * @param sinceMs on the clock of the run
  */
 export async function readUserRequests(
-  { cluster, events, hasOtherClients }: Source,
+  { cluster, events, hasOtherClients, probeRequests }: Source,
   sinceMs: number,
 ): Promise<readonly LoggedRequest[]> {
   const steps = listUserSteps(events, sinceMs)
@@ -42,7 +43,7 @@ export async function readUserRequests(
   ])
   const isInStep = (at: number) => steps.some(({ from, to }) => from <= at && at <= to + SLACK_MS)
   return [...decide.parseAuditLog(audit, { hasOtherClients }), ...ofAws]
-    .filter(({ atMs }) => isInStep(atMs - offsetMs))
+    .filter(({ atMs, name }) => isInStep(atMs - offsetMs) && !probeRequests?.has(name))
     .toSorted((a, b) => a.atMs - b.atMs)
 }
 

@@ -3,7 +3,7 @@ import type { Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { ignoreStatus, listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
-import { DRILL_FOLDERS, fingerprintSecrets, PROBES } from '../../stored-secrets.ts'
+import { DRILL_FOLDERS, fingerprintSecrets, locateSecret, PROBES } from '../stored-secrets.ts'
 import { type Condition, prepareCondition, takeSample } from './condition.ts'
 import * as decide from './secrets.decide.ts'
 import { eventually, observe } from './service.ts'
@@ -15,7 +15,11 @@ export const SECRETS_RECOVERED: Condition = {
   async prepare(context) {
     const { cluster, values } = context
     const path = values.under ?? ''
-    const read = () => fingerprintSecrets(cluster, path, DRILL_FOLDERS)
+    const read = async () => {
+      const located = await locateSecret(cluster, `${values.mount ?? 'secret'}/${path}`)
+      if (located === undefined) return new Map<string, string>()
+      return fingerprintSecrets(cluster, located.rest, DRILL_FOLDERS, located.mount)
+    }
     const sample = await takeSample(context, read)
     // An RPO permits a rollback of the whole cluster, but this procedure must not make one.
     const vault = cluster.vault('balancer')

@@ -1,3 +1,4 @@
+import { getProcedureOrigin } from '../../../runbook/find-procedure.ts'
 import { type ConditionName, PROCEDURES } from '../../../runbook/procedure-table.ts'
 import type { UserRunbook } from '../../../runbook/user-runbook.ts'
 import * as backups from './backups.ts'
@@ -47,7 +48,7 @@ const CONDITIONS: Readonly<Record<ConditionName, Condition>> = {
 }
 
 /**
- * Returns the conditions of a procedure. A file that is run by its path has none.
+ * Returns the conditions of a procedure. Only a built-in name has conditions for its job.
  * @param hasOtherClients whether the user's applications may send requests meanwhile
  */
 export function listConditions(
@@ -57,7 +58,7 @@ export function listConditions(
 ): readonly Condition[] {
   const ofJob = PROCEDURES.get(procedure)?.postcondition.map((name) => CONDITIONS[name]) ?? []
   // The built-in procedures check each response themselves.
-  if (!runbook?.procedures[procedure]) return ofJob
+  if (getProcedureOrigin(procedure, runbook) === 'built-in') return ofJob
   // A refusal comes first, because it is the likely cause if the job is not done either.
-  return [noWriteRefused({ declared: runbook.mayBeRefused, hasOtherClients }), ...ofJob]
+  return [noWriteRefused({ declared: runbook?.mayBeRefused ?? [], hasOtherClients }), ...ofJob]
 }

@@ -18,15 +18,17 @@ import {
 import { listMounts } from '../../../cluster/vault/mounts.ts'
 import { getErrorMessage, isBug } from '../../../lib/until.ts'
 import { type Change, Part } from '../../../verdict/record/changes.ts'
-import { walkUserSecrets } from '../../stored-secrets.ts'
+import { walkUserSecrets } from '../stored-secrets.ts'
 import type { Items } from './inventory.decide.ts'
 import * as decide from './inventory.decide.ts'
-import { findLastingWrites } from './writes.decide.ts'
+import { findLastingWrites, listWrittenSecrets } from './writes.decide.ts'
 
 /** The cluster's inventory: the `items` of each readable part, and the error of each other part. */
 export type Reading = {
   readonly items: Readonly<Partial<Record<Part, Items>>>
   readonly unread: Readonly<Partial<Record<Part, string>>>
+  /** A hash of each KV secret. `items` has only those of `server.secrets`. */
+  readonly values?: Items | undefined
   /** A hash of each role, user, quota and configuration of a mount, by its path, if they were asked for. */
   readonly settings?: Readonly<Record<string, string | undefined>> | undefined
 }
@@ -93,7 +95,9 @@ export async function readInventory(cluster: Cluster, withSettings = false): Pro
     : undefined
   const region = await serving.catch(() => cluster)
   if (region !== cluster) region.close()
-  return { items, unread, settings }
+  const { secrets: values } = items
+  if (values) items.secrets = keepSeededValues(values, cluster)
+  return { items, unread, values, settings }
 }
 
 const QUOTAS = 'sys/quotas/rate-limit'
@@ -125,7 +129,7 @@ async function hashSetting(api: VaultApi, path: string): Promise<string | undefi
 }
 
 /**
- * Finds the lasting changes among the requests of procedures.
+ * Finds the lasting changes among the requests of procedures, and each secret that they have written.
  * @param earlier the readings from before those procedures
  */
 export function readLastingWrites(
@@ -135,12 +139,14 @@ export function readLastingWrites(
 ): Promise<readonly Change[]> {
   return inServingRegion(cluster, async (serving) => {
     const api = await connectToLeader(serving)
-    return findLastingWrites(requests, {
-      kvMounts: (await listMounts(api)).filter(({ isKv }) => isKv).map(({ name }) => name),
+    const kvMounts = (await listMounts(api)).filter(({ isKv }) => isKv)
+    const settings = await findLastingWrites(requests, {
+      kvMounts: kvMounts.map(({ name }) => name),
       entries: earlier.flatMap(({ items }) => Object.keys(items.entries ?? {})),
       read: (path) => hashSetting(api, encodePath(path)),
       listEarlier: (path) => earlier.flatMap(({ settings }) => settings?.[path] ?? []),
     })
+    return [...settings, ...listWrittenSecrets(requests, kvMounts)]
   })
 }
 
@@ -169,12 +175,16 @@ async function readPolicies(api: VaultApi): Promise<Items> {
   return policies
 }
 
-/** Only the values of `server.secrets` are compared, because applications may write the others. */
-async function readSecrets(api: VaultApi, { data }: Cluster): Promise<Items> {
-  const seeded = data.options.secrets?.paths
+async function readSecrets(api: VaultApi): Promise<Items> {
   const secrets = await Array.fromAsync(walkUserSecrets(api))
+  return Object.fromEntries(secrets.map(([path, value]) => [path, decide.secret(value)]))
+}
+
+/** Applications may write other secrets, so only a logged write of a procedure counts for them. */
+function keepSeededValues(values: Items, { data }: Cluster): Items {
+  const seeded = data.options.secrets?.paths
   return Object.fromEntries(
-    secrets.map(([path, value]) => [path, seeded?.includes(path) ? decide.secret(value) : {}]),
+    Object.entries(values).map(([path, value]) => [path, seeded?.includes(path) ? value : {}]),
   )
 }
 

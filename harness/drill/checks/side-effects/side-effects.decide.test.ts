@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { judgeChecks } from '../../../verdict/judge/checks.ts'
-import { covers, Part } from '../../../verdict/record/changes.ts'
+import { type Change, covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import { ProcedureChecks } from '../procedure-checks.ts'
 import { checkSideEffects, type InventoryDiff } from './changes.decide.ts'
+import { listUnrestored } from './damage.decide.ts'
 import type { Reading } from './inventory.ts'
 import { findChanges, SideEffects } from './side-effects.decide.ts'
 
@@ -92,13 +93,13 @@ const withBackup = inventoryOf({ backups: { a: v1 } })
 const denied = inventoryOf({}, { policies: '403' })
 
 /** @param readings in their order. The clock shows how many were taken, and all must be taken. */
-function start(readings: readonly Reading[], { plan = {} } = {}) {
+function start(readings: readonly Reading[], { plan = {}, writes = [] as readonly Change[] } = {}) {
   let taken = 0
   const all: Event[] = []
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
   const events = { all, add, clock: { now: () => taken } }
   const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
-  const effects = new SideEffects({ plan, events, read, readWrites: async () => [] })
+  const effects = new SideEffects({ plan, events, read, readWrites: async () => writes })
   const cluster = { isPlatformError: () => false }
   const checks = new ProcedureChecks({ cluster, events, signal }, effects)
   const run = (procedure: string, how = {}, steps = async () => {}) =>
@@ -291,3 +292,69 @@ test.each([true, false])(
     expect(recorded()).toMatchObject([{ kind: 'side-effects' }, { kind: 'postcondition' }])
   },
 )
+
+const withSecret = (value?: typeof v1): Reading => ({
+  ...inventoryOf({ secrets: value ? { a: {} } : {} }),
+  values: value ? { a: value } : {},
+})
+const WRITES_SECRET = [{ verb: 'changes', part: 'secrets', name: 'a' }] as const
+const worstOf = (checks: readonly EventBody[]) =>
+  judgeChecks(checks.map((each) => ({ at: 0, ...each })))[0]?.result
+
+test.each([
+  ["replaces another writer's value", [v1, v2], 'missed'],
+  ['keeps the value', [v1, v1], 'met'],
+  ['creates the secret, and then updates it', [undefined, v1, v1, v2], 'met'],
+  ['creates the secret, and then undoes its rotation', [undefined, v1, v2, v1], 'missed'],
+])('a write that %s', async (_, values, result) => {
+  const { run, recorded } = start(values.map(withSecret), { writes: WRITES_SECRET })
+  for (let i = 0; i < values.length; i += 2) await run('own')
+  expect(worstOf(recorded())).toBe(result)
+})
+
+const writesSetting = (name: string) => [{ verb: 'changes', part: 'settings', name }] as const
+const withMount = inventoryOf({ 'auth-methods': { 'app/': v1 } })
+
+test.each([
+  ['leaves its damage', [withPolicy, empty, empty], [], 'met'],
+  ['removes what the function had left', [withPolicy, withPolicy, empty], [], 'missed'],
+  ['may have removed something', [withPolicy, denied, empty], [], 'inconclusive'],
+  ['rewrites the damaged secret', [v1, v2, v1].map(withSecret), WRITES_SECRET, 'met'],
+  ['rewrites another secret', [v1, v1, v2].map(withSecret), WRITES_SECRET, 'missed'],
+  ['writes the same setting', [empty, empty, empty], writesSetting('quota'), 'met'],
+  [
+    'writes a setting that the function has only read',
+    [empty, empty, empty],
+    writesSetting('config'),
+    'missed',
+  ],
+  [
+    'configures the lost mount',
+    [withMount, empty, withMount],
+    writesSetting('auth/app/config'),
+    'met',
+  ],
+  [
+    'configures another mount',
+    [withMount, empty, withMount],
+    writesSetting('auth/apps/config'),
+    'missed',
+  ],
+])('after a function, a repair that %s', async (_, readings, writes, result) => {
+  const { effects, run, recorded } = start(readings, { writes })
+  await effects.sample()
+  await effects.attributeToFault(['write quota', 'read config'])
+  await run('own', REPAIR)
+  await effects.conclude(signal, true)
+  expect(worstOf(recorded())).toBe(result)
+})
+
+test.each([
+  [empty, ['the policy a']],
+  [withPolicy, []],
+  [denied, []],
+])('only an item that is known to be missing is named as not restored (%#)', (reading, wanted) => {
+  expect(listUnrestored([{ verb: 'removes', part: 'policies', name: 'a' }], reading)).toEqual(
+    wanted,
+  )
+})

@@ -7,6 +7,7 @@ import { type Change, type ChangeRule, covers, type Part } from '../../../verdic
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import type { Plan } from '../../record/plan.ts'
 import { checkSideEffects } from './changes.decide.ts'
+import { type Damage, findChangedSettings, isDamaged, listUnrestored } from './damage.decide.ts'
 import type { Items } from './inventory.decide.ts'
 import { IN_SNAPSHOT, READ_PARTS, type Reading } from './inventory.ts'
 
@@ -30,6 +31,7 @@ const NEW_DATA: readonly ChangeRule[] = ['adds secrets', 'adds entries']
 /**
  * Compares inventories to find what procedures change besides their job. The baseline of a repair is
  * from before its fault, so that nothing is read during the recovery. Changes by faults are ignored.
+ * Only a fault that is a function needs a further reading, which shows its changes.
  * After a restore, an item may also have its state from the snapshot.
  */
 export class SideEffects {
@@ -40,6 +42,12 @@ export class SideEffects {
   readonly #windows = new Map<Part, Window>()
   #writes: Window | undefined
   readonly #excluded = [...NEW_DATA]
+  /** What the functions of the incidents since the last complete comparison have changed. */
+  #damages: readonly Damage[] = []
+  /** What the functions of all incidents have removed. */
+  readonly #removed: Change[] = []
+  /** The secrets that a procedure has created, such as a heartbeat, with the value that it left. */
+  readonly #created = new Map<string, unknown>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -48,6 +56,7 @@ export class SideEffects {
 
   /** Reads a new baseline, except for parts that are unreadable or still await their comparison. */
   async sample(): Promise<void> {
+    if (this.#windows.size === 0 && this.#writes === undefined) this.#damages = []
     const { items } = await this.#read()
     for (const part of READ_PARTS) {
       if (items[part] && !this.#windows.has(part)) this.#baseline[part] = items[part]
@@ -57,6 +66,26 @@ export class SideEffects {
   /** Leaves out what a fault or its healing changes, for the rest of the run. */
   exclude(changes: readonly ChangeRule[] = []): void {
     this.#excluded.push(...changes)
+  }
+
+  /**
+   * Attributes all changes since the last sample to a fault that is a function.
+   * @param requests the names of the requests that the function has sent
+   */
+  async attributeToFault(requests: Iterable<string>): Promise<void> {
+    const before = this.#readings.at(-1)
+    const after = await this.#read()
+    const changes = [...findChangedSettings(before?.settings, after.settings)]
+    const unread: Part[] = []
+    for (const part of READ_PARTS) {
+      const [was, is] = [before, after].map((each) =>
+        part === 'secrets' ? each?.values : each?.items[part],
+      )
+      if (was && is) changes.push(...findChanges(part, [was], is))
+      else unread.push(part)
+    }
+    this.#damages = [...this.#damages, { changes, requests: [...requests], unread }]
+    this.#removed.push(...changes.filter(({ verb }) => verb === 'removes'))
   }
 
   /** Attributes all changes from now until the next comparison to this procedure. */
@@ -91,10 +120,12 @@ export class SideEffects {
    * @param isServed if `false`, the cluster is broken, so failed reads are not retried
    */
   async conclude(signal: AbortSignal, isServed: boolean): Promise<void> {
-    if (this.#windows.size === 0 && this.#writes === undefined) return
+    if (this.#windows.size === 0 && this.#writes === undefined && this.#removed.length === 0) return
     const inventory = await this.#readWithin(isServed ? READABLE_WITHIN_MS : 0, signal)
     await this.#compareWrites(true)
     this.#record([...this.#windows.keys()], inventory)
+    const items = listUnrestored(this.#removed, inventory)
+    if (items.length > 0) this.#events.add({ type: 'not-restored', items })
   }
 
   /** Records the lasting writes. If they cannot be read, only the last attempt records that. */
@@ -104,9 +135,10 @@ export class SideEffects {
     const procedures = [...this.#writes.procedures]
     try {
       const earlier = this.#readings.filter(({ at }) => at <= from)
-      const changes = (await this.#parts.readWrites(from, earlier)).map((change) => {
-        return { ...change, meant: this.#classifyIntent(change, procedures) }
-      })
+      const changes = (await this.#parts.readWrites(from, earlier))
+        .filter((change) => !this.#isOfFault(change))
+        .filter(({ part, name }) => part !== 'secrets' || this.#isOverwritten(name, from))
+        .map((change) => ({ ...change, meant: this.#classifyIntent(change, procedures) }))
       if (changes.length > 0)
         this.#events.add(checkSideEffects({ procedures, changes, unread: [] }))
     } catch (error) {
@@ -116,6 +148,31 @@ export class SideEffects {
       this.#events.add(checkSideEffects({ procedures, changes: [], unread }))
     }
     this.#writes = undefined
+  }
+
+  /** Whether procedures that have written a secret since `from` have replaced another writer's value. */
+  #isOverwritten(name: string, from: number): boolean {
+    const { values, unread } = this.#readings.at(-1) as Reading
+    if (values === undefined) throw new Error(unread.secrets)
+    const earlier = this.#readings.filter((each) => each.at <= from && each.values)
+    const [was, is] = [earlier.at(-1)?.values?.[name], values[name]]
+    if (was === undefined || isDeepStrictEqual(was, this.#created.get(name))) {
+      this.#created.set(name, is)
+      return false
+    }
+    // The inventory itself reports a removal, and a new value of `server.secrets`.
+    if (is === undefined || isDeepStrictEqual(earlier.at(-1)?.items.secrets?.[name], was))
+      return false
+    const hasRestored = ofType(this.#events.all, 'restore').some(({ at }) => at >= from)
+    const accepted = hasRestored ? earlier.map((each) => each.values?.[name]) : [was]
+    return !accepted.some((value) => isDeepStrictEqual(value, is))
+  }
+
+  #isOfFault(change: Change): boolean {
+    return (
+      this.#excluded.some((rule) => covers(rule, change)) ||
+      this.#damages.some((damage) => isDamaged(damage, change))
+    )
   }
 
   async #read(): Promise<Reading> {
@@ -148,9 +205,21 @@ export class SideEffects {
           : 'the state before the procedure could not be read'
         return why === undefined ? [] : { part, why }
       })
-      const changes = group
-        .flatMap((part) => this.#listChanges(part, inventory))
-        .map((change) => ({ ...change, meant: this.#classifyIntent(change, procedures) }))
+      const { changes = [], unclear = [] } = Object.groupBy(
+        group
+          .flatMap((part) => this.#listChanges(part, inventory))
+          .map((change) => ({ ...change, meant: this.#classifyIntent(change, procedures) })),
+        ({ part, meant }) =>
+          meant === 'no' && this.#damages.some((each) => each.unread.includes(part))
+            ? 'unclear'
+            : 'changes',
+      )
+      for (const { part, name } of unclear.slice(0, 1)) {
+        unread.push({
+          part,
+          why: `${name} has changed, but it could not be read between the fault and the repair`,
+        })
+      }
       this.#events.add(checkSideEffects({ procedures, changes, unread }))
     }
     for (const part of parts) {
@@ -163,9 +232,10 @@ export class SideEffects {
     const [before, after] = [this.#baseline[part], items[part]]
     if (before === undefined || after === undefined) return []
     const isScheduled = ofType(this.#events.all, 'cron-jobs').length > 0
-    const ofOthers = isScheduled ? [...this.#excluded, 'adds backups'] : this.#excluded
     return findChanges(part, [before, ...this.#findSnapshotStates(part)], after)
-      .filter((change) => !ofOthers.some((rule) => covers(rule, change)))
+      .filter(
+        (change) => !this.#isOfFault(change) && !(isScheduled && covers('adds backups', change)),
+      )
       .map((change) => (part === 'kms-keys' ? this.#withAlias(change) : change))
   }
 

@@ -52,9 +52,7 @@ export async function findLastingWrites(
   { kvMounts, entries, read, listEarlier }: Server,
 ): Promise<readonly Change[]> {
   const writes = requests.filter(({ isWrite, error }) => isWrite && !error)
-  // A restore undoes what was written to Vault before it.
-  const restore = writes.findLastIndex(({ name }) => name === 'write sys/storage/raft/snapshot')
-  const toVault = writes.filter(({ server }, i) => server === 'Vault' && i > restore)
+  const toVault = listWritesToVault(requests)
   const changes: Change[] = []
   for (const [path, all] of Map.groupBy(toVault, ({ name }) => name.replace(/^\w+ /, ''))) {
     const isSecret = kvMounts.some((mount) => path.startsWith(mount) && path !== `${mount}config`)
@@ -76,6 +74,30 @@ export async function findLastingWrites(
     changes.push({ verb: 'changes', part: 'settings', name })
   }
   return [...changes, ...findRootTokens(toVault)]
+}
+
+/** Lists the successful writes since the last restore, which undoes all earlier writes. */
+function listWritesToVault(requests: readonly LoggedRequest[]): readonly LoggedRequest[] {
+  const writes = requests.filter(
+    ({ server, isWrite, error }) => server === 'Vault' && isWrite && !error,
+  )
+  return writes.slice(
+    writes.findLastIndex(({ name }) => name === 'write sys/storage/raft/snapshot') + 1,
+  )
+}
+
+/** Returns a change for each KV secret that was written, whatever its value was before. */
+export function listWrittenSecrets(
+  requests: readonly LoggedRequest[],
+  kvMounts: readonly { readonly name: string; readonly hasVersions: boolean }[],
+): readonly Change[] {
+  const names = listWritesToVault(requests).flatMap((request) =>
+    kvMounts.flatMap(({ name, hasVersions }) => {
+      const prefix = `write ${name}${hasVersions ? 'data/' : ''}`
+      return request.name.startsWith(prefix) ? name + request.name.slice(prefix.length) : []
+    }),
+  )
+  return [...new Set(names)].map((name) => ({ verb: 'changes', part: 'secrets', name }))
 }
 
 /** Finds the new root tokens that never expire, and that were not revoked. */

@@ -1,0 +1,71 @@
+import { getBucket, listStored } from '../../cluster/backup-store.ts'
+import { mayBeSnapshot } from '../../cluster/backups.ts'
+import { hours } from '../../lib/time.ts'
+import type { ChangeRule } from '../../verdict/record/changes.ts'
+import type { ProcedureRun } from '../checks/postconditions/condition.ts'
+import { readUserRequests } from '../checks/postconditions/requests.ts'
+import type { Plan } from '../record/plan.ts'
+import { backdateFiles, type OnAged } from './backup-history.ts'
+import { type AgedBackup, checkRetention, describeJob } from './backup-job.decide.ts'
+
+/** Observes the runs of the user's own backup job in one scenario. */
+export class BackupJob {
+  readonly #backups: Plan['backups']
+  readonly #excuse: (changes: readonly ChangeRule[]) => void
+  /** When the first and the last run began, in Unix milliseconds. */
+  #firstMs = 0
+  #lastMs = 0
+
+  /** @param excuse gets the changes that the job makes to its own files, which are no side effects */
+  constructor(backups: Plan['backups'], excuse: (changes: readonly ChangeRule[]) => void) {
+    this.#backups = backups
+    this.#excuse = excuse
+  }
+
+  /**
+   * Calls `work`, which runs the job against a history, and judges what the job has deleted.
+   * @param work reports the snapshots of that history to its argument
+   */
+  async runFirst({ cluster, events }: ProcedureRun, work: (onAged: OnAged) => Promise<void>) {
+    const history: AgedBackup[] = []
+    this.#firstMs = cluster.now()
+    await work((backups) => history.push(...backups))
+    const remaining = (await listStored(cluster)).map(({ path }) => path)
+    const isInS3 = history.some(({ path }) => !path.startsWith('/'))
+    const check = checkRetention(history, remaining, this.#backups?.retentionMs, isInS3)
+    if (check) events.add(check)
+  }
+
+  /**
+   * Calls `work`, which runs the job again. The history has not aged since the first run, so a job
+   * that keeps a number of backups would seem to delete too early. Its deletions are not judged again.
+   */
+  async runAgain({ cluster }: ProcedureRun, work: () => Promise<void>): Promise<void> {
+    const firstSeconds = Math.floor(this.#firstMs / 1000)
+    const own = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= firstSeconds)
+    await work()
+    const after = new Map((await listStored(cluster)).map((file) => [file.path, file.atSeconds]))
+    const toRule = (path: string): ChangeRule =>
+      `${after.has(path) ? 'changes' : 'removes'} backups ${getBucket(cluster)}/${path}`
+    const touched = own.filter(({ path, atSeconds }) => after.get(path) !== atSeconds)
+    this.#excuse(touched.map(({ path }) => toRule(path)))
+  }
+
+  /** Moves the newest backup back by one interval, as if the job were due again. */
+  async letIntervalPass(run: ProcedureRun): Promise<void> {
+    const { everyMs = hours(24) } = this.#backups ?? {}
+    await backdateFiles(run, this.#lastMs, { copiesMs: [everyMs], everyMs })
+  }
+
+  /** Runs the job once, and records its token and the place of its snapshot. */
+  async observe({ cluster, events }: ProcedureRun, take: () => Promise<void>): Promise<void> {
+    const [begun, begunMs] = [events.clock.now(), cluster.now()]
+    this.#lastMs = begunMs
+    await take()
+    const requests = await readUserRequests({ cluster, events, hasOtherClients: false }, begun)
+    const stored = (await listStored(cluster))
+      .filter((file) => mayBeSnapshot(file) && file.atSeconds >= Math.floor(begunMs / 1000))
+      .map(({ name }) => name)
+    events.add(describeJob({ requests, begunMs, stored, nodes: cluster.nodes }))
+  }
+}

@@ -1,0 +1,30 @@
+/** A fault that is a function of the scenario. The probe of its incident is its witness. */
+
+import type { Fault, FaultKind, PlannedFault } from './fault.ts'
+
+type Actions = Pick<FaultKind, 'inject' | 'witness' | 'heal' | 'seenWithinMs'>
+
+/** Describes the fault for the plan. Only {@link bindFunctionFault} makes it injectable. */
+export const describeFunctionFault = (title: string): Fault => ({
+  selector: '',
+  settings: {},
+  kind: {
+    name: title,
+    description: 'a function of the scenario',
+    affects: ['unknown'],
+    selectors: [''],
+    inject: () => Promise.reject(new Error(`only its own incident can inject "${title}"`)),
+    witness: () => [],
+    // The incident itself waits for its probe after a healing.
+    remains: () => [],
+  },
+})
+
+/** Gives the fault the functions of a running incident. */
+export function bindFunctionFault({ kind }: Fault, id: number, actions: Actions): PlannedFault {
+  return { id, kind: { ...kind, ...actions }, on: [], settings: {}, found: {} }
+}
+
+/** Whether a kind of fault, a recorded fault or a planned step is or has a function. */
+export const isFunctionFault = ({ affects }: { readonly affects: readonly string[] }): boolean =>
+  affects.includes('unknown')

@@ -1,0 +1,231 @@
+import { describe, expect, test } from 'vitest'
+import {
+  error,
+  fault,
+  healed,
+  probe as health,
+  period,
+  smallRun,
+  step,
+  traffic,
+  witnessed,
+} from '../../../tests/records/small-run.ts'
+import { readKeptRun } from '../../../tests/support/kept-run.ts'
+import { failover, noOutage, rto } from '../../project/objective-factories.ts'
+import { listHeadlinePhrases } from '../../verdict/caveats.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
+import type { Event, Operation } from '../../verdict/record/record.ts'
+import { judgeDrill } from './judge.ts'
+
+type Spans = readonly (readonly [from: number, to: number])[]
+
+/** Judges one objective of an incident that begins at 10 s. The hold time is 3 s. */
+function judge(
+  objective: unknown,
+  events: readonly Event[],
+  outages: Spans = [],
+  more: readonly Operation[] = [],
+) {
+  const { plan, history } = traffic(...outages)
+  const steps = [{ title: '', affects: [], procedures: [] }]
+  const { objectives, caveats } = judgeDrill(
+    smallRun({
+      plan: { ...plan, steps, holdMs: 3000, objectives: [objective as Objective] },
+      events: [period(10_000, 'fault'), ...events],
+      history: [...history, ...more],
+    }),
+  )
+  return { ...objectives[0], phrases: listHeadlinePhrases(caveats) }
+}
+
+/** A probe runs every 250 ms until 50 s, and fails in these intervals. */
+const probe = (...failures: Spans): Event[] =>
+  Array.from({ length: 200 }, (_, i) => 250 * i).map((from) => {
+    const fails = failures.some(([begin, end]) => begin <= from && from < end)
+    return { type: 'probe', step: 1, from, at: from + 10, ...(fails && { error: '403' }) }
+  })
+
+const FUNCTION = fault(10_000, { kind: 'no policy', affects: ['unknown'], nodes: [] })
+const SEEN = [FUNCTION, witnessed(10_000)]
+const KILL = fault(10_000)
+const REPAIR = period(12_000, 'repair')
+
+describe('with a probe', () => {
+  test.each<[string, Spans, Spans, string, number]>([
+    ['ends with the probe', [[10_000, 29_750]], [], 'met', 19_760],
+    ['is missed although clients saw nothing', [[10_000, 30_500]], [], 'missed', 20_510],
+    [
+      'includes a relapse',
+      [
+        [10_000, 12_000],
+        [35_000, 35_250],
+      ],
+      [],
+      'missed',
+      25_260,
+    ],
+    ['begins at the fault, even if the probe fails later', [[20_000, 25_000]], [], 'met', 15_010],
+    [
+      'ends with the clients if they recover later',
+      [[10_000, 12_000]],
+      [[10_000, 15_000]],
+      'met',
+      5010,
+    ],
+  ])('the RTO %s', (_, failures, outages, result, value) => {
+    expect(judge(rto('20s'), [...SEEN, ...probe(...failures)], outages)).toMatchObject({
+      result,
+      value,
+    })
+  })
+
+  test.each<[string, Event[], string]>([
+    ['never fails after a function', [FUNCTION, ...probe()], 'inconclusive'],
+    ['never fails after a built-in fault', [KILL, ...probe()], 'met'],
+    [
+      'never fails after a fault that clients cannot see',
+      [{ ...KILL, affects: ['metrics'] }, ...probe()],
+      'inconclusive',
+    ],
+    ['passes for the hold time', [...SEEN, ...probe([10_000, 46_500])], 'met'],
+    ['passes for less', [...SEEN, ...probe([10_000, 48_000])], 'inconclusive'],
+    [
+      'times out',
+      [
+        ...SEEN,
+        ...probe([10_000, 60_000]),
+        { type: 'probe-timeout', step: 1, from: 0, at: 50_000 },
+      ],
+      'missed',
+    ],
+    [
+      'fails when its procedure stops',
+      [...SEEN, ...probe([10_000, 60_000]), error(50_000, 'cluster', 'step-failed')],
+      'missed',
+    ],
+    [
+      'fails when the run is stopped',
+      [...SEEN, ...probe([10_000, 60_000]), error(50_000, 'stopped', 'other')],
+      'inconclusive',
+    ],
+  ])('the RTO if the probe %s', (_, events, result) => {
+    expect(judge(rto('1h'), events).result).toBe(result)
+  })
+
+  test('failover() and noOutage() judge only the clients', () => {
+    const events = [KILL, ...probe([10_000, 40_000])]
+    expect([failover('5s'), noOutage()].map((each) => judge(each, events).result)).toEqual([
+      'met',
+      'met',
+    ])
+  })
+
+  test.each([
+    [11_000, ['the probe passed before the repair']],
+    [13_000, []],
+  ])('the caveat of a probe that passes at %i ms', (at, phrases) => {
+    expect(judge(rto('1h'), [...SEEN, REPAIR, ...probe([10_000, at])]).phrases).toEqual(phrases)
+  })
+})
+
+describe.each(['clients', 'probe'])('a fault is healed at 20 s, and then the %s', (who) => {
+  const END = period(15_000, 'hold')
+  const ENDED = 'vault-drill ended "kill a" after 10 s'
+  const ran = step(12_000, 13_000)
+
+  test.each<[string, Event[], number, string, string[]]>([
+    ['recover without a repair', [], 22_000, 'met', [ENDED]],
+    ['recover after an idle procedure', [REPAIR, ran, END], 22_000, 'missed', [ENDED]],
+    ['recover after idle code', [REPAIR, END], 22_000, 'missed', [ENDED]],
+    [
+      'recover after a caught failure',
+      [REPAIR, { ...ran, outcome: 'failed' }, END],
+      22_000,
+      'missed',
+      ['start-nodes stopped at its step 1', ENDED],
+    ],
+    [
+      "recover through the scenario's own code",
+      [REPAIR, ran],
+      22_000,
+      'met',
+      ['the scenario ended "kill a" after 10 s'],
+    ],
+    ['have recovered already', [REPAIR, ran, END], 19_500, 'met', []],
+  ])('%s', (_, events, at, result, phrases) => {
+    const down = [10_000, at] as const
+    const all = [KILL, healed(10_000, 20_000), ...events, ...(who === 'probe' ? probe(down) : [])]
+    expect(judge(rto('1h'), all, who === 'probe' ? [] : [down])).toMatchObject({ result, phrases })
+  })
+})
+
+test.each([
+  ['counts', {}, 'missed'],
+  ['does not count after the recovery', { isAfterRecovery: true }, 'met'],
+] as const)('a manual step after a repair in code %s', (_, mark, result) => {
+  const manual = step(20_000, 20_000, { outcome: 'manual', manualMs: 600_000, ...mark })
+  expect(judge(rto('5min'), [KILL, REPAIR, manual], [[10_000, 14_000]]).result).toBe(result)
+})
+
+test.each<[string, Event[], Operation[], string]>([
+  ['the leader', [KILL], [], 'met'],
+  ['a standby', [{ ...KILL, nodes: ['b'] }], [], 'inconclusive'],
+  [
+    "a standby and the leader's KMS",
+    [
+      { ...KILL, nodes: ['b'] },
+      { ...KILL, affects: ['seal'] },
+    ],
+    [],
+    'inconclusive',
+  ],
+  ['a policy', SEEN, [], 'inconclusive'],
+  ['the leader by a function', SEEN, [health('b', 12_000, 'leader')], 'met'],
+  [
+    'the leader, with a procedure during the outage',
+    [KILL, step(11_000, 14_000)],
+    [],
+    'inconclusive',
+  ],
+  ['the leader, with a procedure after the outage', [KILL, step(13_000, 14_000)], [], 'met'],
+])('a failover after the loss of %s', (_, events, healths, result) => {
+  expect(judge(failover('5s'), events, [[10_000, 12_000]], healths).result).toBe(result)
+})
+
+test.each<[Spans, string]>([
+  [[], 'inconclusive'],
+  [[[12_000, 13_000]], 'met'],
+])('the RTO of a procedure without a fault, and with the outages %j, is %s', (outages, result) => {
+  expect(judge(rto('5s'), [step(11_000, 30_000)], outages).result).toBe(result)
+})
+
+test.each([
+  ['leader-crash', ['nodes'], 'met'],
+  ['leader-crash', ['unknown'], 'inconclusive'],
+  ['full-restore', ['unknown'], 'met'],
+])('the RPO of %s with a fault that affects %j is %s', (name, affects, result) => {
+  const run = readKeptRun(name)
+  const events = run.events.map((each) => (each.type === 'fault' ? { ...each, affects } : each))
+  const objectives = [{ id: 'rpo', kind: 'rpo', withinMs: 3_600_000, backupEveryMs: 1000 }] as const
+  expect(
+    judgeDrill({ ...run, events, plan: { ...run.plan, objectives } }).objectives[0]?.result,
+  ).toBe(result)
+})
+
+test.each(['quorum-loss-disks-lost', 'service-manager-restart', 'deleted-tenant'])(
+  'the results of %s do not depend on the name of its fault',
+  (name) => {
+    const run = readKeptRun(name)
+    const events = run.events.map((each) =>
+      each.type === 'fault' ? { ...each, kind: 'other' } : each,
+    )
+    const [usual, renamed] = [run, { ...run, events }].map((each) =>
+      judgeDrill(each).objectives.map(({ kind, result, isInformational }) => [
+        kind,
+        result,
+        isInformational,
+      ]),
+    )
+    expect(renamed).toEqual(usual)
+  },
+)

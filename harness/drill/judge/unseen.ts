@@ -1,0 +1,66 @@
+/** An objective that could not see the fault is not met. Each function returns why, or `undefined`. */
+
+import { formatFaultName } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { FaultOnTimeline, Timeline } from '../../verdict/record/verdict.ts'
+import { SEEN_EFFECTS } from '../faults/effects.ts'
+import { isFunctionFault } from '../faults/function.ts'
+import type { Facts } from './facts.ts'
+import { findPeriod, isInside } from './periods.ts'
+
+const quote = (faults: readonly FaultOnTimeline[]): string =>
+  faults.map((fault) => `"${formatFaultName(fault)}"`).join(' and ')
+
+/** Returns the node that was last seen to lead before an instant. */
+export const findLeader = ({ leaders }: Timeline, at: number): string | undefined =>
+  leaders.findLast(({ from }) => from <= at)?.node
+
+/** A failover needs a fault that has hit the leader, or after which another node took over. */
+export function whyFailoverIsUnseen({ timeline, events }: Facts): string | undefined {
+  const { faults, leaders } = timeline
+  const hasHitLeader = ({ issued, nodes, affects }: FaultOnTimeline) => {
+    const leader = findLeader(timeline, issued) ?? ofType(events, 'cluster')[0]?.leader ?? ''
+    const canEndTerm = SEEN_EFFECTS.failover.some((effect) => affects.includes(effect))
+    const period = findPeriod(timeline, issued)
+    const isReplaced = leaders.some(
+      ({ node, from }) => node !== leader && from > issued && findPeriod(timeline, from) === period,
+    )
+    return (canEndTerm && nodes.includes(leader)) || isReplaced
+  }
+  if (faults.length === 0 || faults.some(hasHitLeader)) return undefined
+  return `${quote(faults)} did not hit the leader, so there was no failover to measure; select 'leader', or use noOutage()`
+}
+
+/** An RTO needs a fault that has taken effect, or else the outage or the restore of a procedure. */
+export function whyRtoIsUnseen(facts: Facts): string | undefined {
+  const { faults, outages } = facts.timeline
+  const unseen = faults.filter((fault) => isFunctionFault(fault) && fault.witness === undefined)
+  if (unseen.length > 0)
+    return `the probe did not fail after ${quote(unseen)}, so it cannot time the recovery`
+  const hasOutage = outages.some(({ isHole, to }) => !isHole && to > facts.scope.from)
+  const isSeen = ({ affects }: FaultOnTimeline) =>
+    SEEN_EFFECTS.rto.some((effect) => affects.includes(effect))
+  const hasProbeFailed = facts.probes.some(({ recovery }) => recovery !== undefined)
+  if (faults.some(isSeen) || hasProbeFailed || hasOutage || hasDataLoss(facts)) return undefined
+  if (faults.length > 0) {
+    return `neither the clients nor a probe noticed ${quote(faults)}; let the probe use what this fault breaks, or use noOutage()`
+  }
+  return 'there was no fault and no outage, so there was no recovery to measure; use noOutage()'
+}
+
+/** The clients' writes show what a function has cost only if the repair has restored the whole cluster. */
+export function whyRpoIsUnseen(facts: Facts): string | undefined {
+  const { timeline, dataLosses } = facts
+  const stepOf = (at: number) => findPeriod(timeline, at)?.step
+  const unseen = timeline.faults
+    .filter(isFunctionFault)
+    .filter(({ issued }) => dataLosses.every(({ from }) => stepOf(from) !== stepOf(issued)))
+  if (unseen.length > 0) {
+    return `the drill's own writes cannot show which data ${quote(unseen)} has lost, because no snapshot was restored; remove rpo() from this incident, or use secretsDeleted()`
+  }
+  if (timeline.faults.length > 0 || hasDataLoss(facts)) return undefined
+  return 'there was no fault and no restore, so there was no data loss to measure; use noLostWrites()'
+}
+
+const hasDataLoss = ({ dataLosses, scope }: Facts): boolean =>
+  dataLosses.some(({ from }) => isInside(scope, from))

@@ -1,0 +1,74 @@
+import { formatMs, seconds } from '../../lib/time.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { Plan } from '../record/plan.ts'
+import type { Incident } from '../scenario/steps.ts'
+import type { Prober } from '../traffic/prober.ts'
+import { Unsteady } from '../traffic/start-clients.ts'
+import { ScenarioMistake } from './session.decide.ts'
+
+/** An earlier step may need this long to take effect, as a new KV mount does. */
+const STEADY_WITHIN_MS = seconds(10)
+
+type Run = { readonly plan: Plan; readonly events: EventLog }
+
+/** The probe has not passed after the repair, so later steps would begin in a broken cluster. */
+export class ProbeFailed extends Error {}
+
+/** The waits of one incident for its probe. */
+export class IncidentProbe {
+  readonly prober: Prober
+  readonly #incident: Incident
+  readonly #step: number
+  readonly #run: Run
+
+  constructor(prober: Prober, incident: Incident, step: number, run: Run) {
+    this.prober = prober
+    this.#incident = incident
+    this.#step = step
+    this.#run = run
+  }
+
+  get isFailing(): boolean {
+    return this.prober.passingSince === undefined
+  }
+
+  /** @throws {ScenarioMistake} if the probe never passes; {Unsteady} if it passes only at times */
+  async waitUntilSteady(): Promise<void> {
+    const { prober } = this
+    if (await prober.waitUntilPassing(0, this.#run.plan.steadyMs, STEADY_WITHIN_MS)) return
+    const why = `the probe must pass before the fault, but it fails: ${prober.findFailure()}`
+    throw prober.hasEverPassed ? new Unsteady(why) : new ScenarioMistake(this.#incident, why)
+  }
+
+  /** @throws {Unsteady} if the probe has just failed */
+  requireSteady(): void {
+    const { plan, events } = this.#run
+    const since = this.prober.passingSince ?? Number.POSITIVE_INFINITY
+    if (events.clock.now() - since >= plan.steadyMs) return
+    throw new Unsteady(
+      `the fault was not injected, because the probe had just failed: ${this.prober.findFailure()}`,
+    )
+  }
+
+  /** Returns whether the probe passes in time, and then for the hold time from `since` on. */
+  waitForRecovery(since: number): Promise<boolean> {
+    return this.prober.waitUntilPassing(
+      since,
+      this.#run.plan.holdMs,
+      this.#incident.recoversWithinMs,
+    )
+  }
+
+  /** Waits like {@link waitForRecovery}. @throws {ProbeFailed} */
+  async requireRecovery(since: number): Promise<void> {
+    const { events } = this.#run
+    const from = events.clock.now()
+    if (await this.waitForRecovery(since)) return
+    events.add({ type: 'probe-timeout', step: this.#step, from })
+    const { title, repair, recoversWithinMs } = this.#incident
+    const when = repair.length > 0 ? `after the repair of "${title}"` : `after "${title}"`
+    throw new ProbeFailed(
+      `the probe still fails ${formatMs(recoversWithinMs)} ${when}: ${this.prober.findFailure()}`,
+    )
+  }
+}

@@ -1,0 +1,105 @@
+import { expect, test } from 'vitest'
+import type { Fault, PlannedFault } from '../faults/fault.ts'
+import { isolated } from '../faults/network.ts'
+import { crash, hostDestroyed, kill } from '../faults/processes.ts'
+import * as rules from './incident.decide.ts'
+
+const plan = ({ kind }: Fault): PlannedFault => ({
+  id: 1,
+  kind,
+  on: ['a'],
+  settings: {},
+  found: {},
+})
+const FAULTS = {
+  kill: plan(kill()),
+  crash: plan(crash()),
+  partition: plan(isolated()),
+  destroyed: plan(hostDestroyed()),
+}
+
+type Types = readonly rules.Transition['type'][]
+
+/** Injects a fault on the node `a`, and applies each transition to that fault. */
+function play(name: keyof typeof FAULTS, types: Types, sealed: readonly string[] = []) {
+  return (['injected', ...types] as const)
+    .map((type) => ({ type, faults: [FAULTS[name]], sealed }))
+    .reduce(rules.advance, rules.NO_INCIDENT)
+}
+
+const RAN = ['procedure-began', 'procedure-ran', 'repair-ended'] as const
+const FAILED = ['procedure-began', 'repair-ended'] as const
+const CODE = ['repair-ended'] as const
+
+test.each([
+  ['kill', RAN, true],
+  ['kill', [], false],
+  ['kill', FAILED, false],
+  ['kill', CODE, false],
+  ['kill', ['procedure-began', 'healed', 'procedure-ran'], false],
+  ['partition', RAN, false],
+  ['destroyed', RAN, true],
+  ['destroyed', [...RAN, 'repair-checked'], false],
+] as const)('%s, then %j: must the fault be gone? %s', (name, types, wanted) => {
+  expect(rules.listFaultsToCheck(play(name, types)).length > 0).toBe(wanted)
+})
+
+test.each([
+  [RAN, 'check-repairs check-postconditions await-probe heal'],
+  [FAILED, 'check-repairs check-postconditions await-probe heal'],
+  [CODE, 'check-repairs check-postconditions await-probe heal'],
+  [['healed', ...CODE], 'check-repairs check-postconditions await-probe heal'],
+  [['healed'], 'check-repairs check-postconditions heal'],
+  [[], 'check-repairs check-postconditions heal'],
+] as const)('after %j, an incident ends with: %s', (types, wanted) => {
+  expect(rules.planEnding(play('kill', types)).join(' ')).toBe(wanted)
+})
+
+test.each([
+  ['kill', [], {}, [1, false, 1]],
+  ['kill', [], { isIncidentEnd: true }, [1, false, 1]],
+  ['kill', [], { only: 'crash' }, [0, false, 0]],
+  ['kill', [...RAN, 'repair-checked'], {}, [1, true, 0]],
+  ['kill', FAILED, {}, [1, false, 0]],
+  ['kill', FAILED, { isIncidentEnd: true }, [1, true, 0]],
+  ['kill', CODE, { isIncidentEnd: true }, [1, true, 0]],
+  ['destroyed', RAN, {}, [0, false, 0]],
+] as const)(
+  '%s, then %j: what heal(%j) heals, waits for and expects to be active',
+  (name, types, options, wanted) => {
+    const { faults, waitsForService, untreated } = rules.planHealing(play(name, types), options)
+    expect([faults.length, waitsForService, untreated.length]).toEqual(wanted)
+  },
+)
+
+test.each([
+  ['kill', ['healed'], ['a'], true],
+  ['kill', [], [], false],
+  ['kill', [...RAN, 'healed'], [], false],
+  ['kill', [...FAILED, 'healed'], [], false],
+  ['kill', ['healed', ...RAN], [], false],
+  ['kill', ['healed', 'unsealed'], [], false],
+  ['partition', [...RAN, 'healed'], [], true],
+  ['partition', [...RAN, 'healed'], ['a'], false],
+  ['crash', CODE, [], true],
+  ['crash', RAN, [], false],
+] as const)(
+  '%s, then %j, with %j sealed: may vault-drill unseal? %s',
+  (name, types, sealed, wanted) => {
+    const nodes = rules.listNodesToUnseal(
+      play(name, types, sealed),
+      (each) => each === FAULTS.crash,
+    )
+    expect(nodes.includes('a')).toBe(wanted)
+  },
+)
+
+test.each([
+  ['partition', RAN, 'a', true],
+  ['partition', RAN, 'b', false],
+  ['partition', ['healed'], 'a', false],
+  ['kill', [], 'a', true],
+  ['kill', FAILED, 'a', false],
+] as const)('%s, then %j: may %s be unreachable? %s', (name, types, node, wanted) => {
+  expect(rules.mayBeUnreachable(play(name, types), node)).toBe(wanted)
+})

@@ -1,0 +1,152 @@
+/**
+ * The state of an incident. Its rules keep vault-drill from doing the work of a repair: what a
+ * repair has achieved is observed before anything is healed or unsealed.
+ */
+
+import type { PlannedFault } from '../faults/fault.ts'
+import { isFunctionFault } from '../faults/function.ts'
+
+/** What was done about a fault. A procedure that has failed stays at `procedure-began`. */
+type Treatment = 'nothing' | 'code-ran' | 'procedure-began' | 'procedure-ran'
+
+type Faults = readonly PlannedFault[]
+
+export type IncidentState = {
+  /** The faults that are not healed yet. */
+  readonly active: readonly { readonly fault: PlannedFault; readonly treatment: Treatment }[]
+  /** The nodes whose faults were healed, and that no procedure had to bring back. */
+  readonly healedNodes: readonly string[]
+  /** The repair has reached its end, even if its own code has healed all faults. */
+  readonly hadRepair: boolean
+}
+
+export const NO_INCIDENT: IncidentState = { active: [], healedNodes: [], hadRepair: false }
+
+export type Transition =
+  | { readonly type: 'injected' | 'procedure-ran' | 'repair-checked'; readonly faults: Faults }
+  | { readonly type: 'procedure-began' | 'repair-ended' | 'unsealed' }
+  /** `sealed` has the nodes that were waiting for their key holders before the healing. */
+  | { readonly type: 'healed'; readonly faults: Faults; readonly sealed: readonly string[] }
+
+type Entry = IncidentState['active'][number]
+
+/** Returns the state after a transition. */
+export function advance(state: IncidentState, transition: Transition): IncidentState {
+  const { active, healedNodes } = state
+  const isNamed = ({ fault }: Entry) => 'faults' in transition && transition.faults.includes(fault)
+  const treat = (treatment: Treatment, applies: (entry: Entry) => boolean) =>
+    active.map((entry) => (applies(entry) ? { ...entry, treatment } : entry))
+  switch (transition.type) {
+    case 'injected': {
+      const added = transition.faults.map((fault): Entry => ({ fault, treatment: 'nothing' }))
+      return { ...state, active: [...active, ...added] }
+    }
+    case 'procedure-began':
+      // From now on, it is the procedure's job to unseal the nodes that were healed earlier.
+      return { ...state, active: treat('procedure-began', () => true), healedNodes: [] }
+    case 'procedure-ran':
+      return { ...state, active: treat('procedure-ran', isNamed) }
+    case 'repair-ended':
+      return {
+        ...state,
+        active: treat('code-ran', ({ treatment }) => treatment === 'nothing'),
+        hadRepair: true,
+      }
+    case 'repair-checked':
+      // Later procedures are not responsible for these faults, but a healing may still be due.
+      return { ...state, active: active.filter((each) => !isNamed(each) || isHealable(each)) }
+    case 'healed': {
+      const nodes = active
+        .filter(isNamed)
+        .flatMap((each) => listHealedNodes(each, transition.sealed))
+      return {
+        ...state,
+        active: active.filter((each) => !isNamed(each)),
+        healedNodes: [...healedNodes, ...nodes],
+      }
+    }
+    case 'unsealed':
+      return { ...state, healedNodes: [] }
+  }
+}
+
+/** A node that a procedure had to bring back, or has left sealed, stays the procedure's job. */
+function listHealedNodes(entry: Entry, sealed: readonly string[]): readonly string[] {
+  const { kind, on } = entry.fault
+  if (!hadProcedure(entry)) return on
+  return kind.isRepairable ? [] : on.filter((node) => !sealed.includes(node))
+}
+
+const hadProcedure = ({ treatment }: Entry): boolean =>
+  treatment === 'procedure-began' || treatment === 'procedure-ran'
+
+const isHealable = ({ fault }: Entry): boolean => fault.kind.heal !== undefined
+
+const toFaults = (entries: readonly Entry[]): Faults => entries.map(({ fault }) => fault)
+
+/** Lists the faults that are not healed yet. */
+export const listActiveFaults = ({ active }: IncidentState): Faults => toFaults(active)
+
+/** Lists the faults that a procedure must have removed. It only has to mitigate the other faults. */
+export const listFaultsToCheck = ({ active }: IncidentState): Faults =>
+  toFaults(
+    active.filter(
+      ({ fault, treatment }) => treatment === 'procedure-ran' && fault.kind.isRepairable,
+    ),
+  )
+
+export type EndingAction = 'await-probe' | 'check-repairs' | 'check-postconditions' | 'heal'
+
+/** Lists how an incident ends, in order. The healing is last, because it would pass each check. */
+export function planEnding({ active, hadRepair }: IncidentState): readonly EndingAction[] {
+  // Without a repair, the probe may need the healing.
+  const mustRecover = hadRepair || (active.length > 0 && !active.some(isHealable))
+  const checks = ['check-repairs', 'check-postconditions'] as const
+  return mustRecover ? [...checks, 'await-probe', 'heal'] : [...checks, 'heal']
+}
+
+/**
+ * Plans a healing.
+ * @param options `only` is the name of one kind of fault. `isIncidentEnd` is false for a healing
+ *   that the scenario asks for, and for the clean-up after an error.
+ * @returns `waitsForService`: the clients first get time to show what the repair alone has achieved.
+ *   `untreated`: the faults that must still be active, because nothing was done about them.
+ */
+export function planHealing(
+  { active }: IncidentState,
+  { only, isIncidentEnd = false }: { readonly only?: string; readonly isIncidentEnd?: boolean },
+) {
+  const entries = active
+    .filter(isHealable)
+    .filter(({ fault }) => only === undefined || fault.kind.name === only)
+  return {
+    faults: toFaults(entries),
+    waitsForService: entries.some(({ treatment }) =>
+      isIncidentEnd ? treatment !== 'nothing' : treatment === 'procedure-ran',
+    ),
+    untreated: toFaults(entries.filter(({ treatment }) => treatment === 'nothing')),
+  }
+}
+
+/**
+ * Lists the nodes that vault-drill may unseal in place of their key holders.
+ * @param endsByItself whether the platform or the service manager has taken care of a fault
+ */
+export function listNodesToUnseal(
+  { active, healedNodes }: IncidentState,
+  endsByItself: (fault: PlannedFault) => boolean,
+): readonly string[] {
+  const ofPlatform = active.filter((entry) => !hadProcedure(entry) && endsByItself(entry.fault))
+  return [...healedNodes, ...ofPlatform.flatMap(({ fault }) => fault.on)]
+}
+
+/**
+ * Whether a fault, such as a partition, may keep a running server from responding. Once a procedure
+ * repairs a fault, the fault no longer explains a hang.
+ */
+export const mayBeUnreachable = ({ active }: IncidentState, node: string): boolean =>
+  active.some((entry) => {
+    const { kind, on } = entry.fault
+    if (isFunctionFault(kind)) return !hadProcedure(entry)
+    return on.includes(node) && isHealable(entry) && !(kind.isRepairable && hadProcedure(entry))
+  })

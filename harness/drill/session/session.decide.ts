@@ -1,0 +1,95 @@
+import { Secret } from '../../lib/secret.ts'
+import { getErrorMessage, isBug } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { ExecTimeoutError, isDockerError } from '../../sandbox/engine/containers.ts'
+import { type CheckTitle, normalizeCheckTitle } from '../../verdict/record/record.ts'
+import type { Effect, Fault, PlannedFault } from '../faults/fault.ts'
+import type { Step, UsedProcedure } from '../scenario/steps.ts'
+
+/** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
+export function check(title: CheckTitle, expected: unknown, found: unknown) {
+  const outcome = toJson(expected, reveal) === toJson(found, reveal) ? 'met' : 'missed'
+  const texts = { expected: asText(expected), saw: asText(found) }
+  return { type: 'check', kind: 'fact', ...normalizeCheckTitle(title), ...texts, outcome } as const
+}
+
+/** Serializes a value, including the content of Sets, Maps and Secrets, which JSON omits. */
+const toJson = (value: unknown, show: (secret: Secret) => string = String): string | undefined =>
+  JSON.stringify(value, function (key, it) {
+    if (this[key] instanceof Secret) return show(this[key])
+    return it instanceof Set || it instanceof Map ? [...it].sort() : it
+  })
+
+const reveal = (secret: Secret): string => secret.reveal()
+
+const asText = (value: unknown): string =>
+  typeof value === 'string' ? value : (toJson(value) ?? 'nothing')
+
+/** Formats an error as the result of a check. Rethrows harness bugs and Docker errors. */
+export function describeFailure(error: unknown): string {
+  // A command that times out counts as a failed check, not as a Docker error.
+  if (error instanceof Undeclared) throw error
+  if (isBug(error) || (isDockerError(error) && !(error instanceof ExecTimeoutError))) throw error
+  return `failed: ${getErrorMessage(error)}`
+}
+
+/** The code of a scenario cannot run as written. That says nothing about the cluster. */
+export class ScenarioMistake extends Error {
+  constructor({ place, title }: Step, why: string) {
+    super(`${place ?? title}: ${why}`)
+  }
+}
+
+/** The code of a step has used a fault or a procedure that the plan does not know. */
+class Undeclared extends ScenarioMistake {
+  override readonly name = 'Undeclared'
+  constructor(step: Step, what: string) {
+    super(step, `the code uses ${what}; add it to the option "uses" of its step`)
+  }
+}
+
+/** @throws {Undeclared} for a kind of fault that the step does not list */
+export function requireDeclaredFaults(step: Step, faults: readonly Fault[]): void {
+  const unknown = faults.find(({ kind }) => step.faults.every((each) => each.kind !== kind))
+  if (unknown !== undefined) throw new Undeclared(step, `the fault "${unknown.kind.name}"`)
+}
+
+/** Returns a procedure as its step has declared it. @throws {Undeclared} */
+export function findDeclaredProcedure(step: Step, procedure: string): UsedProcedure {
+  const declared = step.procedures.find(({ written }) => written === procedure)
+  if (declared === undefined) throw new Undeclared(step, `runbook('${procedure}')`)
+  return declared
+}
+
+/** @throws {WrongInput} if equal faults have selected the same host, and so hit fewer than written */
+export function requireDistinctHosts(
+  faults: readonly Pick<PlannedFault, 'kind' | 'on' | 'settings'>[],
+): void {
+  const seen = new Set<string>()
+  for (const { kind, on, settings } of faults.filter((each) =>
+    each.kind.affects.includes('nodes'),
+  )) {
+    for (const host of on) {
+      // A server can be killed only once, in whatever way.
+      const key = JSON.stringify(kind.exit ? [host] : [kind.name, settings, host])
+      if (seen.has(key)) {
+        throw new WrongInput(
+          `"${kind.name}" selects ${host}, which another fault of this incident takes down; name other hosts, or write one fault with "standby,standby"`,
+        )
+      }
+      seen.add(key)
+    }
+  }
+}
+
+/** Whether faults destroy the disks of all nodes, or a region. Such a disaster spares no other host. */
+export function isDisaster(
+  faults: readonly Pick<PlannedFault, 'kind' | 'on'>[],
+  nodes: readonly string[],
+): boolean {
+  const hit = (...effects: readonly Effect[]) =>
+    faults.flatMap(({ kind, on }) =>
+      effects.every((each) => kind.affects.includes(each)) ? on : [],
+    )
+  return hit('region').length > 0 || nodes.every((node) => hit('nodes', 'disks').includes(node))
+}

@@ -1,0 +1,44 @@
+import assert from 'node:assert'
+import { expect, onTestFinished, test } from 'vitest'
+import { Clock } from '../../lib/time.ts'
+import { Prober } from './prober.ts'
+
+function start(probe: () => unknown): Prober {
+  const events = { clock: new Clock(), add: () => {} }
+  const redact = (text: string) => text.replace('hunter2', '…')
+  const prober = new Prober({
+    probe,
+    step: 1,
+    events,
+    redact,
+    signal: new AbortController().signal,
+  })
+  onTestFinished(() => prober.stop())
+  return prober
+}
+
+test.each([
+  ['returns nothing', () => {}, undefined],
+  ['returns false', async () => false, 'it returned false'],
+  [
+    'returns a failed response',
+    () => new Response('', { status: 503 }),
+    'it returned the status 503',
+  ],
+  ['rejects with a secret', () => Promise.reject(new Error('no\nhunter2')), 'no …'],
+  ['compares two secrets', () => assert.equal('old', 'new'), 'an assertion has failed'],
+  ['never returns', () => new Promise(() => {}), 'it did not return within 2 s'],
+])('the error of a probe that %s', async (_, probe, wanted) => {
+  const prober = start(probe)
+  await prober.stop()
+  expect(prober.findFailure()).toBe(wanted)
+})
+
+test('a probe that fails at every second call has not recovered', async () => {
+  let calls = 0
+  expect(await start(() => calls++ % 2 === 0).waitUntilPassing(0, 200, 600)).toBe(false)
+})
+
+test('the hold time may end after the time limit', async () => {
+  expect(await start(() => {}).waitUntilPassing(0, 600, 0)).toBe(true)
+})

@@ -1,0 +1,122 @@
+import { formatMs } from '../../lib/time.ts'
+import { getErrorMessage, NotYet, pause, TimedOut } from '../../lib/until.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+
+const EVERY_MS = 250
+/** Twice the timeout of the clients, because a probe often logs in before it reads. */
+const TIMEOUT_MS = 2000
+
+type Options = {
+  /** The user's function. Its signal aborts at the timeout. */
+  readonly probe: (signal: AbortSignal) => unknown
+  readonly step: number
+  readonly events: Pick<EventLog, 'add' | 'clock'>
+  readonly redact: (text: string) => string
+  readonly signal: AbortSignal
+}
+
+type Call = { readonly from: number; readonly error: string | undefined }
+
+/**
+ * Calls the probe of an incident until it is stopped, one call at a time. It only records;
+ * `judge/probes.ts` decides. Times are milliseconds on the run's clock.
+ */
+export class Prober {
+  readonly #options: Options
+  readonly #calls: Call[] = []
+  readonly #running: Promise<void>
+  #isStopped = false
+
+  constructor(options: Options) {
+    this.#options = options
+    this.#running = this.#run()
+    this.#running.catch(() => {}) // thrown by `stop`
+  }
+
+  /** When the current series of passed calls began, or `undefined` if the last call has failed. */
+  get passingSince(): number | undefined {
+    return this.#calls[this.#calls.findLastIndex(hasFailed) + 1]?.from
+  }
+
+  get hasEverPassed(): boolean {
+    return !this.#calls.every(hasFailed)
+  }
+
+  /** Returns the error of the last failed call that began at `since` or later. */
+  findFailure(since = 0): string | undefined {
+    return this.#calls.findLast((call) => hasFailed(call) && call.from >= since)?.error
+  }
+
+  /** Returns the evidence for a fault. @throws {NotYet} if no call since then has failed */
+  witness(since: number): string {
+    const error = this.findFailure(since)
+    if (error === undefined) throw new NotYet('the probe still passes')
+    return `the probe fails: ${error}`
+  }
+
+  /**
+   * Waits until all calls have passed for `holdMs`, counted from `since` at the earliest.
+   * @returns false if the probe still fails after `withinMs`
+   */
+  async waitUntilPassing(since: number, holdMs: number, withinMs: number): Promise<boolean> {
+    const { events, signal } = this.#options
+    const deadline = events.clock.now() + withinMs
+    while (!this.#isStopped) {
+      const { passingSince } = this
+      const lastCall = this.#calls.at(-1)?.from ?? 0
+      if (passingSince !== undefined && lastCall - Math.max(since, passingSince) >= holdMs)
+        return true
+      if (lastCall > deadline && (passingSince ?? lastCall) > deadline) return false
+      await Promise.race([pause(50, signal), this.#running])
+      signal.throwIfAborted()
+    }
+    return false
+  }
+
+  /** Waits for the call in flight. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await this.#running
+  }
+
+  async #run(): Promise<void> {
+    const { events, step, signal } = this.#options
+    while (!this.#isStopped && !signal.aborted) {
+      const call = { from: events.clock.now(), error: await this.#callOnce() }
+      // An abort fails the probe's requests, which says nothing about the cluster.
+      if (signal.aborted) return
+      this.#calls.push(call)
+      events.add({ type: 'probe', step, ...call })
+      await pause(Math.max(1, call.from + EVERY_MS - events.clock.now()))
+    }
+  }
+
+  async #callOnce(): Promise<string | undefined> {
+    const { probe, redact } = this.#options
+    const timeout = new AbortController()
+    const late = Promise.withResolvers()
+    const timer = setTimeout(() => {
+      const error = new TimedOut(`it did not return within ${formatMs(TIMEOUT_MS)}`)
+      late.reject(error)
+      timeout.abort(error)
+    }, TIMEOUT_MS)
+    try {
+      const result = await Promise.race([probe(timeout.signal), late.promise])
+      // Unlike a Vault client, fetch() does not throw for a status such as 503.
+      if (result instanceof Response && !result.ok) return `it returned the status ${result.status}`
+      return [result].flat().includes(false) ? 'it returned false' : undefined
+    } catch (error) {
+      return redact(describeError(error)).replaceAll(/\s+/g, ' ').trim().slice(0, 300)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+const hasFailed = ({ error }: Call): boolean => error !== undefined
+
+/** The generated message of an assertion quotes its values, which are often secrets. */
+function describeError(error: unknown): string {
+  const isGenerated = (error as { generatedMessage?: boolean } | null)?.generatedMessage
+  return isGenerated ? 'an assertion has failed' : getErrorMessage(error)
+}

@@ -1,0 +1,26 @@
+import { markForeign } from '../lib/foreign-text.ts'
+import { RequestFailed } from '../lib/http.ts'
+import { getErrorMessage, isBug, TimedOut, WaitTimeoutError } from '../lib/until.ts'
+import { StepFailed } from '../runbook/operator.ts'
+import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
+import type { Blame, EventOf } from '../verdict/record/record.ts'
+
+/**
+ * Converts the error of a task into an event. The judge reads only `blame` and `kind`.
+ * @param blame who is at fault, unless the type of the error says otherwise
+ */
+export function buildErrorEvent(blame: Blame, error: unknown): Omit<EventOf<'error'>, 'at'> {
+  return {
+    type: 'error',
+    blame: isBug(error) || isDockerError(error) ? 'harness' : blame,
+    kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
+    // The runtime quotes the data that it could not handle, as in an error of JSON.parse.
+    message: isBug(error) ? markForeign(getErrorMessage(error)) : getErrorMessage(error),
+    ...(error instanceof WaitTimeoutError && { waitedMs: error.waitedMs }),
+  }
+}
+
+const isTimeout = (error: unknown): boolean =>
+  error instanceof TimedOut ||
+  error instanceof ExecTimeoutError ||
+  (error instanceof RequestFailed && error.isTimeout)

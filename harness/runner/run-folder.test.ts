@@ -1,0 +1,147 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { judgeRun } from '../../tests/support/judge-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
+import { DRILL } from '../drill/kind.ts'
+import type { RunRecord } from '../verdict/record/read-record.ts'
+import { RunFolder } from './run-folder.ts'
+
+const crash = readKeptRun('leader-crash-2')
+/** Until the fault was seen. */
+const half: RunRecord = { ...crash, events: crash.events.slice(0, 8) }
+const lost = readKeptRun('made-acknowledged-write-lost')
+/** The process died after the data was read back. */
+const lostAndDied: RunRecord = {
+  ...lost,
+  events: lost.events.filter((event) => event.type !== 'phase' || event.name !== 'end'),
+}
+const stopped: RunRecord = {
+  ...crash,
+  events: [
+    ...half.events,
+    { at: 9e9, type: 'error', blame: 'stopped', kind: 'other', message: 'stopped by you' },
+  ],
+}
+
+function newRun(plans = [crash.plan]): RunFolder {
+  const out = mkdtempSync(join(tmpdir(), 'run-folder-'))
+  onTestFinished(() => rmSync(out, { recursive: true }))
+  return RunFolder.create(DRILL, out, 'smoke', HEADER, plans)
+}
+
+/** Runs the first scenario. `isKilled`: before it has a verdict. */
+function attempt(run: RunFolder, record: RunRecord, isKilled = false): void {
+  const plan = run.plans[0] as RunRecord['plan']
+  writeRecord(run.begin(plan, HOST), record)
+  if (!isKilled) run.end(plan, judgeRun({ ...record, plan }))
+}
+
+/** The same folder, as a killed process leaves it. */
+function killed({ path }: RunFolder): string {
+  const copy = `${path}-copy`
+  cpSync(path, copy, { recursive: true })
+  return copy
+}
+
+describe('a run that is resumed', () => {
+  test.each<[what: string, done: (run: RunFolder) => void, state: string, next: string]>([
+    ['runs what had not begun', () => {}, 'open', 'leader-crash'],
+    ['runs what was stopped', (run) => attempt(run, stopped), 'open', 'leader-crash-again'],
+    ['runs what was killed', (run) => attempt(run, half, true), 'open', 'leader-crash-again'],
+    ['does not repeat what passed', (run) => attempt(run, crash), 'done', 'leader-crash-again'],
+    [
+      'does not repeat what failed',
+      (run) => attempt(run, readKeptRun('made-recovery-too-slow')),
+      'done',
+      'leader-crash-again',
+    ],
+    [
+      'does not repeat what had lost data before its process died',
+      (run) => attempt(run, lostAndDied),
+      'done',
+      'leader-crash-again',
+    ],
+    [
+      'runs alone what has missed a time on a busy host',
+      (run) => attempt(run, readKeptRun('vault-leader-crash-overloaded')),
+      'again-alone',
+      'leader-crash-again',
+    ],
+  ])('%s', async (_, act, state, next) => {
+    const run = newRun()
+    act(run)
+    const resumed = await RunFolder.resume(killed(run), KINDS)
+    const [plan] = resumed.plans
+    if (plan === undefined) throw new Error('it has no plan')
+    expect(resumed.getState(plan)).toBe(state)
+    expect(resumed.begin(plan, HOST)).toBe(join(resumed.path, next))
+  })
+})
+
+test('a record that was truncated anywhere stays, and the scenario runs again', async () => {
+  const run = newRun()
+  attempt(run, crash, true)
+  const events = readFileSync(join(run.path, 'leader-crash/events.jsonl'))
+  const end = events.indexOf('"end"') / events.length
+  for (let part = 0; part < end; part += 0.05) {
+    const left = killed(run)
+    writeFileSync(join(left, 'leader-crash/events.jsonl'), events.subarray(0, part * events.length))
+    const resumed = await RunFolder.resume(left, KINDS)
+    attempt(resumed, crash)
+    const { scenarios, exitCode } = resumed.close([])
+    expect(exitCode).toBe(0)
+    const all = scenarios.map(({ attempts }) => attempts?.map(({ result }) => result))
+    expect(all, `${part}`).toEqual([part === 0 ? undefined : ['error', 'passed']])
+    rmSync(left, { recursive: true })
+  }
+})
+
+test('a living run is not resumed, and a killed one is', async () => {
+  const { path } = newRun()
+  const left = `${path}-copy`
+  cpSync(path, left, { recursive: true })
+  const script = `
+    const { lockFile } = await import(${JSON.stringify(join(import.meta.dirname, '../lib/lock.ts'))})
+    console.log(lockFile(${JSON.stringify(join(left, 'lock'))}) !== undefined)
+    setInterval(() => {}, 1000)`
+  const living = spawn(process.execPath, ['--input-type=module', '--eval', script])
+  onTestFinished(() => void living.kill('SIGKILL'))
+  const [printed] = await once(living.stdout, 'data')
+  expect(String(printed)).toBe('true\n')
+  await expect(RunFolder.resume(left, KINDS)).rejects.toThrow('is still running')
+  living.kill('SIGKILL')
+  await once(living, 'close')
+  expect((await RunFolder.resume(left, KINDS)).plans).toHaveLength(1)
+})
+
+test('a run without one of its scenarios is not resumed', async () => {
+  const run = newRun([crash.plan, readKeptRun('standby-loss').plan])
+  const left = killed(run)
+  rmSync(join(left, 'standby-loss'), { recursive: true })
+  await expect(RunFolder.resume(left, KINDS)).rejects.toThrow('scenario 2 of 2 is missing')
+})
+
+test('two runs that start in the same second have two folders', () => {
+  const { path } = newRun()
+  const out = join(path, '..')
+  const both = [0, 1, 2].map(() => RunFolder.create(DRILL, out, 'smoke', HEADER, [crash.plan]).path)
+  expect(new Set([path, ...both]).size).toBe(4)
+})
+
+test('each scenario has a folder, on both products and repeated', () => {
+  const vault = { ...crash.plan, product: 'vault' } as const
+  const run = newRun([crash.plan, vault, crash.plan, vault])
+  const folders = run.plans.map((plan) => run.begin(plan, HOST).slice(run.path.length + 1))
+  expect(folders).toEqual([
+    'leader-crash-openbao',
+    'leader-crash-vault',
+    'leader-crash-openbao-2',
+    'leader-crash-vault-2',
+  ])
+})
