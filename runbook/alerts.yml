@@ -23,8 +23,11 @@ groups:
           runbook: start-nodes.md
 
       # A leader with a hung disk reports healthy. Only a write detects that.
+      # The rule takes the age of the last write at the scrape. time() would add up to one scrape interval.
       - alert: VaultWritesFail
-        expr: time() - vault_canary_success_timestamp > 15 or absent(vault_canary_success_timestamp)
+        expr: >
+          timestamp(vault_canary_success_timestamp) - vault_canary_success_timestamp > 15
+          or absent(vault_canary_success_timestamp)
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -69,6 +69,13 @@ tests:
       - { eval_time: 2m15s, expr: &canary 'group by (alertname) (ALERTS{alertname="VaultWritesFail",alertstate="firing"})' }
       - { eval_time: 2m30s, expr: *canary, exp_samples: [{ labels: '{alertname="VaultWritesFail"}', value: 1 }] }
 
+  - name: each scrape finds a write of 5 s ago, and the rules are evaluated 14 s after the scrape
+    interval: 1s
+    input_series:
+      - { series: vault_canary_success_timestamp, values: _ -4 _x14 11 _x14 26 _x14 41 _x14 56 _x14 71 }
+    promql_expr_test:
+      - { eval_time: 1m30s, expr: *canary }
+
   - name: p99 latency is high from the second minute on
     interval: 15s
     input_series:
