@@ -506,7 +506,8 @@ runs:
     command: run drain:your-values --product vault --on kubernetes
     result: failed
     fails-with:
-      - { objective: failover, reason: slow-recovery }
+      # The first eviction causes an ordinary failover. The second eviction ends the quorum.
+      - { objective: later-outage-of-failover, reason: slow-recovery }
 
   - name: logins-not-repaired
     edits:
