@@ -1,10 +1,15 @@
 import { parse } from 'yaml'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
 
+const parsedValues = new Map<string, { nameOverride?: string; fullnameOverride?: string }>()
+
 /** Returns the names of the Helm release. `fullName` begins the names of its pods and Services. */
 export function nameRelease(product: Product, { kubernetes }: ClusterOptions) {
   const { release = product, namespace = 'vault', values = '' } = kubernetes ?? {}
-  const { nameOverride, fullnameOverride } = parse(values) ?? {}
+  // An audit plans each scenario with the same values, and parsing them took a third of that time.
+  const parsed = parsedValues.get(values) ?? parse(values) ?? {}
+  parsedValues.set(values, parsed)
+  const { nameOverride, fullnameOverride } = parsed
   const name: string = nameOverride || product
   const usual = release.includes(name) ? release : `${release}-${name}`
   return { release, namespace, fullName: String(fullnameOverride || usual) }

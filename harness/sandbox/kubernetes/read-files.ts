@@ -7,7 +7,12 @@ import { seconds } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
-import { adaptValues, builtInValues, builtInValuesForLoad, isRepositoryUrl } from './values.ts'
+import {
+  adaptValues,
+  BUILT_IN_VALUES,
+  BUILT_IN_VALUES_FOR_LOAD,
+  isRepositoryUrl,
+} from './values.ts'
 
 /**
  * Reads the user's Helm values, which hold the configuration of the servers, and checks their chart.
@@ -33,7 +38,7 @@ export function readHelmFiles(
   }
   return {
     options: {
-      kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
+      kubernetes: { values: BUILT_IN_VALUES, ...adapted?.kubernetes, chart },
       ...(adapted && { nodes: adapted.nodes }),
       caveats: [
         QUICK_KUBERNETES,
@@ -51,9 +56,9 @@ export function readHelmFiles(
  * all pods on one small host, those processes decide the 99th percentile. A user's values are kept.
  */
 export function adaptToLoad({ kubernetes, caveats = [] }: ClusterOptions): ClusterOptions {
-  if (kubernetes?.values !== builtInValues()) return {}
+  if (kubernetes?.values !== BUILT_IN_VALUES) return {}
   return {
-    kubernetes: { ...kubernetes, values: builtInValuesForLoad() },
+    kubernetes: { ...kubernetes, values: BUILT_IN_VALUES_FOR_LOAD },
     caveats: [...caveats, HTTP_PROBE],
   }
 }

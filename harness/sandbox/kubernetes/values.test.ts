@@ -10,7 +10,7 @@ import {
   withConfig,
 } from '../../../tests/support/helm-values.ts'
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
-import { builtInValues, KEPT } from './values.ts'
+import { BUILT_IN_VALUES, KEPT } from './values.ts'
 
 const PRODUCTION = `
 global: { tlsDisable: false } # password: planted-secret
@@ -70,7 +70,7 @@ describe('the values of a chart', () => {
       leaves(parse(text)).filter(
         (leaf) => !replacements.some(({ setting }) => leaf.startsWith(`${setting}.`)),
       )
-    const expected = [...unlisted(PRODUCTION), ...unlisted(builtInValues())].filter(
+    const expected = [...unlisted(PRODUCTION), ...unlisted(BUILT_IN_VALUES)].filter(
       (leaf) => !/^server.ha.(raft.config|replicas.=5)/.test(leaf),
     )
     expect(new Set(unlisted(kubernetes.values))).toEqual(new Set(expected))

@@ -142,25 +142,25 @@ const FOREIGN = {
 /** Whether a chart comes from a repository, and not from a folder. */
 export const isRepositoryUrl = (chart = ''): boolean => /^https?:\/\//.test(chart)
 
-/** Returns the default Helm values, for a project without a values file. */
-export const builtInValues = (): string => String(sandboxValues())
-
-/** Returns the default Helm values with a readiness probe that starts no program. */
-export function builtInValuesForLoad(): string {
-  const values = sandboxValues()
-  setValue(values, 'server.readinessProbe.path', '/v1/sys/health?standbyok=true')
-  return String(values)
-}
-
-function sandboxValues(): Document {
-  const values = new Document({}, FOR_HELM)
-  for (const [path, value] of Object.entries(SANDBOX_VALUES)) setValue(values, path, value)
-  return values
-}
-
 /** Sets a value without YAML aliases, because their anchor could be in a part that is left out. */
 const setValue = (values: Document, path: string, value: unknown): void =>
   values.setIn(path.split('.'), values.createNode(value, { aliasDuplicateObjects: false }))
+
+function sandboxValues(more: Readonly<Record<string, unknown>> = {}): Document {
+  const values = new Document({}, FOR_HELM)
+  for (const [path, value] of Object.entries({ ...SANDBOX_VALUES, ...more })) {
+    setValue(values, path, value)
+  }
+  return values
+}
+
+/** The default Helm values, for a project without a values file. */
+export const BUILT_IN_VALUES = String(sandboxValues())
+
+/** The default Helm values with a readiness probe that starts no program. */
+export const BUILT_IN_VALUES_FOR_LOAD = String(
+  sandboxValues({ 'server.readinessProbe.path': '/v1/sys/health?standbyok=true' }),
+)
 
 /**
  * Adapts chart values to the sandbox's Kubernetes.

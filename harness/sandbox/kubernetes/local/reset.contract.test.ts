@@ -6,7 +6,7 @@ import { connectEngine } from '../../engine/engine.ts'
 import { removeRun } from '../../engine/sweep.ts'
 import { resolveImages } from '../../images/images.ts'
 import type { SandboxOptions } from '../../stack.ts'
-import { builtInValues } from '../values.ts'
+import { BUILT_IN_VALUES } from '../values.ts'
 import { takeInventory } from './inventory.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import { signalServer } from './processes.ts'
@@ -28,7 +28,7 @@ beforeAll(async () => {
     run,
     product: 'vault',
     version: images.vault.version,
-    cluster: { ...TUNED_CLUSTER, target: 'kubernetes', kubernetes: { values: builtInValues() } },
+    cluster: { ...TUNED_CLUSTER, target: 'kubernetes', kubernetes: { values: BUILT_IN_VALUES } },
     images: { ...images, server: images.vault },
   }
   cluster = await startKubernetesCluster(engine, options)
