@@ -7,6 +7,8 @@ import { DRILL } from '../harness/drill/kind.ts'
 import { minutes } from '../harness/lib/time.ts'
 import { ofType } from '../harness/verdict/judge/timeline.ts'
 import { readEventFile } from '../harness/verdict/record/read-record.ts'
+import { findCase } from './driver/cases.ts'
+import { runCase } from './driver/run-case.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { useEngineProxy } from './support/engine-proxy.ts'
 import { WITH_PRIVATE_IMPORTS } from './support/package.ts'
@@ -33,6 +35,13 @@ test('the smoke suite passes', async () => {
   await inNewFolder((out) => drill(`run --out ${out}`))
   expect(withheld.ports).toBeGreaterThan(0)
   expect(withheld.exitCodes).toBeGreaterThan(0)
+})
+
+test('an application recovers from a snapshot restore', async () => {
+  const withheld = await useEngineProxy()
+  await runCase(findCase('logs-in-again/1'))
+  expect(withheld.ports).toBeGreaterThan(0)
+  expect(withheld.connections).toBeGreaterThan(0)
 })
 
 test('a night passes with ports that are forwarded late', { timeout: minutes(62) }, async () => {

@@ -61,9 +61,9 @@ const ATTACK = '"\'`|\n\n</script><evil>[a](//evil)\u001b]0;\u0007\u009b\u202e\u
 async function expectEscaped(run: Run): Promise<void> {
   const { 'report.md': markdown = '', ...pages } = await renderPages(run)
   for (const page of [...Object.values(pages), await marked(markdown)]) {
-    expect(
-      /.{0,80}(<evil|href="\/\/evil|(?![\n\t])[\p{Cc}\u202e])/u.exec(page)?.[0],
-    ).toBeUndefined()
+    const found = /<evil|href="\/\/evil|(?![\n\t])[\p{Cc}\u202e]/u.exec(page)
+    const context = found && page.substring(found.index - 80, found.index + 20)
+    expect(context).toBeNull()
   }
   for (const line of renderMetrics(run).trimEnd().split('\n')) {
     expect(line).toMatch(/^(# .*|\w+(\{(\w+="([^"\\\p{Cc}]|\\["\\n])*",?)+\})? \S+)$/u)

@@ -23,12 +23,14 @@ writeFileSync(join(home, 'runbook/settings.sh'), 'copies=~/copies statefulset=va
 
 /** The shim of a version manager would take longer than a check. */
 const PYTHON = String(execFileSync('python3', ['-c', 'import sys; print(sys.executable)'])).trim()
+/** Python compiles each module only once, even if `PYTHONDONTWRITEBYTECODE` is set. */
+const WITH_BYTECODE = `-E -X pycache_prefix=${home}/bytecode`
 
 /** Runs commands in a prepared shell. The output ends with the last exit status. */
 async function type(commands: string, world: World = []): Promise<string> {
   const script = `HOME=${home}; rm -rf ~/runbook/work ~/copies
     check() { :; }; . ~/runbook/start.sh
-    check() { ${PYTHON} -u ${CHECKOUT}/tests/support/check-with.py ~/runbook/bin/check ${shellQuote(JSON.stringify(world))} "$@"; }
+    check() { ${PYTHON} ${WITH_BYTECODE} -u ${CHECKOUT}/tests/support/check-with.py ~/runbook/bin/check ${shellQuote(JSON.stringify(world))} "$@"; }
     ${commands}
     echo "exit $?"`
   return (await runShell(`bash -c ${shellQuote(script)} 2>&1`, home)).printed

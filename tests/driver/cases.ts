@@ -74,6 +74,13 @@ export const readCases = (): readonly CaseRun[] =>
     .sort()
     .flatMap((file) => runsOf(dirname(file), parse(readFileSync(join(CASES, file), 'utf8'))))
 
+/** Returns one run, such as `no-tls/2`. @throws if `tests/cases` has no such run */
+export function findCase(id: string): CaseRun {
+  const run = readCases().find((each) => each.id === id)
+  if (run === undefined) throw new Error(`tests/cases has no run ${id}`)
+  return run
+}
+
 /** Splits `run NAME... OPTIONS`. Any other command has neither names nor options. */
 export function splitCommand({ command }: { readonly command: string }) {
   const [, names = '', options = ''] = /^run\b((?: \w\S*)*)(.*)/.exec(command) ?? []

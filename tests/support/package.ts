@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
+import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { readPackageVersion } from '../../harness/cli/package-version.ts'
@@ -10,23 +10,29 @@ import { runShell } from './run-shell.ts'
  * as the README says. That takes over a minute of one core, so the unit tests run meanwhile, and
  * `wait-for-package.ts` waits for it. Afterwards, `vault-drill` in the PATH is the installed command,
  * and `$PACKED` is the packed file.
+ *
+ * Two test commands share one installation if `$SHARED_INSTALLATION` names a new folder. The caller
+ * removes that folder.
  * @returns the tear-down
  */
 export default function installPackage(): (() => Promise<void>) | undefined {
   if (process.env.PACKED !== undefined) return // Vitest calls this once for each project
+  const shared = process.env.SHARED_INSTALLATION
   // Outside the checkout, the package cannot use a dependency that it does not bundle.
-  const folder = mkdtempSync(join(tmpdir(), 'installed-'))
+  const folder = shared ?? mkdtempSync(join(tmpdir(), 'installed-'))
+  process.env.PACKED = join(folder, `vault-drill-${readPackageVersion()}.tgz`)
+  process.env.PATH = join(folder, 'bin') + delimiter + process.env.PATH
+  const resultFile = join(folder, 'ended.json')
+  if (existsSync(resultFile)) return
   chmodSync(folder, 0o755) // some tests run the command as another user
   const installed = runShell(
     `(cd "$CHECKOUT" && npm pack --loglevel error --pack-destination "$OLDPWD")
     npm install --global --prefix . --ignore-scripts --offline --cache ./empty ./vault-drill-*.tgz`,
     folder,
-  ).then((ended) => writeJson(join(folder, 'ended.json'), ended))
-  process.env.PACKED = join(folder, `vault-drill-${readPackageVersion()}.tgz`)
-  process.env.PATH = join(folder, 'bin') + delimiter + process.env.PATH
+  ).then((ended) => writeJson(resultFile, ended))
   return async () => {
     await installed
-    rmSync(folder, { recursive: true })
+    if (shared === undefined) rmSync(folder, { recursive: true })
   }
 }
 
