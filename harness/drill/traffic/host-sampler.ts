@@ -22,7 +22,7 @@ export type SamplerLine = {
   readonly pressureMs?: number
   readonly delayMs: number
   readonly diskMs: number
-  /** CPU time by container ID. The key `harness` also covers the engine and kernel threads. */
+  /** CPU time by container ID. The key `harness` also covers the engine's daemons and the kernel. */
   readonly usedMs: Readonly<Record<string, number>>
 }
 
@@ -168,7 +168,7 @@ export function createOwnerFinder(listIds: () => Promise<readonly string[]>) {
  * including the time of processes that were too short-lived to be sampled.
  * @param at the end of the interval, on the run's clock
  * @param ours the keys of `usedMs` that belong to the cluster. If empty, the engine does not show
- * its containers in cgroups, and the foreign share is unknown.
+ * which container a process belongs to, and the foreign share is unknown.
  */
 export function toSample(reading: SamplerLine, at: number, ours: readonly string[]): HostSample {
   const { lengthMs, idleMs, stealMs, pressureMs, usedMs } = reading

@@ -20,6 +20,8 @@ STALL_MS = 250
 LIFETIME_MS = 24 * 3600 * 1000
 KERNEL_THREAD = 0x00200000
 ENGINE = ("docker", "containerd", "runc", "crun", "podman", "conmon", "rootless", "slirp", "pasta")
+# The engine starts a shim for each container. Its arguments contain the container's ID.
+SHIMS = ("containerd-shim", "conmon")
 
 Process = collections.namedtuple("Process", "name parent flags ticks start")
 
@@ -57,14 +59,33 @@ def is_harness(pid, processes):
     return False
 
 
+def find_ids(text):
+    return " ".join(sorted(set(re.findall("[0-9a-f]{64}", text))))
+
+
+def find_shims(pid, processes):
+    """Returns the IDs of the containers whose shim is this process or one of its ancestors."""
+    arguments = ""
+    while process := processes.get(pid):
+        if process.name in SHIMS:
+            arguments += read(f"/proc/{pid}/cmdline")
+        pid = process.parent
+    return find_ids(arguments)
+
+
 def find_owner(pid, processes):
-    """Returns "harness", or the IDs of the containers around a process."""
+    """Returns "harness", or the IDs of the containers that a process works for."""
+    if is_harness(pid, processes) or int(pid) == os.getpid():
+        return "harness"
+    # A shim starts and stops its container from outside the cgroup, and inherits the ticks of each
+    # `docker exec`. While a cluster restarts, its shims can use more than a core.
+    if containers := find_shims(pid, processes):
+        return containers
     process = processes[pid]
     is_of_daemon = processes.get(process.parent, process).name == "dockerd"  # such as iptables
-    is_platform = process.flags & KERNEL_THREAD or process.name.startswith(ENGINE) or is_of_daemon
-    if is_platform or is_harness(pid, processes) or int(pid) == os.getpid():
+    if process.flags & KERNEL_THREAD or process.name.startswith(ENGINE) or is_of_daemon:
         return "harness"
-    return " ".join(sorted(set(re.findall("[0-9a-f]{64}", read(f"/proc/{pid}/cgroup")))))
+    return find_ids(read(f"/proc/{pid}/cgroup"))
 
 
 def sum_by_owner(before, after):
