@@ -29,7 +29,7 @@ const EXCLUSIVE = [
   'harness/drill/suite/noise',
   'harness/drill/traffic/clients',
   'harness/watch/memory',
-  'tests/{compose,engine-proxy,red-night,tutorials}',
+  'tests/{compose,engine-proxy,engines,red-night,tutorials}',
   // They count the engine's containers, or remove its images.
   'harness/cli/snapshot-test',
   'harness/sandbox/engine/sweep',
