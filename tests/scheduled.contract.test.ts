@@ -218,7 +218,7 @@ backups: { location: "${env.LOCATION}", every: 20min }`
     if (isSigned) {
       test('signs that failure too', async () => {
         const audit = await readAudit()
-        expect(audit).toMatch(/✗ Restore of the real backup.*2 of 3 runs passed/)
+        expect(audit).toMatch(/✗ Restore of the real backup.*2 of 3 attempts passed/)
         expect(audit).toContain('✓ Records are intact')
       })
     }
