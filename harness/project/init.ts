@@ -17,7 +17,7 @@ export type ImpliedSetting = {
 const KEYS: readonly (readonly [key: string, example: string, comment: string])[] = [
   ['objectives.rto', '{ limit: 30min, source: example }', 'recovery time, with manual steps'],
   ['objectives.rpo', '{ limit: 1h, source: example }', 'data loss, including the backup interval'],
-  ['objectives.failover', '{ limit: 15s, source: DR policy 4.2 }', 'outage after leader loss'],
+  ['objectives.failover', '{ limit: 30s, source: DR policy 4.2 }', 'outage after leader loss'],
   ['objectives.latency', '{ p99: 50ms, errors: 0.1% }', 'SLO under load'],
   ['backups.location', 's3://example-vault-backups/', 'or a folder; "snapshot" reads it'],
   ['backups.endpoint', '', ''],

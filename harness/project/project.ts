@@ -46,7 +46,9 @@ export const DEFAULT_PROJECT: Project = {
       rto: { limit: '30min', source },
       // The RPO is informational, because no drill can meet it without a backup schedule.
       rpo: { limit: '1h', source, informational: true },
-      failover: { limit: '15s', source },
+      // A healthy cluster with Vault's default Raft timing must meet this limit. It takes up to 15 s
+      // to notice the loss, 10 s more after a split vote, and 4 s for the load balancer's checks.
+      failover: { limit: '30s', source },
       latency: { p99: '50ms', errors: '0.1%', source },
     },
   }),

@@ -32,6 +32,8 @@ const INTRODUCTION = `# The project file
 
 \`vault-drill.yaml\` describes your Vault and your objectives. \`vault-drill init\` creates the file. Commands look for the file in the working directory and its parents. To use a different file, pass \`--project FILE\`. A file in a parent folder is refused if [it belongs to another user](../../SECURITY.md#what-we-promise). Only \`objectives.rto\` and \`objectives.rpo\` are required.
 
+Without a project file, drills use an RTO of 30 min, a failover limit of 30 s, a p99 of 50 ms and an error rate of 0.1 %. The RPO of 1 h is informational.
+
 \`\`\`yaml
 objectives:
   rto: { limit: 10min, source: DR policy 4.2 }

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hours, minutes, seconds } from '../../lib/time.ts'
-import { loadProject } from '../../project/project.ts'
+import { DEFAULT_PROJECT, loadProject } from '../../project/project.ts'
+import { DEFAULT_HEALTH_CHECK } from '../../verdict/record/plan.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 import { getFailoverWaitMs, getRecoveryWaitMs } from '../session/timeouts.ts'
@@ -171,4 +172,13 @@ objectives:
   for (const [name, failover] of Object.entries(limits)) {
     expect(limitsOf(plan(name, project, {}, target))).toEqual({ failover })
   }
+})
+
+test('the default failover limit allows for a slow election with the default Raft timing', () => {
+  const planned = plan('leader-crash', DEFAULT_PROJECT)
+  expect(planned.cluster.raftMultiplier).toBe(5)
+  // A standby notices the loss within three timeouts, and a split vote costs up to two more.
+  const electionMs = (3 + 2) * seconds(5)
+  const { rise, intervalMs } = DEFAULT_HEALTH_CHECK
+  expect(limitsOf(planned).failover).toBeGreaterThan(electionMs + rise * intervalMs)
 })
