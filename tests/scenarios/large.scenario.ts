@@ -53,7 +53,11 @@ function slowly(procedure: string, values = {}) {
   return step(`${procedure} uploads slowly`, run, { uses: [runbook(procedure, { values })] })
 }
 
-const LEASES = syntheticData({ leases: 20_000, leaseTtlMs: seconds(75) })
+/**
+ * The TTL begins when the cluster is filled. On two cores, the rest of the start, two older backups
+ * and the checked backup then take about 95 s, and the leases must outlive all of that.
+ */
+const LEASES = syntheticData({ leases: 20_000, leaseTtlMs: minutes(3) })
 
 async function countLeases({ cluster }: Session): Promise<number> {
   const path = 'sys/leases/lookup/auth/token/create-orphan/'
