@@ -88,6 +88,25 @@ test('a health check of an image is not an external change', async () => {
   expect(told).toEqual([])
 })
 
+test('a signal by this process during its own slow stop is not an external change', async () => {
+  await using hung = await createContainer(docker, {
+    name: `drill-${run}-hung`,
+    image: base,
+    entrypoint: ['bash', '-c', 'trap "" TERM USR2; while sleep 0.1; do :; done'],
+    labels: buildRunLabels(run),
+    network: { name: `drill-${run}` },
+  })
+  await hung.start()
+  await sleep(1000)
+  const stopped = hung.stop(13) // longer than the time for which a request explains an event
+  await sleep(1000)
+  await hung.kill('SIGUSR2')
+  await stopped
+  await sleep(1000)
+  expect((await hung.raw.inspect()).State.ExitCode).toBe(137)
+  expect(told).toEqual([])
+})
+
 test('changes by this process are not reported', async () => {
   await node.restart()
   await node.script('true')

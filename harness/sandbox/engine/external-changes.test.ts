@@ -1,9 +1,9 @@
-import { createServer } from 'node:http'
+import { createServer, type RequestListener, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import Dockerode from 'dockerode'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { NotYet, until } from '../../lib/until.ts'
-import { watchExternalChanges } from './external-changes.ts'
+import { rememberRequests, watchExternalChanges } from './external-changes.ts'
 import { RUN } from './sweep.ts'
 
 const about = (node: string) => ({
@@ -56,28 +56,71 @@ test.for<[string, string, readonly string[]]>([
   )
 })
 
+test.for<[string, boolean, readonly string[]]>([
+  ['our own signal during a slow stop does not make its SIGKILL external', true, []],
+  ['a signal of another process during that stop is external', false, [SIGNAL]],
+])('%s', async ([, isOurSignal, acts]) => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  let stream: ServerResponse | undefined
+  const { docker, reported, waitFor } = await watch(({ url = '' }, response) => {
+    if (url.startsWith('/events')) stream = response.writeHead(200)
+    if (url.includes('/kill')) response.writeHead(204).end()
+    stream?.write('') // sends the headers; the stop stays pending
+  })
+  /** Sends the event of a signal, and waits until it is handled. */
+  const emitKill = async (signal: number) => {
+    const { ID, Attributes } = about('vault-1')
+    const kill = { Action: 'kill', Actor: { ID, Attributes: { ...Attributes, signal } } }
+    const marker = { Action: 'pause', Actor: about(`marker-${signal}`) }
+    for (const event of [kill, marker]) stream?.write(`${JSON.stringify(event)}\n`)
+    await waitFor(`marker-${signal}`)
+  }
+  const listActs = () => reported.filter((act) => !act.includes('marker'))
+  const expected = acts.map((act) => `another process ${act} vault-1`)
+
+  const container = docker.getContainer('vault-1')
+  container.stop({ t: 30 }).catch(() => {}) // ends with the server
+  await emitKill(15)
+  if (isOurSignal) await container.kill({ signal: 'SIGUSR2' })
+  await emitKill(12)
+  expect(listActs()).toEqual(expected)
+  vi.advanceTimersByTime(20_000)
+  await emitKill(9)
+  expect(listActs()).toEqual(expected)
+})
+
 /**
  * Returns the changes that are reported for these events. The last event must be a pause.
  * @param limits the container's memory limit in each inspection, in bytes
  */
 async function watchUntilPause(events: readonly string[], Networks = {}, limits: number[] = []) {
-  const server = createServer(({ url = '' }, response) => {
+  const { reported, waitFor } = await watch(({ url = '' }, response) => {
     if (url.startsWith('/events')) response.write(events.join(''))
     else {
       const seen = { NetworkSettings: { Networks }, HostConfig: { Memory: limits.shift() } }
       response.end(JSON.stringify({ Name: '/drill-a-vault-1', ...seen }))
     }
   })
+  await waitFor('paused')
+  return reported
+}
+
+/** Watches the run `a` until the test ends. `respond` plays the engine. */
+async function watch(respond: RequestListener) {
+  const server = createServer(respond)
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => server.close().closeAllConnections())
   const { port } = server.address() as AddressInfo
   const reported: string[] = []
   const docker = new Dockerode({ protocol: 'http', host: '127.0.0.1', port })
-  const endWatch = await watchExternalChanges(docker, 'a', (act) => reported.push(act))
-  const check = () => {
-    if (!reported.some((act) => act.includes('paused'))) throw new NotYet(reported.join(', '))
+  rememberRequests(docker)
+  onTestFinished(await watchExternalChanges(docker, 'a', (act) => reported.push(act)))
+  const waitFor = (text: string) => {
+    const check = () => {
+      if (!reported.some((act) => act.includes(text))) throw new NotYet(reported.join(', '))
+    }
+    return until(`"${text}" is reported`, check, { withinMs: 10_000 })
   }
-  await until('the last event is reported', check, { withinMs: 10_000 })
-  endWatch()
-  return reported
+  return { docker, reported, waitFor }
 }

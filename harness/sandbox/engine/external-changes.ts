@@ -6,18 +6,26 @@ import { Container, ignore } from './containers.ts'
 import { isOomKill } from './oom-kill.ts'
 import { RUN } from './sweep.ts'
 
+const SIGKILL = 9
+
+/** An event of the engine. With `signal`, only a `kill` event with that signal matches. */
+type Effect = { readonly event: string; readonly signal?: number }
+
+/** The container's stop signal, then SIGKILL after the grace period. */
+const STOP: readonly Effect[] = [{ event: 'kill' }, { event: 'kill', signal: SIGKILL }]
+
 /** The events that the engine emits for each kind of request that changes a container. */
-const EVENTS: Readonly<Record<string, readonly string[]>> = {
-  start: ['start'],
-  kill: ['kill'],
-  stop: ['kill', 'kill'], // SIGTERM, then SIGKILL after the grace period
-  restart: ['kill', 'kill', 'start'],
-  pause: ['pause'],
-  unpause: ['unpause'],
-  update: ['update'],
-  exec: ['exec_create'],
-  archive: ['extract-to-dir'],
-  DELETE: ['kill', 'destroy'],
+const EFFECTS: Readonly<Record<string, readonly Effect[]>> = {
+  start: [{ event: 'start' }],
+  kill: [{ event: 'kill' }],
+  stop: STOP,
+  restart: [...STOP, { event: 'start' }],
+  pause: [{ event: 'pause' }],
+  unpause: [{ event: 'unpause' }],
+  update: [{ event: 'update' }],
+  exec: [{ event: 'exec_create' }],
+  archive: [{ event: 'extract-to-dir' }],
+  DELETE: [{ event: 'kill' }, { event: 'destroy' }],
 }
 
 /** Verbs for messages such as "another process paused vault-2". */
@@ -36,12 +44,10 @@ const ACTS: Readonly<Record<string, string>> = {
 /** The label of a container that may exit in any way, and that Docker may restart. */
 export const APPLICATION_LABEL = 'vault-drill.application'
 
-const SIGKILL = 9
-
 /** An event can arrive some time after the request that caused it. */
 const LATE_MS = 10_000
 
-type Expected = { readonly container: string; readonly event: string; until: number }
+type Expected = Effect & { readonly container: string; until: number }
 const expectedBy = new WeakMap<Dockerode, Expected[]>()
 
 /** Records this client's requests, so that their events are not reported as external changes. */
@@ -56,8 +62,8 @@ export function rememberRequests(docker: Dockerode): void {
   ) => {
     const [, container = '', verb = request.method] =
       /^\/containers\/([^/?]+)(?:\/(\w+))?/.exec(request.path) ?? []
-    const events = request.method === 'GET' ? [] : (EVENTS[verb] ?? [])
-    const ours = events.map((event) => ({ container, event, until: Number.POSITIVE_INFINITY }))
+    const effects = request.method === 'GET' ? [] : (EFFECTS[verb] ?? [])
+    const ours = effects.map((each) => ({ ...each, container, until: Number.POSITIVE_INFINITY }))
     expected.push(...ours)
     dial(request, (...of: unknown[]) => {
       for (const each of ours) each.until = performance.now() + LATE_MS
@@ -71,8 +77,10 @@ function consumeExpectedEvent(docker: Dockerode, { Action, Actor }: DockerEvent)
   const expected = expectedBy.get(docker) ?? []
   const now = performance.now()
   const open = expected.filter(({ until }) => until > now)
-  const found = open.findIndex(({ container, event }) => {
-    return Action.split(':')[0] === event && isAbout(Actor, container)
+  const sent = Number(Actor.Attributes.signal) // Podman omits the signal
+  const found = open.findIndex(({ container, event, signal }) => {
+    const isSameSignal = signal === undefined || signal === sent || Number.isNaN(sent)
+    return Action.split(':')[0] === event && isSameSignal && isAbout(Actor, container)
   })
   if (found >= 0) open.splice(found, 1)
   expected.splice(0, expected.length, ...open)
