@@ -5,6 +5,8 @@ from . import cluster
 from .cluster import IN_KUBERNETES, NODES, SERVING, Stop, for_each, note, poll, require, select, setting, state, wait_for
 from .command import CLOSED, GROUPS, Node, OTHERS, Server, State, command, one_of
 
+RETRY_JOIN_SECONDS = 5  # An empty server tries to join every 2 s.
+
 
 @command
 def status():
@@ -79,7 +81,7 @@ def wait_until_loaded():
 def needs_join(node: Node):
     """Waits for a server, and exits with 0 if it has to be joined. In Kubernetes, retry_join gets 5 s first."""
     wait_for(f'{node} to start', lambda: has_state(node, 'running'), 120)
-    has_joined = poll(lambda: state(node) in (*SERVING, 'removed'), 5 if IN_KUBERNETES else 0)
+    has_joined = poll(lambda: state(node) in (*SERVING, 'removed'), RETRY_JOIN_SECONDS if IN_KUBERNETES else 0)
     if has_joined:
         sys.exit(f'{node} needs no join')
 
@@ -129,6 +131,14 @@ def spare(*named: Node):
     require_quorum_without(named)
     for node in select(lambda node: state(node) in SERVING, named):
         note(f'WARNING: {node} is serving. Is it the right node?')
+
+
+def settled(*named):
+    """Gives new pods time to start and to join, because retry_join would undo an earlier removal from Raft."""
+    poll(lambda: 'unreachable' not in for_each(state, named).values(), 60 * float(setting('slow')))
+    poll(lambda: 'uninitialized' not in for_each(state, named).values(), RETRY_JOIN_SECONDS)
+    for node in named:
+        print(node, 'is', state(node))
 
 
 def find_peer_ids(named):

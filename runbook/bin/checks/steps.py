@@ -279,6 +279,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
     'failed-over': lambda: (done('restored'), infrastructure.primary_gone(), record(FAILED_OVER)),
     'fenced': lambda: (nodes.no_leader(), record('fenced'), print('only the survivors have their volumes')),
     'elected': until_elected,
+    'settled': nodes.settled,
     'removed': nodes.removed,
     'caught-up': nodes.caught_up,
     'copied': lambda: (record('copied'), print('the data is copied')),
