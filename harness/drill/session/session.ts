@@ -57,7 +57,7 @@ import {
 } from '../scenario/steps.ts'
 import { DeletionClient } from '../traffic/deletion-client.ts'
 import { Prober } from '../traffic/prober.ts'
-import type { Clients } from '../traffic/start-clients.ts'
+import { type Clients, isInOutage } from '../traffic/start-clients.ts'
 import * as rules from './incident.decide.ts'
 import { IncidentProbe } from './incident-probe.ts'
 import * as decide from './session.decide.ts'
@@ -595,7 +595,7 @@ export class Session implements Drill {
       // An election may still be running, or the probe has not been called since the last command.
       if (isBetweenCommands && step.isAfterRecovery) {
         const end = performance.now() + seconds(15) + this.cluster.electionSlackMs
-        const isDown = () => clients?.isServed === false || this.probe?.isFailing
+        const isDown = () => isInOutage(clients?.status.lanes ?? []) || this.probe?.isFailing
         while (isDown() && performance.now() < end) await pause(50, this.signal)
       }
       if (step.blocks.length > 0) hasWaited = false
