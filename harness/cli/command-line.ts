@@ -1,8 +1,8 @@
 import { Command, CommanderError } from 'commander'
+import { readPackageVersion } from '../lib/package-version.ts'
 import { say } from '../lib/say.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { addExamples } from './examples.ts'
-import { readPackageVersion } from './package-version.ts'
 import { strict } from './strict.ts'
 
 type Commands = Readonly<Record<string, () => Promise<Command>>>

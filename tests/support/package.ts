@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
-import { readPackageVersion } from '../../harness/cli/package-version.ts'
+import { readPackageVersion } from '../../harness/lib/package-version.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { runShell } from './run-shell.ts'
 

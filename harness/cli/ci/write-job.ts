@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative } from 'node:path'
 import { Liquid } from 'liquidjs'
 import { runGit } from '../../lib/code-version.ts'
+import { readPackageVersion } from '../../lib/package-version.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { Project } from '../../project/project.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget } from '../../sandbox/targets.ts'
-import { readPackageVersion } from '../package-version.ts'
 
 export const CI_FILES = {
   github: '.github/workflows/vault-drill.yml',
