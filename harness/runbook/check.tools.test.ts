@@ -94,6 +94,13 @@ const host = (config: string, environment = ''): World => [
   ['vault.hcl', config],
   ['node-id', 'a-uuid'],
 ]
+/** The status of writes through the load balancer, and of writes to the leader. 0 is no response. */
+const writes = (ofClients: number | string, direct = ofClients): World => [
+  ['balancer secret/data', [ofClients || 'unreachable', {}]],
+  ['vault-1 secret/data', [direct || 'unreachable', {}]],
+  ...HEALTHY,
+  ...indexes('0'),
+]
 const AUDIT: World = [
   ...HEALTHY,
   ...indexes('0'),
@@ -155,6 +162,16 @@ test.each<[string, string, World, string | RegExp]>([
   ['names an endless join', 'check wait serving vault-2', withLog(ENDLESS), 'vault-2 gets one snapshot after'],
   ['finds a log host that blocks', 'check nodes slow-leader', [...AUDIT, ['/dev/tcp', '124']], 'STOP: vault-1 waits for'],
   ['ignores one that has recovered', 'check nodes slow-leader', [...AUDIT, ['/dev/tcp', '0']], 'exit 0'],
+  ['stops no leader that acknowledges writes', 'check nodes slow-leader', writes(200), 'STOP: 10 of 10 writes'],
+  ['stops a leader whose writes time out', 'check nodes slow-leader', writes(0), '\nvault-1\nexit 0'],
+  ['stops a leader whose writes get 500', 'check nodes slow-leader', writes(500), '\nvault-1\nexit 0'],
+  ['stops no leader for an expired token', 'check nodes slow-leader', writes(403), 'got the status 403'],
+  ['stops no leader for a certificate', 'check nodes slow-leader', writes('expired'), 'See renew-certificate.md'],
+  ['stops no leader behind a dead load balancer', 'check nodes slow-leader', writes(0, 200), 'STOP: vault-1 responds to writes'],
+  ['stops no leader that only this host cannot reach', 'check nodes slow-leader', writes(200, 0), 'STOP: 10 of 10 writes'],
+  ['restarts a dead load balancer', 'check may restart-balancer', writes(0, 200), 'exit 0'],
+  ['restarts no load balancer for a slow leader', 'check may restart-balancer', [['balancer sys/health', [200, { initialized: true }]], ...writes(0)], 'STOP: the load balancer reaches'],
+  ['restarts no load balancer that works', 'check may restart-balancer', writes(200), 'STOP: 10 of 10 writes'],
   ['accepts a plan with a DNS record', plan('record.vault["vault-1"] will be updated'), [], 'exit 0'],
   ['refuses a plan with another host', plan('aws_instance.vault["vault-2"] will be destroyed'), [], 'STOP: Terraform must'],
   ['refuses a plan with the KMS key', plan('aws_kms_key.unseal[0] must be replaced'), [], 'STOP: Terraform must'],

@@ -1,23 +1,23 @@
-import { type Drill, noLostWrites, plannedFailover, runbook, scenario, step } from 'vault-drill'
+import { incident, noLostWrites, rto, runbook, scenario } from 'vault-drill'
+import { type Session, withSession } from '../../harness/drill/session/session.ts'
 
-// The sandbox cannot make the disk of a pod hang, so the procedure meets a healthy leader.
-export default scenario('The operator forces a failover, because the leader seems slow', {
+// The sandbox cannot make the disk of a pod hang. Raft uses another port, so this leader stays too.
+export default scenario('The leader stops responding to requests, and stays the leader', {
   timeout: '6min',
   requires: ['pods'],
-  objectives: [plannedFailover(), noLostWrites()],
+  objectives: [noLostWrites()],
   steps: [
-    step('the operator forces a failover', forceFailover, { uses: [runbook('writes-fail')] }),
+    incident('the API of the leader hangs', {
+      inject: withSession(dropRequests),
+      probe: ({ vault }) => vault.write('secret/data/drill/probe', { data: {} }),
+      repair: runbook('writes-fail'),
+      objectives: [rto()],
+    }),
   ],
 })
 
-async function forceFailover(drill: Drill): Promise<void> {
-  const leader = await drill.cluster.waitForLeader()
-  await drill.runProcedure('writes-fail')
-  await drill.check(
-    'another node leads',
-    true,
-    async () => (await drill.cluster.waitForLeader()) !== leader,
-  )
-  // Without a fault, the consistency check needs responses from the last 5 s of the run.
-  await drill.wait('5s', 'clients use the new leader')
+/** The rule ends with the pod. */
+async function dropRequests({ cluster }: Session): Promise<void> {
+  const leader = await cluster.firewall.shell(await cluster.waitForLeader())
+  await leader.script(`iptables -I INPUT ! -i lo -p tcp --dport ${cluster.names.port} -j DROP`)
 }

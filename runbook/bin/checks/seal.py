@@ -15,12 +15,20 @@ def read_stored_seal_token():
     return cluster.aws('secretsmanager', 'get-secret-value', '--secret-id', f'{setting("secrets_prefix")}-transit-token')['SecretString']
 
 
-def require_seal_token(token, owner):
+def read_seal_tokens():
+    """Returns the token of each node that responds."""
+    return {node: token for node, token in for_each(lambda node: cluster.if_possible(cluster.seal_token, node)).items() if token}
+
+
+def is_accepted(token):
     def call(verb, body):
         return cluster.get('transit', f'{setting("transit_mount")}/{verb}/{setting("transit_key")}', token, body, 10)
     require(state('transit') in SERVING, f'the unsealing server is {state("transit")}. See unseal-transit.md.')
-    response = call('decrypt', {'ciphertext': call('encrypt', {'plaintext': 'dGVzdA=='}).get('ciphertext')})
-    require('plaintext' in response, f'the seal token of {owner} does not work. See renew-seal-token.md.')
+    return 'plaintext' in call('decrypt', {'ciphertext': call('encrypt', {'plaintext': 'dGVzdA=='}).get('ciphertext')})
+
+
+def require_seal_token(token, owner):
+    require(is_accepted(token), f'the seal token of {owner} does not work. See renew-seal-token.md.')
 
 
 @command
@@ -33,10 +41,17 @@ def seal(*, token_file: str = None):
         found = key_state(setting('seal_key'))
         require(found == 'Enabled', f'the KMS key {setting("seal_key")} is {found}. See restore-key.md.')
     if type == 'transit':
-        tokens = {node: token for node, token in for_each(lambda node: cluster.if_possible(cluster.seal_token, node)).items() if token}
-        for owner, token in (tokens or {'new hosts': read_stored_seal_token()}).items():
+        for owner, token in (read_seal_tokens() or {'new hosts': read_stored_seal_token()}).items():
             require_seal_token(token, owner)
     print(f'the {type} seal is ready')
+
+
+def may_renew_seal_token():
+    """Checks that the token of a node is refused, because the procedure restarts all nodes."""
+    tokens = {**read_seal_tokens(), 'new hosts': read_stored_seal_token()}
+    refused = [owner for owner, token in tokens.items() if not is_accepted(token)]
+    require(refused, 'the unsealing server accepts each seal token. See "If it fails".')
+    print('refused seal tokens:', ', '.join(refused))
 
 
 @command

@@ -2,7 +2,7 @@
 import re
 from pathlib import Path
 
-from . import cluster
+from . import clients, cluster
 from .cluster import IN_KUBERNETES, NODES, SERVING, for_each, note, poll, require, select, setting, state, wait_for
 from .command import COMMANDS, Group, Node, Version
 from .diagnoses import find_blocking_host, find_rejecting_quotas
@@ -94,14 +94,17 @@ def foreign(*real: Node):
 
 
 def slow_leader():
-    """Prints the leader, if a failover can help. Most nodes name it, because it may be too busy to respond."""
+    """Prints the leader, if writes fail and a failover can help. Most nodes name it, because it may be too busy to respond."""
     named = list(filter(None, for_each(lambda node: cluster.get(node, 'sys/leader').get('leader_address')).values()))
     address = max(require(named, 'no node knows a leader. See start-nodes.md.'), key=named.count)
     node = require(select(lambda node: cluster.is_at(node, address)), f'the leader {address} is none of the nodes in settings.sh.')[0]
-    host, is_loading, names = for_each(lambda find: find(node), [find_blocking_host, cluster.is_loading, find_rejecting_quotas]).values()
+    probes = [find_blocking_host, cluster.is_loading, find_rejecting_quotas, clients.send_writes, lambda _: clients.send_writes('balancer')]
+    host, is_loading, names, direct, of_clients = for_each(lambda probe: probe(node), probes).values()
     require(not host, f'{node} waits for the log host {host}, and the next leader would too. See audit-blocked.md.')
     require(not is_loading, f'{node} is loading its data. Wait for it, because the next leader would take as long.')
     require(not names, f'a quota rejects requests: {" ".join(names)}. See lift-rate-limit.md.')
+    clients.require_outage(of_clients)
+    require(clients.count_outages(direct) >= clients.FAILURES, f'{node} responds to writes that bypass the load balancer. See "If it fails".')
     require_quorum_without([node], node)
     note(f'slow: {node}')
     print(node)

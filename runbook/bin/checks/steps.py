@@ -5,11 +5,11 @@ Both note the progress of a procedure in its working directory, so that no step 
 import os, shutil, time
 from pathlib import Path
 
-from . import backups, cluster, credentials, diagnoses, infrastructure, nodes, upgrades
+from . import backups, clients, cluster, credentials, diagnoses, infrastructure, nodes, upgrades
 from .cluster import IN_KUBERNETES, NODES, require, select, setting
 from .command import COMMANDS, Group, command
 from .progress import done, forget, has_text, listed, not_done, record
-from .seal import seal
+from .seal import may_renew_seal_token, seal
 
 PROCEDURE = Path.cwd().name
 RESTORES = ('restore-cluster', 'restore-in-place', 'region-failover', 'region-failback', 'monthly-drill')
@@ -211,6 +211,8 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'roll': lambda: (done('old-leader'), seal()),
     'upgrade': upgrades.may_upgrade,
     'downgrade': upgrades.may_downgrade,
+    'restart-balancer': clients.may_restart_balancer,
+    'renew-seal-token': may_renew_seal_token,
     'reject-log-host': may_reject_log_host,
     'raise-limit': infrastructure.may_raise_limit,
 })

@@ -281,7 +281,7 @@ runs:
 
   - name: balancer-not-restarted
     edits:
-      - [runbook/restart-balancer.md, " && ssh -n $lb sudo systemctl restart haproxy", ""]
+      - [runbook/restart-balancer.md, " && sudo systemctl restart haproxy", ""]
       - - runbook/restart-balancer.md
         - "check wait leader balancer --seconds 30"
         - "echo balancer is leader"
