@@ -18,7 +18,7 @@ const common = {
   cluster: { upgradeTo: 'current' },
 } as const
 
-/** The retention of the backup job never deletes a backup with this name. */
+/** No lifecycle rule of the runbook expires a backup with this name. */
 export const backup = runbook('backup', { values: { name: 'manual/vault-manual' } })
 
 /** Runs the upgrade procedure with the release that the plan has chosen. */

@@ -52,35 +52,70 @@ const timeOf = (days: number) =>
     .replaceAll(/[-:]|\..*/g, '')
     .replace('T', '-')
 
-/** Stores old backups and local copies on both sides of each limit, and runs the job. */
+/** Returns the days after which S3 will expire each backup, the oldest backup first. */
+async function listPeriods(drill: Drill): Promise<readonly (number | 'never')[]> {
+  const head = `aws s3api head-object --bucket $bucket --key $key --query "[LastModified,Expiration]" --output text`
+  const each = `for key in $(${LIST} | sort -t - -k 3); do ${head}; done`
+  const lines = (await run(drill, `bash -c '. ~/runbook/start.sh; ${each}'`)).trim().split('\n')
+  return lines.map((line) => {
+    const [stored = '', expiry] = [line.split('\t')[0], /expiry-date="([^"]+)"/.exec(line)?.[1]]
+    // S3 rounds up to the next midnight.
+    return expiry ? Math.floor((Date.parse(expiry) - Date.parse(stored)) / hours(24)) : 'never'
+  })
+}
+
+/**
+ * Adds the lifecycle rules of the page, and checks the expiry date that S3 reports for each kind of
+ * backup. LocalStack deletes no expired object, so the deletion itself is not tested.
+ */
 async function checkRetention(drill: Drill): Promise<void> {
-  const stored = (days: number) => `vault-snapshot-${timeOf(days)}.snap`
-  // Of three days in a row, one is not the first backup of its month.
-  const [recent, older] = [[88, 87, 86].map(stored), [94, 93, 92].map(stored)]
-  const month = (name = '') => /\d{6}/.exec(name)?.[0]
-  const firsts = older.filter((name, i) => month(name) !== month(older[i - 1]))
-  const [manual, expired, ofYear] = [
-    `manual/vault-manual-${timeOf(900)}.snap`,
-    stored(368),
-    stored(330),
-  ]
-  const [oldCopy, newCopy] = [`${timeOf(8)}.snap`, `${timeOf(6)}.snap`]
-  const names = [manual, expired, ofYear, ...older, ...recent]
+  const { bucket } = drill.cluster.names
+  const rules = `sed -n '/^{ "Rules"/,/^] }/p' ~/runbook/backup.md`
   await run(
     drill,
-    `mkdir -p /tmp/old/manual ${COPIES} && cd /tmp/old && touch ${names.join(' ')} &&
-     aws s3 sync . s3://${drill.cluster.names.bucket} && cd ${COPIES} && touch ${oldCopy} ${newCopy}`,
+    `aws s3api put-bucket-lifecycle-configuration --bucket ${bucket} --lifecycle-configuration "$(${rules})"
+     mkdir -p ${COPIES}; echo other | aws s3 cp - s3://${bucket}/vault-snapshot-20200101-000000.snap`,
   )
-  await drill.check('the errors of the job', '', () => run(drill, QUIET_JOB))
-  const findLeft = async () => {
-    const left = `${await backups(drill)}${await run(drill, `ls ${COPIES}`)}`.split('\n')
-    return [...names, oldCopy, newCopy].filter((name) => left.includes(name))
+  const jobAt = (time: string) =>
+    jobWith('date', `[[ $* = "-u +%Y%m%d-%H%M%S" ]] && echo ${time} || command date "$@"`)
+  for (const time of ['20200101-020000', '20200101-022000', '20200102-020000']) {
+    await run(drill, jobAt(time))
   }
-  const kept = [manual, ofYear, ...firsts, ...recent, newCopy]
+  await run(drill, `${JOB} manual/vault-manual`)
   await drill.check(
-    { id: 'retention', title: 'old backups and copies that are kept' },
-    kept,
-    findLeft,
+    {
+      id: 'retention',
+      title: "days until another job's backup and each kind of our backups expire",
+    },
+    ['never', 365, 7, 90, 'never'],
+    () => listPeriods(drill),
+  )
+  const versions = `aws s3api list-object-versions --bucket ${bucket}`
+  const before = await run(drill, versions)
+  await run(drill, jobAt('20200101-000000'))
+  await drill.check(
+    { id: 'no-overwrite', title: 'a name that exists is refused' },
+    true,
+    async () => {
+      return (await run(drill, versions)) === before
+    },
+  )
+  // The later checks begin with an empty bucket.
+  await run(drill, `aws s3 rm --recursive s3://${bucket}`)
+}
+
+/** Stores local copies on both sides of the limit of their age, and runs the job. */
+async function checkLocalCopies(drill: Drill): Promise<void> {
+  const copies = [8, 6].map((days) => `runbook-copy-${timeOf(days)}.snap`)
+  await run(drill, `cd ${COPIES} && rm -f *.snap && touch ${copies.join(' ')}`)
+  await drill.check('the errors of the job', '', () => run(drill, QUIET_JOB))
+  await drill.check(
+    { id: 'local-copies', title: 'old local copies' },
+    copies.slice(1),
+    async () => {
+      const left = await run(drill, `ls ${COPIES}`)
+      return copies.filter((name) => left.includes(name))
+    },
   )
 }
 
@@ -94,10 +129,10 @@ const SNAPSHOT_IS_CUT = jobWith(
   `command vault "$@" && if [ "$4" = save ]; then truncate -s 2000 "$5"; fi`,
 )
 
-/** `aws` uploads a part of the file, and reports a success. */
+/** `aws` uploads only a part of the file. */
 const UPLOAD_IS_CUT = jobWith(
   'aws',
-  '[[ $* != *--sse* ]] || truncate -s 2000 backup.snap; command aws "$@"',
+  '[[ $* != *put-object* ]] || truncate -s 2000 backup.snap; command aws "$@"',
 )
 
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
@@ -126,6 +161,7 @@ async function breakJob(drill: Drill): Promise<void> {
     return drill.check({ id, title: `${why}: the job says` }, line, findLine)
   }
 
+  await checkRetention(drill)
   const byCron = async () => {
     const status = await runByCron(drill)
     return { status, hasBackup: /^vault-snapshot-/m.test(await backups(drill)) }
@@ -135,7 +171,7 @@ async function breakJob(drill: Drill): Promise<void> {
     { status: '0', hasBackup: true },
     byCron,
   )
-  await checkRetention(drill)
+  await checkLocalCopies(drill)
   await fails(
     'two jobs at once',
     'another backup is running',
@@ -149,7 +185,7 @@ async function breakJob(drill: Drill): Promise<void> {
     SNAPSHOT_IS_CUT,
     'damaged-snapshot',
   )
-  await fails('the upload is damaged', 'damaged in the upload', UPLOAD_IS_CUT, 'damaged-upload')
+  await fails('the upload is damaged', 'BadDigest', UPLOAD_IS_CUT, 'damaged-upload')
 
   const token = '/etc/vault.d/backup-token'
   await run(drill, `cp ${token} token && echo hvs.expired > ${token}`)

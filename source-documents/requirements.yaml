@@ -245,7 +245,9 @@
   scenarios: [monitoring:backup-not-verified]
   controls: [late-verification-alert]
 
-- title: Backups are retained for 90 days, monthly ones for a year, local copies for 7 days
+- title: >-
+    With the lifecycle rules of the backup page, S3 reports an expiry after 90 days for daily backups,
+    and after a year for monthly backups
   source: RB 2, 3.1
   scenarios: [backup-job]
   controls: [careless-backup-job]
@@ -356,6 +358,15 @@
 - title: Vault is available 99.9 % of the time
   source: RB 1
   not-tested: each recovery time is measured; availability over a month is not
+
+- title: S3 deletes a backup when it has expired
+  source: RB 2, 3.1
+  not-tested: LocalStack reports the expiry date of an object, but deletes nothing
+
+- title: Local copies of the backups are kept for 7 days
+  source: RB 3.1
+  not-tested: the built-in job keeps only its newest three copies, and those for at most 7 days
+  scenarios: [backup-job]
 
 - title: Backups are encrypted in the bucket
   source: RB 2, 3.1

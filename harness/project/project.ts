@@ -2,7 +2,7 @@ import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { HOME } from '../lib/files.ts'
 import { HclError, readHcl } from '../lib/hcl.ts'
-import { formatMs } from '../lib/time.ts'
+import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   DEFAULT_NAMES,
@@ -204,7 +204,7 @@ const listScenarioFiles = (path: string): readonly string[] =>
     : [path]
 
 /** Splits `backups.location` into its parts. Scenarios get a default bucket if it is not in S3. */
-function resolveBackupNames({ backups: { location, every }, file = '' }: Project) {
+function resolveBackupNames({ backups: { location, every, retention }, file = '' }: Project) {
   // In a sandbox, a relative location is inside the copy of the project's folder.
   const folder = isAbsolute(location)
     ? location
@@ -214,6 +214,7 @@ function resolveBackupNames({ backups: { location, every }, file = '' }: Project
     bucket,
     ...(prefix && { backupPrefix: prefix }),
     ...(every && { backupEveryMinutes: Math.ceil(every / 60_000) }),
+    ...(retention && { backupRetentionDays: Math.ceil(retention / hours(24)) }),
     ...(!isUrl(location) && { backupFolder: folder }),
     ...(!['s3', 'folder'].includes(detectStore(location) ?? '') && { isStoreMissing: true }),
   }

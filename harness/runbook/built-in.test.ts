@@ -81,6 +81,17 @@ test('the settings of a copy come from the project', () => {
   expect(files.get('alerts.yml')).toContain('> (120 + 5) * 60')
 })
 
+test.each([
+  [undefined, 365],
+  [90, 365],
+  [365, 396],
+  [2555, 2586],
+])('with a retention of %s days, monthly backups expire after %i', (backupRetentionDays, days) => {
+  const page = renderRunbook({ names: { ...DEFAULT_NAMES, backupRetentionDays } }).get('backup.md')
+  const { Rules } = JSON.parse(/```json(.*?)```/s.exec(page ?? '')?.[1] ?? '')
+  expect(Rules.at(-1)).toMatchObject({ ID: 'vault-monthly', Expiration: { Days: days } })
+})
+
 test('docs/runbook/ shows the pages for the default site', async () => {
   for (const [file, text] of [...renderRunbook({})].filter(([file]) => file.endsWith('.md'))) {
     const page = text.replaceAll(/\]\((?!http|#|[\w-]+\.md)/g, '](../../runbook/')

@@ -164,6 +164,8 @@ function listVariables(site: RunbookSite) {
     secondBucket: nameReplicaBucket(names.bucket),
     backupPrefix: names.backupPrefix ?? '',
     backupKey: getBackupKey(names),
+    // The next monthly backup is up to 31 days younger, and must reach back as far as the retention.
+    monthlyDays: Math.max(365, (names.backupRetentionDays ?? 0) + 31),
     schedule: `${hours > 0 ? `0 */${hours}` : `*/${minutes} *`} * * *`,
     chart: product === 'vault' ? 'hashicorp/vault' : 'openbao/openbao',
   }

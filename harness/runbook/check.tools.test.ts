@@ -1,4 +1,4 @@
-/** The guards of the built-in runbook: its program `check`, start.sh and the retention job. */
+/** The guards of the built-in runbook: its program `check`, start.sh and the job that deletes local copies. */
 
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -421,67 +421,13 @@ const ago = (days: number) =>
     .replaceAll(/[-:]|\..*/g, '')
     .replace('T', '-')
 
-/** S3 has these keys. The metadata names another cluster for `foreign`, and this cluster for the others. */
-const prune = (keys: readonly string[], uploaded = new Date(), foreign = 'none') =>
-  `aws() {
-    case $2:$6 in
-      list-objects-v2:*) printf '${uploaded.toISOString()}\\t%s\\n' ${keys.join(' ')} ;;
-      head-object:${foreign}) echo staging ;;
-      head-object:*) echo $cluster_name ;;
-      *) echo "delete $3" ;;
-    esac
-  }
-  export -f aws; backup_prefix=raft/ ~/runbook/jobs/prune-backups`
-
-test('retention keeps a week, then the first of each day, and then of each month', async () => {
-  const all = Array.from({ length: 800 }, (_, i) => 399.75 - i / 2).map((days) => ({
-    days,
-    time: ago(days),
-  }))
-  const expired = all.filter(({ days, time }, i) => {
-    const isFirst = (digits: number) => !all[i - 1]?.time.startsWith(time.slice(0, digits))
-    return !(days < 7 || (days < 90 && isFirst(8)) || (days < 365 && isFirst(6)))
-  })
-  const toKey = ({ time }: { time: string }) => `raft/vault-snapshot-${time}.snap`
+test('the host keeps three local copies, and every file that the job has not written', async () => {
+  const own = [4, 3, 2, 1, -9].map((days) => `runbook-copy-${ago(days)}.snap`)
+  const others = [`${ago(900)}.snap`, `bad-${ago(900)}.snap`]
   const printed = await type(
-    prune([`raft/manual/vault-manual-${ago(900)}.snap`, ...all.map(toKey)]),
+    `cd $copies; touch ${[...own, ...others].join(' ')}; ~/runbook/jobs/prune-backups; ls`,
   )
-  expect(printed.match(/raft\/.*/g)).toEqual(expired.map(toKey))
-})
-
-test('retention deletes no file that the job has not written, and keeps none in place of a backup', async () => {
-  const day = ago(30).slice(0, 8)
-  const others = [`${day}-000000.snap.sha256`, `${day}-006000.snap`, '1700000000.snap', '2020-keep']
-  const keys = [...others, `${day}-120000.snap`, `${day}-130000.snap`]
-  const printed = await type(prune(keys.map((name) => `raft/vault-snapshot-${name}`)))
-  expect(printed).toMatch(new RegExp(`^delete \\S+${day}-130000.snap\nexit 0`))
-})
-
-test.each(['120000', '130000'])(
-  'retention deletes nothing if the backup of %s belongs to another cluster',
-  async (time) => {
-    const toKey = (each: string) => `raft/vault-snapshot-${ago(30).slice(0, 8)}-${each}.snap`
-    const printed = await type(prune(['120000', '130000'].map(toKey), new Date(), toKey(time)))
-    expect(printed).toMatch(/^STOP: .* another cluster.*\nexit 1/)
-  },
-)
-
-test('retention keeps no backup that is dated after its upload in place of another', async () => {
-  const day = ago(30).slice(0, 8)
-  const keys = ['000000', '120000'].map((time) => `raft/vault-snapshot-${day}-${time}.snap`)
-  const early = `printf '2020-01-01T00:00:00Z\\t%s\\n' ${keys[0]}; printf`
-  expect(await type(prune(keys.slice(1)).replace('printf', early))).toBe('exit 0\n')
-})
-
-test('retention deletes nothing with a wrong clock', async () => {
-  const printed = await type(prune([`raft/vault-snapshot-${ago(900)}.snap`], new Date(0)))
-  expect(printed).toMatch(/^STOP: .*\nexit 1/)
-})
-
-test('the host keeps three local copies, and every snapshot that a procedure has saved', async () => {
-  const names = [...[4, 3, 2, 1, -9].map(ago), `bad-${ago(900)}`].map((name) => `${name}.snap`)
-  const printed = await type(`cd $copies; touch ${names.join(' ')}; ${prune(['a'])}; ls`)
-  expect(printed).toContain(`${names[0]}'\n${names.slice(1).join('\n')}\nexit 0`)
+  expect(printed).toContain(`${own[0]}'\n${[...others, ...own.slice(1)].join('\n')}\nexit 0`)
 })
 
 const replaces = (address: string) =>

@@ -4,7 +4,8 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: vault-backup
-  # Its IAM role needs s3:PutObject on the bucket, and kms:GenerateDataKey on the backup key.
+  # Its IAM role needs s3:PutObject, s3:PutObjectTagging and s3:ListBucket on the bucket, and
+  # kms:GenerateDataKey on the backup key.
   # annotations: { eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/vault-backup }
 ---
 apiVersion: batch/v1
@@ -65,12 +66,25 @@ spec:
               command: [sh, -ec]
               args:
                 - |
-                  stored=$NAME-`cat time`.snap
+                  stored=$PREFIX$NAME-`cat time`.snap
                   sum=`sha256sum < backup.snap | cut -d' ' -f1`
-                  # S3 verifies the checksum, so the job needs no permission to read or delete.
-                  aws s3 cp --only-show-errors backup.snap "$LOCATION$stored" --checksum-algorithm SHA256 \
-                    --sse aws:kms --sse-kms-key-id "$BACKUP_KEY" --metadata "sha256=$sum,version=`cat version`,cluster=$CLUSTER"
-                  echo "$stored is stored"
+                  # The tag selects the lifecycle rule of backup.md. Few other jobs upload with SHA-256, so
+                  # their objects do not count. If the list fails, the backup gets the longest period.
+                  month=$NAME-`cut -c 1-6 time` day=$NAME-`cut -c 1-8 time`
+                  this_month=`aws s3api list-objects-v2 --bucket "$BUCKET" --prefix "$PREFIX$month" \
+                    --query "Contents[?ChecksumAlgorithm[0]=='SHA256'].Key" --output text` || true
+                  case $NAME:$this_month in
+                    manual/*) tag=manual ;;
+                    *"$day"*) tag=frequent ;;
+                    *"$month"*) tag=daily ;;
+                    *) tag=monthly ;;
+                  esac
+                  # S3 refuses an upload that does not match its checksum, or that would replace an object.
+                  aws s3api put-object --bucket "$BUCKET" --key "$stored" --body backup.snap \
+                    --checksum-algorithm SHA256 --if-none-match '*' --tagging "vault-backup=$tag" \
+                    --server-side-encryption aws:kms --ssekms-key-id "$BACKUP_KEY" \
+                    --metadata "sha256=$sum,version=`cat version`,cluster=$CLUSTER" > /dev/null
+                  echo "s3://$BUCKET/$stored is stored"
                   echo "vault_backup_success_timestamp `date +%s`" |
                     curl -sf -m 2 --data-binary @- "$GATEWAY/metrics/job/vault-backup" ||
                     echo "$GATEWAY is unreachable, so an alert may fire"

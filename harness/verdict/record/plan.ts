@@ -199,6 +199,8 @@ export const SiteNames = z.strictObject({
   s3Origins: Texts.optional(),
   /** `backups.every`, in whole minutes, for the built-in job and its alert. */
   backupEveryMinutes: z.number().optional(),
+  /** `backups.retention`, in whole days, for the lifecycle rules that the built-in runbook shows. */
+  backupRetentionDays: z.number().optional(),
   /** Set if `backups.location` is in a store that the sandbox does not emulate. */
   isStoreMissing: z.boolean().optional(),
   /** An alternative backup location: a folder on the operator's host or on a node. */

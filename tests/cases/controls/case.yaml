@@ -293,15 +293,22 @@ runs:
   - name: careless-backup-job
     edits:
       - [runbook/backup.md, "~/runbook/jobs/backup >>", "~/backup >>"]
-      - [runbook/jobs/prune-backups, "ago 90", "ago 30"]
+      - [runbook/jobs/backup, tag=daily, tag=frequent]
+      - [runbook/jobs/prune-backups, "ago 7", "ago 5"]
       - [runbook/jobs/backup, "check snapshot backup.snap > /dev/null", "echo backup.snap is good"]
-      - [runbook/jobs/backup, '$(aws s3 cp "$stored" - | sha256sum)', "$sum"]
+      - [
+          runbook/jobs/backup,
+          '--checksum-sha256 "$checksum" --if-none-match ''*''',
+          --checksum-algorithm SHA256,
+        ]
       - [runbook/jobs/backup, '--recipient "$restorers" --encrypt', "--store"]
     command: run backup-job --product vault
     result: failed
     fails-with:
       - { check: cron }
       - { check: retention }
+      - { check: no-overwrite }
+      - { check: local-copies }
       - { check: damaged-snapshot }
       - { check: damaged-upload }
       - { check: no-bad-backup }
