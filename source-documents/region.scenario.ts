@@ -1,7 +1,7 @@
 /** RB 6.1, for the built-in procedure: the checks quote its messages. */
 
 import { regionLost, rto, runbook, scenario, step } from 'vault-drill'
-import { nameReplicaBucket } from '../harness/cluster/aws/aws.ts'
+import { emptyBucket, nameReplicaBucket } from '../harness/cluster/aws/aws.ts'
 import { type Session, withSession } from '../harness/drill/session/session.ts'
 import { common } from '../scenarios/region.scenario.ts'
 
@@ -47,8 +47,8 @@ async function tryFailover(drill: Session): Promise<void> {
     await inWest(`aws kms enable-key --key-id ${regions.sealKeyId}`)
   }
   await inWest('echo bad | aws s3 cp - $bucket/$(aws s3 ls $bucket | cut -c 32-)')
-  await refuses('the newest backup is damaged', 'is not the file that was saved')
-  await inWest('aws s3 rm --recursive $bucket')
+  await refuses('the newest backup is damaged', 'lacks the checksum')
+  await emptyBucket(cluster.data.awsUrl, replica)
   await refuses('no backup was replicated', `${replica} has no backup`)
   const findHosts = async () => {
     const { nodes } = regions.second()

@@ -124,8 +124,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     type(`VAULT_ADDR=$VAULT_PUBLIC_ADDR vault operator raft snapshot save ~/backup.snap
       for page in ${pages.join(' ')}; do
         mkdir -p ~/runbook/work/$page && cd ~/runbook/work/$page && cp ~/backup.snap .
-        echo '{ "newest_version": "" }' > backup.json
-        date -u -d '1 second' +vault-snapshot-%Y%m%d-%H%M%S.snap > backup-name
+        date -u -d '1 second' '+{ "newest_version": "", "taken_at": "%Y%m%d-%H%M%S" }' > backup.json
       done`)
 
   /** Issues a credential on each server. Both expire in the backup, and are renewed in the cluster. */

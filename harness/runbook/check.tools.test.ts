@@ -190,7 +190,7 @@ test.each<[string, string, World, string | RegExp]>([
   ['destroys no hosts while clients can write', 'date > backup.json; check may destroy', instances('terminated'), 'STOP: the step that blocks client traffic'],
   ['keeps the discarded writes after a failed wait', 'date > backup.json; touch closed; check may save-state', [], 'STOP: clients were blocked'],
   ['opens no region before the other is fenced', `${within('region-failover')} date > restored; check may open`, [], 'STOP: the step that fences'],
-  ['finds a token that is newer than the backup', 'date > backup.json; echo vault-snapshot-20260101-000000.snap > backup-name; check ready', [...SERVING, ['lookup-self', [200, { creation_time: 1767225601 }]]], 'STOP: your token is'],
+  ['finds a token that is newer than the backup', `echo '{"taken_at":"20260101-000000"}' > backup.json; check ready`, [...SERVING, ['lookup-self', [200, { creation_time: 1767225601 }]]], 'STOP: your token is'],
   ['keeps the files of an unfinished restore', `${within('restore-cluster')} date > init.json; check finish; ls`, [], /STOP.*init.json/s],
   ['explains a folder with its mount', 'check deletion secret/a/', [], /STOP: .* Leave out the mount/],
   ['refuses an empty folder', 'check deletion ""', [], '"" is not a folder'],
@@ -290,17 +290,78 @@ test.each([
 ])('a backup dated %s and uploaded at %s is skipped', async (time, LastModified, reason) => {
   const Key = `vault-snapshot-${time}.snap`
   const world: World = [['list-objects', { Contents: [GOOD, { Key, LastModified }] }]]
-  for (const name of ['', GOOD.Key]) {
-    const printed = await type(`check choose-backup --name '${name}'`, world)
-    expect(printed).toContain(`WARNING: ${Key} is skipped, because ${reason}`)
-    expect(printed).toContain(`\n${GOOD.Key}\nexit 0`)
-  }
+  const printed = await type('check choose-backup', world)
+  expect(printed).toContain(`WARNING: ${Key} is skipped, because ${reason}`)
+  expect(printed).toContain(`\n${GOOD.Key}\nexit 0`)
 })
 
 test('a backup counts if the clock of its job was 5 min ahead', async () => {
   const ahead = { Key: 'vault-snapshot-20260311-000500.snap', LastModified: '2026-03-11T00:00:00Z' }
   const printed = await type('check choose-backup', [['list-objects', { Contents: [GOOD, ahead] }]])
   expect(printed).toContain(`\n${ahead.Key}\nexit 0`)
+})
+
+const OTHER = { Key: 'nightly/raft.snap', LastModified: '2026-03-11T03:00:00Z' }
+const OLDER = { Key: 'vault-snapshot-20260310-130000.snap', LastModified: '2026-03-10T13:00:09Z' }
+const version = (stored: object, VersionId: string, IsLatest = false) => {
+  return { ...stored, VersionId, IsLatest }
+}
+/** Somebody has overwritten GOOD, and has then deleted it. */
+const DELETED = [version(OLDER, 'older'), version(GOOD, 'junk'), version(GOOD, 'first')]
+const bucket = (
+  Contents: readonly object[],
+  Versions: readonly object[] | null = DELETED,
+): World => [
+  ['list-objects-v2', { Contents }],
+  ['list-object-versions', Versions && { Versions }],
+]
+const choose = (options = '') => `check choose-backup ${options} && cat version-id`
+
+// biome-ignore format: one row in each line
+test.each<[string, string, World, string | RegExp]>([
+  ['takes no object of another job by itself', choose(), bucket([GOOD, OTHER]), `\n${GOOD.Key}\ncat: `],
+  ['takes it by its name', choose(`--name ${OTHER.Key}`), bucket([GOOD, OTHER]), `2026-03-11 03:00:00 UTC`],
+  ['takes no name that only begins like an object', choose('--name nightly/raft'), bucket([GOOD, OTHER]), 'STOP: '],
+  ['takes an old one that was copied after the bad data', choose(`--name ${OTHER.Key} --before 20260311-020000`), bucket([OTHER]), `\n${OTHER.Key}\ncat: `],
+  ['prefers a current backup to a newer deleted one', choose(), bucket([OLDER]), `\n${OLDER.Key}\ncat: `],
+  ['names the deleted backups if none is left', choose(), bucket([OTHER]), /^WARNING: .* Deleted backups: 2.*140000.snap, version first\n.*version older\n.*140000.snap\nfirstexit 0/s],
+  ['takes the deleted backup before a time', choose('--before 20260310-133000'), bucket([]), '\nolderexit 0'],
+  ['takes a deleted backup by its name', choose(`--name ${OLDER.Key}`), bucket([]), '\nolderexit 0'],
+  ['does that beside a current backup too', choose(`--name ${OLDER.Key}`), bucket([GOOD]), '\nolderexit 0'],
+  ["takes the last version of another job's fixed name", choose(`--name ${OTHER.Key}`), bucket([], [version(OTHER, 'last'), version(OTHER, 'first')]), '\nlastexit 0'],
+  ['takes none because the current ones are too new', choose('--before 20260310-133000'), bucket([GOOD]), /^STOP: /],
+  ['takes none for an upgrade', choose('--manual'), bucket([], [version({ ...GOOD, Key: 'manual/vault-manual-20260310-140000.snap' }, 'a')]), /^STOP: /],
+  ['says that it may not list the versions', choose(), bucket([], null), /^STOP: .* cannot be listed/],
+])('the choice of a backup %s', async (_, command, world, expected) => {
+  expect(await type(command, world)).toMatch(expected)
+})
+
+test("another job's backup needs its name, and is dated by its archive", async () => {
+  const world: World = [
+    ['head-object', { Metadata: { cluster: 'theirs', sha256: 'AA==' }, ...OTHER }],
+    ...key('Enabled'),
+  ]
+  const verify = (named: string) => `cp ${snapshot('vault-awskms')} download
+    check snapshot download --stored-as ${GOOD.Key} --named '${named}'`
+  expect(await type(verify(''), world)).toMatch(/^STOP: .* lacks the checksum/)
+  expect(await type(`${verify(GOOD.Key)} --before 20200101-000000`, world)).toMatch(
+    /STOP: .* is not older/,
+  )
+  const saved = `TZ=UTC tar --full-time -tvzf download meta.json | awk '{ print "saved at", $4, $5 }'`
+  const printed = await type(`${verify(GOOD.Key)} && ${saved}`, world)
+  expect(printed).toMatch(/was taken at (\S+ \S+) UTC.*saved at \1\nexit 0/s)
+})
+
+test.each([
+  [GOOD.Key, GOOD.Key],
+  [OTHER.Key, `${OTHER.Key} of 20260310-140000`],
+  ['raft-20260310-150000.snap', 'raft-20260310-150000.snap of 20260310-140000'],
+])('after a restore of %s, after-restore reads "%s"', async (name, noted) => {
+  const restored = `${within('restore-cluster')} date > restored; echo ${name} > backup-name
+    echo '{"taken_at":"20260310-140000"}' > backup.json; check finish > /dev/null; cat $copies/restored`
+  expect(await type(restored, [['balancer', [200, { initialized: true }]]])).toBe(
+    `${noted}\nexit 0\n`,
+  )
 })
 
 /** A cluster whose connection `app` has this connection string, and whose login is locked. */
@@ -459,7 +520,9 @@ const clusterIds = (ofBalancer: string): World => [
 const inContext = (name: string) =>
   `exec 9>> ../.lock; pinned='{"current-context":"${name}"}' ${IN_PODS} start a`
 const GENERATING: World = [...SERVING, ['generate-root/attempt', [200, { nonce: 'n-1' }]]]
-const storedBy = (cluster: string): World => [['head-object', { Metadata: { cluster } }]]
+const storedBy = (cluster: string): World => [
+  ['head-object', { Metadata: { cluster, sha256: '0'.repeat(64) } }],
+]
 const VERIFY = 'date | tee download a; cluster_name=prod check snapshot a --stored-as key'
 
 // biome-ignore format: one row in each line

@@ -1,27 +1,58 @@
 """Checks of backups and restores."""
-import contextlib, hashlib, json, os, re, sys, zlib
+import contextlib, hashlib, json, os, re, sys, time, zlib
+from collections import namedtuple
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 from . import cluster, credentials, infrastructure
 from .cluster import NODES, Stop, for_each, note, require, setting, wait_for
 from .command import Time, command, numbers
-from .progress import done
+from .progress import done, is_written
 from .nodes import is_
 from .seal import key_state, seal
 
 CLOCK_SKEW = timedelta(minutes=5)  # between the host of the backup job and S3
+NAMED_TIME = '%Y%m%d-%H%M%S'
+# `version` is the version ID of a deleted backup, and empty for a current backup.
+Backup = namedtuple('Backup', 'taken_at key version')
 
 
-def list_backups():
-    """Returns the S3 keys of the backups, the newest last. It names each object that it skips for its date."""
-    listed = cluster.aws('s3api', 'list-objects-v2', '--bucket', setting('bucket'), '--prefix', setting('backup_prefix'))
-    pattern = re.escape(setting('backup_prefix')) + r'(manual/)?vault-[a-z]+-\d{8}-\d{6}\.snap(\.gpg)?'
-    problems = {each['Key']: find_date_problem(each) for each in listed.get('Contents', []) if re.fullmatch(pattern, each['Key'])}
-    for key, problem in problems.items():
-        if problem:
-            note(f'WARNING: {key} is skipped, because {problem}. If it is a backup, check the clocks, or copy it to a name with its true time.')
-    return sorted((key for key, problem in problems.items() if not problem), key=time_of)
+def list_current(prefix):
+    return cluster.aws('s3api', 'list-objects-v2', '--bucket', setting('bucket'), '--prefix', prefix).get('Contents', [])
+
+
+def list_deleted(prefix):
+    """Returns one version of each deleted object. The job writes each name once, so for its names that is the first version, and else the last."""
+    try:
+        versions = cluster.aws('s3api', 'list-object-versions', '--bucket', setting('bucket'), '--prefix', prefix).get('Versions', [])
+    except Stop as why:
+        raise Stop(f'{setting("bucket")} has no backup, and its deleted versions cannot be listed. {why}') from None
+    current = {each['Key'] for each in versions if each['IsLatest']}
+    deleted = {}
+    for each in versions:  # S3 lists the newest version first.
+        if each['Key'] not in current and (each['Key'] not in deleted or has_own_name(each['Key'])):
+            deleted[each['Key']] = each
+    return deleted.values()
+
+
+def has_own_name(key):
+    return re.fullmatch(re.escape(setting('backup_prefix')) + r'(manual/)?vault-[a-z]+-\d{8}-\d{6}\.snap(\.gpg)?', key)
+
+
+def find_backups(objects, name=''):
+    """Returns the object with this name, or else all that have the job's names, the newest last. It names each object that it skips."""
+    found = []
+    for each in objects:
+        key, version = each['Key'], each.get('VersionId', '')
+        if key != name and (name or not has_own_name(key)):
+            continue
+        if has_own_name(key) and not find_date_problem(each):
+            found.append(Backup(time_of(key), key, version))
+        elif name:
+            found.append(Backup(uploaded_at(each), key, version))
+        else:
+            note(f'WARNING: {key} is skipped, because {find_date_problem(each)}. If it is a backup, check the clocks, or set backup= to its name.')
+    return sorted(found)
 
 
 def find_date_problem(stored):
@@ -32,33 +63,58 @@ def find_date_problem(stored):
         return 'its name has no valid date'
     if named > datetime.now(timezone.utc):
         return 'its date is in the future'
-    uploaded = stored.get('LastModified')
-    if uploaded and named > datetime.fromisoformat(uploaded.replace('Z', '+00:00')) + CLOCK_SKEW:
-        return f'its date is later than its upload at {uploaded}'
+    if 'LastModified' in stored and named > uploaded_at(stored) + CLOCK_SKEW:
+        return f'its date is later than its upload at {stored["LastModified"]}'
 
 
-def time_of(key):
-    return datetime.strptime(re.findall(r'\d{8}-\d{6}', key)[-1], '%Y%m%d-%H%M%S').replace(tzinfo=timezone.utc)
+def uploaded_at(stored):
+    return datetime.fromisoformat(stored['LastModified'].replace('Z', '+00:00'))
 
 
-def age_minutes(key):
-    return (datetime.now(timezone.utc) - time_of(key)).total_seconds() // 60
+def time_of(text):
+    return datetime.strptime(re.findall(r'\d{8}-\d{6}', text)[-1], NAMED_TIME).replace(tzinfo=timezone.utc)
 
 
-def describe_backup(key):
-    hours, minutes = divmod(int(age_minutes(key)), 60)
-    return f'{key} was taken at {time_of(key):%F %T} UTC, {hours} h {minutes} min ago.'
+def age_minutes(taken_at):
+    return (datetime.now(timezone.utc) - taken_at).total_seconds() // 60
+
+
+def describe_backup(key, taken_at):
+    hours, minutes = divmod(int(age_minutes(taken_at)), 60)
+    return f'{escape(key)} was taken at {taken_at:%F %T} UTC, {hours} h {minutes} min ago.'
+
+
+def escape(key):
+    """Anybody who can write to the bucket chooses the names."""
+    return key if key.isprintable() else ascii(key)
+
+
+def find_deleted_backups(name):
+    """Returns the deleted backups, or the one with this name. It lists the newest five."""
+    found = find_backups(list_deleted(name or setting('backup_prefix')), name)
+    if found:
+        note(f'WARNING: {setting("bucket")} has no current backup{" of that name" * bool(name)}. Find out who has deleted it. '
+             f'Deleted backups: {len(found)}. The newest are:')
+    for each in reversed(found[-5:]):
+        note(f'  {escape(each.key)}, version {each.version}')
+    return found
 
 
 @command
 def choose_backup(*, name: str = '', before: Time = None, within_hours: int = None, manual: bool = False):
-    """Prints the named backup, or the newest one that meets the conditions."""
-    keys = [key for key in list_backups() if name in ('', key) and (not before or time_of(key) < before) and (not manual or 'manual/' in key)]
+    """Prints the named object, or the newest backup that meets the conditions. For a deleted one, it writes the file version-id."""
+    found = find_backups(list_current(name or setting('backup_prefix')), name) or ([] if manual else find_deleted_backups(name))
+    # The true time of a named object is known only after the download.
+    backups = [each for each in found if (name or not before or each.taken_at < before) and (not manual or 'manual/' in each.key)]
     wanted = ' '.join(filter(None, [manual and 'manual', 'backup', name, before and f'before {before:%F %T} UTC']))
-    require(keys, f'{setting("bucket")} has no {wanted}. "aws s3 ls --recursive s3://$bucket/$backup_prefix" lists all.')
-    note(describe_backup(keys[-1]))
-    require(not within_hours or age_minutes(keys[-1]) < 60 * within_hours, f'the newest {wanted} is older than {within_hours} h. See backup.md.')
-    print(keys[-1])
+    require(backups, f'{setting("bucket")} has no {wanted}. "aws s3 ls --recursive s3://$bucket" lists the objects, and '
+            '"aws s3api list-object-versions --bucket $bucket" the deleted ones. To use one of them, set backup= to its name.')
+    taken_at, key, version = backups[-1]
+    note(describe_backup(key, taken_at))
+    require(not within_hours or age_minutes(taken_at) < 60 * within_hours, f'the newest {wanted} is older than {within_hours} h. See backup.md.')
+    if version:
+        Path('version-id').write_text(version)
+    print(key)
 
 
 def scan(stream, patterns=()):
@@ -73,13 +129,13 @@ def scan(stream, patterns=()):
 
 
 @command
-def snapshot(file: str, *, stored_as: str = None):
+def snapshot(file: str, *, stored_as: str = None, named: str = '', before: Time = None):
     """Checks a snapshot's checksums and its seal, and prints its facts as JSON. --stored-as also compares it with that S3 key."""
-    return read_snapshot(file) if stored_as is None else read_backup(file, stored_as)
+    return read_snapshot(file) if stored_as is None else read_backup(file, stored_as, named == stored_as, before)
 
 
 def read_snapshot(file):
-    """Returns the seal configuration, the KMS keys and the newest version of a snapshot."""
+    """Returns the seal configuration, the KMS keys, the newest version and the time of a snapshot."""
     import tarfile  # Most checks do not need it, and it is slow to load.
     patterns = [rb'arn:aws:kms:[a-z0-9-]+:\d+:key/(?:mrk-[0-9a-f]{32}|[0-9a-f-]{36})', rb'core/versions/\d+\.\d+\.\d+',
                 rb'core/seal-config.{1,4}?(\{"type"[^}]*\})']
@@ -87,13 +143,15 @@ def read_snapshot(file):
         with tarfile.open(file, 'r|gz') as archive:
             parts = {each.name: scan(archive.extractfile(each), patterns if each.name == 'state.bin' else [rb'[0-9a-f]{64}'])
                      for each in archive if each.size}
+            saved_at = time.gmtime(archive.getmembers()[0].mtime)
         is_whole = {parts['meta.json'][0], parts['state.bin'][0]} == set(parts['SHA256SUMS'][1]) and 'SHA256SUMS.sealed' in parts
-    except (tarfile.TarError, zlib.error, EOFError, KeyError):
+    except (tarfile.TarError, zlib.error, EOFError, LookupError):
         is_whole = False
     require(is_whole, f'{file} is damaged.')
     found = parts['state.bin'][1]
     facts = next((json.loads(each) for each in found if each.startswith('{')), {})
     facts['keys'] = [each for each in found if each.startswith('arn:')]
+    facts['taken_at'] = time.strftime(NAMED_TIME, saved_at)
     facts['newest_version'] = max((each.split('/')[-1] for each in found if each.startswith('core/')), key=numbers, default='')
     # A Shamir seal needs `restore -force`, with which the server does not compare the seals.
     require(facts.get('type') == setting('seal_type'), f'{file} has the seal {facts.get("type")}, and settings.sh has {setting("seal_type")}.')
@@ -107,22 +165,46 @@ def read_snapshot(file):
     return facts
 
 
-def read_backup(file, key):
+def read_backup(file, key, is_named, before):
     """The file `download` has the stored bytes, which may be encrypted."""
     done('download', file)
-    stored = cluster.aws('s3api', 'head-object', '--bucket', setting('bucket'), '--key', key)['Metadata']
+    version = [f'--version-id={Path("version-id").read_text()}'] if is_written('version-id') else []
+    head = cluster.aws('s3api', 'head-object', '--bucket', setting('bucket'), '--key', key, *version)
+    # Another job may give the same keys another meaning.
+    stored = head['Metadata'] if re.fullmatch('[0-9a-f]{64}', head['Metadata'].get('sha256', '')) else {}
     owner = stored.get('cluster', setting('cluster_name'))
     require(owner == setting('cluster_name'), f'{key} is a backup of the cluster {ascii(owner)}, and cluster_name= in settings.sh is '
             f'{setting("cluster_name")}. Select another backup. Each cluster needs its own backup_prefix=.')
-    with open('download', 'rb') as download:
-        require(scan(download)[0] == stored.get('sha256'), f'the download of {key} is not the file that was saved.')
+    if stored:
+        with open('download', 'rb') as download:
+            require(scan(download)[0] == stored['sha256'], f'the download of {key} is not the file that was saved.')
+    else:
+        require(is_named, f"{key} lacks the checksum of this runbook's job. If another job has saved it from this cluster, set backup= to its name.")
+        note(f'NOTE: {key} is from another job, so only you can tell that it is a backup of this cluster.')
     if setting('seal_type') == 'transit':
         with contextlib.redirect_stdout(sys.stderr):
             seal()
     facts = {**read_snapshot(file), 'version': stored.get('version', '')}
+    # Another job may use local time in its names, and a copied object has the time of the copy.
+    if stored and has_own_name(key) and not find_date_problem({**head, 'Key': key}):
+        facts['taken_at'] = f'{time_of(key):{NAMED_TIME}}'
     require_readable(facts, NODES)
-    note(describe_backup(key))
+    taken_at = time_of(facts['taken_at'])
+    note(describe_backup(key, taken_at))
+    require(not before or taken_at < before, before and f'{key} is not older than {before:%F %T} UTC. Select an earlier backup.')
     return facts
+
+
+def read_facts():
+    """Returns what the step that verifies the backup has found."""
+    done('backup.json')
+    return json.loads(Path('backup.json').read_text())
+
+
+def note_restored():
+    """after-restore reads the time of the backup from this file, and the name of another job's backup may have none."""
+    key, taken_at = Path('backup-name').read_text().strip(), read_facts()['taken_at']
+    Path(setting('copies'), 'restored').write_text(f'{key}\n' if re.findall(r'\d{8}-\d{6}', key)[-1:] == [taken_at] else f'{key} of {taken_at}\n')
 
 
 def require_readable(facts, servers):
@@ -136,8 +218,7 @@ def require_readable(facts, servers):
 
 def may_restore(server):
     """Checks the version of a server, and that it can harm neither clients nor a database."""
-    done('backup.json')
-    require_readable(json.loads(Path('backup.json').read_text()), [server])
+    require_readable(read_facts(), [server])
     if server in NODES:
         is_('balancer', 'closed')
         credentials.require_state('locked')
@@ -162,9 +243,10 @@ def wait_for_service(server):
 @command
 def ready():
     """Checks what a restore of the selected backup needs, and what cannot be provided during an incident."""
-    done('backup.json')
+    taken_at = time_of(read_facts()['taken_at'])
+    require(not is_written('version-id'), f'{setting("bucket")} has only deleted backups. Take a backup now.')
     token = cluster.get(cluster.wait_for_leader(), 'auth/token/lookup-self', cluster.own_token())
-    is_older = token.get('creation_time', float('inf')) <= time_of(Path('backup-name').read_text()).timestamp()
+    is_older = token.get('creation_time', float('inf')) <= taken_at.timestamp()
     require(is_older, 'your token is invalid, or newer than the backup. Take a backup now.')
     seal()
     credentials.require_all_protected()

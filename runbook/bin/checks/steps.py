@@ -155,7 +155,7 @@ def is_stopped_after(stage):
 # The requirements of a guard come before its notes, because they raise Stop.
 COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps before it have succeeded.', {
     # Restores
-    'select-backup': lambda: (not_done('restored'), forget('backup.json')),
+    'select-backup': lambda: (not_done('restored'), forget('backup.json', 'version-id')),
     'download': lambda: (done('backup-name'), forget('backup.json', 'backup.snap')),
     'rebuild': may_rebuild,
     'apply': infrastructure.plan,
@@ -295,7 +295,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 })
 
 
-FILES = ('backup-name download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
+FILES = ('backup-name version-id download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
          'restarted leases-removed unlocked restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
          'attempt.json result.json verification stored in-force promoted before blocked staging').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
@@ -310,7 +310,7 @@ def finish():
         if PROCEDURE == 'region-failback':
             not_done(FAILED_OVER)
         else:
-            shutil.copy('backup-name', f'{setting("copies")}/restored')  # after-restore reads it.
+            backups.note_restored()
     if PROCEDURE in KEPT and os.path.exists(KEPT[PROCEDURE][0]):
         file, name = KEPT[PROCEDURE]
         print(file, 'is kept as', shutil.move(file, f'{setting("copies")}/{name}-{time.strftime("%Y%m%d-%H%M%S", time.gmtime())}.snap'))

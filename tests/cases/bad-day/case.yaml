@@ -54,7 +54,7 @@ runs:
 
   - name: rpo
     title: the procedure selects the oldest backup
-    edits: [[runbook/bin/checks/backups.py, "print(keys[-1])", "print(keys[0])"]]
+    edits: [[runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]]
     command: *command
     result: failed
     only: true

@@ -232,7 +232,7 @@ runs:
 
   - name: oldest-backup-restored
     edits:
-      - [runbook/bin/checks/backups.py, "print(keys[-1])", "print(keys[0])"]
+      - [runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]
     command: run full-restore --product vault
     result: failed
     fails-with:
@@ -265,7 +265,7 @@ runs:
 
   - name: secrets-from-oldest-backup
     edits:
-      - [runbook/bin/checks/backups.py, "print(keys[-1])", "print(keys[0])"]
+      - [runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]
     command: run deleted-secrets:tenant --product vault
     result: failed
     fails-with:
