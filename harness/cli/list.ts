@@ -42,7 +42,7 @@ const GROUPS = {
   'Node and quorum loss': 'node-replacement quorum-loss disk-full out-of-memory service-manager',
   'Operator mistakes': 'second-init data-file-locked incident',
   'Snapshot restore':
-    'full-restore namespace-lost kubernetes-lost old-backup damaged-backup deleted-secrets',
+    'full-restore namespace-lost kubernetes-lost old-backup damaged-backup deleted-backups deleted-secrets',
   'Large data sets': 'large',
   Applications: 'applications',
   'Region failover': 'region',

@@ -55,6 +55,7 @@ const BEYOND_THE_DOCUMENTS = [
   'certificate:renewed',
   'damaged-backup',
   'data-file-locked',
+  'deleted-backups',
   'documents',
   'incident',
   'large',

@@ -34,6 +34,15 @@ test.each<[Requirement, object, string]>([
   expect(findWhy(requirement, settings)).toContain(why)
 })
 
+test.each([
+  ['backup-on-node', 'needs backups in a bucket'],
+  ['retention', undefined],
+])('with the backup job of the case %s, a fault of the bucket: %s', async (name, why) => {
+  const project = loadProject(join(CHECKOUT, 'tests/cases', name, 'vault-drill.yaml'))
+  const deleted = (await readCatalogue([], project)).scenarios.get('deleted-backups') as Scenario
+  expect(findSkipReason('', deleted, resolveSystem(project))?.why.split(',')[0]).toBe(why)
+})
+
 test('a scenario cannot require both products', () => {
   expect(() => requiring('vault', 'openbao')).toThrow('at most one product')
 })

@@ -51,6 +51,7 @@ export function findSkipReason(
     checkCores(name, scenario, system, cores) ??
     checkSize(scenario, system) ??
     checkSite(scenario, system) ??
+    checkBackupLocation(scenario, system) ??
     checkHasApplication(name, scenario, system) ??
     checkHasProcedures(scenario, system) ??
     checkSeal(scenario, system) ??
@@ -129,6 +130,14 @@ function checkSite({ requires = [] }: Scenario, { cluster: { names } }: System) 
     startLimitBurst > 0 && startLimitBurst * (restartSec + 2) < startLimitIntervalSec
   if (!requires.includes('startLimit') || hitsLimit) return undefined
   return 'needs a server that hits its start limit, but the limit of site.service is never reached'
+}
+
+/** The built-in backup job uses a bucket at any location. The user's job may leave that bucket empty. */
+function checkBackupLocation(scenario: Scenario, { cluster: { names }, runbook, project }: System) {
+  const needsBucket = listFaults(scenario).some(({ kind }) => kind.affects.includes('backups'))
+  const hasOwnJob = runbook.procedures[getProcedureByRole('backup')] !== undefined
+  if (!needsBucket || !hasOwnJob || names.backupFolder === undefined) return undefined
+  return `needs backups in a bucket, and your job stores them in a folder (${project.citeKey(['backups', 'location'])})`
 }
 
 function checkHasApplication(name: string, scenario: Scenario, { project }: System) {
