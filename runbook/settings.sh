@@ -43,6 +43,10 @@ audit=/var/vault/audit            # The nodes forward their audit logs to this f
 redeploy=${VAULT_REDEPLOY:-}      # This command restarts all applications with new secret IDs.
 slow=1                            # All timeouts are multiplied by this number.
 
+# A restore needs a token that was valid at the time of the backup. With "no", the weekly check accepts
+# that you have none, and that each restore waits about 20 min for the key holders.
+standing_token=${standing_token:-yes}
+
 # A restored server revokes each credential whose lease was renewed since the backup. The weekly check
 # fails until you accept that for each mount, namespace and connection that no step protects.
 unprotected=${unprotected:-}      # For example: 'aws/ database/config/mysql'

@@ -123,7 +123,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
   const saveBackup = (...pages: readonly string[]) =>
     type(`VAULT_ADDR=$VAULT_PUBLIC_ADDR vault operator raft snapshot save ~/backup.snap
       for page in ${pages.join(' ')}; do
-        mkdir -p ~/runbook/work/$page && cd ~/runbook/work/$page && cp ~/backup.snap .
+        mkdir -p ~/runbook/work/$page && cd ~/runbook/work/$page && cp ~/backup.snap . && date > planned
         date -u -d '1 second' '+{ "newest_version": "", "taken_at": "%Y%m%d-%H%M%S" }' > backup.json
       done`)
 
@@ -202,12 +202,22 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
     const checkReadiness = (settings = COVERED) =>
       type(`${paste('check-readiness')}\ncheck ready`, settings)
 
-    test('warns of an administrator who cannot lock the login', async () => {
+    test('stops at an administrator who cannot lock the login', async () => {
       await sql(admin(5433), "CREATE ROLE weak CREATEROLE LOGIN PASSWORD 'throw-away'")
       const db = `${FIRST} ${admin(5433).replace('admin', 'weak')}`
       expect(await checkReadiness({ ...COVERED, db })).toContain(
-        'unable to lock vault at 127.0.0.1:5433',
+        'STOP: the administrator in db= is unable to lock vault at 127.0.0.1:5433',
       )
+    })
+
+    test('stops at a token that expires before the next check, until it is renewed', async () => {
+      const body = { policies: ['oncall'], ttl: '1h' }
+      const VAULT_TOKEN = (await call('POST', 'auth/token/create', body)).auth.client_token
+      await saveBackup('check-readiness')
+      const settings = { ...COVERED, VAULT_TOKEN }
+      expect(await checkReadiness(settings)).toMatch(/^STOP: your token expires in [01] h/m)
+      await call('POST', 'auth/token/renew', { token: VAULT_TOKEN, increment: '200h' })
+      expect(await checkReadiness(settings)).toContain('a restore has what it needs')
     })
 
     test('names a right that the restore would lack', async () => {

@@ -190,7 +190,6 @@ test.each<[string, string, World, string | RegExp]>([
   ['destroys no hosts while clients can write', 'date > backup.json; check may destroy', instances('terminated'), 'STOP: the step that blocks client traffic'],
   ['keeps the discarded writes after a failed wait', 'date > backup.json; touch closed; check may save-state', [], 'STOP: clients were blocked'],
   ['opens no region before the other is fenced', `${within('region-failover')} date > restored; check may open`, [], 'STOP: the step that fences'],
-  ['finds a token that is newer than the backup', `echo '{"taken_at":"20260101-000000"}' > backup.json; check ready`, [...SERVING, ['lookup-self', [200, { creation_time: 1767225601 }]]], 'STOP: your token is'],
   ['keeps the files of an unfinished restore', `${within('restore-cluster')} date > init.json; check finish; ls`, [], /STOP.*init.json/s],
   ['explains a folder with its mount', 'check deletion secret/a/', [], /STOP: .* Leave out the mount/],
   ['refuses an empty folder', 'check deletion ""', [], '"" is not a folder'],
@@ -362,6 +361,50 @@ test.each([
   expect(await type(restored, [['balancer', [200, { initialized: true }]]])).toBe(
     `${noted}\nexit 0\n`,
   )
+})
+
+const TAKEN_SECONDS = Math.floor(Date.now() / 1000)
+const takenAt = (seconds: number) =>
+  `date -u -d @${seconds} '+{"taken_at":"%Y%m%d-%H%M%S"}' | tee backup.snap planned > backup.json`
+const token = (ttl: number, rest = {}): World => [
+  ['lookup-self', [200, { creation_time: TAKEN_SECONDS, expire_time: 'set', ttl, ...rest }]],
+]
+const EIGHT_DAYS = 8 * 86_400
+/** A site on which each assumption of a restore holds. */
+const READY: World = [
+  ...token(EIGHT_DAYS),
+  ...writes(200),
+  ...key('Enabled'),
+  ...instances('running'),
+  ['sys/mounts|sys/namespaces', [200, {}]],
+  ['is-active', 'active'],
+  ['haproxy.cfg', 'backend vault'],
+  ['vault.hcl', 'http_read_timeout = "1h"'],
+]
+const WITHOUT_TOKEN = 'export standing_token=no'
+
+// biome-ignore format: one row in each line
+test.each<[string, string, World, RegExp]>([
+  ['passes with a token that lasts 8 days', '', [], /what it needs\nexit 0/],
+  ['passes with a token that never expires', '', token(0, { expire_time: null }), /exit 0/],
+  ['stops at a token that lasts a second less', '', token(EIGHT_DAYS - 1), /STOP: your token expires in 191 h/],
+  ['stops at a token that is newer than the backup', '', token(EIGHT_DAYS, { creation_time: TAKEN_SECONDS + 1 }), /STOP: your token is/],
+  ['accepts the key holders instead', WITHOUT_TOKEN, [...token(1), ['generate-root', [200, {}]]], /20 min.*exit 0/s],
+  ['stops if they need a token too', WITHOUT_TOKEN, [['generate-root', [403, {}]]], /STOP: the key holders cannot/],
+  ['stops at a backup of 25 h', takenAt(TAKEN_SECONDS - 25 * 3600), [], /STOP: the backup is 25 h old/],
+  ['stops if the plan has failed', 'rm planned', [], /STOP: the step that plans/],
+  ['stops at a deleted backup', 'echo a > version-id', [], /STOP: .* only deleted backups/],
+  ['stops at a peer that settings.sh lacks', '', voters({ ...THREE, 'vault-4': true }), /STOP: .* Raft peers id-vault-4/],
+  ['stops at a policy without autopilot', '', [['autopilot', [403, {}]]], /STOP: your token may not read the Raft/],
+  ['stops without the mount secret/', '', writes(404), /STOP: a write to secret.* 404/],
+  ['stops at another unit', '', [['vault-2.*is-active', null]], /STOP: no server runs on vault-2 /],
+  ['stops at hosts that EC2 does not list', '', instances('terminated'), /STOP: EC2 has no running instance/],
+  ['stops at another load balancer', '', [['haproxy.cfg', null]], /STOP: .* cannot block clients/],
+  ['stops without the Helm values', 'export platform=kubernetes values=missing.yaml', [], /STOP: missing.yaml is missing/],
+  ['names all problems at once', '', [...token(1), ['haproxy.cfg', null]], /STOP: your token expires.*\nSTOP: .* cannot block/],
+])('the weekly check %s', async (_, before, world, expected) => {
+  const commands = `${takenAt(TAKEN_SECONDS)}\n${before}\ncheck ready`
+  expect(await type(commands, [...world, ...READY])).toMatch(expected)
 })
 
 /** A cluster whose connection `app` has this connection string, and whose login is locked. */

@@ -1,10 +1,10 @@
 """Checks of backups and restores."""
-import contextlib, hashlib, json, os, re, sys, time, zlib
+import contextlib, hashlib, json, re, sys, time, zlib
 from collections import namedtuple
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
-from . import cluster, credentials, infrastructure
+from . import cluster, credentials
 from .cluster import NODES, Stop, for_each, note, require, setting, wait_for
 from .command import Time, command, numbers
 from .progress import done, is_written
@@ -238,23 +238,3 @@ def wait_for_data(server, token_file):
 
 def wait_for_service(server):
     wait_for('the restored data to accept your token', lambda: responds(server, cluster.own_token(), 200), 60)
-
-
-@command
-def ready():
-    """Checks what a restore of the selected backup needs, and what cannot be provided during an incident."""
-    taken_at = time_of(read_facts()['taken_at'])
-    require(not is_written('version-id'), f'{setting("bucket")} has only deleted backups. Take a backup now.')
-    token = cluster.get(cluster.wait_for_leader(), 'auth/token/lookup-self', cluster.own_token())
-    is_older = token.get('creation_time', float('inf')) <= taken_at.timestamp()
-    require(is_older, 'your token is invalid, or newer than the backup. Take a backup now.')
-    seal()
-    credentials.require_all_protected()
-    infrastructure.require_settings()
-    if not any(Path(setting('audit')).glob('*')):
-        note(f'WARNING: {setting("audit")} has no audit logs, so after-restore cannot repeat revocations.')
-    for node in cluster.select(lambda node: not cluster.find_value('http_read_timeout', cluster.config(node))):
-        problem = f'{node} ends an upload after 30 s. Add http_read_timeout = "1h" to its listener, and to that of new hosts.'
-        require(os.path.getsize('backup.snap') < 100e6, problem)
-        note(f'WARNING: {problem}')
-    print('a restore has what it needs')

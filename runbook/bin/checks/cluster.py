@@ -334,9 +334,14 @@ def nodes_with_data(gone):
     return [node for node in NODES if node in kept or node not in silent and states[node] != 'uninitialized']
 
 
+def list_instances():
+    """Returns the name and the state of each EC2 instance that has the name of a node."""
+    return aws('ec2', 'describe-instances', '--filters', f'Name=tag:Name,Values={",".join(NODES)}',
+               '--query', 'Reservations[].Instances[].[Tags[?Key==`Name`]|[0].Value,State.Name]')
+
+
 def find_kept_disks(nodes):
-    listed = aws('ec2', 'describe-instances', '--filters', f'Name=tag:Name,Values={",".join(NODES)}',
-                 '--query', 'Reservations[].Instances[].[Tags[?Key==`Name`]|[0].Value,State.Name]')
+    listed = list_instances()
     unknown = ' '.join(node for node in nodes if node not in dict(listed))
     require(not unknown, f'AWS does not list {unknown}. Is this the right account, region and Name tag? '
             f"If these instances are terminated, set gone='{unknown}' and repeat the step.")

@@ -117,9 +117,8 @@ def require_all_protected():
         elif each.databases and each.user in [login.user for login in list_logins()]:
             note(f'NOTE: if {each.path} leads to a server in db=, it cannot log in after a restore, because {each.user} gets a new password.')
     for login in list_logins():
-        if query(login, MAY_LOCK) != 't':
-            note(f'WARNING: the administrator in db= may be unable to lock {describe_login(login)}. It needs CREATEROLE, '
-                 'the ADMIN option on that user, and pg_signal_backend. Only a superuser can lock a superuser.')
+        require(query(login, MAY_LOCK) == 't', f'the administrator in db= is unable to lock {describe_login(login)}. It needs CREATEROLE, '
+                'the ADMIN option on that user, and pg_signal_backend. Only a superuser can lock a superuser.')
 
 
 MAY_LOCK = """SELECT own.rolsuper OR own.rolcreaterole AND NOT other.rolsuper AND pg_has_role('pg_signal_backend', 'USAGE')

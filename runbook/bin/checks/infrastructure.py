@@ -3,9 +3,9 @@ import json, re, time
 from pathlib import Path
 
 from . import cluster
-from .cluster import note, poll, require, select, setting, state, wait_for
+from .cluster import poll, require, select, setting, state, wait_for
 from .command import Node, command, matching
-from .progress import done, not_done
+from .progress import done, forget, not_done, record
 from .seal import read_stored_seal_token, require_seal_token
 
 
@@ -24,6 +24,7 @@ def plan_options(*named: Node):
 
 def plan(*named: Node):
     """Checks that the Terraform plan in plan.txt replaces the hosts of these nodes, and changes nothing else."""
+    forget('planned')
     done('plan.txt')
     changes = re.findall(r'^ *# .* (?:created|updated|replaced|destroyed).*', Path('plan.txt').read_text(), re.M)
     own = resources(f'["{{host}}"] {setting("terraform_address")} {setting("terraform_dependents")}', named)
@@ -36,6 +37,7 @@ def plan(*named: Node):
         require_own_host(node, resource)
     if setting('seal_type') == 'transit':
         require_seal_token(read_stored_seal_token(), 'new hosts')
+    record('planned')
     print('the plan replaces only', *named)
 
 
@@ -49,25 +51,20 @@ def require_own_host(node, resource):
             f'If it is the right host, run: export confirmed_hosts="$confirmed_hosts {" ".join(planned)}"')
 
 
-def require_settings():
-    """Names the settings with which a restore would stop, or install another chart."""
-    if cluster.IN_KUBERNETES:
-        return setting('chart_version') or note('WARNING: chart_version= is empty, so a lost release would get the newest chart.')
-    config = cluster.if_possible(cluster.on, setting('lb'), 'sudo cat /etc/haproxy/haproxy.cfg')
-    missing = set(setting('lb_backends').split()) - set(re.findall(r'^\s*(?:backend|listen)\s+([^\s#]+)', config, re.M))
-    if not config:
-        return note(f'WARNING: the configuration of HAProxy on {setting("lb")} cannot be read, so a restore may be unable to block clients.')
-    require(not missing, f'{setting("lb")} has no backend {" ".join(sorted(missing))}, so a restore cannot block clients. Correct lb_backends= in settings.sh.')
-
-
-@command
-def helm_state():
-    """Prints the Helm options that keep the installed chart, the running image and closed Services, which your values may lack."""
+def read_release():
+    """Returns the metadata of the installed Helm release, which is empty if there is none."""
     installed = json.loads(cluster.if_possible(cluster.run, 'helm', 'get', 'metadata', setting('release'), '-o', 'json') or '{}')
     if installed:
         # If Vault is a subchart, an upgrade with Vault's own chart deletes all other resources of the release.
         is_same = installed['chart'] in ('vault', 'openbao') or Path(setting('chart')).name.startswith(installed['chart'])
         require(is_same, f'the release {setting("release")} has the chart {installed["chart"]}, and settings.sh has {setting("chart")}.')
+    return installed
+
+
+@command
+def helm_state():
+    """Prints the Helm options that keep the installed chart, the running image and closed Services, which your values may lack."""
+    if installed := read_release():
         print(f'--version {installed["version"]}')
     ports = cluster.kubectl_get('service', setting('statefulset')).get('spec', {}).get('ports', [])
     if any(port['targetPort'] == 9 for port in ports):

@@ -70,6 +70,7 @@ STEPS = {
     'staging': 'writes the test secrets',
     'backup-name': 'selects the backup',
     'backup.json': 'verifies the backup',
+    'planned': 'plans the replacement of the hosts',
     'closed': 'blocks client traffic',
     'loaded': 'restores the snapshot',
     'restarted': 'restarts the restored server',

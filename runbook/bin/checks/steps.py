@@ -295,7 +295,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 })
 
 
-FILES = ('backup-name version-id download backup.snap backup.json plan.txt replace.plan init.json new-token part begun closed loaded '
+FILES = ('backup-name version-id download backup.snap backup.json plan.txt planned replace.plan init.json new-token part begun closed loaded '
          'restarted leases-removed unlocked restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
          'attempt.json result.json verification stored in-force promoted before blocked staging').split()
 KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
