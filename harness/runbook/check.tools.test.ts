@@ -101,6 +101,11 @@ const writes = (ofClients: number | string, direct = ofClients): World => [
   ...HEALTHY,
   ...indexes('0'),
 ]
+const publicLeader = (node: string): World => [
+  ['^public sys/leader', [200, { leader_cluster_address: `https://${node}:8201` }]],
+  ['sys/leader', [200, { leader_cluster_address: 'https://vault-1:8201' }]],
+  ...SERVING,
+]
 const AUDIT: World = [
   ...HEALTHY,
   ...indexes('0'),
@@ -172,6 +177,11 @@ test.each<[string, string, World, string | RegExp]>([
   ['restarts a dead load balancer', 'check may restart-balancer', writes(0, 200), 'exit 0'],
   ['restarts no load balancer for a slow leader', 'check may restart-balancer', [['balancer sys/health', [200, { initialized: true }]], ...writes(0)], 'STOP: the load balancer reaches'],
   ['restarts no load balancer that works', 'check may restart-balancer', writes(200), 'STOP: 10 of 10 writes'],
+  ['backs up the cluster that clients use', 'check may back-up', publicLeader('vault-1'), /^exit 0/],
+  ['backs up no stale region', 'check may back-up', publicLeader('west-1'), 'does not lead to the leader'],
+  ['backs up none while the public address is down', 'check may back-up', [['^public', null], ...publicLeader('vault-1')], 'does not lead to the leader'],
+  ['destroys no old region before its data is saved', `${within('region-failback')} date | tee backup.json closed; check may destroy`, [], 'STOP: the step that saves the data of the primary'],
+  ['goes on if its disks are saved instead', `${within('region-failback')} date | tee primary-disks closed; check may close-secondary`, [], 'exit 0'],
   ['accepts a plan with a DNS record', plan('record.vault["vault-1"] will be updated'), [], 'exit 0'],
   ['refuses a plan with another host', plan('aws_instance.vault["vault-2"] will be destroyed'), [], 'STOP: Terraform must'],
   ['refuses a plan with the KMS key', plan('aws_kms_key.unseal[0] must be replaced'), [], 'STOP: Terraform must'],

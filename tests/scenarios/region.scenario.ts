@@ -1,10 +1,14 @@
-/** The RPO follows from the snapshot that was restored, and not from the newest one. */
-
-import { regionLost, runbook, scenario, step, wait } from 'vault-drill'
+import { buffer } from 'node:stream/consumers'
+import { type Drill, incident, regionLost, runbook, scenario, step, wait } from 'vault-drill'
+import { PATH } from '../../harness/cluster/shell.ts'
 import { type Session, withSession } from '../../harness/drill/session/session.ts'
+import { minutes } from '../../harness/lib/time.ts'
+import { openSnapshot } from '../../harness/sandbox/synthetic/barrier.ts'
+import { createUnwrap } from '../../harness/sandbox/synthetic/seals.ts'
 import { common } from '../../scenarios/region.scenario.ts'
 
 export default {
+  // The RPO follows from the snapshot that was restored, and not from the newest one.
   'replication-lag': scenario('Region failover: the newest snapshot was not replicated in time', {
     ...common,
     steps: [
@@ -15,6 +19,58 @@ export default {
       }),
     ],
   }),
+
+  returns: scenario('The old region returns with its backup job, and is saved by the failback', {
+    ...common,
+    steps: [
+      runbook('backup'),
+      step('a secret is newer than the backup', ({ vault }) =>
+        vault.write('cubbyhole/lost-by-the-failover', { a: 'b' }),
+      ),
+      incident(regionLost(), {
+        repair: [
+          runbook('region-failover', { values: { ttl: '10' } }),
+          step('the second region serves the clients', (drill) => drill.served()),
+        ],
+      }),
+      step('the old backup host runs its job', runOldJob),
+      runbook('region-failback'),
+      step('the writes that the failover has lost are saved', withSession(checkSaved)),
+    ],
+  }),
+}
+
+/** The old host has the runbook and the tokens, but no file that records the failover. */
+async function runOldJob({ cluster, check, backups }: Drill): Promise<void> {
+  await cluster.waitUntilHealthy()
+  const before = (await backups()).map(({ path }) => path)
+  const printed = await (await cluster.operator()).script(
+    `mkdir /tmp/old; cp -r ~/runbook ~/.vault-token /tmp/old/; export HOME=/tmp/old PATH=${PATH}
+     echo copies=/tmp/old/copies >> ~/runbook/settings.sh; ~/runbook/jobs/backup 2>&1 || true`,
+    minutes(2),
+  )
+  const refusal = 'does not lead to the leader'
+  await check('the job says', refusal, () => (printed.includes(refusal) ? refusal : printed))
+  await check({ id: 'no-stale-backup', title: 'the backups' }, before, async () =>
+    (await backups()).map(({ path }) => path),
+  )
+}
+
+/** A snapshot shows the names of the secrets in a cubbyhole in clear. */
+async function checkSaved({ cluster, check }: Session): Promise<void> {
+  const host = await cluster.operator()
+  const countEntries = async (name: string) => {
+    const path = (await host.script(`ls /var/vault/backups/${name}-*.snap`)).trim()
+    const { keys } = await openSnapshot(
+      await buffer(await host.openFile(path)),
+      createUnwrap(cluster.data),
+    )
+    return keys.filter((key) => key.endsWith('/lost-by-the-failover')).length
+  }
+  await check({ id: 'old-data-saved', title: 'entries of the lost secret' }, [1, 0], async () => [
+    await countEntries('primary'),
+    await countEntries('failback'),
+  ])
 }
 
 async function loseRegion(drill: Session): Promise<void> {

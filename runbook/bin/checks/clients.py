@@ -1,6 +1,6 @@
-"""Measures what clients get. These checks write the secret runbook-canary, as jobs/canary does."""
+"""Measures what clients get. A test of writes uses the secret runbook-canary, as jobs/canary does."""
 from . import cluster
-from .cluster import Stop, require, setting
+from .cluster import Stop, poll, require, setting
 
 WRITES = 10
 FAILURES = 2  # One slow write can be chance.
@@ -41,3 +41,12 @@ def may_restart_balancer():
     require_outage(send_writes('balancer'))
     require(cluster.state('balancer') != 'leader', 'the load balancer reaches the leader, so it is not the cause. See writes-fail.md.')
     print('writes through the load balancer fail')
+
+
+def may_back_up():
+    """Checks that clients use these nodes. After a region failover, the old region may return with its backup job and stale data."""
+    def is_same_leader():
+        own, public = (cluster.get(server, 'sys/leader').get('leader_cluster_address') for server in (cluster.wait_for_leader(), 'public'))
+        return own and own == public
+    require(poll(is_same_leader, 15 * float(setting('slow'))),
+            f'{setting("public_address")} does not lead to the leader of {setting("nodes")}, so its data may be stale. See backup.md.')

@@ -101,11 +101,11 @@ def on(node, command):
 # --- Vault's API ---
 
 def url(server):
-    """Returns the URL of a node, of `balancer`, of a region's load balancer, of `transit` or of `temporary`."""
+    """Returns the URL of a node, of `balancer`, of a region's load balancer, of `public`, of `transit` or of `temporary`."""
     if server == 'temporary':
         return 'http://127.0.0.1:8300'
-    if server == 'transit':
-        return setting('transit_address')
+    if server in ('public', 'transit'):
+        return setting(f'{server}_address')
     if server.endswith('balancer'):
         region = setting(server.replace('-balancer', '_region'))
         host = setting('balancer') if server == 'balancer' else f'lb.{region}.{setting("zone")}'

@@ -77,6 +77,7 @@ STEPS = {
     'leases-removed': 'removes the leases of the locked connections',
     'unlocked': 'lets Vault into the databases again',
     'restored': 'checks the restored cluster',
+    'primary.snap': 'saves the data of the primary region',
     'failed-over': 'fences the primary region',
     'fenced': 'deletes the other volumes',
     'elected': 'waits for the election',

@@ -8,7 +8,7 @@ from pathlib import Path
 from . import backups, clients, cluster, credentials, diagnoses, infrastructure, nodes, upgrades
 from .cluster import IN_KUBERNETES, NODES, require, select, setting
 from .command import COMMANDS, Group, command
-from .progress import done, forget, has_text, listed, not_done, record
+from .progress import done, forget, has_text, is_written, listed, not_done, record
 from .seal import may_renew_seal_token, seal
 
 PROCEDURE = Path.cwd().name
@@ -24,12 +24,19 @@ def may_rebuild(*gone):
     if PROCEDURE == 'region-failover':
         infrastructure.may_fail_over()
     elif PROCEDURE == 'region-failback':
+        require_primary_saved()
         nodes.is_('secondary-balancer', 'closed')
     elif PROCEDURE == 'monthly-drill':
         require_staging()
         done('staging')
     else:
         nodes.no_data(*gone)
+
+
+def require_primary_saved():
+    """Only the disks of the primary region have the writes that the failover has lost."""
+    if not is_written('primary-disks'):
+        done('primary.snap')
 
 
 def require_staging():
@@ -181,7 +188,8 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'fail-over': lambda: (infrastructure.require_address(), infrastructure.may_fail_over()),
     'switch-dns': may_switch_dns,
     'fail-back': lambda: (done(FAILED_OVER), infrastructure.require_address(), seal()),
-    'close-secondary': lambda: done('closed'),
+    'save-primary': lambda: done('closed'),
+    'close-secondary': lambda: (done('closed'), require_primary_saved()),
     'save-secondary': lambda: (done('closed'), nodes.is_('secondary-balancer', 'closed'), forget('backup.json')),
     'stop-secondary': may_stop_secondary,
     # Raft peers
@@ -211,6 +219,7 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'roll': lambda: (done('old-leader'), seal()),
     'upgrade': upgrades.may_upgrade,
     'downgrade': upgrades.may_downgrade,
+    'back-up': clients.may_back_up,
     'restart-balancer': clients.may_restart_balancer,
     'renew-seal-token': may_renew_seal_token,
     'reject-log-host': may_reject_log_host,
@@ -297,8 +306,8 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 
 FILES = ('backup-name version-id download backup.snap backup.json plan.txt planned replace.plan init.json new-token part begun closed loaded '
          'restarted leases-removed unlocked restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
-         'attempt.json result.json verification stored in-force promoted before blocked staging').split()
-KEPT = {'restore-in-place': ('bad.snap', 'bad'), 'region-failback': ('backup.snap', 'failback')}
+         'attempt.json result.json verification stored in-force promoted before blocked staging primary-disks').split()
+KEPT = {'restore-in-place': {'bad.snap': 'bad'}, 'region-failback': {'backup.snap': 'failback', 'primary.snap': 'primary'}}
 
 
 @command
@@ -311,9 +320,9 @@ def finish():
             not_done(FAILED_OVER)
         else:
             backups.note_restored()
-    if PROCEDURE in KEPT and os.path.exists(KEPT[PROCEDURE][0]):
-        file, name = KEPT[PROCEDURE]
-        print(file, 'is kept as', shutil.move(file, f'{setting("copies")}/{name}-{time.strftime("%Y%m%d-%H%M%S", time.gmtime())}.snap'))
+    for file, name in KEPT.get(PROCEDURE, {}).items():
+        if os.path.exists(file):
+            print(file, 'is kept as', shutil.move(file, f'{setting("copies")}/{name}-{time.strftime("%Y%m%d-%H%M%S", time.gmtime())}.snap'))
     if PROCEDURE == 'monthly-drill':
         print(f'restored in {time.time() - os.path.getmtime("begun"):.0f} s')
     forget(*FILES)
