@@ -188,7 +188,7 @@ runs:
 
   - name: new-shares-not-activated
     edits:
-      - [runbook/rotate-recovery-keys.md, "{{ rekey }} -verify", "echo verification successful"]
+      - [runbook/steps/rotate-shares.md, "{{ rekey }} -verify", "echo verification successful"]
     command: run runbook:rotate-recovery-keys --product vault
     result: failed
     fails-with:
