@@ -213,6 +213,8 @@ test.each<[string, string, World, string | RegExp]>([
   ['starts none beside a running server', 'echo vault-1 a | tee damage copied; check may enter-recovery', states(503), 'STOP: vault-1 must be unreachable'],
   ['abandons no generated root token', `echo '"complete": true' > result.json; check may generate-token`, [], 'STOP: a root token is already'],
   ['begins again after too few key shares', `echo '"complete": false' > result.json; check may generate-token`, [], 'exit 0'],
+  ['rotates no barrier key under the old root key', 'check may rotate-barrier-key', [], 'STOP: the step that replaces the root key'],
+  ['ends no replacement of the KMS key without it', `${within('rotate-kms-key')} check may begin-rotation`, [], 'STOP: the step that checks that a snapshot'],
   ['keeps the old shares current until the new ones are verified', 'echo failed > verification; check until in-force; check may promote-shares', [], /STOP.*\nSTOP: the step that verifies/],
   ['keeps the file with the new shares until their copy is current', 'date | tee in-force emergency-token; check may shred-shares', [], 'STOP: the step that marks'],
 ])('check %s', async (_, command, world, expected) => {

@@ -48,6 +48,12 @@ const NEW_KEY_SETTINGS = [
   'changes settings PutKeyPolicy *',
 ] as const
 
+const NEW_KEY_SHARES = [
+  'adds key-shares',
+  'changes key-shares',
+  'removes key-shares AWSPENDING',
+] as const
+
 /**
  * A row also applies to the user's procedure of that name. The first `title` that matches wins, so
  * the rows with one come first, from the specific to the general. The others are alphabetical.
@@ -150,11 +156,17 @@ const TABLE = {
   'rotate-barrier-key': { postcondition: ['barrier-key-new'] },
   'rotate-kms-key': {
     postcondition: ['nodes-started', 'kms-key-replaced'],
-    changes: ['adds kms-keys', 'changes kms-aliases', 'adds backups', ...NEW_KEY_SETTINGS],
+    changes: [
+      'adds kms-keys',
+      'changes kms-aliases',
+      'adds backups',
+      ...NEW_KEY_SETTINGS,
+      ...NEW_KEY_SHARES,
+    ],
   },
   'rotate-recovery-keys': {
     postcondition: ['shares-rotated'],
-    changes: ['adds key-shares', 'changes key-shares', 'removes key-shares AWSPENDING'],
+    changes: NEW_KEY_SHARES,
   },
   'standby-behind': { postcondition: ['writes-succeed', 'no-standby-behind'] },
   'two-clusters': { postcondition: SERVES },

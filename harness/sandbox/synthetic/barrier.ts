@@ -32,6 +32,9 @@ type Opened = Storage & {
   readonly term: number
 }
 
+/** Decrypts an entry that the seal has encrypted, such as `core/recovery-key`. */
+type Unseal = (name: string) => Promise<Buffer>
+
 /** An encrypted value starts with the key's term (4 bytes) and the format (1 byte). */
 const HEADER_BYTES = 5
 /** Barrier format 2 authenticates the entry's key as well as its value. */
@@ -40,7 +43,10 @@ export const NONCE_BYTES = 12
 const TAG_BYTES = 16
 
 /** Decrypts a snapshot in memory. The seal decrypts the root key, which decrypts the keyring. */
-export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Opened> {
+export async function openSnapshot(
+  snapshot: Buffer,
+  unwrap: Unwrap,
+): Promise<Opened & { readonly unseal: Unseal }> {
   const files: Record<string, Buffer> = {}
   const extract = tar.extract()
   extract.end(gunzipSync(snapshot))
@@ -57,8 +63,8 @@ export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Op
   }
   const open = (secret: Buffer, name: string) =>
     decrypt(secret, get(name).subarray(HEADER_BYTES), name)
-  const [blob = Buffer.alloc(0)] = splitSealedValues(get('core/hsm/barrier-unseal-keys'))
-  const [rootKey] = JSON.parse(String(await unwrap(blob)))
+  const unseal = (name: string) => unwrap(splitSealedValues(get(name))[0] ?? Buffer.alloc(0))
+  const [rootKey] = JSON.parse(String(await unseal('core/hsm/barrier-unseal-keys')))
   const keyring = JSON.parse(String(open(Buffer.from(rootKey, 'base64'), 'core/keyring')))
   const { Term: term, Value } = keyring.Keys.at(-1)
   const key = Buffer.from(Value, 'base64')
@@ -66,6 +72,7 @@ export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Op
     files: files as Opened['files'],
     keys: [...stored.keys()],
     read: (name) => open(key, name),
+    unseal,
     key: crypto.createSecretKey(key),
     term,
   }

@@ -83,6 +83,8 @@ STEPS = {
     'elected': 'waits for the election',
     'copied': 'copies the data',
     'deleted': 'deletes the lease',
+    'root-replaced': 'replaces the root key',
+    'rotated': 'checks that a snapshot uses the new key',
     'stored': 'stores the escrow copy',
     'in-force': 'verifies the new shares',
     'promoted': 'marks the escrow copy as current',

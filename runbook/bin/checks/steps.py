@@ -210,7 +210,8 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     # Keys
     'begin-generation': may_begin_generation,
     'generate-token': may_generate_token,
-    'begin-rotation': lambda: (not_done('in-force'), forget('stored')),
+    'rotate-barrier-key': lambda: done('root-replaced'),
+    'begin-rotation': lambda: (done(*['rotated'] * (PROCEDURE == 'rotate-kms-key')), not_done('in-force'), forget('stored')),
     'enter-old-shares': lambda: not_done('stored'),
     'enter-new-shares': lambda: done('stored'),
     'promote-shares': lambda: done('in-force'),
@@ -295,6 +296,8 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
     'caught-up': nodes.caught_up,
     'copied': lambda: (record('copied'), print('the data is copied')),
     'deleted': lambda: (record('deleted'), print('the lease is deleted')),
+    'root-replaced': lambda: (record('root-replaced'), print('the root key is replaced')),
+    'rotated': lambda: (done('root-replaced', 'old-leader'), record('rotated')),
     'in-force': until_in_force,
     'promoted': lambda: (record('promoted'), print('the escrow copy is current')),
     'installed': upgrades.version,
@@ -306,7 +309,8 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 
 FILES = ('backup-name version-id download backup.snap backup.json plan.txt planned replace.plan init.json new-token part begun closed loaded '
          'restarted leases-removed unlocked restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
-         'attempt.json result.json verification stored in-force promoted before blocked staging primary-disks').split()
+         'attempt.json result.json verification stored in-force promoted before blocked staging primary-disks '
+         'new-key old-leader root-attempt.json root-result.json root-replaced rotated').split()
 KEPT = {'restore-in-place': {'bad.snap': 'bad'}, 'region-failback': {'backup.snap': 'failback', 'primary.snap': 'primary'}}
 
 

@@ -72,6 +72,7 @@ export const KMS_KEY_REPLACED: Condition = {
   isDisruptive: true,
   async prepare(context) {
     const { cluster } = context
+    cluster.isReusable = false // the procedure may also replace the key shares
     const sample = await takeSample(context, () => findSealKeys(cluster))
     return async (signal) => {
       const before = await sample()
