@@ -232,6 +232,7 @@ function addRunbook(): void {
   print(
     `Copied the built-in runbook to ${COPY}, for ${platform} and the ${project.server.seal ?? 'awskms'} seal.`,
   )
+  print(`It is an example. Read what ${COPY}README.md assumes, adapt the copy, and drill it.`)
   if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
     print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)
     return

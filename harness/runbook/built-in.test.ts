@@ -1,6 +1,7 @@
 import { basename } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readProcedures, SITES, WITH_DATABASE } from '../../tests/support/runbook-sites.ts'
+import { readPackageVersion } from '../lib/package-version.ts'
 import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
 import { renderRunbook } from './built-in.ts'
 import { findProcedure } from './find-procedure.ts'
@@ -70,6 +71,12 @@ describe.each(SITES)('the runbook for $platform, $seal and $product', (site) => 
 
 test('a restore of the default site has at most 12 steps', () => {
   expect(findProcedure('restore-cluster').steps.length).toBeLessThanOrEqual(12)
+})
+
+test('the README of a copy begins with its version and its assumptions', () => {
+  const [opening = '', firstSection] = renderRunbook({}).get('README.md')?.split('\n## ') ?? []
+  expect(opening).toContain(`example runbook of vault-drill ${readPackageVersion()}.`)
+  expect(firstSection).toMatch(/^What it assumes/)
 })
 
 test('the settings of a copy come from the project', () => {

@@ -8,6 +8,7 @@ import { adaptAlerts } from '../cluster/monitoring.ts'
 import { FIRST_REGION, getDnsZone, nameRegion, SECOND_REGION } from '../cluster/regions.ts'
 import { PLATFORMS, type Platform } from '../cluster/target.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
+import { readPackageVersion } from '../lib/package-version.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
 import { DEFAULT_NAMES, type Product, Seal, type SiteNames } from '../verdict/record/plan.ts'
@@ -146,14 +147,18 @@ function numberSteps(page: string): string {
   )
 }
 
+/** A copy names this version, so that its team can tell whether a later correction applies to it. */
+let version: string | undefined
+
 function listVariables(site: RunbookSite) {
+  version ??= readPackageVersion()
   const { platform = 'systemd', seal = 'awskms', product = 'vault', names = DEFAULT_NAMES } = site
   const pods = names.hosts.map((_, i) => `${product}-${i}`)
   const minutes = names.backupEveryMinutes ?? 20
   const hours = Math.min(24, Math.floor(minutes / 60))
   return {
     ...names,
-    ...{ platform, seal, product },
+    ...{ platform, seal, product, version },
     ...{ [platform]: true, [seal]: true, [product]: true, single: names.hosts.length === 1 },
     nodes: (platform === 'kubernetes' ? pods : names.hosts).join(' '),
     publicAddress: formatPublicAddress(names),
