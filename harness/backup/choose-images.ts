@@ -1,5 +1,6 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { compareVersions, products } from '../cluster/vault/products.ts'
+import { listPinnedServers } from '../lib/packages/packages.ts'
 import { resolveImageVersion } from '../lib/packages/recipe.ts'
 import { NotYet, until } from '../lib/until.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
@@ -14,6 +15,7 @@ import {
   restrictPrivileges,
 } from '../sandbox/images/images.ts'
 import type { Product } from '../verdict/record/plan.ts'
+import { explainDistrust } from './choose-images.decide.ts'
 
 type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }
 
@@ -39,6 +41,7 @@ export type Images = Awaited<ReturnType<typeof chooseImages>>
  * Resolves the images of a snapshot test. If the version that wrote the snapshot is unavailable or
  * not allowed, another version restores it, except in an upgrade test.
  * @throws {ImageMissing} if a release that the user has named is unavailable
+ * @throws with a hint, if a server would come from a package without a pinned hash
  */
 export async function chooseImages(
   engine: Engine,
@@ -102,6 +105,10 @@ export async function chooseImages(
   ) {
     throw new Error(`${formatImageRelease(newer)} is older than ${formatImageRelease(server)}`)
   }
+  const servers = { server, newer, hasChecks: procedure !== undefined }
+  const distrust = explainDistrust(servers, listPinnedServers())
+  if (distrust !== undefined) throw new Error(distrust)
+  // No snapshot or option selects a release of these, and the CLI is the program of a server above.
   const helpers: ('base' | 'operator' | 'awskms')[] = ['base']
   if (procedure) helpers.push('operator')
   if (seal?.type === 'awskms' && [source, target].includes('openbao')) helpers.push('awskms')

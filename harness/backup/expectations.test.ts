@@ -31,11 +31,12 @@ function snapshotOf(ageMs: number, name = 'openbao-shamir'): Buffer {
   return spawnSync('tar', ['--format=ustar', '-czf', '-', ...files], { cwd }).stdout
 }
 
-/** Tests a folder with these files, without keys. So no server starts, and none of them passes. */
+/** Tests a folder with these files, without keys or Docker. So no server starts, and none passes. */
 async function testFiles(files: Record<string, Buffer | string>, args: string[] = [], file = '') {
   const [folder, out] = [newFolder(), newFolder()]
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content)
-  const called = await callDrill(['snapshot', 'test', join(folder, file), '--out', out, ...args])
+  const command = ['snapshot', 'test', join(folder, file), '--out', out, ...args]
+  const called = await callDrill(command, { DOCKER_HOST: 'unix:///nowhere' })
   const read = (name: string) =>
     JSON.parse(readFileSync(join(out, `latest/snapshot-test/${name}.json`), 'utf8'))
   const [plan, { reasons }]: [SnapshotPlan, Verdict] = [read('plan'), read('verdict')]

@@ -139,8 +139,12 @@ type Context = SnapshotTest &
   }
 
 const TASKS: TaskList<Context> = [
-  { title: 'check the file and its seal', phase: 'body', setup: checkFile },
-  { title: 'get the images', when: ({ binary }) => !binary, setup: getImages },
+  { title: 'check the file', phase: 'body', setup: checkFile },
+  // The images come before the seal and the keys, because the test may refuse their servers.
+  { title: 'get the images', setup: getImages },
+  { title: 'check the seal', when: ({ seal }) => seal?.type !== 'shamir', setup: checkSeal },
+  // A lost seal key fails the backup, also on a host without Docker.
+  { title: 'require a container engine', setup: requireEngine },
   { title: 'inspect the binary', when: ({ binary }) => Boolean(binary), setup: getBinary },
   { title: 'get the keys', setup: getKeys },
   {
@@ -152,7 +156,7 @@ const TASKS: TaskList<Context> = [
   { title: 'check the restored data', setup: checkData },
 ]
 
-/** Finds the problems that need neither keys nor Docker, such as a lost seal key. */
+/** Finds the problems that need neither keys nor Docker. */
 async function checkFile(context: Context): Promise<void> {
   const { backup, connection, events } = context
   const requireValidFile = async () => {
@@ -174,15 +178,13 @@ async function checkFile(context: Context): Promise<void> {
   if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
   context.seal = seal
   requireOwnType(seal, context.ownSeal)
-  if (seal.type !== 'shamir') context.autoUnseal = await checkSeal(context)
   checkKeySource(seal, context)
 }
 
+/** Does nothing with `--binary`, or if the container engine is unreachable. */
 async function getImages(context: Context): Promise<void> {
   const { connection: engine, backup, events } = context
-  if (engine === undefined || engine instanceof Error) {
-    throw new Error(`${getErrorMessage(engine)}. On Linux, --binary vault needs no Docker`)
-  }
+  if (engine === undefined || engine instanceof Error) return
   const note = (text: string) => events.add({ type: 'note', text })
   const images = await chooseImages(engine, backup.snapshot, context, note)
   for (const line of describeImages(images)) say(line)
@@ -195,6 +197,11 @@ async function getImages(context: Context): Promise<void> {
     context.resources.defer(() => removeRun(engine.docker, run))
     return isolateInContainers(engine, run, images.base)
   }
+}
+
+function requireEngine({ connection }: Context): void {
+  if (!(connection instanceof Error)) return
+  throw new Error(`${getErrorMessage(connection)}. On Linux, --binary vault needs no Docker`)
 }
 
 async function getBinary(context: Context): Promise<void> {
@@ -247,7 +254,8 @@ function createStepRecorder(events: EventLog): Step {
 }
 
 /** Checks that the snapshot's auto-unseal can be used. @throws with a hint, if it cannot */
-async function checkSeal({ seal, ownSeal, config, events, step, secrets }: Context) {
+async function checkSeal(context: Context): Promise<void> {
+  const { seal, ownSeal, config, events, step, secrets } = context
   const autoUnseal = await step('Check its seal', async () => {
     const text = config ? readFileSync(config, 'utf8') : ''
     const access = await resolveSealAccess(seal, text, ownSeal.kmsKeys)
@@ -258,7 +266,7 @@ async function checkSeal({ seal, ownSeal, config, events, step, secrets }: Conte
   if (autoUnseal?.replacements.length) {
     events.add({ type: 'note', text: `seal "${seal.type}": ${autoUnseal.replacements.join('; ')}` })
   }
-  return autoUnseal
+  context.autoUnseal = autoUnseal
 }
 
 async function startServer(context: Context): Promise<void> {

@@ -78,13 +78,13 @@ ${lines.join('\n')}
 const NO_LOCK = 'disable_mlock = true'
 const ROOT = 'enable_unauthenticated_access = [\n  "generate-root",\n]'
 
-/** The newer release, in an image whose tag says nothing. */
-async function tagNewer(product: Product, version: string): Promise<string> {
+/** A release, in an image whose tag says nothing. */
+async function tagRelease(product: Product, version: string, tag: string): Promise<string> {
   const images = await resolveImages(engine, [product], { version })
   const repo = `drill-test/${product}`
-  await engine.docker.getImage(images[product].reference).tag({ repo, tag: 'production' })
-  onTestFinished(() => engine.docker.getImage(`${repo}:production`).remove())
-  return `${repo}:production`
+  await engine.docker.getImage(images[product].reference).tag({ repo, tag })
+  onTestFinished(() => engine.docker.getImage(`${repo}:${tag}`).remove())
+  return `${repo}:${tag}`
 }
 
 type Obstacle = {
@@ -233,7 +233,9 @@ async function testUpgrade(
   { product, to = product, plant = nothing, config, checks }: Obstacle,
 ) {
   const from = product === 'vault' ? '1.19.0' : '2.6.2'
-  const image = await tagNewer(to, to === 'vault' ? '2.0.1' : '2.7.2')
+  const image = await tagRelease(to, to === 'vault' ? '2.0.1' : '2.7.2', 'production')
+  // No package of that Vault is pinned, so without a registry it gets keys only as a named image.
+  const old = product === 'vault' ? ` --image ${await tagRelease(product, from, 'today')}` : ''
   const id = plant === nothing ? product : title.replaceAll(/\W+/g, '-')
   const path = join(folder, `${id}.snap`)
   const saved = backups.get(id) ?? save(path, product, from, plant)
@@ -250,6 +252,6 @@ async function testUpgrade(
   }
   writeFileSync(join(folder, 'vault-drill.yaml'), JSON.stringify(project))
   const cli = join(import.meta.dirname, '../cli.ts')
-  const command = `exec node ${cli} snapshot test ${path} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${config === undefined ? '' : ' --vault-config vault.hcl'}`
+  const command = `exec node ${cli} snapshot test ${path}${old} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${config === undefined ? '' : ' --vault-config vault.hcl'}`
   return spawnSync('sh', ['-c', command], { cwd: folder, encoding: 'utf8' })
 }

@@ -23,6 +23,9 @@ const NO_AWS = {
   AWS_ENDPOINT_URL: 'http://127.0.0.1:1',
 }
 
+/** With Docker, a test would get its images before it checks the seal. */
+const NO_DOCKER = { DOCKER_HOST: 'unix:///nowhere' }
+
 /** `keys` are given through a file descriptor. */
 function testSnapshot(
   file: string,
@@ -31,7 +34,7 @@ function testSnapshot(
 ) {
   const shares = keys === undefined ? [] : ['--shares-fd', String(descriptorOf(keys))]
   const args = ['snapshot', 'test', file, '--out', newFolder(), ...shares, ...options]
-  return callDrill(args, { ...NO_AWS, ...env })
+  return callDrill(args, { ...NO_AWS, ...NO_DOCKER, ...env })
 }
 
 function descriptorOf(content: string): number {
@@ -77,7 +80,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     ],
     [
       'without Docker',
-      () => [backup, [], { keys: 'a b c', env: { DOCKER_HOST: 'unix:///nowhere' } }],
+      () => [backup, [], { keys: 'a b c' }],
       /Docker is not installed or not started/,
     ],
     [

@@ -126,6 +126,9 @@ export const describeForeignImage = (
   { Id, RepoDigests }: Pick<ImageInspectInfo, 'Id' | 'RepoDigests'>,
 ): string => `the image ${reference} (${RepoDigests?.join(', ') || `ID ${Id}`})`
 
+/** Whether a program's source is an official image or a user's image, and not a package. */
+export const isForeignSource = (source: string): boolean => source.startsWith('the image ')
+
 /** Lists where an image may have a program: in its PATH, or where our own image has it. */
 function listPlaces(path: string, env: readonly string[]): readonly string[] {
   const folders = env.find((each) => each.startsWith('PATH='))?.slice('PATH='.length) ?? USUAL_PATH

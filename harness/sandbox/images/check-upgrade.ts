@@ -23,7 +23,7 @@ export const appendUpgradeHint = (obstacle: string): string => {
 }
 
 /** Formats a release: `HashiCorp Vault 2.0.1`. */
-export const formatImageRelease = ({ name, version }: Image): string =>
+export const formatImageRelease = ({ name, version }: Pick<Image, 'name' | 'version'>): string =>
   `${name === 'vault' || name === 'openbao' ? products[name].title : name} ${version}`
 
 /**
