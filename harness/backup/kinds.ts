@@ -8,7 +8,7 @@ import {
   SNAPSHOT_TEST_RULES,
   SnapshotPlan,
 } from './record/plan.ts'
-import { listPeriodSections, RPO_METRICS } from './report/snapshot-rpo.ts'
+import { listRpoSections, RPO_METRICS } from './report/snapshot-rpo.ts'
 import { isSameOrNewer, listSnapshotSections, SNAPSHOT_METRICS } from './report/snapshot-test.ts'
 
 /** `snapshot test`: restores one of the user's snapshots into an isolated server. */
@@ -61,7 +61,7 @@ export const SNAPSHOT_RPO: RunKind<LocationPlan> = {
   hasNoServer: true,
   describeSubject: ({ location }) => `Real backups in ${location}`,
   listArguments: repeatCommand('snapshot', 'rpo'),
-  listSections: listPeriodSections,
+  listSections: listRpoSections,
   listProofs: (project) => [
     {
       name: 'snapshot-rpo',

@@ -16,7 +16,7 @@ import {
   resolveLocationExpectations,
 } from './expectations.ts'
 import { SNAPSHOT_RPO } from './kinds.ts'
-import { type LocationOptions, listLocation } from './locations/locations.ts'
+import { inspectProtection, type LocationOptions, listLocation } from './locations/locations.ts'
 import type { Listing } from './record/listing.ts'
 import type { LocationPlan } from './record/plan.ts'
 import { survey } from './survey.ts'
@@ -53,11 +53,14 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   }
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
   // A copy in the same kind of store uses the same endpoint.
-  const list = (place: string) =>
-    listLocation(
-      place,
-      detectStore(place) === detectStore(location) ? access : { keys: access.keys },
-    ).catch(asValue)
+  const getAccess = (place: string) =>
+    detectStore(place) === detectStore(location) ? access : { keys: access.keys }
+  const list = (place: string) => listLocation(place, getAccess(place)).catch(asValue)
+  // Ask before the listings, so that a slow response cannot add to an age or to the copy's lag.
+  const [ofPrimary, ofCopy] = await Promise.all([
+    inspectProtection(location, access),
+    copy === undefined ? undefined : inspectProtection(copy, getAccess(copy)),
+  ])
   const sources = await list(location)
   if (sources instanceof WrongInput) throw sources
   if (!(sources instanceof Error) && sources.some(({ bytes }) => bytes === undefined)) {
@@ -71,12 +74,20 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
       title: 'survey the location',
       phase: 'body',
       blame: 'harness',
-      setup: (run) => recordListing(run, 'primary', location, sources, Date.now() - periodMs),
+      setup: (run) =>
+        recordListing(
+          run,
+          { role: 'primary', protection: ofPrimary },
+          location,
+          sources,
+          Date.now() - periodMs,
+        ),
     },
     {
       title: 'survey the copy',
       blame: 'harness',
-      setup: async (run) => copy && recordListing(run, 'copy', copy, await list(copy)),
+      setup: async (run) =>
+        copy && recordListing(run, { role: 'copy', protection: ofCopy }, copy, await list(copy)),
     },
   ]
   const header = {
@@ -105,7 +116,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
 
 async function recordListing(
   { events, signal, access, project, out }: TaskRun & Measurement,
-  role: Listing['role'],
+  { role, protection }: Pick<Listing, 'role' | 'protection'>,
   place: string,
   listed: readonly BackupSource[] | Error,
   since?: number,
@@ -117,7 +128,7 @@ async function recordListing(
   const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
   const files = role === 'primary' ? found.files : []
   const expected = await resolveLocationExpectations({ ...access, place, project, out }, files)
-  events.add({ type: 'listing', role, ...found, expected })
+  events.add({ type: 'listing', role, ...found, expected, protection })
 }
 
 function asValue(error: Error): Error {

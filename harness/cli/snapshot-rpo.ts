@@ -6,6 +6,7 @@ import { loadProject } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
 import { publishMetrics, renderMetrics } from '../report/metrics.ts'
 import { readEvents } from '../report/read-run.ts'
+import { ofType } from '../verdict/judge/timeline.ts'
 import { reportSingleRun } from './kinds.ts'
 import { getLocation, type LocationFlags, readAccess } from './location-options.ts'
 import { printJson, printText } from './print.ts'
@@ -44,8 +45,13 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   if (metrics !== undefined) await publishMetrics(metrics, renderMetrics(run))
   if (json) {
     const { result, because, reasons, objectives, caveats } = verdict
-    const { downloads } = findRecoveryPoints(await readEvents(scenario), 'primary')?.listing ?? {}
-    printJson({ location, result, because, reasons, objectives, caveats, downloads, report })
+    const events = await readEvents(scenario)
+    const { downloads } = findRecoveryPoints(events, 'primary')?.listing ?? {}
+    const protection = Object.fromEntries(
+      ofType(events, 'listing').map((listing) => [listing.role, listing.protection]),
+    )
+    const outcome = { result, because, reasons, objectives, caveats }
+    printJson({ location, ...outcome, downloads, protection, report })
   } else {
     const sections = await readSections(scenario)
     printText(...describeVerdict(location, verdict, sections), '', `report ${report}`)

@@ -2,6 +2,7 @@ import type { FileKeys } from '../../cluster/snapshot/file-kinds.ts'
 import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { detectStore, findEndpointProblem, findLocationProblem } from '../../project/location.ts'
+import type { Protection } from '../record/listing.ts'
 import { listLocalFiles } from './folder.ts'
 import { listAzureFiles, listGcsFiles } from './rclone.ts'
 
@@ -26,6 +27,19 @@ export async function listLocation(
     .filter(({ name }) => sources.length === 1 || !isCompanion(name))
     .map((source) => ({ ...source, keys }))
     .toSorted((a, b) => b.at - a.at || byName.compare(b.name, a.name))
+}
+
+/**
+ * Asks an S3 bucket for its versioning and Object Lock, and never throws. Returns `undefined` for
+ * any other store, and for a location that {@link listLocation} refuses.
+ */
+export async function inspectProtection(
+  place: string,
+  { endpoint }: LocationOptions,
+): Promise<Protection | undefined> {
+  const problem = findLocationProblem(place) ?? (endpoint && findEndpointProblem(endpoint))
+  if (problem || detectStore(place) !== 's3') return undefined
+  return (await import('./s3.ts')).inspectS3Bucket(place, endpoint)
 }
 
 async function list(place: string, endpoint: string | undefined): Promise<readonly BackupSource[]> {

@@ -3,9 +3,17 @@ import { paginateListObjectsV2, S3, type _Object as S3Object } from '@aws-sdk/cl
 import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
+import { seconds } from '../../lib/time.ts'
 import { getErrorMessage } from '../../lib/until.ts'
+import type { Protection } from '../record/listing.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
+import { type Answer, readProtection } from './s3.decide.ts'
 import { StoreFailed } from './store-failed.ts'
+
+const S3_URL = /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/
+
+/** An optional question must not hold up a scheduled job for long. */
+const QUESTION_LIMIT_MS = seconds(10)
 
 /**
  * Lists the folder or single file at `s3://BUCKET/PATH`. `?versionId=` selects an older version.
@@ -16,17 +24,8 @@ export async function listS3Files(
   url: string,
   endpoint?: string,
 ): Promise<readonly BackupSource[]> {
-  const [, Bucket, path = '', VersionId] =
-    /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/.exec(url) ?? []
-  const common = readAwsSettings()
-  const region = await new S3(common).config.region().catch(() => 'us-east-1')
-  const client = new S3({
-    ...common,
-    ...(endpoint && { endpoint }),
-    region,
-    followRegionRedirects: true,
-    forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
-  })
+  const [, Bucket, path = '', VersionId] = S3_URL.exec(url) ?? []
+  const client = await createClient(endpoint)
   const failure = (verb: 'ls' | 'cp', name: string, cause: unknown) => {
     const target = verb === 'cp' ? ' .' : ''
     const option = endpoint ? ` --endpoint-url ${endpoint}` : ''
@@ -72,4 +71,36 @@ export async function listS3Files(
   } catch (cause) {
     throw failure('ls', url, cause)
   }
+}
+
+/**
+ * Asks whether the bucket of `url` has versioning and Object Lock. A failure is part of the result.
+ * @param endpoint the URL of an S3-compatible store
+ */
+export async function inspectS3Bucket(url: string, endpoint?: string): Promise<Protection> {
+  const [, Bucket] = S3_URL.exec(url) ?? []
+  const client = createClient(endpoint)
+  const limit = { abortSignal: AbortSignal.timeout(QUESTION_LIMIT_MS) }
+  const ask = <Output>(send: (s3: S3) => Promise<Output>): Promise<Answer<Output>> =>
+    client.then(send).then(
+      (output) => ({ output }),
+      (error) => ({ code: error.name, status: error.$metadata?.httpStatusCode }),
+    )
+  const [versioning, lock] = await Promise.all([
+    ask((s3) => s3.getBucketVersioning({ Bucket }, limit)),
+    ask((s3) => s3.getObjectLockConfiguration({ Bucket }, limit)),
+  ])
+  return readProtection(versioning, lock)
+}
+
+async function createClient(endpoint: string | undefined): Promise<S3> {
+  const common = readAwsSettings()
+  const region = await new S3(common).config.region().catch(() => 'us-east-1')
+  return new S3({
+    ...common,
+    ...(endpoint && { endpoint }),
+    region,
+    followRegionRedirects: true,
+    forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
+  })
 }

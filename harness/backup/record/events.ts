@@ -42,6 +42,7 @@ const rules: EventRules<BackupEvent> = {
       cluster: CLUSTER_RULES,
     },
     downloads: {},
+    protection: { ...names('versioning', 'objectLock'), defaultRetention: names('mode') },
     expected: EXPECTED_RULES,
   },
 }

@@ -37,6 +37,20 @@ const ListedFile = z.strictObject({
 })
 export type ListedFile = z.infer<typeof ListedFile>
 
+/** Why a setting of a bucket is not known: no permission, no such API, or any other failure. */
+const UNANSWERED = ['denied', 'unsupported', 'unknown'] as const
+
+/** What protects the objects of an S3 bucket from deletion. It is stated, and never judged. */
+const Protection = z.strictObject({
+  versioning: z.enum(['enabled', 'suspended', 'disabled', ...UNANSWERED]),
+  objectLock: z.enum(['enabled', 'disabled', ...UNANSWERED]),
+  /** Without it, Object Lock protects only the objects whose upload has asked for a retention. */
+  defaultRetention: z
+    .strictObject({ mode: z.enum(['compliance', 'governance']), days: z.int() })
+    .optional(),
+})
+export type Protection = z.infer<typeof Protection>
+
 /** What `snapshot rpo` has found in one location. */
 export const Listing = z.strictObject({
   role: z.enum(['primary', 'copy']),
@@ -49,6 +63,8 @@ export const Listing = z.strictObject({
   ignored: z.int(),
   /** The numbers of full downloads and of partial (range) downloads. */
   downloads: z.strictObject({ full: z.int(), ranged: z.int() }),
+  /** Set for a location in S3. */
+  protection: Protection.optional(),
 })
 export type Listing = z.infer<typeof Listing>
 

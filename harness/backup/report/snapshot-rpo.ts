@@ -1,9 +1,11 @@
 import chalk from 'chalk'
+import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { toSeconds } from '../../report/metrics.ts'
 import type { Metric, ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { type Html, html } from '../../report/template.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import {
   describeTimeSource,
@@ -13,6 +15,7 @@ import {
   listGaps,
   type Points,
 } from '../judge/recovery-points.ts'
+import type { Protection } from '../record/listing.ts'
 
 /** The period that `snapshot rpo` measures, in milliseconds since 1970. */
 type Period = Span & { readonly rpoMs: number; readonly points: Points }
@@ -30,8 +33,19 @@ const HTML_SLOTS = 336
 const TERMINAL_SLOTS = 72
 const MAX_ROWS = 20
 
+/** Lists the sections of an RPO measurement: the timeline, and the protection of each S3 bucket. */
+export const listRpoSections = (scenario: ScenarioRun, events: readonly Event[]): Section[] => [
+  ...listPeriodSections(scenario, events),
+  {
+    title: 'Protection from deletion (not judged)',
+    items: ofType(events, 'listing').flatMap(({ location, protection }) =>
+      protection ? `${location}: ${describeProtection(protection)}` : [],
+    ),
+  },
+]
+
 /** Lists the timeline of the period, with its gaps and bad files, if the location was listed. */
-export function listPeriodSections({ plan }: ScenarioRun, events: readonly Event[]): Section[] {
+function listPeriodSections({ plan }: ScenarioRun, events: readonly Event[]): Section[] {
   const rpo = plan.objectives.find((each) => each.kind === 'location' && each.measure === 'gap')
   const points = findRecoveryPoints(events, 'primary')
   if (rpo?.kind !== 'location' || points === undefined) return []
@@ -103,6 +117,25 @@ function dividePeriod(
     if (start >= lastUndated && certain.some(overlaps)) return 'gap'
     return unproven.some(overlaps) || end <= (counted[0]?.time ?? to) ? 'unproven' : 'covered'
   })
+}
+
+function describeProtection({ versioning, objectLock, defaultRetention }: Protection): string {
+  const describe = (state: Protection['versioning'], permission: string) =>
+    ({
+      enabled: 'enabled',
+      suspended: 'suspended',
+      disabled: 'not enabled',
+      denied: `unknown, because these credentials may not ask (${permission})`,
+      unsupported: 'unknown, because the store does not implement the request',
+      unknown: 'unknown, because the store gave no usable response',
+    })[state]
+  const retention = defaultRetention
+    ? `, with a default retention of ${count(defaultRetention.days, 'day')} in ${defaultRetention.mode} mode`
+    : ', without a default retention'
+  return [
+    `versioning is ${describe(versioning, 's3:GetBucketVersioning')}`,
+    `Object Lock is ${describe(objectLock, 's3:GetBucketObjectLockConfiguration')}${objectLock === 'enabled' ? retention : ''}`,
+  ].join('; ')
 }
 
 const findMeasure = ({ verdict }: ScenarioRun, measure: string) =>

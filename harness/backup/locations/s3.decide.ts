@@ -1,0 +1,49 @@
+import type {
+  GetBucketVersioningOutput,
+  GetObjectLockConfigurationOutput,
+} from '@aws-sdk/client-s3'
+import type { Protection } from '../record/listing.ts'
+
+/** What S3 responded to one question about a bucket. */
+export type Answer<Output> = { readonly output: Output } | Failure
+
+/** `status` is the HTTP status, if there was a response. */
+type Failure = { readonly code: string; readonly status?: number | undefined }
+
+/** Reads a bucket's protection from the responses to the two questions. Each may fail alone. */
+export const readProtection = (
+  versioning: Answer<GetBucketVersioningOutput>,
+  lock: Answer<GetObjectLockConfigurationOutput>,
+): Protection => ({ versioning: readVersioning(versioning), ...readLock(lock) })
+
+function readVersioning(answer: Answer<GetBucketVersioningOutput>): Protection['versioning'] {
+  if ('code' in answer) return classifyFailure(answer)
+  const { Status } = answer.output
+  if (Status === 'Enabled') return 'enabled'
+  if (Status === 'Suspended') return 'suspended'
+  return Status ? 'unknown' : 'disabled' // a bucket that never had versioning has no status
+}
+
+function readLock(
+  answer: Answer<GetObjectLockConfigurationOutput>,
+): Omit<Protection, 'versioning'> {
+  if ('code' in answer) {
+    const isDisabled = answer.code === 'ObjectLockConfigurationNotFoundError'
+    return { objectLock: isDisabled ? 'disabled' : classifyFailure(answer) }
+  }
+  const { ObjectLockEnabled, Rule } = answer.output.ObjectLockConfiguration ?? {}
+  if (ObjectLockEnabled !== 'Enabled') return { objectLock: 'unknown' }
+  if (Rule?.DefaultRetention === undefined) return { objectLock: 'enabled' }
+  const { Mode, Days, Years = 0 } = Rule.DefaultRetention
+  const days = Days || Years * 365
+  // The SDK passes on any value, and one that the record's schema refuses would spoil the run.
+  const isValid = (Mode === 'COMPLIANCE' || Mode === 'GOVERNANCE') && Number.isSafeInteger(days)
+  if (!isValid || days <= 0) return { objectLock: 'unknown' }
+  const mode = Mode === 'COMPLIANCE' ? 'compliance' : 'governance'
+  return { objectLock: 'enabled', defaultRetention: { mode, days } }
+}
+
+function classifyFailure({ code, status }: Failure) {
+  if (code === 'NotImplemented' || status === 501 || status === 405) return 'unsupported'
+  return status === 403 ? 'denied' : 'unknown'
+}
