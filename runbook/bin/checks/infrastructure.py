@@ -88,8 +88,13 @@ def job(name: str):
 def may_fail_over():
     """Checks that no failover is complete, and that nothing in the primary region responds."""
     not_done('restored', f'{setting("copies")}/failed-over')
-    require(state('secondary-balancer') != 'leader', 'the secondary region is already serving.')
+    require_secondary_idle()
     primary_gone()
+
+
+def require_secondary_idle():
+    """Another host may have done the failover."""
+    require(state('secondary-balancer') != 'leader', 'the secondary region is already serving.')
 
 
 def primary_gone():

@@ -68,7 +68,8 @@ def may_block_clients(*gone):
     if PROCEDURE == 'restore-in-place':
         return done('bad.snap', 'new-token')
     if PROCEDURE == 'region-failover':
-        return not_done(FAILED_OVER)
+        not_done(FAILED_OVER)
+        return infrastructure.require_secondary_idle()
     may_rebuild(*gone)
     if IN_KUBERNETES:
         record('begun')  # The same step removes pods.
@@ -191,6 +192,7 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     'save-primary': lambda: done('closed'),
     'close-secondary': lambda: (done('closed'), require_primary_saved()),
     'save-secondary': lambda: (done('closed'), nodes.is_('secondary-balancer', 'closed'), forget('backup.json')),
+    'abort-failback': lambda: (done(FAILED_OVER), nodes.is_('balancer', 'closed')),
     'stop-secondary': may_stop_secondary,
     # Raft peers
     'stop': nodes.spare,
@@ -268,6 +270,15 @@ def until_restored(*missing):
     record('restored')
 
 
+def until_failed_over():
+    """After the fence, the secondary region has the newest data, even if the primary region is back."""
+    done('restored')
+    if is_written(FAILED_OVER):
+        return print(setting('primary_region'), 'is gone, or fenced')
+    infrastructure.primary_gone()
+    record(FAILED_OVER)
+
+
 def until_elected():
     done('deleted' if PROCEDURE == 'recovery-mode' else 'peers.json')
     print(cluster.wait_for('a leader', cluster.find_leader, 90), 'is the leader')
@@ -288,7 +299,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
     'unlocked': lambda: (credentials.require_state('unlocked'), record('unlocked'), print('no database is locked')),
     'leases-removed': lambda: (credentials.require_leases_removed(), record('leases-removed'), print('the leases are removed')),
     'restored': until_restored,
-    'failed-over': lambda: (done('restored'), infrastructure.primary_gone(), record(FAILED_OVER)),
+    'failed-over': until_failed_over,
     'fenced': lambda: (nodes.no_leader(), record('fenced'), print('only the survivors have their volumes')),
     'elected': until_elected,
     'settled': nodes.settled,
