@@ -2,12 +2,10 @@ import { Secret } from '../lib/secret.ts'
 import { seconds } from '../lib/time.ts'
 import { findLastingProblem, NotYet, until } from '../lib/until.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Cluster } from './cluster.ts'
+import { type Cluster, NAMESPACE } from './cluster.ts'
 import type { VaultApi } from './vault/api.ts'
 import { hasFeature } from './vault/products.ts'
 
-/** The Vault namespace that is seeded to check that a restore also brings back namespaces. */
-const NAMESPACE = 'team'
 const SECRETS = { 'app/database': 'first value', 'app/api-key': 'second value' }
 const POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
 /** The secret that stores the namespace's read token, for later runs on the same cluster. */

@@ -106,7 +106,7 @@ def require_all_protected():
     SAVED.write_text(json.dumps(connections))
     others = {path: kind for path, kind in list_mounts(leader).items() if may_revoke(leader, path, kind)}
     others.update({path: 'a namespace, whose mounts are unknown' for path in list_keys(leader, 'sys/namespaces')})
-    accepted = setting('unprotected').split()
+    accepted = [*setting('unprotected').split(), setting('VAULT_SANDBOX_NAMESPACE')]  # A drill of OpenBao creates a namespace of its own.
     require_protected(find_unprotected(connections) + [f'{path} ({kind})' for path, kind in others.items() if path not in accepted])
     require_used(connections)
     require_state('reachable')

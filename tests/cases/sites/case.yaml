@@ -28,6 +28,12 @@ runs:
     command: run large:endless-join --project "$CHECKOUT/fixtures/projects/key-shares"
     result: passed
 
+  - name: openbao-keys
+    command: >-
+      run runbook:check-readiness kms-key-compromised
+      --project "$CHECKOUT/tests/scenarios" --product openbao
+    result: passed
+
   - name: kubernetes-nodes
     command: >-
       run standby-loss runbook:rolling-restart node-replacement:standby quorum-loss:disks-lost
