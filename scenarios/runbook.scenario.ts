@@ -39,6 +39,8 @@ const underOtherLeaders = step(
     const tested = new Set([await cluster.waitForLeader()])
     for (let attempt = 0; attempt < cluster.nodes.length; attempt++) {
       if (tested.size === cluster.nodes.length) break
+      // For 10 s after its step-down, a server cannot shut down, but can still win the election.
+      if (attempt > 0) await drill.wait('10s', 'the former leader ends its pause')
       const leader = await handOver(drill, tested)
       if (!tested.has(leader)) await drill.runProcedure('backup')
       tested.add(leader)
