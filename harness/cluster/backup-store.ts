@@ -38,13 +38,42 @@ export async function listStored(cluster: Cluster): Promise<readonly StoredFile[
   return all.flat().sort((a, b) => a.atSeconds - b.atSeconds)
 }
 
+/** Lists the versions of the deleted objects in the bucket, which a restore can still download. */
+export async function listDeleted(cluster: Cluster): Promise<readonly BackupFile[]> {
+  const Bucket = getBucket(cluster)
+  using s3 = await connectToBucket(cluster)
+  const { Versions = [] } = await s3.listObjectVersions({ Bucket })
+  const current = new Set(Versions.filter(({ IsLatest }) => IsLatest).map(({ Key }) => Key))
+  return Versions.filter(({ Key }) => !current.has(Key)).map(
+    ({ Key = '', VersionId, LastModified, Size = 0 }) => ({
+      name: `s3://${Bucket}/${Key}`,
+      atSeconds: Number(LastModified) / 1000,
+      bytes: Size,
+      open: () => openObject(cluster, { Key, VersionId }),
+    }),
+  )
+}
+
+const connectToBucket = ({ data, can, names }: Cluster) =>
+  createS3Client(data.awsUrl, nameRegion(can.regions?.own ?? FIRST_REGION, names))
+
+async function openObject(
+  cluster: Cluster,
+  object: { readonly Key: string; readonly VersionId?: string | undefined },
+): Promise<Readable> {
+  const s3 = await connectToBucket(cluster)
+  try {
+    const { Body } = await s3.getObject({ Bucket: getBucket(cluster), ...object })
+    return (Body as Readable).once('close', () => s3.destroy())
+  } catch (error) {
+    s3.destroy()
+    throw error
+  }
+}
+
 async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
   const { paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
-  const connect = () =>
-    createS3Client(
-      cluster.data.awsUrl,
-      nameRegion(cluster.can.regions?.own ?? FIRST_REGION, cluster.names),
-    )
+  const connect = () => connectToBucket(cluster)
   const Bucket = getBucket(cluster)
   using client = await connect()
   const pages = await Array.fromAsync(paginateListObjectsV2({ client }, { Bucket }))
@@ -54,16 +83,7 @@ async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
     path: Key,
     atSeconds: Number(LastModified) / 1000,
     bytes: Size,
-    async open() {
-      const s3 = await connect()
-      try {
-        const { Body } = await s3.getObject({ Bucket, Key })
-        return (Body as Readable).once('close', () => s3.destroy())
-      } catch (error) {
-        s3.destroy()
-        throw error
-      }
-    },
+    open: () => openObject(cluster, { Key }),
     async damage() {
       const zeros: Damage = (file, bytes) =>
         file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, findMiddle(bytes))

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
-import type { BackupFile } from '../../cluster/backups.ts'
+import { listDeleted } from '../../cluster/backup-store.ts'
+import { type BackupFile, mayBeSnapshot } from '../../cluster/backups.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
 import { type Content, inNewFolder, unpackSource } from '../../cluster/snapshot/unpack.ts'
@@ -33,7 +34,7 @@ export async function recordUnseenRestores(
   logs: Readonly<Record<string, string>>,
 ): Promise<void> {
   if (findUnseenRestores(logs, events.all, []).length > 0) {
-    const stored = await readStored(await listBackups(cluster))
+    const stored = await readStored(await listRestorable(cluster))
     for (const restore of findUnseenRestores(logs, events.all, stored)) events.add(restore)
     for (const snapshot of findUnseenSnapshots(events.all, stored)) events.add(snapshot)
   }
@@ -43,7 +44,7 @@ export async function recordUnseenRestores(
 /** Adds the restored snapshots that the record lacks, if they were saved during this run. */
 export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog): Promise<void> {
   if (findUnknownFiles(events.all).length === 0) return
-  const stored = await readStored(await listBackups(cluster))
+  const stored = await readStored(await listRestorable(cluster))
   for (const snapshot of findUnseenSnapshots(events.all, stored)) events.add(snapshot)
 }
 
@@ -141,6 +142,11 @@ function getRunStartMs(events: readonly Event[]): number {
   const [clock] = ofType(events, 'clock')
   return Date.parse(clock?.utc ?? '') - (clock?.at ?? 0)
 }
+
+const listRestorable = async (cluster: Cluster): Promise<readonly BackupFile[]> => [
+  ...(await listBackups(cluster)),
+  ...(await listDeleted(cluster)).filter(mayBeSnapshot),
+]
 
 const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapshot[]> =>
   inNewFolder(async (folder) => {

@@ -42,7 +42,7 @@ runs:
   - name: kubernetes-restores
     command: >-
       run runbook:restore-in-place full-restore runbook:monthly-drill runbook:check-readiness
-      --project "$CHECKOUT/tests/scenarios" --on kubernetes
+      deleted-backups --project "$CHECKOUT/tests/scenarios" --on kubernetes
     result: passed
   - name: kubernetes-upgrades
     command: >-
