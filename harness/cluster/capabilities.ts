@@ -187,8 +187,7 @@ type LoginContext = {
 export type Destination = 'nodes' | 'aws'
 
 export type Shape =
-  | { readonly latencyMs: number; readonly jitterMs: number }
-  | { readonly kbPerSecond: number }
+  { readonly latencyMs: number; readonly jitterMs: number } | { readonly kbPerSecond: number }
 
 type CronJob = { readonly namespace: string; readonly name: string; readonly schedule: string }
 

@@ -27,8 +27,7 @@ export type Section = {
 
 /** `style` is a class in `page.css`, and `notes` are printed smaller than the value. */
 export type Cell =
-  | string
-  | { readonly value: string; readonly style?: string; readonly notes?: readonly string[] }
+  string | { readonly value: string; readonly style?: string; readonly notes?: readonly string[] }
 
 const hasContent = ({ paragraphs, items, rows, figure, code }: Section): boolean =>
   figure !== undefined || [paragraphs, items, rows, code].some((part) => part?.length)

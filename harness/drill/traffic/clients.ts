@@ -275,9 +275,7 @@ export type ClientsSetup = {
 }
 
 export type ToClients =
-  | { readonly burst: boolean }
-  | { readonly rates: ClientRates }
-  | { readonly stop: true }
+  { readonly burst: boolean } | { readonly rates: ClientRates } | { readonly stop: true }
 
 /** The current state of all lanes. It is used only for waiting; verdicts come from the files. */
 export type ClientsStatus = {
