@@ -348,7 +348,7 @@ describe('a time', () => {
     [`## Approval\nEstimated time: 45 min\n${ID}`, [45]],
     [`${ID}Total: 45 min`, ['unclear']],
     [`Estimated time: 45 min, for the approval\n${ID}`, [45]],
-    [`**Estimated time**: 20-30 minutes\n${ID}`, []],
+    [`**Estimated time**: 25-30 min\n${ID}`, []],
     [`**Duration: two hours**\n${ID}`, []],
     [`## Time required\nAbout an hour.\n## Start\n${ID}`, []],
     [`${ID}The whole procedure takes 1 h.`, []],
