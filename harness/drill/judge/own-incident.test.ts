@@ -210,6 +210,16 @@ describe('with a probe', () => {
   })
 })
 
+test.each([
+  ['damage-noticed', []],
+  ['backup-stored', ['procedure start-nodes stopped at its step 1']],
+])('a procedure fails, and then the postcondition %s is checked', (id, phrases) => {
+  const failed: Event = { ...step(12_000, 13_000), outcome: 'failed' }
+  const about = { kind: 'postcondition', procedure: 'start-nodes', id, title: '' } as const
+  const checked: Event = { type: 'check', at: 14_000, ...about, outcome: 'met', saw: '' }
+  expect(judge(noOutage(), [failed, checked]).phrases).toEqual(phrases)
+})
+
 describe.each(['clients', 'probe'])('a fault is healed at 20 s, and then the %s', (who) => {
   const END = period(15_000, 'hold')
   const ENDED = 'vault-drill ended "kill a" after 10 s'

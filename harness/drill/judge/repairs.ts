@@ -130,9 +130,21 @@ export function needsNoProcedure(
   return faults.every(({ endsByItself }) => endsByItself) && destroyed.size < nodes.length / 2
 }
 
-/** Names each procedure that has failed, unless that has ended the run and so is its headline. */
+/** These postconditions break the backup, and then demand that the procedure fails. */
+const DEMAND_FAILURE: readonly unknown[] = ['damage-noticed', 'lost-key-noticed']
+
+/**
+ * Names each procedure that has failed, unless a postcondition has demanded the failure, or the
+ * failure has ended the run and so is its headline.
+ */
 export function listFailedProcedures({ events, timeline }: Facts): readonly Caveat[] {
-  const failed = timeline.steps.filter(({ outcome }) => outcome === 'failed')
+  const isDemanded = (from: number) => {
+    const next = ofType(events, 'check').find(({ at }) => at > from)
+    return next?.kind === 'postcondition' && DEMAND_FAILURE.includes(next.id)
+  }
+  const failed = timeline.steps.filter(
+    ({ outcome, from }) => outcome === 'failed' && !isDemanded(from),
+  )
   const error = ofType(events, 'error').find(
     ({ kind, blame }) => kind === 'step-failed' || blame !== 'cluster',
   )
