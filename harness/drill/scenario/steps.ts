@@ -1,5 +1,6 @@
 /** The steps of a scenario. They are data, so the plan can show them and derive what they need. */
 
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { basename } from 'node:path'
 import { z } from 'zod'
 import { findAlertProcedure } from '../../cluster/monitoring.ts'
@@ -353,13 +354,25 @@ export function procedureOfAlert(alert: string): Action {
   return step(`the alert ${alert} names a procedure`, run, { uses: [runbook(name)] })
 }
 
-const describe = (title: string, uses: Uses, objectives: About['objectives']): About => ({
-  title,
-  place: locateCaller(),
-  objectives,
-  faults: uses.flatMap((each) => (isFault(each) ? each : each.faults)),
-  procedures: uses.flatMap((each) => (isFault(each) ? [] : each.procedures)),
-})
+const runningCode = new AsyncLocalStorage<true>()
+
+/** Calls the code of a running scenario. A step that such code defines would never run, so it throws. */
+export const forbidNewSteps = <T>(code: () => T): T => runningCode.run(true, code)
+
+function describe(title: string, uses: Uses, objectives: About['objectives']): About {
+  if (runningCode.getStore()) {
+    throw new WrongInput(
+      `the step "${title}" is defined inside a running function, so it would never run; move it to the scenario's "steps", or call the function's argument: await drill.runProcedure(NAME), await drill.wait(DURATION)`,
+    )
+  }
+  return {
+    title,
+    place: locateCaller(),
+    objectives,
+    faults: uses.flatMap((each) => (isFault(each) ? each : each.faults)),
+    procedures: uses.flatMap((each) => (isFault(each) ? [] : each.procedures)),
+  }
+}
 
 /** Returns the steps of an incident's repair. Other steps have none. */
 export const listRepairSteps = (step: Step): readonly Action[] =>

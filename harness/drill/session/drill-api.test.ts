@@ -7,6 +7,7 @@ import { VaultApi } from '../../cluster/vault/api.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { Drill } from '../scenario/drill.ts'
+import { runbook, wait } from '../scenario/steps.ts'
 import { describeDrillError } from './describe-error.ts'
 import { callProbe, createDrill, runCode } from './drill-api.ts'
 
@@ -40,6 +41,14 @@ function openClients() {
     probe: (code: Code) => callProbe({ ...context, drill } as never, code, signal),
   }
 }
+
+test.for<[string, Code]>([
+  ['returned', () => runbook('backup')],
+  ['awaited', async ({ vault }) => [await vault.read('a'), await wait('5s')]],
+])('a step that running code has defined and %s is a mistake', async ([, code]) => {
+  await expect(openClients().step(code)).rejects.toThrow('so it would never run')
+  expect(runbook('backup').type).toBe('procedure')
+})
 
 test.for(['step', 'probe'] as const)('a login applies until its %s returns', async (kind) => {
   const run = openClients()[kind]
