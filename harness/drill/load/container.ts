@@ -7,6 +7,8 @@ export const SUMMARY = '/load/summary.json'
 export const OUTPUT = '/load/output'
 /** The metric that counts the exceptions of a script. */
 export const EXCEPTIONS = 'vault_drill_exceptions'
+/** The start of the line in k6's log that has the exception of `teardown()`. */
+export const TEARDOWN_THREW = 'teardown() threw: '
 const MAIN = '/load/main.js'
 export const FILES = '/load/files/'
 const CA = '/load/ca.pem'
@@ -94,6 +96,15 @@ for (const name of ['get', 'head', 'post', 'put', 'patch', 'del', 'request', 'as
     } finally {
       delete metadata.sent
     }
+  }
+}
+
+// A k6 that is stopped runs teardown(), and drops its exception.
+export async function teardown(data) {
+  try {
+    await script.teardown?.(data)
+  } catch (error) {
+    console.error('${TEARDOWN_THREW}' + (error?.stack || error))
   }
 }
 

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { dateUncaught, listUncaught, shortenException } from './exceptions.ts'
+import {
+  dateUncaught,
+  findTeardownException,
+  listUncaught,
+  shortenException,
+} from './exceptions.ts'
 
 test.for([
   ['a thrown text', 'no\nway', 'no way'],
@@ -25,6 +30,12 @@ test('the log adds only the exceptions that the main module could not catch', ()
     'Error: "timer" (s.js:12)',
     'Uncaught (in promise) Error: b (s.js:11)',
   ])
+})
+
+test('the exception of teardown() is found, and no other exception', () => {
+  const line = `time="1970-01-01T00:00:30Z" level=error msg="teardown() threw: Error: lost  at teardown (file:///load/files/s.js:9:4(3)) " source=console`
+  expect(findTeardownException(`${LOG}\n${line}\n${LOG}`)).toBe('Error: lost (s.js:9)')
+  expect(findTeardownException(LOG)).toBeUndefined()
 })
 
 test('an uncaught exception begins with the oldest request that was pending in its second', () => {

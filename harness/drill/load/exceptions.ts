@@ -2,7 +2,7 @@
 
 import { findMin } from '../../lib/extremes.ts'
 import type { LoadLine, LoadProblem } from '../../verdict/record/record.ts'
-import { FILES } from './container.ts'
+import { FILES, TEARDOWN_THREW } from './container.ts'
 
 const MAX_MESSAGE_CHARS = 200
 
@@ -12,6 +12,12 @@ export function shortenException(stack: string): string {
   const [, place] = new RegExp(`${FILES}(.+?:\\d+)`).exec(frames.join('\n')) ?? []
   const short = message.replaceAll(/\s+/g, ' ').trim().slice(0, MAX_MESSAGE_CHARS)
   return place === undefined ? short : `${short} (${place})`
+}
+
+/** Returns the exception of the script's `teardown()` in k6's log, if there is one. */
+export function findTeardownException(log: string): string | undefined {
+  const [, after] = log.split(`level=error msg="${TEARDOWN_THREW}`)
+  return after && shortenException(after.split('" source=console')[0] ?? '')
 }
 
 const UNCAUGHT =

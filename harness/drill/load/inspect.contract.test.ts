@@ -23,6 +23,7 @@ test.for([
   ['a missing file', `open('./none.csv')`, 'none.csv'],
   ['no function', `export const options = { duration: '1m' }`, "'default' not found"],
   ['a wrong threshold', script(`duration: '1m', thresholds: { chekcs: ['rate>0'] }`), 'chekcs'],
+  ['a misspelled option', script(`duration: '1m', threshold: {}`), 'no option "threshold"'],
   ['iterations', script(`duration: '1m', iterations: 9`), 'would end too early'],
   ['no options', script(''), 'would end too early'],
 ] as const)('a script with %s is refused', async ([, text, message]) => {

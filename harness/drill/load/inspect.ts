@@ -26,7 +26,7 @@ export async function inspectScript(
     signal,
   }: { access?: Access; env?: Record<string, string>; signal?: AbortSignal | undefined } = {},
 ): Promise<K6Options> {
-  const command = ['inspect', '--execution-requirements', '--log-format=raw']
+  const command = ['inspect', '--execution-requirements', '--log-format=json']
   const spec = buildK6Container(image, script, access, { command, env })
   await using container = await createTemporary(engine.docker, 'check-k6', spec)
   await container.start()
@@ -36,16 +36,31 @@ export async function inspectScript(
     return state?.exitCode
   }
   const status = await until(`k6 compiles ${script}`, readStatus, { withinMs: 60_000, signal })
+  const log = maskSecrets(readMessages(await container.logs()), [access.token])
   if (status !== 0) {
-    const says = quoteLog(maskSecrets(await container.logs(), [access.token]))
+    const says = quoteLog(log)
     throw new ScriptFailed(
       `k6 refuses ${script}: ${says}\n${/threshold/.test(says) ? THRESHOLD_HINT : HINT}`,
+    )
+  }
+  // k6 only warns, so a misspelled "thresholds" would remove all limits.
+  const [, field] = /unknown fields in the options.*unknown field "(.*?)"/.exec(log) ?? []
+  if (field !== undefined) {
+    throw new ScriptFailed(
+      `${script}: k6 has no option "${field}", and would ignore it; correct its spelling, or remove it from the script's options`,
     )
   }
   const options: K6Options = JSON.parse(String(await container.read(OUTPUT)))
   checkEndless(script, options)
   return options
 }
+
+/** Converts k6's JSON log to text. Its raw format omits the field `error`. */
+const readMessages = (log: string): string =>
+  log.replaceAll(/^\{.*\}$/gm, (line) => {
+    const { msg, error }: { msg: string; error?: string } = JSON.parse(line)
+    return error === undefined ? msg : `${msg}: ${error}`
+  })
 
 const THRESHOLD_HINT = "Write a threshold as 'p(95)<400' or 'rate<0.01'."
 const HINT =

@@ -20,7 +20,7 @@ import type { LoadPlan, Plan } from '../record/plan.ts'
 import { Redactor } from '../secrets/redactor.ts'
 import { Unsteady } from '../traffic/start-clients.ts'
 import { buildK6Container, quoteLog, readVersion, SUMMARY } from './container.ts'
-import { dateUncaught, listUncaught } from './exceptions.ts'
+import { dateUncaught, findTeardownException, listUncaught } from './exceptions.ts'
 import { inspectScript, ScriptFailed } from './inspect.ts'
 import { estimateSamplingMs, findBaselineProblem } from './load.decide.ts'
 import { confineToBalancer, extendScenarios } from './options.ts'
@@ -231,6 +231,8 @@ export class Load {
       if (hasEndedEarly) {
         events.add({ type: 'doubt', kind: 'doubt', text: 'k6 ended early; see logs/k6.log' })
       }
+      const thrown = findTeardownException(log)
+      if (thrown !== undefined) events.check('teardown() of the k6 script', 'no exception', thrown)
       events.add({ type: 'k6', version: readVersion(log), ...(await this.#saveSummary()) })
       const lines = this.#readSamples(await this.#generator.openFile(SAMPLES), { over })
       const onRunClock = createClockConverter({ begun: this.#begun, over })

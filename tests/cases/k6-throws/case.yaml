@@ -9,3 +9,15 @@ runs:
     edits: [[put-till-wrong.md, pasword, password]]
     command: run ./throws.scenario.ts
     result: passed
+  - name: teardown
+    title: the script checks its data only in teardown(), whose exception k6 drops when it is stopped
+    edits:
+      - [throws.js, "response.json().data.data.password.trim()", "'one'"]
+      - [
+          throws.js,
+          "export function other() {",
+          "export function teardown() {\n  http.get(url, params).json().data.data.password.trim()\n}\nexport function other() {",
+        ]
+    command: run ./throws.scenario.ts
+    result: failed
+    prints: [teardown() of the k6 script, "Cannot read property 'trim' of undefined"]
