@@ -131,6 +131,7 @@ test.each<[string, string, World, string | RegExp]>([
   ['counts a dead voter', 'check may stop vault-2', [...SERVING, ...voters({ ...THREE, old: false })], 'no quorum'],
   ['counts a node with an unknown ID', 'check may stop vault-2', [...SERVING, ...voters({ a: true, b: true, c: false })], 'no quorum'],
   ['reads IDs from the leader', 'check raft-ids vault-3', ONE_LOST, 'id-vault-3\nexit 0'],
+  ['tells nodes apart that differ only in their domain', "nodes='vault.a.net vault.b.net' check raft-ids vault.b.net", [['vault.a.net sys/health', [200, {}]], ...voters({ 'vault.a.raft': true, 'vault.b.raft': true })], /^id-vault.b.raft\nexit 0/m],
   ['goes on without a pod that never starts', `${IN_PODS} until settled vault-3`, ONE_LOST, 'vault-3 is unreachable\nexit 0'],
   ['goes on with a pod that does not join', `${IN_PODS} until settled vault-3`, states(200, 429, 501), 'vault-3 is uninitialized\nexit 0'],
   ['keeps the disk of a peer', 'check until removed vault-3', ONE_LOST, 'STOP: id-vault-3 is a Raft peer'],

@@ -227,10 +227,16 @@ def is_at(node, address):
     """Whether HOST:PORT, with or without a scheme, is an address of this node."""
     host = address.split('//')[-1].rsplit(':', 1)[0]
     if not re.fullmatch(r'[\d.]+', host):
-        return host.split('.')[0] == node.split('.')[0]
+        # Raft may use another domain than ssh, and nodes may differ only in theirs: vault.a.net, vault.b.net.
+        others = [count_same_labels(host, other) for other in NODES if other != node]
+        return count_same_labels(host, node) > max(others, default=0)
     if IN_KUBERNETES:
         return kubectl_get('pod', node).get('status', {}).get('podIP') == host
     return resolve(node) == host
+
+
+def count_same_labels(host, other):
+    return len(os.path.commonprefix([host.split('.'), other.split('.')]))
 
 
 def resolve(host):
