@@ -205,7 +205,8 @@ function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: 
   return `runs the built-in procedure ${unfit}, which needs ${fitting}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
 }
 
-function checkConfig({ cluster = {}, requires }: Scenario, system: System) {
+function checkConfig(scenario: Scenario, system: System) {
+  const { cluster = {}, requires } = scenario
   const { config, raftMultiplier: configured } = system.cluster
   if (config === undefined) return undefined
   const { settings, raftMultiplier, monitoring } = cluster
@@ -218,9 +219,14 @@ function checkConfig({ cluster = {}, requires }: Scenario, system: System) {
   if (raftMultiplier !== undefined && raftMultiplier !== configured) {
     return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${configured}`
   }
+  const keyId = findSettingValue(findAutoUnseal(config), 'kms_key_id') ?? ''
+  // The sandbox always gives its servers an alias.
+  const movesAlias = listBuiltInProcedures(scenario, system.runbook).includes('rotate-kms-key')
+  if (movesAlias && /:key\/|^(mrk-)?[\da-f-]{32,36}$/.test(keyId)) {
+    return `runs the built-in procedure rotate-kms-key, which points an alias at a new key, and ${config.file} names its KMS key by the ID. Name the key by an alias`
+  }
   // The ID of a multi-Region key begins with `mrk-`. An alias does not show what it points to.
-  const seal = cluster.secondRegion && findAutoUnseal(config)
-  if (seal && /:key\/(?!mrk-)|^[\da-f-]{36}$/.test(findSettingValue(seal, 'kms_key_id') ?? '')) {
+  if (cluster.secondRegion && /:key\/(?!mrk-)|^[\da-f-]{36}$/.test(keyId)) {
     return `needs a multi-Region KMS key, and the key in ${config.file} exists in one region only, so no server in another region can open a backup`
   }
   if (monitoring !== undefined && !hasMetrics(config)) {

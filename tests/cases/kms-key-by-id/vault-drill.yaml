@@ -1,0 +1,2 @@
+objectives: { rto: 1h, rpo: 1h }
+server: { product: vault, config: vault.hcl }
