@@ -43,6 +43,11 @@ test.each([
   expect(() => runbookWith(`procedures:\n${entry.replaceAll(/^/gm, '  ')}`)).toThrow(message)
 })
 
+test('a List with a CronJob is not taken for a playbook', () => {
+  const files = { 'job.yaml': 'apiVersion: v1\nkind: List\nitems:\n  - kind: CronJob\n' }
+  expect(() => runbookWith('procedures: { backup: job.yaml }', files)).toThrow('its own document')
+})
+
 test('hosts are refused for a file in the built-in format', () => {
   const files = { 'backup.md': '# A\n## Before you start\n## Procedure\n1. Decide, 1 min.' }
   expect(() => runbookWith('procedures: { backup: { hosts: down } }', files)).toThrow(

@@ -14,7 +14,7 @@ import type {
 } from '../verdict/record/plan.ts'
 import { findBuiltInPath, listBuiltInNames, listProcedureNames, namePage } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
-import { proposeCommand, readProgram } from './import/program.ts'
+import { isManifestWithoutJob, proposeCommand, readProgram } from './import/program.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
@@ -213,6 +213,11 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
     const files = globSync('**/*.{md,markdown}', { cwd: folder, exclude: ['**/node_modules'] })
     const advice = files.length > 0 ? suggestName(file, files) : `${folder} has no Markdown file`
     refuse(`there is no file ${path}; ${advice}`)
+  }
+  if (isManifestWithoutJob(path)) {
+    refuse(
+      `no document of ${file} is a Job or a CronJob; write each item of a List as its own document, with "---" between them`,
+    )
   }
   const command = proposeCommand(path, file)
   if (command) refuse(`${file} is a program; write { run: ${JSON.stringify(command)} }`)

@@ -23,6 +23,12 @@ export function readProgram({ path, run }: UserProcedure): Omit<Step, 'number'> 
   return { title: `Run ${basename(path)}`, line: 1, text: '', blocks: [block] }
 }
 
+/** Whether a file is a Kubernetes manifest in which no document is a Job or a CronJob. */
+export function isManifestWithoutJob(path: string): boolean {
+  const text = YAML.test(path) ? readMarkdown(path) : ''
+  return /^apiVersion:/m.test(text) && !JOB.test(text)
+}
+
 /**
  * Returns the usual command for a script or a playbook, or `undefined` for Markdown or a manifest.
  * @param name the file's path from the project's folder
