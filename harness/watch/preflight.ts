@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { accessSync, constants, mkdirSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { z } from 'zod'
-import { health, VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { health, ignoreStatus, VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { readVersion } from '../cluster/vault/products.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { formatBytes } from '../lib/bytes.ts'
@@ -290,7 +290,8 @@ async function tryFolder(api: VaultApi, { mount, path }: KvPath): Promise<number
     await api.call('DELETE', metadata)
     try {
       await write(0)
-      await api.call('GET', data)
+      // Only the permission matters. A standby of OpenBao may not have the write yet.
+      await api.call('GET', data).catch(ignoreStatus(404))
       return (
         parseResponse(Written, await write(1), 'a write').data.created_time.getTime() - Date.now()
       )
