@@ -1,9 +1,9 @@
 /** Finds the disaster of a watch in the states of its nodes, and measures it like that of a drill. */
 
 import type { Assessment } from '../../verdict/judge/judge.ts'
-import { findFlaw, measure } from '../../verdict/judge/measure.ts'
+import { type Flaw, findFlaw, measure } from '../../verdict/judge/measure.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import type { Disaster } from '../../verdict/record/verdict.ts'
+import type { Disaster, Measurement } from '../../verdict/record/verdict.ts'
 import { judgeLoss } from './loss.ts'
 import { judgeOutages } from './outages.ts'
 import type { WatchFacts } from './ring.ts'
@@ -17,8 +17,11 @@ export function measureDisasters(facts: WatchFacts, assessment: Assessment): rea
   const outages = { id: 'outage', kind: 'recovery', includesManualSteps: false } as const
   if (moments.some(isEmpty)) {
     const flaw = findFlaw(assessment)
-    const rto = measure((withinMs) => judgeOutages({ ...outages, withinMs }, facts), flaw)
     const rpo = measure((withinMs) => judgeLoss({ id: 'rpo', kind: 'rpo', withinMs }, facts), flaw)
+    const rto = measure(
+      (withinMs) => judgeOutages({ ...outages, withinMs }, facts),
+      flaw ?? findUnfinishedRestore(rpo, moments),
+    )
     return [{ kind: 'total-loss', rto, rpo }]
   }
   if (!hasLostOnlyLeader(moments, facts, assessment.timeline.watched.to)) return []
@@ -26,6 +29,19 @@ export function measureDisasters(facts: WatchFacts, assessment: Assessment): rea
     judgeOutages({ ...outages, isFailover: true, withinMs }, facts)
   return [{ kind: 'leader-loss', failover: measure(judge, findFlaw(assessment)) }]
 }
+
+/** A new cluster without data also serves requests, and so does the first node of a restore. */
+function findUnfinishedRestore(rpo: Measurement, moments: readonly Moment[]): Flaw | undefined {
+  const about = { result: 'inconclusive', reasons: ['not-tested'] } as const
+  if (rpo.result === 'inconclusive')
+    return { ...about, because: rpo.because ?? '', explanation: rpo.explanation ?? [] }
+  const [node, state] = [...(moments.at(-1)?.states ?? [])].find(([, is]) => !serves(is)) ?? []
+  if (node === undefined) return undefined
+  const because = `the restore was not complete, because ${node} was ${state} when the watch ended`
+  return { ...about, because, explanation: ['End the watch when all nodes serve again'] }
+}
+
+const serves = (state: string): boolean => state === 'leader' || state === 'standby'
 
 function listMoments({ plan, events }: WatchFacts): readonly Moment[] {
   const states = new Map<string, string>()
@@ -58,7 +74,7 @@ const DEFAULT_MULTIPLIER = 5
 /** Whether the leader went down, and an election followed while the other nodes were in service. */
 function hasLostOnlyLeader(moments: readonly Moment[], facts: WatchFacts, endAt: number): boolean {
   const countIdle = ({ states }: Moment) =>
-    [...states.values()].filter((state) => state !== 'leader' && state !== 'standby').length
+    [...states.values()].filter((state) => !serves(state)).length
   const hasLeader = ({ states }: Moment) => [...states.values()].includes('leader')
   return moments.some(({ at, states }, i) => {
     const wasLeader = (node: string) => moments[i - 1]?.states.get(node) === 'leader'

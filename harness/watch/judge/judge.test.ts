@@ -568,3 +568,19 @@ test.each<[string, string, ...(readonly [string, number])[]]>([
 ])('the disaster of %s is "%s"', (_, disaster, ...phases) => {
   expect(findDisasters(...phases)).toBe(disaster)
 })
+
+test.each([
+  ['all nodes have the backup', true, 'leader standby standby', 'met'],
+  ['nobody has restored the backup', false, 'leader standby standby', 'inconclusive'],
+  ['a node has not joined', true, 'leader standby uninitialized', 'inconclusive'],
+])('the RTO of a total loss, if %s', (_, isRestored, states, result) => {
+  const story = new Story().nodes('leader', 'standby', 'standby').serve(seconds(10))
+  const backup = isRestored ? story.backup() : new Map()
+  story.serve(seconds(5)).nodes('uninitialized', 'uninitialized', 'uninitialized').fail(seconds(5))
+  story
+    .restore(backup)
+    .nodes(...states.split(' '))
+    .serve(seconds(10))
+  const { disasters } = judgeStory(story.readBack(), [rto(60_000)], ['kv-0', 'kv-1', 'kv-2'])
+  expect(disasters).toMatchObject([{ kind: 'total-loss', rto: { result } }])
+})

@@ -82,7 +82,8 @@ function judgeRollback(
     const about = { ...unended(low), measured: `at least ${formatMs(low)}`, detail }
     const hint = plan.watch.isSandbox ? 'Start' : 'Add a "canary" to the cluster, or start'
     const why = {
-      because: 'the restored backup is older than the watch, so its age is unknown',
+      because:
+        'no data of known age came back: the backup is older than the watch, or was not restored',
       explanation: [`${hint} the watch before the backup`],
     }
     return low > withinMs ? { ...missed, ...about } : { ...notTested(why), ...about }
