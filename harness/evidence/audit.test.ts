@@ -439,6 +439,20 @@ test.each([
   expect((await audit([restored, await drill('gaps', '09-01'), listed])).RPO).toMatch(row)
 })
 
+test.each([
+  [23, /assumed between/],
+  [24, /real backups/],
+])('a period of %i h may replace the assumed interval only from 24 h', async (length, row) => {
+  const listed = await drill('gaps', '09-01')
+  for (const { plan } of listed.run.scenarios) {
+    plan.objectives = plan.objectives.map((each) =>
+      each.kind === 'location' ? { ...each, periodMs: length * 3_600_000 } : each,
+    )
+  }
+  const team = { backups: { every: '2h' }, objectives: { ...OBJECTIVES, rpo: '3h' } }
+  expect((await audit([await drill('restore', '08-18', team), listed], team)).RPO).toMatch(row)
+})
+
 test('a failed measurement is closed by an explanation and a pass', async () => {
   const failed = await drill('gaps', '09-01', { objectives: { ...OBJECTIVES, rpo: '45min' } })
   expect((await audit([failed])).Failures).toMatch(/^not met/)
@@ -486,6 +500,15 @@ describe('a watched cluster', () => {
       await drill('failover', '09-16', loose),
     ]
     expect((await audit(drills, loose)).Failover).toMatch(/^met: Failover: 9–10 s/)
+  })
+
+  test.each([
+    ['2.0.1', MET],
+    ['1.21.4', /^system changed: .*release was 2.0.1/],
+  ])('must have run the release %s of the project', async (version, says) => {
+    const pinned = { ...team, objectives: OBJECTIVES, server: { version } }
+    const drills = [await drill('watched total loss', '09-15', pinned)]
+    expect((await audit(drills, pinned)).RTO).toMatch(says)
   })
 
   // The outage took 70 s, with or without the provisioning of hosts.

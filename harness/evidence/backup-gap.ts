@@ -36,7 +36,9 @@ export function findBackupGap(samples: readonly Sample[], policy: Policy): Backu
   const empty = [base ?? [], later].flat().find((each) => !getGapMs(each) && hasFailed(each))
   if (empty) return { ms: undefined, isMeasured: true, listing: empty }
   // A listing with caveats, such as a single file, cannot prove a shorter interval than the stated one.
-  const isProof = base && getGapMs(base) && !listDoubts(base)[0]
+  // Nor can a short period, which a few manual snapshots may fill.
+  const isLongEnough = base && getPeriodMs(base) >= Math.max(hours(24), policy.backupEveryMs ?? 0)
+  const isProof = isLongEnough && getGapMs(base) && !listDoubts(base)[0]
   const stated = { ms: policy.backupEveryMs, isMeasured: false, listing: base }
   const measured = [base ?? [], later].flat().map((listing) => {
     return { ms: getGapMs(listing), isMeasured: true, listing }

@@ -48,6 +48,7 @@ function listWatchProofs(project: Project): readonly Proof[] {
       name: nameWatch(expects),
       cluster,
       product: project.server.product,
+      version: project.server.version,
       objectives: listWatchObjectives(cluster, project, expects),
       setup: describeWatch(cluster, project, expects),
     })),

@@ -118,7 +118,6 @@ function describeRealCluster(name: string, project: Project) {
   const { address, nodes } = getClusterEntry(name, project)
   return toSetup({
     address: new URL(address).origin,
-    release: project.server.version,
     seal: project.server.seal ?? 'awskms',
     'number of nodes': Object.keys(nodes).length || (project.server.nodes ?? 3),
     'Raft multiplier': project.server.raft?.['performance-multiplier'] ?? readMultiplier(project),
