@@ -20,4 +20,11 @@ sed -f "$here/runbook/corrections.sed" "$1" > "$out/corrected/DR.md"
 cp "$here/runbook/open-backup.sh" "$here/../runbook/temporary-server.hcl" "$out/corrected/scripts"
 cp "$here/../runbook/bin/temporary-server" "$out/corrected/scripts/bin"
 cp "$here/../runbook/bin/checks/cluster.py" "$out/corrected/scripts/bin/checks"
+# RB has these two scripts only as its first two blocks with a shebang.
+n=0
+for script in backup.sh verify-backup.sh; do
+  n=$((n + 1))
+  awk -v n=$n '/^#!/ { seen++ } seen == n { if (/^```/) exit; print }' "$out/corrected/DR.md" > "$out/corrected/scripts/$script"
+  chmod +x "$out/corrected/scripts/$script"
+done
 echo "The corrected runbook is $out/corrected/DR.md"

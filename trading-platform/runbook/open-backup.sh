@@ -2,6 +2,7 @@
 # open-backup.sh FILE [COMMAND...]: restores a snapshot into a temporary server, and runs the command there.
 # The server can reach only the KMS. Otherwise it would revoke the credentials of expired leases.
 # Run it on a host without a Vault server. It needs Python, nftables, sudo, and ssh to the leader.
+# Always run it as the same user. After a region failover, change the nodes and the region below.
 set -euo pipefail
 
 # The settings of bin/temporary-server, which copies the seal stanza from the leader.
