@@ -356,15 +356,27 @@ export function procedureOfAlert(alert: string): Action {
 
 const runningCode = new AsyncLocalStorage<true>()
 
-/** Calls the code of a running scenario. A step that such code defines would never run, so it throws. */
-export const forbidNewSteps = <T>(code: () => T): T => runningCode.run(true, code)
+/**
+ * Calls the code of a running scenario, and returns its result.
+ * @throws {WrongInput} if the code defines a step, or returns a step or a fault. Neither would run.
+ */
+export async function forbidIdleSteps(code: () => unknown): Promise<unknown> {
+  const result = await runningCode.run(true, code)
+  for (const item of [result].flat()) {
+    if (isFault(item)) throw refuseIdle(`the fault "${describeFault(item)}" is only returned`)
+    if (isStep(item) && 'faults' in item)
+      throw refuseIdle(`the step "${item.title}" is only returned`)
+  }
+  return result
+}
+
+const refuseIdle = (what: string): WrongInput =>
+  new WrongInput(
+    `${what}, so it would never run; move it to the scenario's "steps", or use the function's argument, as in await drill.runProcedure(NAME), drill.inject(FAULT) or drill.wait(DURATION)`,
+  )
 
 function describe(title: string, uses: Uses, objectives: About['objectives']): About {
-  if (runningCode.getStore()) {
-    throw new WrongInput(
-      `the step "${title}" is defined inside a running function, so it would never run; move it to the scenario's "steps", or call the function's argument: await drill.runProcedure(NAME), await drill.wait(DURATION)`,
-    )
-  }
+  if (runningCode.getStore()) throw refuseIdle(`the step "${title}" is defined by running code`)
   return {
     title,
     place: locateCaller(),

@@ -6,6 +6,7 @@ import { afterAll, expect, test } from 'vitest'
 import { VaultApi } from '../../cluster/vault/api.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { Secret } from '../../lib/secret.ts'
+import { kill } from '../faults/processes.ts'
 import type { Drill } from '../scenario/drill.ts'
 import { runbook, wait } from '../scenario/steps.ts'
 import { describeDrillError } from './describe-error.ts'
@@ -42,10 +43,14 @@ function openClients() {
   }
 }
 
+const BACKUP = runbook('backup')
+
 test.for<[string, Code]>([
-  ['returned', () => runbook('backup')],
-  ['awaited', async ({ vault }) => [await vault.read('a'), await wait('5s')]],
-])('a step that running code has defined and %s is a mistake', async ([, code]) => {
+  ['defines a step', () => void runbook('backup')],
+  ['returns a step', () => BACKUP],
+  ['returns a fault', () => kill('leader')],
+  ['awaits a step', async ({ vault }) => [await vault.read('a'), await wait('5s')]],
+])('running code that %s is a mistake', async ([, code]) => {
   await expect(openClients().step(code)).rejects.toThrow('so it would never run')
   expect(runbook('backup').type).toBe('procedure')
 })

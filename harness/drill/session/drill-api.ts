@@ -16,7 +16,7 @@ import { WrongArgument } from '../../lib/wrong-input.ts'
 import type { Operator } from '../../runbook/operator.ts'
 import type { CheckTitle } from '../../verdict/record/record.ts'
 import type { Drill, RestoredObject } from '../scenario/drill.ts'
-import { type Action, forbidNewSteps, type Incident } from '../scenario/steps.ts'
+import { type Action, forbidIdleSteps, type Incident } from '../scenario/steps.ts'
 import { maskThrown } from '../scenario/user-code.ts'
 import { Redactor } from '../secrets/redactor.ts'
 import { findSignaledFailure } from '../traffic/returned-value.ts'
@@ -123,7 +123,7 @@ export async function runCode(drill: InternalDrill, code: Action['run']): Promis
   using _ = addAbortListener(signal, () => {
     setTimeout(abandoned.reject, ABANDON_AFTER_MS, signal.reason).unref()
   })
-  return await Promise.race([forbidNewSteps(() => code(drill.withNewClient())), abandoned.promise])
+  return await Promise.race([forbidIdleSteps(() => code(drill.withNewClient())), abandoned.promise])
 }
 
 /** Calls the probe of an incident once, and returns its result. `signal` aborts at its timeout. */
