@@ -6,6 +6,7 @@ objectives:
   failover: { limit: 5s, source: "HLD, leader failure" }
   latency: { p99: 50ms, errors: 0.1%, source: "HLD, load testing" }
   overrides:
+    - { scenarios: [full-restore], rto: { limit: 15min, source: "HLD, complete cluster loss" } }
     - { scenarios: [region], rto: { limit: 25min, source: RB 6.1 } }
     - { scenarios: [node-replacement], repair-time: { limit: 15min, source: RB 4.2 } }
 backups: { location: "s3://alphapulse-vault-backups/", every: 24h }
