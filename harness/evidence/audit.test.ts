@@ -440,9 +440,9 @@ test.each([
 })
 
 test.each([
-  [23, /assumed between/],
-  [24, /real backups/],
-])('a period of %i h may replace the assumed interval only from 24 h', async (length, row) => {
+  [11, /assumed between/],
+  [12, /real backups/],
+])('a period of %i h may replace the assumed interval only from 12 h', async (length, row) => {
   const listed = await drill('gaps', '09-01')
   for (const { plan } of listed.run.scenarios) {
     plan.objectives = plan.objectives.map((each) =>

@@ -37,7 +37,7 @@ export function findBackupGap(samples: readonly Sample[], policy: Policy): Backu
   if (empty) return { ms: undefined, isMeasured: true, listing: empty }
   // A listing with caveats, such as a single file, cannot prove a shorter interval than the stated one.
   // Nor can a short period, which a few manual snapshots may fill.
-  const isLongEnough = base && getPeriodMs(base) >= Math.max(hours(24), policy.backupEveryMs ?? 0)
+  const isLongEnough = base && getPeriodMs(base) >= Math.max(hours(12), policy.backupEveryMs ?? 0)
   const isProof = isLongEnough && getGapMs(base) && !listDoubts(base)[0]
   const stated = { ms: policy.backupEveryMs, isMeasured: false, listing: base }
   const measured = [base ?? [], later].flat().map((listing) => {

@@ -64,7 +64,9 @@ export function listChanges(run: ScenarioRun, proof: Proof): readonly string[] {
   const { plan } = run
   const tested = readTested(run)
   const { product = plan.product, version = '', rate = 0 } = proof
-  const isOtherRelease = /^\d/.test(version) && ![plan.version, tested.upgradeTo].includes(version)
+  // A watched server may name its edition, as in 1.21.4+ent.
+  const releases = [plan.version.split('+')[0], tested.upgradeTo]
+  const isOtherRelease = /^\d/.test(version) && !releases.includes(version)
   return [
     describeChange('product', plan.product, product),
     isOtherRelease && describeChange('release', plan.version, version),

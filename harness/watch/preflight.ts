@@ -104,15 +104,19 @@ export async function preflight(
   const isTooSlow = objectives.some(
     (each) => each.kind === 'recovery' && each.withinMs < 2000 / perSecond,
   )
+  const { version: release = '' } = project.server
   const warnings = [
     ...tokenWarnings,
     isTooSlow && 'the probes are too far apart to show that the limit is met; raise --rate',
+    /^\d/.test(release) &&
+      server.version.split('+')[0] !== release &&
+      `the cluster runs ${server.version}, and server.version is ${release}, so the audit report will not count this watch`,
     expects !== undefined &&
       Object.keys(nodes).length === 0 &&
-      `without "nodes", the watch cannot see ${expects === 'failover' ? 'a crash of the leader' : 'an empty cluster'}, which the audit report needs`,
+      `without "nodes", the watch cannot see ${expects === 'failover' ? 'a crash of the leader' : 'an empty cluster'}, which the audit report needs for its general ${expects === 'failover' ? 'failover limit' : 'RTO and RPO'}`,
     expects === 'restore' &&
       !canary &&
-      'without a "canary", only a backup that is taken during the watch can meet the RPO',
+      'without a "canary", only a backup that is taken during the watch can meet the RPO, or prove the RTO in the audit report',
   ].flatMap((warning) => warning || [])
   return { ...server, address, endpoint, nodes, token, api, folder, canary, objectives, warnings }
 }
