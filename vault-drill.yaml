@@ -104,14 +104,18 @@ clusters:
   staging:
     address: https://vault.staging.example.com:8200
     path: secret/vault-drill
+    nodes:
+      vault-1: https://vault-1.staging.example.com:8200
+      vault-2: https://vault-2.staging.example.com:8200
+      vault-3: https://vault-3.staging.example.com:8200
   production:
     address: https://vault.example.com:8200
     path: secret/vault-drill
     canary: secret/canary # dates the backup in the second region
-    nodes: # of the second region, where the watch must see the empty cluster
-      vault-1: https://vault-1.west.example.com:8200
-      vault-2: https://vault-2.west.example.com:8200
-      vault-3: https://vault-3.west.example.com:8200
+    nodes: # of the first region
+      vault-1: https://vault-1.example.com:8200
+      vault-2: https://vault-2.example.com:8200
+      vault-3: https://vault-3.example.com:8200
 
 requirements: trading-platform/audit-policy.yaml
 

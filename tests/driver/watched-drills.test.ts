@@ -30,8 +30,17 @@ const RESTORED: RunRecord['history'] = kept.history.map((each) =>
     : each,
 )
 
+/** The old leader has not come back in that watch, and a restore must bring back all listed nodes. */
+const ALL_SERVE: RunRecord['events'] = kept.events.filter(
+  (each) => each.type !== 'node' || each.state !== 'unreachable',
+)
+
 /** Returns the record of `watch CLUSTER --expect restore`, with the example project's limits. */
-function watch(cluster: string, day: string, real = { ...kept, history: RESTORED }) {
+function watch(
+  cluster: string,
+  day: string,
+  real = { ...kept, history: RESTORED, events: ALL_SERVE },
+) {
   const { objectives, setup } =
     policy.proofs.find((each) => each.name === 'watch:restore' && each.cluster === cluster) ??
     expect.unreachable()

@@ -1,5 +1,6 @@
 /** Finds the disaster of a watch in the states of its nodes, and measures it like that of a drill. */
 
+import { seconds } from '../../lib/time.ts'
 import type { Assessment } from '../../verdict/judge/judge.ts'
 import { type Flaw, findFlaw, measure } from '../../verdict/judge/measure.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
@@ -15,12 +16,12 @@ type Moment = { readonly at: number; readonly states: ReadonlyMap<string, string
 export function measureDisasters(facts: WatchFacts, assessment: Assessment): readonly Disaster[] {
   const moments = listMoments(facts)
   const outages = { id: 'outage', kind: 'recovery', includesManualSteps: false } as const
-  if (moments.some(isEmpty)) {
+  if (moments.some(isEmpty) || hasMoved(facts)) {
     const flaw = findFlaw(assessment)
     const rpo = measure((withinMs) => judgeLoss({ id: 'rpo', kind: 'rpo', withinMs }, facts), flaw)
     const rto = measure(
       (withinMs) => judgeOutages({ ...outages, withinMs }, facts),
-      flaw ?? findUnfinishedRestore(rpo, moments),
+      flaw ?? findMissingData(rpo),
     )
     return [{ kind: 'total-loss', rto, rpo }]
   }
@@ -30,18 +31,31 @@ export function measureDisasters(facts: WatchFacts, assessment: Assessment): rea
   return [{ kind: 'leader-loss', failover: measure(judge, findFlaw(assessment)) }]
 }
 
-/** A new cluster without data also serves requests, and so does the first node of a restore. */
-function findUnfinishedRestore(rpo: Measurement, moments: readonly Moment[]): Flaw | undefined {
-  const about = { result: 'inconclusive', reasons: ['not-tested'] } as const
-  if (rpo.result === 'inconclusive')
-    return { ...about, because: rpo.because ?? '', explanation: rpo.explanation ?? [] }
-  const [node, state] = [...(moments.at(-1)?.states ?? [])].find(([, is]) => !serves(is)) ?? []
-  if (node === undefined) return undefined
-  const because = `the restore was not complete, because ${node} was ${state} when the watch ended`
-  return { ...about, because, explanation: ['End the watch when all nodes serve again'] }
+/** A node that has just come back is seen within this time. */
+const MOVED_FOR_MS = seconds(5)
+
+/** Whether other hosts, as in a second region, have served the clients while no listed node responded. */
+export function hasMoved(facts: WatchFacts): boolean {
+  const moments = listMoments(facts)
+  return moments.some(({ at, states }, i) => {
+    if (![...states.values()].every(isDown)) return false
+    const to = moments[i + 1]?.at ?? Number.POSITIVE_INFINITY
+    const served = facts.history.filter(
+      ({ lane, outcome, call }) => lane === 'write' && outcome === 'ok' && call > at && call < to,
+    )
+    return (served.at(-1)?.call ?? 0) - (served[0]?.call ?? 0) >= MOVED_FOR_MS
+  })
 }
 
-const serves = (state: string): boolean => state === 'leader' || state === 'standby'
+/** A cluster that was only initialized again also serves requests. */
+function findMissingData({
+  result,
+  because = '',
+  explanation = [],
+}: Measurement): Flaw | undefined {
+  if (result !== 'inconclusive') return undefined
+  return { result, reasons: ['not-tested'], because, explanation }
+}
 
 function listMoments({ plan, events }: WatchFacts): readonly Moment[] {
   const states = new Map<string, string>()
@@ -74,7 +88,7 @@ const DEFAULT_MULTIPLIER = 5
 /** Whether the leader went down, and an election followed while the other nodes were in service. */
 function hasLostOnlyLeader(moments: readonly Moment[], facts: WatchFacts, endAt: number): boolean {
   const countIdle = ({ states }: Moment) =>
-    [...states.values()].filter((state) => !serves(state)).length
+    [...states.values()].filter((state) => state !== 'leader' && state !== 'standby').length
   const hasLeader = ({ states }: Moment) => [...states.values()].includes('leader')
   return moments.some(({ at, states }, i) => {
     const wasLeader = (node: string) => moments[i - 1]?.states.get(node) === 'leader'

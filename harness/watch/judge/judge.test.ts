@@ -123,13 +123,13 @@ function judgeStory(
   story: Story,
   objectives: Objective[],
   nodes: readonly string[] = [],
-  isSandbox?: true,
+  more: Partial<WatchPlan['watch']> = {},
 ) {
   const watch = { cluster: 'staging', address: 'https://staging.test', clusterId: 'c1', nodes }
   const plan: WatchPlan = {
     ...{ format: FORMAT, kind: 'watch', name: 'watch-staging', title: 'A drill', source: 'watch' },
     ...{ product: 'vault', version: '2.0.1', changes: [], objectives },
-    watch: { ...watch, path: 'secret/drill/', perSecond: 2, isSandbox },
+    watch: { ...watch, path: 'secret/drill/', perSecond: 2, ...more },
   }
   const events: Event[] = [...story.events, { type: 'phase', name: 'end', at: story.now }]
   return judgeRun({ folder: '', plan, events, history: story.history, host: [], load: [] })
@@ -509,7 +509,9 @@ test.each([
   ['such an outage beyond the limit', new Story().cut(12_000), 'failed'],
   ['no outage and no election', new Story(), 'inconclusive'],
 ])('a watch of the sandbox judges %s', (_, story, result) => {
-  const verdict = judgeStory(story.serve(10_000).readBack(), [rto(10_000), NO_LOSS], [], true)
+  const verdict = judgeStory(story.serve(10_000).readBack(), [rto(10_000), NO_LOSS], [], {
+    isSandbox: true,
+  })
   expect(verdict.result).toBe(result)
   expect(verdict.caveats).toContainEqual({ code: 'watched-sandbox' })
 })
@@ -572,6 +574,7 @@ test.each<[string, string, ...(readonly [string, number])[]]>([
 test.each([
   ['all nodes have the backup', true, 'leader standby standby', 'met'],
   ['nobody has restored the backup', false, 'leader standby standby', 'inconclusive'],
+  ['other hosts have the backup', true, 'unreachable unreachable unreachable', 'met'],
   ['a node has not joined', true, 'leader standby uninitialized', 'inconclusive'],
 ])('the RTO of a total loss, if %s', (_, isRestored, states, result) => {
   const story = new Story().nodes('leader', 'standby', 'standby').serve(seconds(10))
@@ -581,6 +584,19 @@ test.each([
     .restore(backup)
     .nodes(...states.split(' '))
     .serve(seconds(10))
-  const { disasters } = judgeStory(story.readBack(), [rto(60_000)], ['kv-0', 'kv-1', 'kv-2'])
-  expect(disasters).toMatchObject([{ kind: 'total-loss', rto: { result } }])
+  const nodes = ['kv-0', 'kv-1', 'kv-2']
+  const verdict = judgeStory(story.readBack(), [rto(60_000)], nodes, { expects: 'restore' })
+  expect(verdict.disasters).toMatchObject([{ kind: 'total-loss', rto: { result } }])
+  expect(verdict.result).toBe(states.endsWith('uninitialized') ? 'inconclusive' : 'passed')
+})
+
+test.each([
+  [seconds(4), ''],
+  [seconds(6), 'total-loss'],
+])('clients that are served for %i ms without any listed node show "%s"', (ms, kind) => {
+  const story = new Story().nodes('leader', 'standby', 'standby').serve(seconds(10))
+  story.nodes('unreachable', 'unreachable', 'unreachable').fail(seconds(5)).serve(ms)
+  story.nodes('leader', 'standby', 'standby').serve(seconds(10))
+  const { disasters = [] } = judgeStory(story.readBack(), [rto(60_000)], ['kv-0', 'kv-1', 'kv-2'])
+  expect(disasters.map((each) => each.kind).join()).toBe(kind)
 })

@@ -22,7 +22,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Disaster, Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import type { WatchPlan } from '../record/plan.ts'
-import { measureDisasters } from './disasters.ts'
+import { hasMoved, measureDisasters } from './disasters.ts'
 import { judgeLoss } from './loss.ts'
 import { describeErrors, judgeOutages } from './outages.ts'
 import { findProbeGaps, findRingWrites, toOutages, type WatchFacts } from './ring.ts'
@@ -42,7 +42,7 @@ export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
     timeline,
     objectives,
     writes,
-    ending: findInterruption(record) ?? findWatchEnding(record, timeline),
+    ending: findInterruption(record) ?? findWatchEnding(facts, timeline),
     // People disturb a watched cluster on purpose, so interference is not checked.
     doubts: [...listRecordedDoubts(record), ...findSuspension(record)],
     summary: [summarizeResults(objectives)],
@@ -80,10 +80,18 @@ const JUDGES: Judges<WatchFacts> = {
 }
 
 /** A watch that ended early is judged by what it recorded. It can fail, but it cannot pass. */
-function findWatchEnding({ history }: RunRecord, timeline: Timeline): Ending | undefined {
+function findWatchEnding(facts: WatchFacts, timeline: Timeline): Ending | undefined {
+  const { plan, history } = facts
   if (findPhaseStart(timeline, 'end') === undefined) {
     const because = `the watch was killed after ${formatMs(timeline.watched.to)}, so its last writes were not read back`
     return { result: 'inconclusive', reason: 'short-watch', because }
+  }
+  // The first node of a restore already serves requests.
+  const [idle] = plan.watch.expects === 'restore' && !hasMoved(facts) ? listIdleNodes(facts) : []
+  if (idle !== undefined) {
+    const because = `the restore was not complete, because ${idle.node} was ${idle.state} when the watch ended`
+    const explanation = ['End the watch when all listed nodes serve again']
+    return { result: 'inconclusive', reason: 'short-watch', because, explanation }
   }
   if (history.findLast(({ f }) => f !== 'health')?.status !== 403) return undefined
   // A 403 is ambiguous: the token has expired, the cluster is empty, or a restore lost the token.
@@ -117,13 +125,17 @@ function judgeLatency(
   return { result: value <= withinMs ? 'met' : 'missed', ...about }
 }
 
-/** Lists the nodes that do not serve at the end, and the secrets that were not removed. */
-function listEndCaveats({ events }: RunRecord): readonly Caveat[] {
-  const states = new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))
+/** Lists the nodes that do not serve at the end. */
+const listIdleNodes = ({ events }: Pick<RunRecord, 'events'>) =>
+  [...new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))]
+    .filter(([, state]) => state !== 'leader' && state !== 'standby')
+    .map(([node, state]) => ({ node, state }))
+
+/** Names the nodes that do not serve at the end, and the secrets that were not removed. */
+function listEndCaveats(record: RunRecord): readonly Caveat[] {
+  const { events } = record
   return [
-    ...[...states]
-      .filter(([, state]) => state !== 'leader' && state !== 'standby')
-      .map(([node, state]): Caveat => ({ code: 'node-not-serving', node, state })),
+    ...listIdleNodes(record).map((each): Caveat => ({ code: 'node-not-serving', ...each })),
     ...ofType(events, 'left-behind').map(({ path }): Caveat => ({ code: 'left-behind', path })),
   ]
 }
