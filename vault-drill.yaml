@@ -71,6 +71,9 @@ objectives:
       automated-rto: { limit: 90s, source: &guard regression guard }
     - scenarios: [region:failover, region:failback]
       automated-rto: { limit: 4min, source: *guard }
+    # 30 s beside a busy neighbour can miss the 50 ms, which load-slo:sustained enforces.
+    - scenarios: [load-slo:small]
+      latency: { p99: 200ms, source: *guard }
     - scenarios: [old-backup]
       rto: { limit: 15min, source: *guard }
     - scenarios: [applications:repaired]

@@ -312,7 +312,7 @@
 - title: The p99 latency meets the SLO
   source: HLD, load testing
   limit: 50ms
-  scenarios: [load-slo:sustained, load-slo:small]
+  scenarios: [load-slo:sustained]
   controls: [rate-limit]
 
 - title: The error rate meets the SLO

@@ -49,7 +49,7 @@ describe("the checkout's project", () => {
     ['region:failback', { rto: minutes(25), 'automated-rto': minutes(4), dns: minutes(5), rpo }],
     ['node-replacement:two-of-five', { failover: seconds(5), 'repair-time': minutes(15) }],
     ['network:one-way', { rto: minutes(30), 'automated-rto': seconds(20) }],
-    ['load-slo:small', { p99: 50, errors: 0.001 }],
+    ['load-slo:small', { p99: 200, errors: 0.001 }],
     ['runbook:rolling-restart', { failover: seconds(5) }],
     ['upgrade:cannot-lead', { failover: seconds(15) }],
   ])('enforces the limits of %s', (name, limits) => {

@@ -415,13 +415,16 @@ runs:
       - { check: tls-versions }
       - { check: client-certificate }
 
-  # Only k6 uses this path. The limit leaves room to write its secrets first.
+  # Only k6 uses this path. The limit leaves room to write its secrets first. The load is
+  # light and short, because most of a heavy one would fail in its warm-up, which is inconclusive.
   - name: rate-limit
     edits:
+      - [vault-drill.yaml, "rate: 180", "rate: 90"]
+      - [scenarios/load-slo.scenario.ts, "rate: 180, duration: '5min'", "rate: 90, duration: '15s'"]
       - - harness/cluster/prepare-vault.ts
         - "  const { auth } ="
         - "  await verbs.write('sys/quotas/rate-limit/low', {\"path\":\"secret/data/tenants/*\",\"rate\":300,\"interval\":\"1m\"})\n  const { auth } ="
-    command: run load-slo:small --product vault
+    command: run load-slo:sustained --product vault
     result: failed
     fails-with:
       - { objective: p99, reason: failed-requests }
