@@ -105,7 +105,7 @@ const filesWith = (pattern: RegExp) =>
 test('it has nothing of the project of the checkout', () => {
   const ofProject = /trading-platform|(?<!\/examples\/)vault-drill\.yaml$/ // examples/ has its own
   expect(packedFiles().filter((path) => ofProject.test(path))).toEqual([])
-  const naming = filesWith(/\b(RB|HLD)\b|[aA]lpha.?[pP]ulse|source.documents/)
+  const naming = filesWith(/\b(RB|HLD)\b|[aA]lpha.?[pP]ulse|trading-platform/)
   expect(naming).toEqual([join(installed, 'README.md')]) // it links to the findings
 })
 
