@@ -55,6 +55,14 @@ function voters(healths: Readonly<Record<string, boolean>>): World {
   ]
 }
 
+/** Raft lists the ID `vault-3` at this host. */
+const peerAt = (host: string): World => [
+  [
+    'raft/configuration',
+    [200, { config: { servers: [{ node_id: 'vault-3', address: `${host}:8201` }] } }],
+  ],
+]
+
 const THREE = { 'vault-1': true, 'vault-2': true, 'vault-3': true }
 const SERVING = states(200, 429, 429)
 const HEALTHY = [...SERVING, ...voters(THREE)]
@@ -132,6 +140,9 @@ test.each<[string, string, World, string | RegExp]>([
   ['counts a node with an unknown ID', 'check may stop vault-2', [...SERVING, ...voters({ a: true, b: true, c: false })], 'no quorum'],
   ['reads IDs from the leader', 'check raft-ids vault-3', ONE_LOST, 'id-vault-3\nexit 0'],
   ['tells nodes apart that differ only in their domain', "nodes='vault.a.net vault.b.net' check raft-ids vault.b.net", [['vault.a.net sys/health', [200, {}]], ...voters({ 'vault.a.raft': true, 'vault.b.raft': true })], /^id-vault.b.raft\nexit 0/m],
+  ['takes the name of a lost host for its ID', 'check raft-ids vault-3', [...states(200, 429, 0), ...peerAt('old-name')], /^vault-3\nexit 0/m],
+  ['leaves that ID to the node at its address', 'check until removed vault-3', [...states(200, 429, 0), ...peerAt('vault-2')], 'no longer a Raft peer'],
+  ['leaves that ID to the node that is configured with it', 'check until removed vault-3', [...states(200, 429, 0), ['vault-2.*vault.hcl', 'node_id = "vault-3"'], ['vault-2.*_RAFT_NODE_ID', ''], ...peerAt('old-name')], 'no longer a Raft peer'],
   ['goes on without a pod that never starts', `${IN_PODS} until settled vault-3`, ONE_LOST, 'vault-3 is unreachable\nexit 0'],
   ['goes on with a pod that does not join', `${IN_PODS} until settled vault-3`, states(200, 429, 501), 'vault-3 is uninitialized\nexit 0'],
   ['keeps the disk of a peer', 'check until removed vault-3', ONE_LOST, 'STOP: id-vault-3 is a Raft peer'],

@@ -249,7 +249,14 @@ def resolve(host):
 def raft_ids(node, addresses):
     """Returns the IDs that Raft has for a node: by its address, or else by the ID on its host."""
     ids = [id for id, address in addresses.items() if is_at(node, address)]
-    return ids or list(addresses.keys() & {if_possible(configured_id, node) or node})
+    if ids:
+        return ids
+    guess = if_possible(configured_id, node) or node
+    if guess not in addresses:
+        return []
+    # The host vault-4 may have the ID vault-3, which must not be taken for that of the host vault-3.
+    owners = select(lambda other: other != node and (is_at(other, addresses[guess]) or if_possible(configured_id, other) == guess))
+    return [] if owners else [guess]
 
 
 def read_clusters():
