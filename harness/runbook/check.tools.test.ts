@@ -395,7 +395,10 @@ const TAKEN_SECONDS = Math.floor(Date.now() / 1000)
 const takenAt = (seconds: number) =>
   `date -u -d @${seconds} '+{"taken_at":"%Y%m%d-%H%M%S"}' | tee backup.snap planned > backup.json`
 const token = (ttl: number, rest = {}): World => [
-  ['lookup-self', [200, { creation_time: TAKEN_SECONDS, expire_time: 'set', ttl, ...rest }]],
+  [
+    'lookup-self',
+    [200, { creation_time: TAKEN_SECONDS, expire_time: 'set', orphan: true, ttl, ...rest }],
+  ],
 ]
 const EIGHT_DAYS = 8 * 86_400
 /** A site on which each assumption of a restore holds. */
@@ -417,6 +420,7 @@ test.each<[string, string, World, RegExp]>([
   ['passes with a token that never expires', '', token(0, { expire_time: null }), /exit 0/],
   ['stops at a token that lasts a second less', '', token(EIGHT_DAYS - 1), /STOP: your token expires in 191 h/],
   ['stops at a token that is newer than the backup', '', token(EIGHT_DAYS, { creation_time: TAKEN_SECONDS + 1 }), /STOP: your token is/],
+  ['stops at a token that ends with its parent', '', token(EIGHT_DAYS, { orphan: false }), /STOP: your token has a parent/],
   ['accepts the key holders instead', WITHOUT_TOKEN, [...token(1), ['generate-root', [200, {}]]], /20 min.*exit 0/s],
   ['stops if they need a token too', WITHOUT_TOKEN, [['generate-root', [403, {}]]], /STOP: the key holders cannot/],
   ['stops at a backup of 25 h', takenAt(TAKEN_SECONDS - 25 * 3600), [], /STOP: the backup is 25 h old/],

@@ -28,6 +28,7 @@ def require_token():
     token = cluster.get(leader, 'auth/token/lookup-self', cluster.own_token())
     taken_at = backups.time_of(backups.read_facts()['taken_at'])
     require(token.get('creation_time', float('inf')) <= taken_at.timestamp(), 'your token is invalid, or newer than the backup. Take a backup now.')
+    require(token.get('orphan'), 'your token has a parent, and is revoked when that parent expires. See "If it fails".')
     require(not token.get('expire_time') or token['ttl'] >= TOKEN_DAYS * 86400,
             f'your token expires in {token["ttl"] // 3600} h, and must last {TOKEN_DAYS} days. See "If it fails".')
 
