@@ -275,7 +275,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
 
 /** Returns `COMMAND` if the node is `COMMAND && break`, or leaves its loop in a similar way. */
 function findTriedText(node: SyntaxNode, source: string): string | undefined {
-  if (node.type !== 'AndOr') return undefined
+  if (node.type !== 'AndOr' || node.operators.at(-1) !== '&&') return undefined
   const [tried, last] = node.commands.slice(-2)
   return tried && last && endsWithSuccess(last) ? source.slice(node.pos, tried.end) : undefined
 }

@@ -1,6 +1,7 @@
 /** Finds, before a run, what the sandbox will lack in the scripts and Jobs of a procedure. */
 
-import { dirname } from 'node:path'
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
 import { readBash } from '../bash.ts'
@@ -28,7 +29,10 @@ export function foreseeGaps(
   const created = listSetupTexts(runbook, folders.root).join('\n')
   const all = readProcedureTexts(procedure).filter(isShellScript).map(readBash)
   const isKnown = (name: string) =>
-    PROGRAMS.has(name) || created.includes(name) || all.some(({ functions }) => functions.has(name))
+    PROGRAMS.has(name) ||
+    existsSync(join(dirname(procedure.path), 'bin', name)) ||
+    created.includes(name) ||
+    all.some(({ functions }) => functions.has(name))
   const ofSteps = steps.flatMap(({ blocks, line }) => {
     const texts = addNamedFiles(blocks, folders.start)
     const files = listNamedLeftOut(folders.root, texts).filter((path) => !created.includes(path))

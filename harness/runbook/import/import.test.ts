@@ -448,6 +448,7 @@ test.each([
   ['id\nfor i in 1 2; do\n  vault status && break\ndone', {}, [4]],
   ["ssh vault-1 'for i in 1 2; do vault status && break; done'", {}, [2]],
   ['for i in 1 2; do vault status && break; done', { 'vault status': [2] }, []],
+  ['id && for i in 1 2; do vault status || break; done && id', {}, []],
   ['for i in 1 2; do vault status && break; done', { ls: [2] }, [2]],
 ])('%j with may-fail %j runs, with advice for a retry at lines %j', (block, mayFail, lines) => {
   const project = projectWith(sh(block), {}, { 'may-fail': mayFail })
