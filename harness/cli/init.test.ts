@@ -234,6 +234,19 @@ test('OpenBao gets its own advice, and a stand-in for its static seal', async ()
   expect(loadProject().server.seal).toBeUndefined()
 })
 
+test.each([
+  ['no seal stanza', '', 'shamir'],
+  ['a KMS seal', 'seal "awskms" { kms_key_id = "alias/a" }', 'awskms'],
+])('a new copy of the runbook fits a configuration with %s', async (_, stanza, seal) => {
+  writeFileSync('a.hcl', `${RAFT}\n${stanza}`)
+  const project = 'objectives: { rto: 1h, rpo: 1h }\nserver: { config: a.hcl }'
+  writeFileSync('vault-drill.yaml', `${project}\nrunbook: { folder: runbook }`)
+  const { stdout } = await init('--runbook')
+  expect(stdout).toContain(`and the ${seal} seal`)
+  const plan = await runProposed(stdout)
+  expect(plan).toMatchObject({ status: 0, stdout: expect.not.stringContaining('Gaps') })
+})
+
 test('a later --runbook proposes the target for which it has copied the runbook', async () => {
   writeFileSync('a.yaml', withConfig(undefined))
   await init('--helm-values a.yaml')

@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync, existsSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { Command, Option } from 'commander'
 import { parse, parseDocument } from 'yaml'
@@ -10,6 +10,7 @@ import { planScenarios } from '../drill/plan/resolve-plan.ts'
 import {
   chooseSandboxSeal,
   findOpenbaoFile,
+  findSandboxSeal,
   resolveSystem,
   type System,
 } from '../drill/plan/system.ts'
@@ -279,19 +280,34 @@ function takeValid(file: string, implied: readonly ImpliedSetting[]): InitialSet
 /** Matches an empty `runbook:` section, with the commented example that `init` wrote. */
 const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
 
+/** Writes the built-in runbook for the project's site, and returns what it has assumed. */
+function copyRunbook() {
+  // The project file may still name the folder of an earlier copy.
+  mkdirSync(COPY)
+  try {
+    const project = loadProject(PROJECT_FILE)
+    const on = project.targets.kubernetes?.values ? 'kubernetes' : undefined
+    const site = {
+      platform: on ?? 'systemd',
+      seal: findSandboxSeal(project, on) ?? 'awskms',
+    } as const
+    cpSync(provideRunbook({ ...resolveRunbook(project), ...site }), COPY, { recursive: true })
+    return site
+  } catch (error) {
+    rmSync(COPY, { recursive: true })
+    throw error
+  }
+}
+
 /** Adds `runbook.folder` to the project file, unless the file already has runbook settings. */
 function addRunbook(): void {
-  const project = loadProject(PROJECT_FILE)
-  const platform = project.targets.kubernetes?.values ? 'kubernetes' : 'systemd'
+  const { platform, seal } = copyRunbook()
   const text = readText(PROJECT_FILE)
   const section = `runbook:\n  folder: ${COPY}\n`
   const edited = EMPTY_SECTION.test(text)
     ? text.replace(EMPTY_SECTION, section)
     : `${text}\n${section}`
-  cpSync(provideRunbook({ ...resolveRunbook(project), platform }), COPY, { recursive: true })
-  print(
-    `Copied the built-in runbook to ${COPY}, for ${platform} and the ${project.server.seal ?? 'awskms'} seal.`,
-  )
+  print(`Copied the built-in runbook to ${COPY}, for ${platform} and the ${seal} seal.`)
   print(`It is an example. Read what ${COPY}README.md assumes, adapt the copy, and drill it.`)
   if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
     print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { createInterface, type Interface } from 'node:readline/promises'
 import chalk from 'chalk'
 import { Command } from 'commander'
+import { findSandboxSeal } from '../drill/plan/system.ts'
 import { align } from '../lib/columns.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -62,7 +63,7 @@ function show(name: string, { project, set, on }: Options & { readonly on?: stri
   const loaded = loadProject(project)
   const procedure = findProcedure(name, {
     runbook: resolveRunbook(loaded),
-    seal: loaded.server.seal,
+    seal: findSandboxSeal(loaded, on),
     values: set,
     operator: getTarget(on).operator,
   })

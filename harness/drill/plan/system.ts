@@ -177,6 +177,17 @@ export const SEAL_TITLES = {
   transit: 'a transit seal',
 } as const
 
+/** Returns the seal that a drill on this target gets, which the server configuration may decide. */
+export function findSandboxSeal(project: Project, on?: string): Project['server']['seal'] {
+  try {
+    return resolveSystem(project, { on }).project.server.seal
+  } catch (error) {
+    // The runbook can be read and copied also if the sandbox refuses the configuration.
+    if (error instanceof WrongInput) return project.server.seal
+    throw error
+  }
+}
+
 /**
  * Sets `server.seal` from the seal stanza of the configuration.
  * @throws {WrongInput} if `server.seal` names another seal
