@@ -6,19 +6,21 @@ const name = (days: number) => `raft/${String(days).padStart(8, '0')}.snap`
 const history = [365, 91, 89, 30, 1].map((days) => ({ path: name(days), ageMs: hours(24 * days) }))
 
 test.each([
-  ['keeps everything', [365, 91, 89, 30, 1], undefined],
+  ['keeps everything', [365, 91, 89, 30, 1], 'not-checked'],
   ['deletes what is older than 90 days', [89, 30, 1], 'met'],
   ['thins the history out', [89, 1], 'met'],
   ['keeps only 30 days', [30, 1], 'missed'],
   ['deletes all older backups', [], 'missed'],
 ])('with a retention of 90 days, a job that %s', (_, kept, outcome) => {
   const check = checkRetention(history, kept.map(name), hours(24 * 90))
-  expect(check).toEqual(outcome && expect.objectContaining({ outcome }))
+  expect(check).toMatchObject({ outcome })
 })
 
 test('a backup that the job has archived is not deleted', () => {
   const archived = history.map(({ path }) => `${path.replace('raft/', 'old/')}.gz`)
-  expect(checkRetention(history, archived, hours(24 * 90))).toBeUndefined()
+  expect(checkRetention(history, archived, hours(24 * 90))).toMatchObject({
+    saw: expect.stringContaining('deleted none'),
+  })
 })
 
 test('a retention is not checked without a history', () => {

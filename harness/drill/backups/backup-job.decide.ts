@@ -37,14 +37,12 @@ export type AgedBackup = { readonly path: string; readonly ageMs: number }
  * Judges what a job has deleted from a history. It may thin the history out, but the backups must
  * still reach as far back as `retentionMs`, if they did before.
  * @param remaining the paths in the backup location after the job
- * @param isInS3 S3 cannot backdate an object, so a retention by its time deletes nothing
  * @returns the check, or `undefined` if there is nothing to judge
  */
 export function checkRetention(
   history: readonly AgedBackup[],
   remaining: readonly string[],
   retentionMs: number | undefined,
-  isInS3 = false,
 ): EventBody | undefined {
   // A job may move or compress an older backup.
   const isKept = ({ path }: AgedBackup) =>
@@ -60,9 +58,8 @@ export function checkRetention(
   }
   if (removed.length === 0 && retentionMs === undefined) return undefined
   if (removed.length === 0) {
-    const saw =
-      'the job deleted nothing, but it may delete by upload time, which the drill cannot backdate in S3'
-    return isInS3 ? { ...about, outcome: 'not-checked', saw } : undefined
+    const saw = `the job deleted none of ${count(history.length, 'older backup')}, but it may keep a larger number of files, or delete by upload time, which the drill cannot backdate in S3`
+    return { ...about, outcome: 'not-checked', saw }
   }
   const deleted = `the job deleted ${count(removed.length, 'older backup')}`
   if (retentionMs === undefined) {

@@ -31,8 +31,7 @@ export class BackupJob {
     this.#firstMs = cluster.now()
     await work((backups) => history.push(...backups))
     const remaining = (await listStored(cluster)).map(({ path }) => path)
-    const isInS3 = history.some(({ path }) => !path.startsWith('/'))
-    const check = checkRetention(history, remaining, this.#backups?.retentionMs, isInS3)
+    const check = checkRetention(history, remaining, this.#backups?.retentionMs)
     if (check) events.add(check)
   }
 
