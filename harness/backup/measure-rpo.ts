@@ -37,7 +37,7 @@ type Measurement = {
 /**
  * Lists a backup location and its copy, and judges them against the project's objectives. It needs no
  * keys and no Docker. Returns the folder of the run.
- * @throws {WrongInput} when the location does not exist, is a pipe, or is its own copy
+ * @throws {WrongInput} when the location does not exist, is a pipe, or is within its own copy
  */
 export async function measureRpo(measurement: Measurement): Promise<string> {
   const { location, access, project, options } = measurement
@@ -45,10 +45,10 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
   const { copy } = backups
-  if (copy !== undefined && normalizeLocation(copy) === normalizeLocation(location)) {
+  if (copy !== undefined && isWithin(location, copy)) {
     const place = project.citeKey(['backups', 'copy'])
     throw new WrongInput(
-      `${place}: backups.copy must differ from backups.location; name the location to which the snapshots are copied`,
+      `${place}: backups.copy is or contains backups.location, so each snapshot would count as its own copy; name the location to which the snapshots are copied`,
     )
   }
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
@@ -130,6 +130,9 @@ async function recordListing(
   const expected = await resolveLocationExpectations({ ...access, place, project, out }, files)
   events.add({ type: 'listing', role, ...found, expected, protection })
 }
+
+const isWithin = (inner: string, outer: string): boolean =>
+  `${normalizeLocation(inner)}/`.startsWith(`${normalizeLocation(outer)}/`)
 
 function asValue(error: Error): Error {
   if (isBug(error)) throw error

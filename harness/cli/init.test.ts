@@ -295,6 +295,18 @@ function writeBackups(fixture: string, ages: readonly number[]): void {
   }
 }
 
+test.each([
+  ['.', true],
+  ['backups/', true],
+  ['back', false],
+])('whether the copy %s would count the originals is %s', async (copy, isRefused) => {
+  writeBackups('vault-awskms', [1, 2])
+  const backups = `backups: { location: backups, copy: ${copy} }`
+  writeFileSync('vault-drill.yaml', `objectives: { rto: 1h, rpo: 1h }\n${backups}`)
+  const { stderr } = await callDrill(['snapshot', 'rpo'])
+  expect(stderr.includes('as its own copy')).toBe(isRefused)
+})
+
 test.each(['vault-awskms', 'openbao-shamir', 'openbao-transit'])(
   'the backups of %s write a project that does not differ from them',
   async (fixture) => {

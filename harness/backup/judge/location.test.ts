@@ -191,6 +191,18 @@ test.each<[string, Files, Files | undefined, Outcome]>([
   ['lags by the limit', series(200, 60), series(200), 'met'],
   ['lags by more', series(200, 61), series(400, 300, 200), 'stalled-copy'],
   ['has skipped snapshots', series(170, 110, 50, 10), series(170, 10), 'stalled-copy'],
+  [
+    'has truncated snapshots',
+    series(170, 110, 50, 10),
+    [valid(170), listed(110, { bytes: 0.9 }), listed(50, { bytes: 0.9 }), valid(10)],
+    'stalled-copy',
+  ],
+  [
+    'compresses each snapshot',
+    series(170, 110, 50, 10),
+    [170, 110, 50, 10].map((age) => valid(age, { bytes: 0.5 })),
+    'met',
+  ],
   ['is older than all originals', series(10), series(121), 'stalled-copy'],
   [
     'has a file whose original was uploaded later',

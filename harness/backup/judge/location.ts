@@ -8,7 +8,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
-import { getNamePattern, isMisdated } from '../record/listing.ts'
+import { getNamePattern, isMisdated, type ListedFile } from '../record/listing.ts'
 import {
   type Dated,
   describeTimeSource,
@@ -26,6 +26,7 @@ import {
 } from './recovery-points.ts'
 
 type Objective = ObjectiveOf<'location'>
+type Files = readonly ListedFile[]
 
 /**
  * Judges one measure of `snapshot rpo`. Only verified snapshots can meet it. It is missed only if
@@ -255,11 +256,12 @@ function judgeCopy(
     return Math.max(0, primary.now - due)
   }
   // A daily copy has no lag just after it ran, so the earlier arrivals count too.
-  const arrivals = new Map(copy.listing.files.map(({ name, listedAt }) => [name, listedAt]))
+  const whole = listWholeCopies(primary.listing.files, copy.listing.files)
+  const arrivals = new Map(whole.map(({ name, listedAt }) => [name, listedAt]))
   for (const point of primary.counted.filter(({ time }) => time > primary.now - periodMs)) {
     // A snapshot that was never copied is covered by the next arrival.
     const { name, listedAt } = point.file
-    const next = copy.listing.files.find((each) => each.listedAt >= listedAt)
+    const next = whole.find((each) => each.listedAt >= listedAt)
     const lagMs = (arrivals.get(name) ?? next?.listedAt ?? 0) - listedAt
     if (lagMs <= limitMs || predatesLocation(point, copy.listing)) continue
     const because = `the data of ${name} reached the copy ${location} late: check the replication`
@@ -272,6 +274,16 @@ function judgeCopy(
   if (measureLag(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
   const because = `the copy ${location} lacks the newest snapshots: check the replication`
   return { ...about(last), ...missed('stalled-copy', because) }
+}
+
+/**
+ * Leaves out each copy whose size differs from that of its original. If no size is equal, the copies
+ * are packed or encrypted differently, and their sizes show nothing.
+ */
+function listWholeCopies(originals: Files, copies: Files): Files {
+  const sizes = new Map(originals.map(({ name, bytes }) => [name, bytes]))
+  if (!copies.some(({ name, bytes }) => sizes.get(name) === bytes)) return copies
+  return copies.filter(({ name, bytes }) => (sizes.get(name) ?? bytes) === bytes)
 }
 
 /** Snapshots before a gap longer than this share of the retention do not count as retained. */
