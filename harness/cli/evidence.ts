@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { isArchive, verifyArchive, writeArchive } from '../evidence/archive.ts'
 import { type Audit, buildAudit, describeDuty, summarizeAudit } from '../evidence/audit.ts'
 import { renderAuditPage } from '../evidence/audit-page.ts'
-import { countsAsEvidence, readDrills } from '../evidence/drills.ts'
+import { countsAsEvidence, PACKED_RUN, readDrills } from '../evidence/drills.ts'
 import { writeRunPage } from '../evidence/pages.ts'
 import { getDay, type Period } from '../evidence/period.ts'
 import { readPolicy } from '../evidence/policy.ts'
@@ -142,6 +142,9 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     throw new WrongInput(
       `${signers} is part of the evidence, so it cannot prove who signed that evidence; get the public keys directly from the signers`,
     )
+  }
+  if (PACKED_RUN.test(basename(folder))) {
+    throw new WrongInput(`${folder} is a packed run; unpack it, and verify its folder`)
   }
   if (isArchive(folder)) return await printArchive(folder, signers)
   const verified = await verifyRun(folder, KINDS, { signers })

@@ -157,6 +157,20 @@ describe('an archive', { timeout: 60_000 }, () => {
     expect(await verify(file)).toMatchObject({ status: 0, stdout })
   })
 
+  test.each([
+    ['only packed', 'rm -r', 'not met'],
+    ['also packed', 'test -d', 'met'],
+  ])('sees a run that is %s', async (_, command, status) => {
+    const reports = copy('reports')
+    const [, second = ''] = readdirSync(reports)
+    sh(`tar -cf ${second}.tar ${second}; ${command} ${second}`, reports)
+    const args = [...options.with(1, reports), '--out', join(reports, 'audit.html')]
+    const { stdout } = await callDrill(['evidence', 'report', ...args])
+    expect(stdout).toContain(`Records are intact: ${status}`)
+    const { stderr } = await verify(join(reports, `${second}.tar`))
+    expect(stderr).toContain('unpack it')
+  })
+
   test('is refused if the folder of a run has a line break in its name', async () => {
     const reports = copy('reports')
     sh(`mv $(ls | head -1) 'a\nb'`, reports)

@@ -1,3 +1,4 @@
+import { existsSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { listRunFolders } from '../report/history.ts'
@@ -24,7 +25,7 @@ export async function readDrills(
   kinds: readonly RunKind[],
   { signers, onlySigned }: { signers?: string | undefined; onlySigned?: boolean } = {},
 ): Promise<{ drills: readonly VerifiedRun[]; unreadable: readonly Unreadable[] }> {
-  const unreadable: Unreadable[] = []
+  const unreadable = listPackedRuns(reports)
   const all: VerifiedRun[] = []
   for (const folder of listRunFolders(reports)) {
     try {
@@ -50,6 +51,19 @@ export async function readDrills(
     .filter((drill, i) => !isRepeated(drill, i))
     .sort((a, b) => a.run.file.started.localeCompare(b.run.file.started))
   return { drills, unreadable }
+}
+
+/** Matches an archive with the name of a run, such as `20270105T143548Z-smoke.tar`. */
+export const PACKED_RUN = /^((\d{4})(\d\d)(\d\d)T\d{6}Z-.*)\.(tar(\.\w+)?|tgz|zip)$/
+
+/** Lists the runs that are only there as an archive. Such a run may be a failure. */
+function listPackedRuns(reports: string): Unreadable[] {
+  const names = existsSync(reports) ? readdirSync(reports) : []
+  return names.flatMap((name) => {
+    const [, folder, year, month, day] = PACKED_RUN.exec(name) ?? []
+    if (folder === undefined || names.includes(folder)) return []
+    return { name, why: `${name} is packed; unpack it`, mattersUntil: `${year}-${month}-${day}` }
+  })
 }
 
 /** Returns the day of a signed run in any format, or the last of all days if that is not certain. */
