@@ -31,8 +31,8 @@ const RESTORED: RunRecord['history'] = kept.history.map((each) =>
 )
 
 /** The old leader has not come back in that watch, and a restore must bring back all listed nodes. */
-const ALL_SERVE: RunRecord['events'] = kept.events.filter(
-  (each) => each.type !== 'node' || each.state !== 'unreachable',
+const ALL_SERVE: RunRecord['events'] = kept.events.map((each) =>
+  each.type === 'node' && each.state === 'unreachable' ? { ...each, state: 'standby' } : each,
 )
 
 /** Returns the record of `watch CLUSTER --expect restore`, with the example project's limits. */

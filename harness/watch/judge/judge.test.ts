@@ -575,6 +575,7 @@ test.each([
   ['all nodes have the backup', true, 'leader standby standby', 'met'],
   ['nobody has restored the backup', false, 'leader standby standby', 'inconclusive'],
   ['other hosts have the backup', true, 'unreachable unreachable unreachable', 'met'],
+  ['each node has its own copy', true, 'leader leader leader', 'inconclusive'],
   ['a node has not joined', true, 'leader standby uninitialized', 'inconclusive'],
 ])('the RTO of a total loss, if %s', (_, isRestored, states, result) => {
   const story = new Story().nodes('leader', 'standby', 'standby').serve(seconds(10))
@@ -587,7 +588,7 @@ test.each([
   const nodes = ['kv-0', 'kv-1', 'kv-2']
   const verdict = judgeStory(story.readBack(), [rto(60_000)], nodes, { expects: 'restore' })
   expect(verdict.disasters).toMatchObject([{ kind: 'total-loss', rto: { result } }])
-  expect(verdict.result).toBe(states.endsWith('uninitialized') ? 'inconclusive' : 'passed')
+  expect(verdict.result).toBe(/(uninitialized|leader)$/.test(states) ? 'inconclusive' : 'passed')
 })
 
 test.each([

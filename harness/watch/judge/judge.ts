@@ -93,6 +93,12 @@ function findWatchEnding(facts: WatchFacts, timeline: Timeline): Ending | undefi
     const explanation = ['End the watch when all listed nodes serve again']
     return { result: 'inconclusive', reason: 'short-watch', because, explanation }
   }
+  const [leader, other] = listLastStates(facts).filter(({ state }) => state === 'leader')
+  if (leader !== undefined && other !== undefined) {
+    const because = `both ${leader.node} and ${other.node} were leaders when the watch ended`
+    const explanation = ['They may be separate clusters. Compare their lists of Raft peers']
+    return { result: 'inconclusive', reason: 'short-watch', because, explanation }
+  }
   if (history.findLast(({ f }) => f !== 'health')?.status !== 403) return undefined
   // A 403 is ambiguous: the token has expired, the cluster is empty, or a restore lost the token.
   const because = "Vault was refusing the watch's token when the watch ended"
@@ -125,11 +131,14 @@ function judgeLatency(
   return { result: value <= withinMs ? 'met' : 'missed', ...about }
 }
 
+const listLastStates = ({ events }: Pick<RunRecord, 'events'>) =>
+  [...new Map(ofType(events, 'node').map((each) => [each.node, each])).values()].map(
+    ({ node, state }) => ({ node, state }),
+  )
+
 /** Lists the nodes that do not serve at the end. */
-const listIdleNodes = ({ events }: Pick<RunRecord, 'events'>) =>
-  [...new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))]
-    .filter(([, state]) => state !== 'leader' && state !== 'standby')
-    .map(([node, state]) => ({ node, state }))
+const listIdleNodes = (record: Pick<RunRecord, 'events'>) =>
+  listLastStates(record).filter(({ state }) => state !== 'leader' && state !== 'standby')
 
 /** Names the nodes that do not serve at the end, and the secrets that were not removed. */
 function listEndCaveats(record: RunRecord): readonly Caveat[] {
