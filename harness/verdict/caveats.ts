@@ -384,7 +384,7 @@ const CAVEATS = {
         ? 'the watch did not see the leader crash while the other nodes ran, so it does not prove the failover limit in the audit report'
         : 'the watch did not see a cluster without data, so it does not prove the RTO or the RPO in the audit report',
     advise: ({ expects }: Expected) =>
-      `To prove ${expects === 'failover' ? 'that limit' : 'them'}, list each node in clusters.NAME.nodes, and ${expects === 'failover' ? 'kill the leader with SIGKILL. A step-down or a regular stop hands over the leadership, and is faster than the performance_multiplier of the project allows for an election' : 'delete the data of all nodes before the restore'}`,
+      `To prove ${expects === 'failover' ? 'that limit' : 'them'}, list each node in clusters.NAME.nodes, and ${expects === 'failover' ? 'kill the leader with SIGKILL. A step-down or a regular stop hands over the leadership, and is faster than the performance_multiplier of the project allows for an election' : 'delete the data of all nodes before the restore. Initialize the first node only after the watch has shown it as uninitialized'}`,
   },
   'version-at-start': routine(
     () =>
