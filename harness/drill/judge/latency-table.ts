@@ -3,13 +3,13 @@ import { isEnforcedIn, isOfLoad, type ObjectiveOf } from '../../verdict/record/o
 import type { LatencyRow, Timeline } from '../../verdict/record/verdict.ts'
 import { nameSteps } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
-import { measurePeriod, WARM_UP_MS } from './latency.ts'
+import { findWarmUpEnd, measurePeriod } from './latency.ts'
 import { isInside } from './periods.ts'
 
 /** Summarizes k6's requests after its warm-up, for each period and operation. */
 export function tabulateLatencies(facts: Facts): readonly LatencyRow[] {
   const { plan, load, timeline } = facts
-  const warm = (load[0]?.at ?? 0) + WARM_UP_MS
+  const warm = findWarmUpEnd(plan.load, load)
   const responses = load.filter((line) => 'ms' in line).filter(({ at }) => at >= warm)
   return timeline.periods.flatMap((period) => {
     const enforced = plan.objectives

@@ -42,6 +42,16 @@ const judge = (
   return judged
 }
 
+test("the fast requests of a script's ramp-up do not hide slow ones at its full load", () => {
+  const script = { name: 'shop.js', rampMs: 30_000 }
+  const samples = Array.from({ length: 8000 }, (_, i) => {
+    return { at: 5 * i, ms: i >= 7950 ? 90 : 5, operation: 'read', ok: true }
+  })
+  const plan = { load: { lengthMs: 10_000, script }, steps: [] }
+  const facts = smallFacts({ plan, load: samples, events: [BASELINE] })
+  expectJudgement(judgeLoad(objective, facts), 'slow-requests')
+})
+
 describe('a fault from 10 s, a repair from 20 s, and the time after it from 30 s', () => {
   const enforced = [BASELINE, period(10_000, 'fault'), period(30_000, 'after')]
   const events = [...enforced, fault(10_000), period(20_000, 'repair')]

@@ -35,6 +35,10 @@ type RequestLine = Exclude<LoadLine, { metric: string } | { problem: string }>
 /** k6's users connect all at once, which alone makes responses late on a small host. */
 export const WARM_UP_MS = 3000
 
+/** Returns when k6 has warmed up, and a script has reached its full load, on the run's clock. */
+export const findWarmUpEnd = (plan: LoadPlan | undefined, lines: readonly LoadLine[]): number =>
+  (lines[0]?.at ?? 0) + Math.max(WARM_UP_MS, plan?.script?.rampMs ?? 0)
+
 /** Returns the maximum length of a measurement that needs `wantedMs` of undisturbed time. */
 export const computeMaxLoadMs = (wantedMs: number): number => wantedMs / (1 - MAX_DISTURBED)
 
@@ -180,7 +184,7 @@ export function findJudgedTime(facts: Facts, period: Timeline['periods'][number]
   }))
   const isInOutage = (from: number, to: number) =>
     outages.some((outage) => from < outage.to && to >= outage.from)
-  return { from: Math.max(period.from, (load[0]?.at ?? 0) + WARM_UP_MS), isInOutage }
+  return { from: Math.max(period.from, findWarmUpEnd(plan.load, load)), isInOutage }
 }
 
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */

@@ -15,7 +15,7 @@ import { saveLog } from '../../verdict/record/allow-list.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine } from '../../verdict/record/record.ts'
-import { isLongEnough, WARM_UP_MS } from '../judge/latency.ts'
+import { findWarmUpEnd, isLongEnough, WARM_UP_MS } from '../judge/latency.ts'
 import type { LoadPlan, Plan } from '../record/plan.ts'
 import { Redactor } from '../secrets/redactor.ts'
 import { Unsteady } from '../traffic/start-clients.ts'
@@ -177,8 +177,8 @@ export class Load {
    */
   async measure({ from, atLeastMs, objectives }: Measurement): Promise<void> {
     const { events, host, signal } = this.#options
-    const { script, doublings } = this.#plan.load
-    const warm = (this.#lines[0]?.at ?? 0) + Math.max(WARM_UP_MS, script?.rampMs ?? 0)
+    const { doublings } = this.#plan.load
+    const warm = findWarmUpEnd(this.#plan.load, this.#lines)
     const isEnough = () => {
       // Exclude the last second: it has no host sample yet, and may turn out to be noisy.
       const span = { from: Math.max(from, warm), to: events.clock.now() - 1000 }
