@@ -84,6 +84,11 @@ test.each([
     `1. A${block('true')}\n\n   Expected: all is well.`,
     '"Expected: all is well" cannot be checked',
   ],
+  ...['**Expected:**', '**Expected**:', '_Expected output:_', 'expected:'].map((label) => [
+    `an expectation in words after ${label}`,
+    `1. A${block('true')}\n\n   ${label} all is well.`,
+    '"Expected: all is well" cannot be checked',
+  ]),
   ['a variable that is never set', `1. A${block('echo "$nod"')}`, 'step 1: no block sets $nod'],
   [
     'a variable that only a skipped step sets',

@@ -158,7 +158,7 @@ function readStep({ number = 1, line }: Container, content: readonly PageBlock[]
     text: body,
     blocks,
     blockLine: shellBlocks[0]?.line,
-    expected: extractFirstSentence(/\bExpected: (.*)/.exec(text)?.[1]),
+    expected: extractFirstSentence(EXPECTED.exec(text)?.[1]),
     goOn: findJump(text),
     next: findJump(text, AFTER_STEP),
     minutes: blocks.length > 0 ? undefined : readDuration(`${title}. ${body}`).minutes,
@@ -166,6 +166,9 @@ function readStep({ number = 1, line }: Container, content: readonly PageBlock[]
       /\bManual step after the recovery\b/.test(text) && { isAfterRecovery: true }),
   }
 }
+
+/** Also matches `**Expected:**` and `Expected output:`, so that no such sentence is skipped. */
+const EXPECTED = /\b_*Expected(?: \w+)?[*_]*:[*_]* ?(.*)/i
 
 const PREPARATION = /^(With a Shamir seal: )?([^.]+)\. (Manual step, about .*)/
 
