@@ -153,7 +153,7 @@ export const ADVICE: readonly {
   {
     output: REFUSED,
     needsToken: true,
-    says: 'The server has refused the token. Check which token the command has on its host, and that its policy allows the path in the URL: GET needs "read", and PUT and POST need "create" or "update"',
+    says: 'The server has refused the token. Check which token the command has on its host, and that its policy allows the path in the URL: GET needs "read", and PUT and POST need "create" or "update". A page in the built-in format has the on-call token, unless it exports VAULT_TOKEN',
   },
   {
     output: REFUSED,
