@@ -38,6 +38,12 @@ test.each([
     /exports no scenario/,
   ],
   [
+    'exports a second scenario by its name',
+    () =>
+      fileWith('bad.ts', `${exporting('A')}\nexport const b = scenario('B', { objectives: [] })`),
+    /"b" would not run/,
+  ],
+  [
     'has the name of another scenario',
     () => fileWith('leader-crash.scenario.ts', exporting('Other')),
     /there is another scenario "leader-crash"/,

@@ -9,7 +9,7 @@ import { isNamed } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
 import { listObjectives, type Scenario, suites } from '../scenario/scenario.ts'
 import { readDurations } from './durations.ts'
-import { importScenario } from './import-scenario.ts'
+import { importScenario, isScenario } from './import-scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../scenarios')
 
@@ -154,9 +154,6 @@ function formatErrorLine(file: string, error: unknown): string {
   const [, line] = place.exec((error as Error | undefined)?.stack ?? '') ?? []
   return line === undefined ? '' : `line ${line}: `
 }
-
-const isScenario = (value: unknown): boolean =>
-  typeof (value as Partial<Scenario> | undefined)?.holdMs === 'number'
 
 /**
  * Expands a suite and names into scenario names. A file name selects all scenarios of that file.
