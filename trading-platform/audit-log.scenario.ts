@@ -65,8 +65,8 @@ async function checkLogs(drill: InternalDrill): Promise<void> {
   )
   await drill.check(
     { id: 'tenant-access', title: 'what is wrong with the access of tenants' },
-    undefined,
-    () => find(drill, tenantAccess),
+    'nothing',
+    async () => (await find(drill, tenantAccess)) ?? 'nothing',
   )
   await drill.check(
     { id: 'nothing-readable', title: 'what is readable on each disk and in the backup' },

@@ -95,7 +95,7 @@ export type Drill = {
   alert(name: string, status?: Alert['status']): Promise<Alert>
   /**
    * Adds a row to the report, and returns whether `find` has returned `expected`. A mismatch fails
-   * the scenario, but the remaining steps still run.
+   * the scenario, but the remaining steps still run. `expected` must not be `undefined`.
    * @example await drill.check('the voters', 3, async () => (await drill.cluster.voters()).length)
    */
   check(title: CheckTitle, expected: unknown, find: () => unknown): Promise<boolean>

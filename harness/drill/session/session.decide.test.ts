@@ -1,3 +1,4 @@
+import { expect, test } from 'vitest'
 import { testDecision } from '../../../tests/support/test-decision.ts'
 import { Secret } from '../../lib/secret.ts'
 import { ExecTimeoutError } from '../../sandbox/engine/containers.ts'
@@ -10,6 +11,10 @@ const event = (expected: string, found: string, holds: boolean) => ({
   expected,
   saw: found,
   outcome: holds ? 'met' : 'missed',
+})
+
+test('a check of undefined against undefined is refused', () => {
+  expect(() => decide.check('it', undefined, undefined)).toThrow('needs an expected value')
 })
 
 testDecision(decide.check, [

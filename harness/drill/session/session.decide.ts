@@ -1,15 +1,24 @@
 import { type ErrorReason, ExplainedError } from '../../lib/explained-error.ts'
 import { Secret } from '../../lib/secret.ts'
 import { getErrorMessage, isBug } from '../../lib/until.ts'
-import { WrongInput } from '../../lib/wrong-input.ts'
+import { WrongArgument, WrongInput } from '../../lib/wrong-input.ts'
 import { ExecTimeoutError, isDockerError } from '../../sandbox/engine/containers.ts'
 import { type CheckTitle, normalizeCheckTitle } from '../../verdict/record/record.ts'
 import type { Effect, Fault, PlannedFault } from '../faults/fault.ts'
 import { findUserFrame, formatFrame } from '../scenario/place.ts'
 import type { Step, UsedProcedure } from '../scenario/steps.ts'
 
-/** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
+/**
+ * Returns the event of `drill.check`. A check holds if both values have the same JSON.
+ * @throws {WrongArgument} if nothing is expected
+ */
 export function check(title: CheckTitle, expected: unknown, found: unknown) {
+  if (expected === undefined) {
+    // A misspelled field is undefined before and after a repair.
+    throw new WrongArgument(
+      'check() needs an expected value, and got undefined. To expect that something is absent, compare with true or false',
+    )
+  }
   const outcome = toJson(expected, reveal) === toJson(found, reveal) ? 'met' : 'missed'
   const texts = { expected: asText(expected), saw: asText(found) }
   if (outcome === 'missed' && texts.saw === texts.expected) texts.saw += ' (another type or secret)'
