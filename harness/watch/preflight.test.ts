@@ -67,7 +67,7 @@ const TOKEN = {
   num_uses: 0,
   policies: ['root'],
 }
-/** The first key that is part of the URL applies. */
+/** The first key that is part of the method and the URL applies. */
 type Responses = Record<string, readonly [status: number, body: unknown]>
 const PERFORMANCE_STANDBY: Responses = {
   perfstandbyok: [200, { version: '1.21.0+ent', cluster_id: ID }],
@@ -79,9 +79,9 @@ const PERFORMANCE_STANDBY: Responses = {
 }
 
 async function serve(responses: Responses = {}, entry: object = {}) {
-  const all = Object.entries({ ...PERFORMANCE_STANDBY, ...responses })
-  const server = createServer({ ...tls, requestCert: true }, ({ url = '' }, response) => {
-    const [status, body] = all.find(([part]) => url.includes(part))?.[1] ?? [404, {}]
+  const all = [...Object.entries(responses), ...Object.entries(PERFORMANCE_STANDBY)]
+  const server = createServer({ ...tls, requestCert: true }, ({ method, url }, response) => {
+    const [status, body] = all.find(([part]) => `${method} ${url}`.includes(part))?.[1] ?? [404, {}]
     response.writeHead(status, { location: 'https://127.0.0.1:1/CANARY' }).end(JSON.stringify(body))
   })
   return writeProject({ address: `https://127.0.0.1:${await listen(server)}`, ...entry })
@@ -127,6 +127,11 @@ test.each<[string, Responses, object?]>([
   expect(message).toContain(expected)
   expect(message).toMatch(/vault-drill.yaml:\d/)
   expect(message).not.toContain('CANARY')
+})
+
+test('a watch starts although a standby does not have its test secret yet', async () => {
+  const project = await serve({ 'GET /v1/apps/data': [404, { errors: [] }] })
+  await expect(preflight('own', project, REQUEST)).resolves.toBeDefined()
 })
 
 test('a watch is refused if its record cannot be written', async () => {
