@@ -75,13 +75,10 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
       phase: 'body',
       blame: 'harness',
       setup: (run) =>
-        recordListing(
-          run,
-          { role: 'primary', protection: ofPrimary },
-          location,
-          sources,
-          Date.now() - periodMs,
-        ),
+        recordListing(run, { role: 'primary', protection: ofPrimary }, location, sources, {
+          since: Date.now() - periodMs,
+          hasRetention: backups.retention !== undefined,
+        }),
     },
     {
       title: 'survey the copy',
@@ -119,13 +116,13 @@ async function recordListing(
   { role, protection }: Pick<Listing, 'role' | 'protection'>,
   place: string,
   listed: readonly BackupSource[] | Error,
-  since?: number,
+  depth: { readonly since?: number; readonly hasRetention?: boolean } = {},
 ): Promise<void> {
   if (listed instanceof Error) {
     const text = `not measured, because ${getErrorMessage(listed)}`
     return events.add({ type: 'doubt', kind: 'not-tested', text })
   }
-  const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
+  const found = await inNewFolder((folder) => survey(place, listed, { ...depth, folder, signal }))
   const files = role === 'primary' ? found.files : []
   const expected = await resolveLocationExpectations({ ...access, place, project, out }, files)
   events.add({ type: 'listing', role, ...found, expected, protection })

@@ -36,6 +36,8 @@ const DIP = { share: 0.99, width: 24, enoughValid: 3 }
 type Options = {
   /** The start of the period, in ms since 1970. If unset, only the newest snapshot is examined. */
   readonly since?: number | undefined
+  /** Whether the files before the period matter too, because they must prove a retention. */
+  readonly hasRetention?: boolean
   /** The folder for temporary files. */
   readonly folder: string
   readonly signal: AbortSignal
@@ -57,7 +59,7 @@ type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'inventory' | 'cluster' |
 export async function survey(
   location: string,
   sources: readonly BackupSource[],
-  { since, folder, signal }: Options,
+  { since, hasRetention, folder, signal }: Options,
 ): Promise<Omit<Listing, 'role'>> {
   const reader = new Reader(folder, signal)
   const all = sources.toReversed().map((source) => toSurveyedFile(source, location))
@@ -77,6 +79,7 @@ export async function survey(
     await readPacked(inPeriod, newest, reader)
     await readDips(inPeriod, reader)
     await readOtherJobs(inPeriod, older, newest, reader)
+    if (hasRetention) await compareSizes(older, newest, reader)
   }
   return {
     location,
