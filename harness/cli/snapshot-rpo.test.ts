@@ -311,6 +311,21 @@ test('one stray old snapshot does not keep the retention', async () => {
   expect(await job.measure('--period', '2h')).toMatchObject({ reasons: ['short-retention'] })
 })
 
+test('truncated snapshots before the period do not keep the retention', async () => {
+  const job = newJob()
+  for (const i of range(8, FILES)) job.put(i, cut(job.good(i)))
+  expect(await job.measure('--period', '2h')).toMatchObject({ reasons: ['short-retention'] })
+})
+
+test('the metrics do not stay green when the location is gone', async () => {
+  const job = newJob()
+  const metrics = join(job.root, 'rpo.prom')
+  await job.call('--metrics', metrics)
+  rmSync(join(job.root, 'primary'), { recursive: true })
+  await job.call('--metrics', metrics)
+  expect(readFileSync(metrics, 'utf8')).toMatch(/result="passed"} 0.*result="error"} 1/s)
+})
+
 test('a default period that the snapshots do not cover is in the headline', async () => {
   const job = newJob()
   expect((await job.call()).stdout).not.toContain('cover only')

@@ -1,11 +1,16 @@
+import { resolve } from 'node:path'
 import { Command } from 'commander'
 import { findRecoveryPoints } from '../backup/judge/recovery-points.ts'
+import { SNAPSHOT_RPO } from '../backup/kinds.ts'
 import { measureRpo } from '../backup/measure-rpo.ts'
+import { say } from '../lib/say.ts'
+import { maskCredentials } from '../lib/secret.ts'
 import { joinReason } from '../lib/sentence.ts'
 import { parseMs } from '../lib/time.ts'
+import { getErrorMessage } from '../lib/until.ts'
 import { loadProject } from '../project/project.ts'
 import { readSections } from '../report/content.ts'
-import { publishMetrics, renderMetrics } from '../report/metrics.ts'
+import { publishMetrics, renderMetrics, renderResult } from '../report/metrics.ts'
 import { readEvents } from '../report/read-run.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { reportSingleRun } from './kinds.ts'
@@ -32,7 +37,25 @@ export const snapshotRpoCommand = (): Command =>
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
     .option('--json', 'print JSON')
-    .action(measure)
+    .action(measureOrPublishError)
+
+/** The metrics of the last pass must not outlive a location that is gone. */
+async function measureOrPublishError(named: string | undefined, options: Options): Promise<void> {
+  const { metrics, project = '.' } = options
+  try {
+    await measure(named, options)
+  } catch (error) {
+    // The location may not be known yet, but node_exporter needs different labels in each file.
+    const location = maskCredentials(named ?? resolve(project))
+    const result = renderResult({ scenario: SNAPSHOT_RPO.name, location }, 'error')
+    if (metrics !== undefined) {
+      await publishMetrics(metrics, result).catch((cause) => {
+        say(`the metrics were not published: ${getErrorMessage(cause)}`)
+      })
+    }
+    throw error
+  }
+}
 
 async function measure(named: string | undefined, options: Options): Promise<void> {
   const { period: periodMs, metrics, out, json } = options
