@@ -119,6 +119,20 @@ test.each<[string, Responses, object?]>([
   ['is not valid', { perfstandbyok: [200, { version: '2.0.1', cluster_id: 'CANARY' }] }],
   ['no server could confirm', { leader: [200, { ha_enabled: true }] }],
   ['expires in 12 s', { lookup: [200, { data: { ...TOKEN, ttl: 12, creation_ttl: 12 } }] }],
+  [
+    'a and b have the same address',
+    {},
+    { nodes: { a: 'https://a.test', b: 'https://A.test:443' } },
+  ],
+  [
+    'deletes each version after 59 s',
+    {
+      'POST /v1/apps': [
+        200,
+        { data: { created_time: '2026-01-01T00:00:00Z', deletion_time: '2026-01-01T00:00:59Z' } },
+      ],
+    },
+  ],
   ['gone does not serve', {}, { nodes: { gone: 'https://127.0.0.1:1' } }],
   ['is informational', {}, { objectives: { failover: { limit: '1s', informational: true } } }],
 ])('a watch is refused with "%s"', async (expected, responses, entry = {}) => {

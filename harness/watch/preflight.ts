@@ -7,6 +7,7 @@ import { readVersion } from '../cluster/vault/products.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { type Endpoint, HttpClient, RequestFailed } from '../lib/http.ts'
+import { formatMs } from '../lib/time.ts'
 import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { getClusterEntry } from '../project/clusters.ts'
@@ -87,7 +88,10 @@ export async function preflight(
   }
   const source = { command, folder: dirname(project.file ?? '.') }
   const token = await step(undefined, () => Token.fetch(source))
-  await step('nodes', () => checkNodes(nodes, clusterId))
+  await step('nodes', async () => {
+    checkAddresses(entry.nodes)
+    await checkNodes(nodes, clusterId)
+  })
   await step('address', () => checkWitness(api, nodes, expects))
   const tokenWarnings = await step(undefined, () => token.checkLifetime(api, forMs))
 
@@ -95,7 +99,7 @@ export async function preflight(
   const folder = await step('path', () =>
     findMount(client, namespace, `${entry.path}/${nameFolder()}`),
   )
-  const skewMs = await step('path', () => tryFolder(client, folder))
+  const skewMs = await step('path', () => tryFolder(client, folder, forMs))
   const canary = await step('canary', async () => {
     if (entry.canary === undefined) return undefined
     const { mount, path } = await findMount(client, namespace, entry.canary)
@@ -174,6 +178,13 @@ export function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: numb
       { cause },
     )
   }
+}
+
+/** Refuses a repeated address: the watch would not see the node that it lacks. */
+function checkAddresses(nodes: Readonly<Record<string, string>>): void {
+  const byOrigin = Map.groupBy(Object.entries(nodes), ([, address]) => new URL(address).origin)
+  const same = [...byOrigin.values()].find(({ length }) => length > 1)?.map(([node]) => node)
+  if (same) throw new Error(`${same.join(' and ')} have the same address; give each node its own`)
 }
 
 /** Refuses a node that is already down or in another cluster: it would look like a fault. */
@@ -282,13 +293,16 @@ async function findMount(api: VaultApi, namespace: string, path: string): Promis
   }
 }
 
+const Written = z.object({
+  data: z.object({ created_time: z.coerce.date(), deletion_time: z.string().default('') }),
+})
+
 /**
  * Tests write access, and returns how far the server's clock is ahead, in milliseconds. It tries a
  * delete first, so that a token without that right leaves nothing behind.
  */
-async function tryFolder(api: VaultApi, { mount, path }: KvPath): Promise<number> {
+async function tryFolder(api: VaultApi, { mount, path }: KvPath, forMs: number): Promise<number> {
   const [data, metadata] = [`${mount}data/${path}/test`, `${mount}metadata/${path}/test`]
-  const Written = z.object({ data: z.object({ created_time: z.coerce.date() }) })
   const write = (cas: number) => api.call('POST', data, { body: { data: {}, options: { cas } } })
   try {
     await api.call('DELETE', metadata)
@@ -296,9 +310,14 @@ async function tryFolder(api: VaultApi, { mount, path }: KvPath): Promise<number
       await write(0)
       // Only the permission matters. A standby of OpenBao may not have the write yet.
       await api.call('GET', data).catch(ignoreStatus(404))
-      return (
-        parseResponse(Written, await write(1), 'a write').data.created_time.getTime() - Date.now()
-      )
+      const written = parseResponse(Written, await write(1), 'a write').data
+      const livesMs = Date.parse(written.deletion_time) - written.created_time.getTime()
+      if (livesMs < forMs) {
+        throw new Error(
+          `${mount} deletes each version after ${formatMs(livesMs)} (delete_version_after), which would look like lost writes; use another mount, or a shorter --for`,
+        )
+      }
+      return written.created_time.getTime() - Date.now()
     } finally {
       await api.call('DELETE', metadata)
     }
