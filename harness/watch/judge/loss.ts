@@ -80,11 +80,11 @@ function judgeRollback(
   } as const
   if (keptAt === undefined) {
     const about = { ...unended(low), measured: `at least ${formatMs(low)}`, detail }
-    const hint = plan.watch.isSandbox ? 'Start' : 'Add a "canary" to the cluster, or start'
+    const other = plan.watch.isSandbox ? '' : ', or use a "canary" that is older than the backup'
     const why = {
       because:
         'no data of known age came back: the backup is older than the watch, or was not restored',
-      explanation: [`${hint} the watch before the backup`],
+      explanation: [`Start the watch before the backup${other}`],
     }
     return low > withinMs ? { ...missed, ...about } : { ...notTested(why), ...about }
   }
