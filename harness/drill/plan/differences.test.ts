@@ -43,6 +43,9 @@ function listCaveats(
     .join('\n')
 }
 
+const listCaveatsOfCase = (name: string): string =>
+  listCaveats({}, resolveSystem(loadProject(join(CHECKOUT, 'tests/cases', name))))
+
 /** The caveats of a run that has the settings of a place, by the first column of the table. */
 const CAVEATS: Readonly<Record<string, string>> = {
   HAProxy: listCaveats(),
@@ -51,10 +54,9 @@ const CAVEATS: Readonly<Record<string, string>> = {
   'generate-root': listCaveats({}, undefined, [{ type: 'step', executed: 'generate-root' }]),
   monitoring: listCaveats({ monitoring: 'real-time' }),
   'quick monitoring': listCaveats({ monitoring: 'quick' }, resolveSystem(EXAMPLE)),
-  'your procedures': listCaveats(
-    {},
-    resolveSystem(loadProject(join(CHECKOUT, 'tests/cases/retention/vault-drill.yaml'))),
-  ),
+  'your procedures': listCaveatsOfCase('retention'),
+  '`site.container`': listCaveatsOfCase('other-compose-project'),
+  '`backups.endpoint`': listCaveatsOfCase('own-s3-endpoint'),
   'two regions': listCaveats({ secondRegion: true }),
   transit: listCaveats({ seal: 'transit' }),
   Kubernetes: listCaveats({}, resolveSystem(DEFAULT_PROJECT, { on: 'kubernetes' })),

@@ -4,7 +4,8 @@ import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import type { System } from './system.ts'
 
 /** Lists how a scenario's sandbox is kinder than the defaults of its programs, or assumes them. */
-export function listDifferences(cluster: ClusterOptions, { target, runbook }: System): string[] {
+export function listDifferences(cluster: ClusterOptions, system: System): string[] {
+  const { target, runbook, project } = system
   const caveats = [
     target.offers.includes('balancer') &&
       cluster.healthCheck === undefined &&
@@ -12,6 +13,11 @@ export function listDifferences(cluster: ClusterOptions, { target, runbook }: Sy
       "default load balancer: outages include HAProxy's default health check (every 2 s, and only the leader gets traffic). To test yours, set site.health-check",
     Object.keys(runbook.procedures).length > 0 &&
       "host permissions not tested: your procedures run on hosts that trust the servers' CA, have all permissions, and give up on a lost host within 3 s; secret/ keeps 500 versions",
+    project.site.container !== undefined &&
+      !target.unusedKeys.includes('site.container') &&
+      'systemctl works in the sandbox: your servers run in containers, so a procedure with systemctl, such as those of the built-in runbook, may fail on your hosts',
+    project.backups.endpoint !== undefined &&
+      'use of backups.endpoint not tested: the sandbox also answers for AWS, so a procedure that omits the endpoint or needs AWS KMS, such as those of the built-in runbook, may fail at your site',
     cluster.monitoring === 'real-time' &&
       'alert delays assumed: alert times assume that Prometheus scrapes every 15 s, and that Alertmanager waits 10 s',
     cluster.monitoring === 'quick' &&
