@@ -333,8 +333,11 @@ def data_path(node):
 def configured_id(node):
     """Returns the ID with which a node starts. The sources have the precedence that the server gives them."""
     sudo = '' if IN_KUBERNETES else 'sudo '
-    folders = f'{os.path.dirname(setting("server_config"))} /etc/systemd/system /etc/default'
-    environment = on(node, 'env' if IN_KUBERNETES else f'sudo grep -rhs _RAFT_NODE_ID= {folders} || true')
+    unit = setting('unit').removesuffix('.service') + '.service'
+    units = f'/etc/systemd/system/{unit}.d/*.conf /etc/systemd/system/{unit} /lib/systemd/system/{unit}'
+    # Only the files that the unit names count. A leftover copy, or another unit, may have another ID.
+    files = f"$(grep -hs ^EnvironmentFile= {units} | sed 's/^[^/]*//') {units}"
+    environment = on(node, 'env' if IN_KUBERNETES else f'sudo grep -hs _RAFT_NODE_ID= {files} || true')
     return (find_value('(?:VAULT|BAO)_RAFT_NODE_ID', environment) or find_value('node_id', config(node))
             or on(node, f'{sudo}cat {data_path(node)}/node-id').strip())
 
