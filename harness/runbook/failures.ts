@@ -37,8 +37,8 @@ const SIGPIPE = 128 + 13
 /**
  * Returns the failures that the procedure does not handle. `||`, `if`, `while`, `until` and `!`
  * handle the failures of all commands that they test, also inside functions. So does `&&` after a
- * test, as in `[ -f x ] && rm x`. A background job fails
- * only at `wait`.
+ * test, as in `[ -f x ] && rm x`. A background job fails only at `wait`. `! COMMAND` fails if
+ * the command succeeds.
  * @param sources all scripts that the shell has read
  */
 export function findUnhandledFailures(
@@ -47,7 +47,10 @@ export function findUnhandledFailures(
 ): readonly Failure[] {
   const { calls, status, isError, isRepeated, output } = sighting
   const places = calls.map((call) => findCommandSite(call, isError))
-  if (places.some((place) => place?.context === 'handled' || place?.context === 'guard')) return []
+  const isHandled = (place?: CommandSite) =>
+    place?.context === 'handled' || place?.context === 'guard'
+  if (places.slice(0, -1).some(isHandled)) return []
+  if (isHandled(places.at(-1))) return findPassedNegativeTest(sighting, places.at(-1))
   // Commands from `eval`, a trap or an alias cannot be located, so rely on the ERR trap for them.
   if (!isError && places.includes(undefined)) return []
   const command = calls.at(-1)?.command ?? ''
@@ -71,6 +74,22 @@ export function findUnhandledFailures(
     if (status === 0 || status === SIGPIPE || hasLostReader || COUNTS.test(command)) return []
     return [{ command, status, isCompound: !isSimple || runsOthers(command, sources), isRetried }]
   })
+}
+
+/** Returns the failure of `! COMMAND` if the command has succeeded. `set -e` ignores that. */
+function findPassedNegativeTest(
+  { calls, status, statuses }: StatusReport,
+  place: CommandSite | undefined,
+): readonly Failure[] {
+  if (!place?.mustFail || place.isPipelineOpen || status !== 1 || statuses.at(-1) !== 0) return []
+  const members = place.pipeline ?? calls.slice(-1)
+  return [
+    {
+      command: `! ${members.map(({ command }) => command).join(' | ')}`,
+      status,
+      isCompound: false,
+    },
+  ]
 }
 
 /**
@@ -171,6 +190,8 @@ type CommandSite = {
   readonly context: FailureContext
   /** True below a `!` that is not in the condition of `if`, `while` or `until`. */
   readonly isNegated: boolean
+  /** True for `! COMMAND` whose status nothing tests, so the command is meant to fail. */
+  readonly mustFail: boolean
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** True if another simple command follows in the same pipeline. */
   readonly isPipelineOpen: boolean
@@ -226,6 +247,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
   const lineAt = (at: number) => source.slice(0, at).split('\n').length
   const [conditions, negated] = [new Set<SyntaxNode>(), new Set<SyntaxNode>()]
   const inLoop = new Set<SyntaxNode>()
+  const asserted = new Set<SyntaxNode | undefined>()
   const retries = new Map<SyntaxNode | undefined, Retry>()
   const visit = (
     node: SyntaxNode,
@@ -238,6 +260,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
     if ((parent && negated.has(parent)) || (hasNegation(node) && !conditions.has(node))) {
       negated.add(node)
     }
+    if (hasNegation(node) && context === 'plain') asserted.add(node)
     const isRepeated = parent && (inLoop.has(parent) || LOOP.test(parent.type))
     if (isRepeated && node.type !== 'Function') inLoop.add(node)
     const tried = inLoop.has(node) ? findTriedText(node, source) : undefined
@@ -252,6 +275,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
         lines: [first, outer ? 2 * last - first : last],
         context,
         isNegated: negated.has(node),
+        mustFail: asserted.has(parent),
         pipeline: members?.map(({ type, pos, end }) => {
           return { command: source.slice(pos, end), isSimple: SIMPLE.test(type) }
         }),

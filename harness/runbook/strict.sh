@@ -56,7 +56,7 @@ _drill_check() {
     # is its exit status if it reported its own failures, or the command that replaced it through
     # exec.
     [[ ! -e $_drill_folder/subshell.$_drill_id ]] || note=$(< "$_drill_folder/subshell.$_drill_id")
-    [[ $note != "${3#*:}" ]] || return 0
+    [[ $note != "${3#*:}" || $note == 0 ]] || return 0
     [[ $note != *$'\2' || $3 == *' '* ]] || last=$note
   fi
   _drill_locate "$last"

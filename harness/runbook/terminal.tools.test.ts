@@ -33,6 +33,10 @@ const run = async (block: string, rules = strict()) => (await open()).run(block,
 test.each([
   ['false', 'false'],
   ['ls /none | cat', 'ls /none'],
+  ['! true; echo a', '! true'],
+  ['! false | true; echo a', '! false | true'],
+  ['! test -d "$(echo /)"; echo a', '! test -d "$(echo /)"'],
+  ['f() { false; true; }; ! f; echo a', '! f'],
   ['true | false | cat', 'false'],
   ['test -f /none && echo OK', 'test -f /none'],
   ['f() { [ -f /none ] && return 0; }; f', 'f'],
@@ -136,7 +140,12 @@ test.each([
   ['f() { return 1; }; f || echo a', 'a'],
   ['i=0; until [ $i = 2 ]; do ((i++)); done; echo $i', '2'],
   ['echo a | while read -r x; do echo $x; done', 'a'],
-  ['! false; ! true; echo a', 'a'],
+  ['! false; ! true | false; echo a', 'a'],
+  ['! true || echo a', 'a'],
+  ['! true && echo b; echo a', 'a'],
+  ['if ! true; then :; else ! true | false; fi; echo a', 'a'],
+  ['f() { ! true; }; if f; then :; fi; echo a', 'a'],
+  ['f() { true; false; }; ! f; echo a', 'a'],
   ['yes | head -1', 'y'],
   ['while true; do echo y; done | head -1', 'y'],
   ['python3 -c "while 1: print(1)" | head -1 > /dev/null', expect.stringContaining('Broken pipe')],
@@ -251,7 +260,7 @@ test('a failure has the line of its block, and not of a comment with the same co
 test('variables and functions stay from block to block, but not those of a script', async () => {
   const terminal = await open()
   const type = (block: string) => terminal.run(block, strict(), 20_000)
-  await type('x=1; f() { false && true; }; ! true')
+  await type('x=1; f() { false && true; }; ! true && :')
   await type('#!/bin/sh\nset -e; x=2; exit 0')
   expect(await type('echo $x')).toEqual({ exitCode: 0, output: '1\n' })
   expect(await type('\nf; true')).toMatchObject({ failure: { command: 'false', line: 2 } })
