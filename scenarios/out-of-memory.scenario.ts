@@ -30,8 +30,9 @@ async function crashInLoop(drill: Drill): Promise<void> {
   await drill.inject(outOfMemory('leader'))
   // Some restart policies never give up. The procedure then starts during the crash loop.
   const hasRetried = () => {
-    if (restart === 'no' || decisions.includes('gives-up')) return
+    if (restart === 'no' || decisions.includes('gives-up')) return true
     if (decisions.length <= startLimitBurst + 1) throw new NotYet(`${decisions.length} kills`)
+    return true
   }
   const within = `${(startLimitBurst + 2) * (restartSec + 10)}s`
   await drill.until('the service manager has given up', hasRetried, within)

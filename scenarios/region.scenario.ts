@@ -66,6 +66,7 @@ async function waitForSecondRegion({ cluster, until }: Drill): Promise<void> {
     for (let call = 1; call <= 10; call++) {
       if (!(await acceptsWrites(second))) throw new NotYet(`number ${call} failed`)
     }
+    return true
   })
 }
 
@@ -73,6 +74,7 @@ async function waitForFirstRegion({ cluster, until }: Drill): Promise<void> {
   const isClosed = async () => {
     await cluster.waitUntilHealthy({ withinMs: 0 })
     if (await acceptsWrites(cluster)) throw new NotYet('it accepts writes')
+    return true
   }
   await until('the first region is back and closed', isClosed, '3min')
 }

@@ -64,6 +64,7 @@ async function handOver(drill: Drill, avoid: ReadonlySet<string>): Promise<strin
     await drill.until('the former leaders are down', async () => {
       const healths = await cluster.healths()
       if (restarted.some((node) => healths.get(node) === 'standby')) throw new NotYet('one serves')
+      return true
     })
     await cluster.vault(leader).call('POST', 'secret/data/drill/hand-over', { body: { data: {} } })
     await cluster.vault(leader).call('PUT', 'sys/step-down')

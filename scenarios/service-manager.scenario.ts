@@ -52,6 +52,7 @@ export default {
       await drill.inject(crash(node))
       const givesUp = () => {
         if (!hasGivenUp) throw new NotYet('it restarts the server')
+        return true
       }
       const within = `${60 + (startLimitBurst + 1) * restartSec}s`
       await drill.until('the service manager gives up', givesUp, within)

@@ -74,8 +74,9 @@ export default {
 }
 
 /** Checks that a server has exited or stays sealed, as it does if its seal fails at start-up. */
-async function hasGivenUp({ cluster }: Drill, node: string): Promise<void> {
+async function hasGivenUp({ cluster }: Drill, node: string): Promise<true> {
   const health = (await cluster.healths()).get(node)
   const hasExited = (await cluster.server(node).state())?.running === false
   if (health !== 'sealed' && !hasExited) throw new NotYet(`it is ${health ?? 'starting'}`)
+  return true
 }

@@ -65,6 +65,7 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
  * await drill.until('three voters', async () => {
  *   const voters = await drill.cluster.voters()
  *   if (voters.length < 3) throw new NotYet(`${voters.length} voters`)
+ *   return voters
  * })
  */
 export class NotYet extends Error {

@@ -42,6 +42,7 @@ export const damagedLease: Incident = {
       const serving = states.filter((state) => state === 'standby')
       if (states.includes('leader') || 2 * serving.length > states.length)
         throw new NotYet(states.join())
+      return true
     })
   },
   probe: readConfig,

@@ -5,6 +5,7 @@ export async function waitUntilSealed({ cluster, until }: Drill): Promise<void> 
   const areSealed = async () => {
     const states = [...(await cluster.healths()).values()]
     if (states.some((each) => each !== 'sealed')) throw new NotYet(states.join(', '))
+    return true
   }
   await until('all nodes are sealed', areSealed, `${cluster.names.service.restartSec + 60}s`)
 }

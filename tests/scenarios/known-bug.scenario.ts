@@ -107,6 +107,7 @@ export default {
     await drill.until('the standby has the lease', async () => {
       const status = await askStandby(drill, 'LIST', `sys/leases/lookup/${leases}`)
       if (status !== 200) throw new NotYet(`its status is ${status}`)
+      return true
     })
     await drill.check('the status of the standby', 204, () =>
       askStandby(drill, 'PUT', `sys/leases/revoke-prefix/${leases}`),

@@ -156,6 +156,7 @@ async function restoreExpired(drill: InternalDrill): Promise<void> {
     const left = await countLeases(drill)
     // The operator's own tokens stay.
     if (left > 10) throw new NotYet(`${left} leases are left`)
+    return true
   }
   await drill.until('the expired leases are revoked', areRevoked, '8min')
 }

@@ -82,11 +82,11 @@ export type Drill = {
    */
   wait(duration: Duration, why?: string): Promise<void>
   /**
-   * Calls `probe` until it succeeds, by default for 1 min, and returns its result. Until then,
-   * `probe` returns `false`, or throws `NotYet` with what it has seen.
+   * Calls `probe` until it returns a value, by default for 1 min, and returns that value. Until
+   * then, `probe` returns `false`, `undefined` or `null`, or throws `NotYet` with what it has seen.
    * @example await drill.until('the secret is back', () => drill.vault.read('secret/data/a'), '2min')
    */
-  until<T>(what: string, probe: () => T | Promise<T>, within?: Duration): Promise<T>
+  until<T>(what: string, probe: () => T | Promise<T>, within?: Duration): Promise<NonNullable<T>>
   /**
    * Waits until an alert reaches the person on call. The scenario needs `cluster.monitoring`. If
    * the project names its own alert for the scenario, that alert counts instead.

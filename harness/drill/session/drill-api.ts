@@ -19,7 +19,7 @@ import type { Drill, RestoredObject } from '../scenario/drill.ts'
 import { type Action, forbidIdleSteps, type Incident } from '../scenario/steps.ts'
 import { maskThrown } from '../scenario/user-code.ts'
 import { Redactor } from '../secrets/redactor.ts'
-import { findSignaledFailure } from '../traffic/returned-value.ts'
+import { findUnfinished } from '../traffic/returned-value.ts'
 import type { ActiveFaults } from './active-faults.ts'
 import type { Alerts } from './alerts.ts'
 import { type Context, listCurrentObjectives } from './context.ts'
@@ -169,11 +169,11 @@ const maskErrors =
 /** Makes a function throw if its result signals a failure, so that `until` calls it again. */
 const requireSuccess =
   <T>(probe: () => T | Promise<T>) =>
-  async (): Promise<T> => {
+  async (): Promise<NonNullable<T>> => {
     const result = await probe()
-    const failure = findSignaledFailure(result)
+    const failure = findUnfinished(result)
     if (failure !== undefined) throw new NotYet(failure)
-    return result
+    return result as NonNullable<T>
   }
 
 /** The restart is recorded, so that the judge does not take it for interference. */

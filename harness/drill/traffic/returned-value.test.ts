@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { findLostValue, findSignaledFailure, listPlacesWithValue } from './returned-value.ts'
+import {
+  findLostValue,
+  findSignaledFailure,
+  findUnfinished,
+  listPlacesWithValue,
+} from './returned-value.ts'
 
 const response = (status: number) => new Response('', { status })
 
@@ -32,4 +37,14 @@ test.each<[unknown, unknown, boolean]>([
 ])('a probe that returned %j, and now returns %j, fails: %s', (before, now, fails) => {
   const lost = findLostValue(now, new Set(listPlacesWithValue(before)))
   expect(lost !== undefined).toBe(fails)
+})
+
+test.each([
+  [undefined, true],
+  [null, true],
+  [false, true],
+  [0, false],
+  [true, false],
+])('whether until() goes on after %j is %s', (result, goesOn) => {
+  expect(findUnfinished(result) !== undefined).toBe(goesOn)
 })

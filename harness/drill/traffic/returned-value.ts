@@ -14,6 +14,12 @@ export function findSignaledFailure(result: unknown): string | undefined {
   return undefined
 }
 
+/** Describes a result at which `until` goes on waiting. `find()` returns `undefined` for no match. */
+export const findUnfinished = (result: unknown): string | undefined =>
+  isMissing(result)
+    ? `it returned ${result}; to end the wait, return true or another value`
+    : findSignaledFailure(result)
+
 /** Lists where a result has a value: -1 for the result itself, and the index of each item of a list. */
 export function listPlacesWithValue(result: unknown): readonly number[] {
   return listPlaces(result).flatMap(([place, value]) => (isMissing(value) ? [] : place))

@@ -15,7 +15,7 @@ export const letNewNodeLead = async (drill: Drill) => {
   await cluster.waitUntilHealthy()
   await drill.until(`${first} leads`, async () => {
     const leader = await cluster.waitForLeader()
-    if (leader === first) return
+    if (leader === first) return true
     await cluster.vault(leader).call('PUT', 'sys/step-down')
     throw new NotYet(`${leader} led`)
   })
