@@ -7,6 +7,7 @@ import {
   type Parts,
   period,
   smallFacts,
+  step,
   traffic,
 } from '../../../tests/records/small-run.ts'
 import {
@@ -61,6 +62,10 @@ describe('no outage lasts 1 s', () => {
 })
 
 const ONCE = traffic([10_000, 10_600])
+const withManualStep = (to: number, about: Parameters<typeof step>[2]): Parts => ({
+  ...ONCE,
+  events: [step(10_200, to, { outcome: 'manual', ...about })],
+})
 const TWICE = traffic([10_000, 10_600], [10_700, 11_300])
 const timeOut = (each: Operation) =>
   each.outcome === 'ok' ? each : { ...each, status: undefined, end: each.call + 500 }
@@ -77,6 +82,15 @@ test.each<[string, Parts, number, Outcome]>([
   ['is too long on a busy host', { ...ONCE, host: BUSY }, 500, 'outage'],
   ['has reached the limit at the end', traffic([59_500, 70_000]), 500, 'outage'],
   ['ends as the baseline begins', { ...ONCE, events: [period(10_610, 'baseline', 0)] }, 100, 'met'],
+  ['outlasts a short manual step', withManualStep(10_300, { manualMs: 300 }), 1000, 'met'],
+  ['outlasts a long manual step', withManualStep(10_300, { manualMs: 400 }), 1000, 'outage'],
+  [
+    'outlasts an untimed step',
+    withManualStep(10_300, { lacksDuration: true }),
+    1000,
+    'no-duration',
+  ],
+  ['ends during a manual step', withManualStep(10_700, { manualMs: 400 }), 1000, 'met'],
   ['returns with errors', TWICE, 1000, 'outage'],
   ['returns with timeouts', { ...TWICE, history: TWICE.history.map(timeOut) }, 1000, 'met'],
   ['follows an unrelated hole', { ...unsent(1000, 3000, ONCE), events: [fault(5000)] }, 611, 'met'],

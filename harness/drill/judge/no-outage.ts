@@ -15,6 +15,7 @@ import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { ObjectiveResult, Outage } from '../../verdict/record/verdict.ts'
 import { nameSteps } from '../record/plan.ts'
+import { describeSum, requireStepDurations } from './added-time.ts'
 import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
 import { isAtRest, isInside } from './periods.ts'
@@ -95,7 +96,8 @@ function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: 
       const because = `the run ended during an outage of ${REQUESTS[outage.lane]}, which began ${describeInstant(outage.from, facts.wholeTimeline)}`
       return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
     }
-    if (high < ignoreBelowMs) return { result: 'met', ...about }
+    if (high < ignoreBelowMs)
+      return addManualSteps({ result: 'met', ...about }, outage, ignoreBelowMs, facts)
     const because = `${single ? 'a failure occurred' : 'the outage began'} ${describeInstant(outage.from, facts.wholeTimeline)}, and affected ${REQUESTS[outage.lane]}`
     const explanation = quoteDiagnosis(outage, facts)
     if (low < ignoreBelowMs)
@@ -103,6 +105,23 @@ function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: 
     const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because, explanation }
     return weighMiss(missed, facts.host, outage, low - ignoreBelowMs)
   })
+}
+
+/** An outage that has outlasted a manual step would also outlast the work of people. */
+function addManualSteps(met: Judgement, outage: Span, limitMs: number, facts: Facts): Judgement {
+  const steps = facts.timeline.steps.filter(({ from, to }) => outage.from < from && to < outage.to)
+  const manualMs = sum(steps.map((step) => step.manualMs))
+  const added = { steps, end: outage.to, manualMs, assumedMs: manualMs }
+  if (manualMs === 0) return requireStepDurations(met, added)
+  const { value: measuredMs = 0, low = measuredMs } = met
+  const about = {
+    ...duration(measuredMs + manualMs, low + manualMs),
+    detail: describeSum(measuredMs, added),
+  }
+  if (measuredMs + manualMs < limitMs) return requireStepDurations({ ...met, ...about }, added)
+  const title = JSON.stringify(steps.find((step) => step.manualMs > 0)?.title)
+  const because = `the outage lasted throughout the manual step ${title}, whose time counts`
+  return { result: 'missed', reason: 'outage', ...about, because }
 }
 
 /** Whether an outage is why a fault was not injected. That makes the attempt inconclusive. */

@@ -6,6 +6,8 @@ import type { ProcedureOptions } from '../../runbook/operator.ts'
 import { describeSite } from '../../runbook/prepare-host.ts'
 import type { Procedure, Step } from '../../runbook/procedure.ts'
 import { hasRole } from '../../runbook/procedure-table.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import { type ProcedureRun, prepareChecks } from '../checks/postconditions/condition.ts'
 import { listConditions } from '../checks/postconditions/table.ts'
 import { recordUnseenSnapshots } from '../checks/unseen-restores.ts'
@@ -14,7 +16,7 @@ import type { PlannedFault } from '../faults/fault.ts'
 import { isInOutage } from '../traffic/start-clients.ts'
 import type { ActiveFaults } from './active-faults.ts'
 import type { Backups } from './backups.ts'
-import { type Context, hasOtherClients } from './context.ts'
+import { type Context, hasOtherClients, listCurrentObjectives } from './context.ts'
 import { findDeclaredProcedure } from './session.decide.ts'
 import { toRunbookCommand } from './stopped-procedure.ts'
 
@@ -143,11 +145,22 @@ export class Procedures {
       await onStep?.(step, procedure)
       if (step.blocks.length > 0) hasWaited = false
       if (!isBetweenCommands(step, procedure)) return
-      if (step.isAfterRecovery) await this.#waitForPendingRecovery()
+      const isPlanned = listCurrentObjectives(this.#context).some(allowsOutage)
+      if (isPlanned) await this.#letOutageEnd()
+      else if (step.isAfterRecovery) await this.#waitForPendingRecovery()
       if (askWho || hasWaited || !applications || !clients?.isServed) return
       hasWaited = true
       await applications.waitForChecks(minutes(step.minutes ?? 0), signal)
     }
+  }
+
+  /** A planned outage includes each manual step that it outlasts, so an election must end before. */
+  async #letOutageEnd(): Promise<void> {
+    const { signal } = this.#context
+    // The clients need this time to see each edge of an outage.
+    await pause(CLIENT_TIMEOUT_MS, signal)
+    await this.#waitForPendingRecovery()
+    await pause(CLIENT_TIMEOUT_MS, signal)
   }
 
   /** An election may still be running, or the probe has not been called since the last command. */
@@ -158,6 +171,9 @@ export class Procedures {
     while (isDown() && performance.now() < end) await pause(50, signal)
   }
 }
+
+const allowsOutage = (objective: Objective): boolean =>
+  objective.kind === 'no-outage' && objective.ignoreBelowMs > 0
 
 /** Whether a step is manual, and a later step has commands. */
 const isBetweenCommands = (step: Step, { steps }: Procedure): boolean =>
