@@ -22,7 +22,8 @@ kill -USR2 1`
  * Builds an HAProxy configuration that passes TCP through to the nodes that pass the health check.
  * Retries are off, so one client request is one request at a node.
  * The state file keeps the servers' health across a reload. Without it, HAProxy routes to any node
- * until the first health check, and some requests fail.
+ * until the first health check, and some requests fail. Without a health check, it would keep a
+ * server down for ever that a procedure has enabled again.
  */
 export function buildBalancerConfig(
   ip: string,
@@ -48,7 +49,7 @@ export function buildBalancerConfig(
 defaults
     mode tcp
     log global
-    load-server-state-from-file global
+    load-server-state-from-file ${check ? 'global' : 'none'}
     retries 0
     timeout connect 1s
     timeout client 1m

@@ -1,0 +1,3 @@
+objectives: { rto: 30min, rpo: 1h }
+backups: { every: 20min }
+server: { nodes: 1, raft: { performance-multiplier: 1 } }
