@@ -62,7 +62,7 @@ db_user=vault                     # Vault's login. For another name, write the e
 # The unsealing server.
 transit_address=${VAULT_TRANSIT_ADDR:-https://transit.example.com:8200}
 transit_ca=/etc/vault.d/transit-ca.pem
-transit_mount=transit
+transit_mount=transit             # This mount and key apply only if the seal stanza of a node cannot be read.
 transit_key=vault-seal
 transit_role=vault-seal
 seal_token_file=$server_config    # Name the unit's environment file if that has the token.

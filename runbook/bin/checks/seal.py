@@ -1,9 +1,9 @@
 """Checks of the seal."""
-import base64
+import base64, functools, re
 from pathlib import Path
 
 from . import cluster
-from .cluster import SERVING, for_each, require, setting, state
+from .cluster import NODES, SERVING, for_each, require, setting, state
 from .command import command
 
 
@@ -20,9 +20,20 @@ def read_seal_tokens():
     return {node: token for node, token in for_each(lambda node: cluster.if_possible(cluster.seal_token, node)).items() if token}
 
 
+@functools.cache
+def find_transit_key():
+    """Returns the mount and the key that the seal stanza of a node names, or else those of settings.sh."""
+    config = next(filter(None, (cluster.if_possible(cluster.config, node) for node in NODES)), '')
+    stanza = re.split(r'seal\s+"transit"', config)[-1]
+    return (cluster.find_value('mount_path', stanza).strip('/') or setting('transit_mount'),
+            cluster.find_value('key_name', stanza) or setting('transit_key'))
+
+
 def is_accepted(token):
+    mount, key = find_transit_key()
+
     def call(verb, body):
-        return cluster.get('transit', f'{setting("transit_mount")}/{verb}/{setting("transit_key")}', token, body, 10)
+        return cluster.get('transit', f'{mount}/{verb}/{key}', token, body, 10)
     require(state('transit') in SERVING, f'the unsealing server is {state("transit")}. See unseal-transit.md.')
     return 'plaintext' in call('decrypt', {'ciphertext': call('encrypt', {'plaintext': 'dGVzdA=='}).get('ciphertext')})
 
