@@ -9,6 +9,8 @@ class Vault:
         self.address = urllib.parse.urlsplit(address or os.environ['VAULT_ADDR'])
         if self.address.scheme == 'https':
             trust = ssl.create_default_context(cafile=os.environ['VAULT_CACERT'])
+            if os.environ.get('VAULT_CLIENT_CERT'):
+                trust.load_cert_chain(os.environ['VAULT_CLIENT_CERT'], os.environ.get('VAULT_CLIENT_KEY'))
             self.connection = http.client.HTTPSConnection(self.address.hostname, self.address.port, timeout=30, context=trust)
         else:
             self.connection = http.client.HTTPConnection(self.address.hostname, self.address.port, timeout=30)

@@ -130,6 +130,8 @@ def load_trust(ca_file):
     import ssl
     trust = ssl.create_default_context(cafile=ca_file or None)
     trust.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Accept the certificates that the Vault CLI accepts.
+    if setting('VAULT_CLIENT_CERT'):
+        trust.load_cert_chain(setting('VAULT_CLIENT_CERT'), setting('VAULT_CLIENT_KEY') or None)
     return trust
 
 

@@ -27,8 +27,19 @@ def down():
     for folder in {file.parent for file in Path('..').glob('*/copied*')}:
         require((folder / 'replaced').exists() or (folder / 'fenced').exists(),
                 f'{folder.name}.md is unfinished, so nodes with their old data would form a second cluster.')
-    for node in select(is_down):
+    found = select(is_down)
+    if found and not cluster.find_leader() and is_leader_served():
+        require(cluster.find_leader(), f'clients reach a leader, but this host does not: {cluster.describe_states()}. '
+                'A restart could hit serving nodes. Check the names, the port and the scheme in settings.sh, and your firewall.')
+        found = select(is_down)
+    for node in found:
         print(node)
+
+
+def is_leader_served():
+    """Asks with the Vault CLI, which may have a setting that this program lacks."""
+    status = cluster.if_possible(cluster.run, 'timeout', '2', 'vault', 'status', '-format=json', f'-address={cluster.url("balancer")}')
+    return re.search(r'"is_self":\s*true', status)
 
 
 def is_down(node):
