@@ -31,6 +31,7 @@ import { covers } from '../../harness/verdict/record/changes.ts'
 import type { EventBody } from '../../harness/verdict/record/record.ts'
 import type { Reason } from '../../harness/verdict/record/verdict.ts'
 import { ALL_CASES } from '../driver/all-cases.ts'
+import { step } from '../records/small-run.ts'
 import {
   clients,
   crash,
@@ -418,6 +419,7 @@ describe('a side effect', () => {
       { type: 'error', blame: 'cluster', kind: 'step-failed', message: '' },
       false,
     ],
+    ['a stop that the scenario has caught', step(13_000, 14_000, { outcome: 'failed' }), false],
   ])('after %s has advice only if the procedure has done its job', ([, body, hasAdvice]) => {
     const spoils = [...changedBy('start-nodes')(crash), event(14_000, body)]
     const verdict = judgeRun(spoils.reduce<DrillRecord>((run, spoil) => spoil(run), crash))

@@ -53,6 +53,7 @@ function assessDrill(facts: Facts): Assessment {
   const usedBy = ofType(events, 'cluster')[0]?.usedBy
   const [k6] = ofType(events, 'k6')
   const stepNames = nameSteps(plan)
+  const stopped = listFailedProcedures(facts)
   const objectives = [
     ...[...plan.objectives, ...listImplicitObjectives(facts)].flatMap((objective) =>
       objective.kind === 'application'
@@ -63,7 +64,12 @@ function assessDrill(facts: Facts): Assessment {
     ...judgeUncoveredOutages(facts),
     ...judgeRepairs(facts),
     ...judgeProbes(facts.probes, stepNames),
-    ...judgeChecks(events, facts.host, (check) => needsNoProcedure(check, facts)),
+    ...judgeChecks(
+      events,
+      facts.host,
+      (check) => needsNoProcedure(check, facts),
+      stopped.length > 0,
+    ),
   ]
   return {
     timeline,
@@ -74,7 +80,7 @@ function assessDrill(facts: Facts): Assessment {
     doubts: findDoubts(facts),
     summary: summarizeDrill(objectives),
     caveats: [
-      ...listFailedProcedures(facts),
+      ...stopped,
       ...listHealingCaveats(facts),
       ...listProbeCaveats(facts.probes, timeline, stepNames),
       ...ofType(events, 'not-restored').map(

@@ -9,11 +9,13 @@ import { findChecks, ofType } from './timeline.ts'
  * Judges the postconditions, side effects and facts of a run. A fact that was not checked has no
  * result, only a caveat. The checks of repairs and replicas are inputs to objectives.
  * @param isByPlatform whether a postcondition would also hold without its procedure
+ * @param hasStopped whether a procedure has stopped, and the scenario has continued
  */
 export function judgeChecks(
   events: readonly Event[],
   host: readonly HostSample[] = [],
   isByPlatform: (check: EventOf<'check'>) => boolean = () => false,
+  hasStopped = false,
 ): readonly ObjectiveResult[] {
   const postconditions = findChecks(events, 'postcondition').map((check) => {
     const { id, procedure, title, outcome, saw, at, waitedMs } = check
@@ -29,7 +31,7 @@ export function judgeChecks(
     return { ...result, isInformational: outcome === 'not-checked' && isPreparation }
   })
   const facts = findChecks(events, 'fact').filter(({ outcome }) => outcome !== 'not-checked')
-  return [...postconditions, ...judgeSideEffects(events), ...facts.map(judgeCheck)]
+  return [...postconditions, ...judgeSideEffects(events, hasStopped), ...facts.map(judgeCheck)]
 }
 
 function judgeCheck(check: CheckResult): ObjectiveResult {
@@ -44,7 +46,10 @@ function judgeCheck(check: CheckResult): ObjectiveResult {
 }
 
 /** Merges the side effects of all procedures into one result. The worst outcome wins. */
-function judgeSideEffects(events: readonly Event[]): readonly ObjectiveResult[] {
+function judgeSideEffects(
+  events: readonly Event[],
+  hasStopped: boolean,
+): readonly ObjectiveResult[] {
   const all = findChecks(events, 'side-effects')
   const missed = all.filter(({ outcome }) => outcome === 'missed')
   const worst = missed[0] ?? all.find(({ outcome }) => outcome === 'not-checked') ?? all[0]
@@ -56,7 +61,8 @@ function judgeSideEffects(events: readonly Event[]): readonly ObjectiveResult[] 
   }
   const measured = missed.map(({ saw }) => saw).join(', ')
   const [, ...details] = missed.map(explainCheck).flatMap(listSentences)
-  const hints = hasProcedureFailed(events) ? [] : missed.flatMap(({ hint }) => hint ?? [])
+  const hints =
+    hasStopped || hasProcedureFailed(events) ? [] : missed.flatMap(({ hint }) => hint ?? [])
   return [{ ...result, measured, explanation: [...details, ...hints] }]
 }
 
