@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { saveWithBallast } from '../../tests/support/ballast.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { CHECKOUT } from '../../tests/support/checkout.ts'
 import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 import { ask } from '../backup/probes.ts'
 import type { Secret } from '../lib/secret.ts'
@@ -50,6 +51,21 @@ test('a backup whose values are all destroyed fails', async () => {
   const { stdout, status } = await testSnapshot(backup)
   expect(stdout).toContain('In secret/, 42 of 42 secrets have no value (42 destroyed')
   expect(status).toBe(1)
+})
+
+test.for([
+  { state: 'intact', status: 0 },
+  { state: 'destroyed', status: 1 },
+])("the guide's own check exits with $status if its secret is $state", async (row) => {
+  const backup = await save(async ({ api }) => {
+    await ask(api, 'secret/data/shop/db', { data: { password: 'example' } })
+    if (row.state === 'destroyed') await ask(api, 'secret/destroy/shop/db', { versions: [1] })
+  })
+  const guide = readFileSync(join(CHECKOUT, 'docs/guides/snapshots.md'), 'utf8')
+  const [, page = ''] = /^````markdown\n(.*?)^````/ms.exec(guide) ?? []
+  writeFileSync(`${backup.path}.md`, page)
+  const { status } = await testSnapshot(backup, '--procedure', `${backup.path}.md`)
+  expect(status).toBe(row.status)
 })
 
 test('a backup of Vault with the engine aws fails on OpenBao', async () => {
