@@ -219,9 +219,9 @@ describe('under a transit seal', () => {
   })
 
   test.each([
-    ['a token that is refused', { token: 'expired' }, /Status 403.* has expired/],
+    ['a token that is refused', { token: 'expired' }, /status 403.* has expired/],
     ['a seal that is unreachable', { address: 'http://127.0.0.1:1' }, /unreachable: ECONNREFUSED/],
-    ['a mount that is not there', { mount_path: 'other' }, /Status 404/],
+    ['a mount that is not there', { mount_path: 'other' }, /status 404/],
   ])('%s is not tested', async (_, settings, why) => {
     const { said, status } = await testSnapshot(saved, sealWith({ ...asRoot(), ...settings }))
     expect(said).toMatch(why)
