@@ -212,7 +212,7 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
 
     test('stops at a token that expires before the next check, until it is renewed', async () => {
       const body = { policies: ['oncall'], ttl: '1h' }
-      const VAULT_TOKEN = (await call('POST', 'auth/token/create', body)).auth.client_token
+      const VAULT_TOKEN = (await call('POST', 'auth/token/create-orphan', body)).auth.client_token
       await saveBackup('check-readiness')
       const settings = { ...COVERED, VAULT_TOKEN }
       expect(await checkReadiness(settings)).toMatch(/^STOP: your token expires in [01] h/m)
