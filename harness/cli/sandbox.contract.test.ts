@@ -81,7 +81,7 @@ test.each<[line: string, status: number, prints: RegExp, typed?: string]>([
   [
     `runbook run ${lockingProcedure}`,
     1,
-    /left on vault-1: .*job\.lock.*`test locks = taken` ended/s,
+    /left on vault-1 to \S+: .*job\.lock.*`test locks = taken` ended/s,
   ],
   ['down', 0, /^removed$/m],
   ['status', 1, /^no cluster is up/m],
