@@ -46,7 +46,11 @@ function startWatch(token: string, args: readonly string[], changes = {}, failov
     ...{ address: env.VAULT_ADDR, ca: env.VAULT_CACERT, path: 'apps/drill' },
     ...{ nodes: Object.fromEntries(cluster.nodes.map(urlOf)), ...changes },
   }
-  const project = { objectives: { rto: '10min', rpo: '10min', failover } }
+  const project = {
+    objectives: { rto: '10min', rpo: '10min', failover },
+    // The timing of the test's cluster. By the default timing, its election would be a handover.
+    server: { raft: { 'performance-multiplier': 1 } },
+  }
   writeFileSync(join(folder, 'vault-drill.yaml'), stringify({ ...project, clusters: { staging } }))
   const command = [CLI, 'watch', 'staging', ...args]
   const child = spawn(process.execPath, command, {
@@ -164,6 +168,7 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
     watch.type('end')
     const { verdict, printed, path } = await watch.result()
     expect(verdict, printed).toMatchObject({ result: 'passed', product })
+    expect(verdict.disasters, printed).toMatchObject([{ kind: 'leader-loss' }])
     expect(verdict.timeline.remarks).toMatchObject([{ text: expect.stringMatching(/^killing/) }])
     expect(await secretsLeft()).toEqual([])
 
