@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TUNED_CLUSTER } from '../../../../tests/support/tuned-raft.ts'
 import { createS3Client } from '../../../cluster/aws/aws.ts'
+import { waitUntilClusterServes, waitUntilNodeServes } from '../../../cluster/form-cluster.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { connectEngine } from '../../engine/engine.ts'
 import { removeRun } from '../../engine/sweep.ts'
@@ -8,6 +9,7 @@ import { resolveImages } from '../../images/images.ts'
 import type { SandboxOptions } from '../../stack.ts'
 import { BUILT_IN_VALUES } from '../values.ts'
 import { takeInventory } from './inventory.ts'
+import { NODE_PORTS } from './kubernetes.ts'
 import type { LocalCluster } from './local-cluster.ts'
 import { signalServer } from './processes.ts'
 import { reinstallVault, startKubernetesCluster } from './start.ts'
@@ -105,6 +107,32 @@ test('a killed server is blamed on another process, unless a procedure was in it
   await (await cluster.operator()).script('kubectl exec vault-2 -- true', 60_000)
   expect(await cluster.findLeftovers()).toEqual([])
   expect(await reset()).toBe(true)
+})
+
+/** Connects from a fixed port to the clients' Service. With TCP_REPAIR (19), closing sends nothing. */
+async function abandonConnection(sourcePort: number): Promise<void> {
+  const program = `import socket
+client = socket.socket()
+client.bind(("", ${sourcePort}))
+client.settimeout(2)
+client.connect(("${cluster.data.addresses.control}", ${NODE_PORTS.balancer}))
+client.setsockopt(socket.IPPROTO_TCP, 19, 1)`
+  await cluster.kubernetes.host('worker-1').script(`python3 -c '${program}'`)
+}
+
+test('after a reset, the source port of a hung connection does not lead to a deleted pod', async () => {
+  const sourcePort = 20_000
+  const leader = await cluster.waitForLeader()
+  await abandonConnection(sourcePort)
+  const network = await cluster.firewall.shell(leader)
+  await network.script(`iptables -I OUTPUT -d ${cluster.data.addresses.control} -j DROP`)
+  await cluster.deletePod(leader, 30_000, '?gracePeriodSeconds=1')
+  await waitUntilNodeServes(cluster, leader, { withinMs: 60_000, everyMs: 100 })
+  await waitUntilClusterServes(cluster, AbortSignal.timeout(60_000))
+  await expect(abandonConnection(sourcePort)).rejects.toThrow(/unreachable|timed out/)
+
+  expect(await reset()).toBe(true)
+  await abandonConnection(sourcePort)
 })
 
 const RULE = 'FORWARD -d 192.0.2.1 -j DROP'

@@ -10,6 +10,7 @@ import { seconds } from '../../../lib/time.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { Container } from '../../engine/containers.ts'
 import { RUN } from '../../engine/sweep.ts'
+import type { PodObject } from '../others.ts'
 import { diffInventories, type Inventory, takeInventory } from './inventory.ts'
 import type { Kubernetes } from './kubernetes.ts'
 import type { KubernetesStack } from './stack.ts'
@@ -155,13 +156,35 @@ async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
   return rules.join('') === ''
 }
 
-/** Deletes events and logs, so that they reach neither the next record nor `findLeftovers`. */
+/**
+ * Deletes events and logs, so that they reach neither the next record nor `findLeftovers`, and the
+ * connections to deleted pods.
+ */
 async function forgetHistory({ kubernetes, getApiPath }: KubernetesStack): Promise<void> {
   const clearPodLogs =
     'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
   await Promise.all([
     kubernetes.call('DELETE', getApiPath('events')),
+    forgetDeletedPods(kubernetes),
     kubernetes.control.script('truncate -s 0 /run/log/service.log /run/log/exec.log'),
     ...kubernetes.workers.map((name) => kubernetes.host(name).script(`${clearPodLogs} || true`)),
   ])
+}
+
+/**
+ * Deletes the control host's conntrack entries that lead to deleted pods. The entry of a connection
+ * that hung outlives the client's socket by minutes. A client of the next scenario that gets the same
+ * source port would be sent to the deleted pod. The other entries stay, because they may be in use.
+ */
+async function forgetDeletedPods(kubernetes: Kubernetes): Promise<void> {
+  const entries = await kubernetes.control.script('conntrack --dump --proto tcp --dst-nat')
+  // control.sh sets the subnet of the pods.
+  const addresses = new Set(entries.match(/(?<= src=)10\.88\.\d+\.\d+/g))
+  for (const { status } of await kubernetes.list<PodObject>('/api/v1/pods')) {
+    addresses.delete(status.podIP ?? '')
+  }
+  for (const address of addresses) {
+    // conntrack fails if the entries have expired meanwhile.
+    await kubernetes.control.script(`conntrack --delete --reply-src ${address} || true`)
+  }
 }
