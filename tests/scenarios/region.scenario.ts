@@ -1,5 +1,15 @@
 import { buffer } from 'node:stream/consumers'
-import { type Drill, incident, regionLost, runbook, scenario, step, wait } from 'vault-drill'
+import {
+  type Drill,
+  incident,
+  regionLost,
+  rpo,
+  rto,
+  runbook,
+  scenario,
+  step,
+  wait,
+} from 'vault-drill'
 import { PATH } from '../../harness/cluster/shell.ts'
 import { type InternalDrill, withInternals } from '../../harness/drill/session/drill-api.ts'
 import { minutes } from '../../harness/lib/time.ts'
@@ -38,6 +48,43 @@ export default {
       step('the writes that the failover has lost are saved', withInternals(checkSaved)),
     ],
   }),
+
+  'slow-unseal': scenario('Failback with key shares: the restored node is slow to take the lead', {
+    ...common,
+    objectives: [rto('1h'), rpo()], // the runbook assumes 20 min to assemble the key holders
+    cluster: { ...common.cluster, seal: 'shamir' },
+    requires: ['disk'],
+    steps: [
+      runbook('backup'),
+      incident(regionLost(), {
+        repair: [
+          runbook('region-failover', { values: { ttl: '10' } }),
+          step('the second region serves the clients', (drill) => drill.served()),
+        ],
+      }),
+      step('the first region is back', ({ cluster }) => cluster.waitUntilHealthy()),
+      step('failback', withInternals(failBackSlowly), { uses: [runbook('region-failback')] }),
+    ],
+  }),
+}
+
+/**
+ * Until the restored node leads, it calls the leader that the snapshot names, which is in the second
+ * region. A slow disk extends that time from some milliseconds to seconds.
+ */
+async function failBackSlowly({ cluster, runProcedure, check }: InternalDrill): Promise<void> {
+  const disk = cluster.need('disk')
+  const [first = ''] = cluster.nodes
+  let wasSlow = false
+  await runProcedure('region-failback', {
+    async onStep({ title }) {
+      if (title.endsWith('from the time of the backup')) await disk.delaySyncs(first, 200)
+      if (title !== 'Restart the first node') return
+      wasSlow = (await disk.whyNotDelayed(first)) === undefined
+      await disk.endSyncDelay(first)
+    },
+  })
+  await check('the disk was slow during the unsealing', true, () => wasSlow)
 }
 
 /** The old host has the runbook and the tokens, but no file that records the failover. */
