@@ -15,7 +15,7 @@ jobs:
         run: npm audit --omit=dev
   shard:
     runs-on: ubuntu-24.04
-    # All tests take about 14 h on two cores, so the average shard takes 105 min.
+    # All tests take about 12 h on two cores, so the average shard takes 90 min.
     timeout-minutes: 240
     strategy:
       fail-fast: false
