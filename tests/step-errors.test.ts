@@ -16,8 +16,9 @@ import {
   requireDeclaredFaults,
 } from '../harness/drill/session/session.decide.ts'
 import { freeze, incident, kill, runbook, step } from '../harness/index.ts'
+import { getErrorMessage } from '../harness/lib/error-message.ts'
 import { Secret } from '../harness/lib/secret.ts'
-import { getErrorMessage, until } from '../harness/lib/until.ts'
+import { until } from '../harness/lib/until.ts'
 import { findFailure, findInterruption } from '../harness/verdict/judge/ending.ts'
 import { buildTimeline } from '../harness/verdict/judge/timeline.ts'
 import { readKeptRun } from './support/kept-run.ts'

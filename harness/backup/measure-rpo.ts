@@ -1,7 +1,7 @@
 import { platform } from 'node:os'
 import { type BackupSource, inNewFolder } from '../cluster/snapshot/unpack.ts'
+import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { hours } from '../lib/time.ts'
-import { getErrorMessage, isBug } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { detectStore, normalizeLocation } from '../project/location.ts'
 import type { Project } from '../project/project.ts'

@@ -1,11 +1,12 @@
 import type { Snapshot, StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { health, initialize, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { compareVersions } from '../cluster/vault/products.ts'
+import { getErrorMessage, getErrorReason, isBug } from '../lib/error-message.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
 import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { minutes } from '../lib/time.ts'
-import { getErrorMessage, getErrorReason, isBug, NotYet, pause, until } from '../lib/until.ts'
+import { NotYet, pause, until } from '../lib/until.ts'
 import { type IsolatedServer, ReadOnlyFolder, ServerFailed } from './isolated-server.ts'
 import { CutOff, upload } from './upload.ts'
 

@@ -10,7 +10,7 @@ import {
   readSavedAt,
   unpackSource,
 } from '../cluster/snapshot/unpack.ts'
-import { getErrorMessage, isBug } from '../lib/until.ts'
+import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { isNamedLike } from './find-backup.ts'
 import {
   getFileTime,

@@ -1,7 +1,7 @@
 import { Command, CommanderError } from 'commander'
+import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { readPackageVersion } from '../lib/package-version.ts'
 import { say } from '../lib/say.ts'
-import { getErrorMessage, isBug } from '../lib/until.ts'
 import { addExamples } from './examples.ts'
 import { strict } from './strict.ts'
 

@@ -1,4 +1,4 @@
-import { getErrorMessage } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/error-message.ts'
 import type { ScriptRunner } from './shell.ts'
 
 /**

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { openPromise as openZip } from 'yauzl'
 import { Budget } from '../cluster/snapshot/budget.ts'
 import { type Content, pipeThroughProgram, readTar } from '../cluster/snapshot/unpack.ts'
-import { getErrorMessage } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/error-message.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 const FREE_BYTES = 64 * 2 ** 20

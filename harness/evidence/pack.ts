@@ -10,7 +10,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import tar from 'tar-stream'
 import { type Content, pipeThroughProgram } from '../cluster/snapshot/unpack.ts'
-import { getErrorMessage } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/error-message.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { type Files, locateFiles } from '../verdict/record/signature.ts'
 

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { getErrorMessage, isBug } from './until.ts'
+import { getErrorMessage, isBug } from './error-message.ts'
 import { WrongInput } from './wrong-input.ts'
 
 /**

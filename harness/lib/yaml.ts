@@ -1,5 +1,5 @@
 import { type Alias, type Document, visit } from 'yaml'
-import { getErrorMessage } from './until.ts'
+import { getErrorMessage } from './error-message.ts'
 import { WrongInput } from './wrong-input.ts'
 
 /**

@@ -10,8 +10,8 @@ import {
   visit,
 } from 'yaml'
 import { z } from 'zod'
+import { getErrorMessage } from '../lib/error-message.ts'
 import { suggestName } from '../lib/nearest.ts'
-import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 /** The path to a value, such as `['objectives', 'rto']`. */

@@ -1,7 +1,7 @@
+import { getErrorMessage } from '../lib/error-message.ts'
 import { escapeControls } from '../lib/escape.ts'
 import { fetchOutside } from '../lib/http.ts'
 import { say } from '../lib/say.ts'
-import { getErrorMessage } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { addEarlierResults } from './news.ts'
 import { buildOverview } from './overview.ts'

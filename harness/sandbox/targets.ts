@@ -2,9 +2,9 @@
 
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Target } from '../cluster/target.ts'
+import { getErrorMessage } from '../lib/error-message.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
-import { getErrorMessage } from '../lib/until.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
 import { DOCKER } from './docker/target.ts'

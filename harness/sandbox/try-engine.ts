@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { settleAll } from '../lib/all-or-none.ts'
-import { getErrorMessage } from '../lib/until.ts'
+import { getErrorMessage } from '../lib/error-message.ts'
 import { type Container, createContainer } from './engine/containers.ts'
 import { type Engine, EngineMissing } from './engine/engine.ts'
 import { KILLED } from './engine/oom-kill.ts'

@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import type { VaultApi } from '../cluster/vault/api.ts'
 import { runProgram } from '../lib/command.ts'
+import { isBug } from '../lib/error-message.ts'
 import { Secret } from '../lib/secret.ts'
 import { formatMs, minutes, seconds } from '../lib/time.ts'
-import { isBug, pause } from '../lib/until.ts'
+import { pause } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 /** The minimum interval of `token-command`. Repeated failed logins may lock the role. */

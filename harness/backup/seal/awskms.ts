@@ -5,9 +5,9 @@ import {
   KMSClient,
 } from '@aws-sdk/client-kms'
 import type { StoredSeal } from '../../cluster/snapshot/snapshot.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import type { OwnSeal } from '../own-seal.ts'
 import { RestoreFailed } from '../restore.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { getErrorMessage } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 
 /** An endpoint of a seal. */
 export type Route = {

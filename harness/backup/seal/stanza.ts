@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { readHcl, unquoteHcl } from '../../lib/hcl.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import { findSettings, findSettingValue, isTrue } from '../../project/user-config.ts'
 import type { Route } from './route.ts'
 

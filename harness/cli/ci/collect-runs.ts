@@ -5,9 +5,9 @@ import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
 import { extract } from '../../evidence/extract.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { say } from '../../lib/say.ts'
 import { minutes } from '../../lib/time.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
 type Artifact = {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { type ByteRange, decodeFields, decodeSpan, decodeVarint } from '../../lib/protobuf.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import type { Amounts } from '../../verdict/record/amounts.ts'
 import type { ClusterFacts } from '../../verdict/record/cluster-facts.ts'
 import type { Product } from '../../verdict/record/plan.ts'

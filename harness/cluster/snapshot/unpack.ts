@@ -10,11 +10,11 @@ import { buffer } from 'node:stream/consumers'
 import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zlib'
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import { Budget, LimitExceeded } from './budget.ts'
 import {
   DATA_FOLDER,

@@ -7,9 +7,9 @@ import { text } from 'node:stream/consumers'
 import { inspect, promisify } from 'node:util'
 import nodeVault from 'node-vault'
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { getErrorMessage, isBug } from '../../lib/error-message.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { Secret } from '../../lib/secret.ts'
-import { getErrorMessage, isBug } from '../../lib/until.ts'
 import { collectRequests, VaultApi } from './api.ts'
 
 type Schema = {

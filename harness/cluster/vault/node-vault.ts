@@ -6,10 +6,10 @@
 
 import type { AxiosAdapter, AxiosInstance, AxiosStatic } from 'axios'
 import type nodeVault from 'node-vault'
+import { explainError } from '../../lib/error-message.ts'
 import { type HttpResponse, RequestFailed } from '../../lib/http.ts'
 import { loadOnUse } from '../../lib/load-on-use.ts'
 import type { Secret } from '../../lib/secret.ts'
-import { explainError } from '../../lib/until.ts'
 import { WrongArgument } from '../../lib/wrong-input.ts'
 
 /** Loading both takes 0.1 s. */

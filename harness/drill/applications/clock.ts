@@ -1,6 +1,7 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
-import { isBug, pause } from '../../lib/until.ts'
+import { isBug } from '../../lib/error-message.ts'
+import { pause } from '../../lib/until.ts'
 import { CLOCK_FOLDER } from '../secrets/stored-secrets.ts'
 
 /** The value of `DRILL_CLOCK`: the path of a secret whose key `now` is the Unix time in seconds. */

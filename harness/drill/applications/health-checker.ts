@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import type { PodContainer } from '../../cluster/pod.ts'
 import type { OpenProcess } from '../../cluster/shell.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { shellQuote } from '../../lib/quoted.ts'
 import { formatMs } from '../../lib/time.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import type { AppService } from './compose.ts'
 import type { HealthResult } from './instance.ts'
 

@@ -1,8 +1,9 @@
 import type { OnResponse } from '../../cluster/pod.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import type { JsonLines } from '../../lib/json-lines.ts'
 import { quoteLastLines } from '../../lib/quote-lines.ts'
 import { maskCredentials } from '../../lib/secret.ts'
-import { getErrorMessage, NotYet, pause, until, WaitTimeoutError } from '../../lib/until.ts'
+import { NotYet, pause, until, WaitTimeoutError } from '../../lib/until.ts'
 import {
   type HealthCheck,
   type InstanceName,

@@ -1,6 +1,7 @@
 import type { Cluster } from '../../cluster/cluster.ts'
+import { isBug } from '../../lib/error-message.ts'
 import { RequestFailed } from '../../lib/http.ts'
-import { describeLastSeen, HopelessWait, isBug, WaitTimeoutError } from '../../lib/until.ts'
+import { describeLastSeen, HopelessWait, WaitTimeoutError } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { CheckResult } from '../../verdict/record/record.ts'
 

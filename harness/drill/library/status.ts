@@ -1,6 +1,6 @@
 import { findClusters } from '../../cluster/membership.ts'
 import { readAutopilot } from '../../cluster/vault/api.ts'
-import { getErrorMessage } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { type PlannedFault, probe } from '../faults/fault.ts'
 import type { Sandbox } from './sandbox.ts'
 

@@ -1,9 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { isBug } from '../../lib/error-message.ts'
 import { RequestFailed } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
-import { isBug, NotYet, pause, until } from '../../lib/until.ts'
+import { NotYet, pause, until } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 
 type Watch = {

@@ -1,7 +1,7 @@
 import { relative } from 'node:path'
 import { CLIENT_VARIABLES } from '../../cluster/client-environment.ts'
 import { SERVER_IMAGE } from '../../cluster/pod.ts'
-import { getErrorMessage } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { listProjectApplications } from '../../project/applications.ts'
 import { isNamed } from '../../project/objectives.ts'

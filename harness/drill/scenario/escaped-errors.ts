@@ -6,8 +6,8 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { relative } from 'node:path'
+import { getErrorMessage, isBug } from '../../lib/error-message.ts'
 import { say } from '../../lib/say.ts'
-import { getErrorMessage, isBug } from '../../lib/until.ts'
 import { Redactor } from '../secrets/redactor.ts'
 import { findUserFrame, formatFrame, isBuiltIn, isThrownByHarness } from './place.ts'
 import type { Scenario } from './scenario.ts'

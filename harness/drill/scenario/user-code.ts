@@ -3,8 +3,8 @@
  * error's stack may not show it.
  */
 
+import { maskError } from '../../lib/error-message.ts'
 import { removeMarks } from '../../lib/foreign-text.ts'
-import { maskError } from '../../lib/until.ts'
 
 /** A function of the user's scenario. */
 export type UserCode = {

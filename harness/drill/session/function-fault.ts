@@ -1,8 +1,8 @@
 /** Injects a fault that is a function of the scenario. The probe of its incident is its witness. */
 
 import { collectRequests } from '../../cluster/vault/api.ts'
+import { getErrorMessage, getErrorReason } from '../../lib/error-message.ts'
 import { seconds } from '../../lib/time.ts'
-import { getErrorMessage, getErrorReason } from '../../lib/until.ts'
 import type { FunctionActions } from '../faults/function.ts'
 import type { Action, Incident } from '../scenario/steps.ts'
 import { runCode } from './drill-api.ts'

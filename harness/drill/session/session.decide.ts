@@ -1,6 +1,6 @@
+import { getErrorMessage, isBug } from '../../lib/error-message.ts'
 import { type ErrorReason, ExplainedError } from '../../lib/explained-error.ts'
 import { Secret } from '../../lib/secret.ts'
-import { getErrorMessage, isBug } from '../../lib/until.ts'
 import { WrongArgument, WrongInput } from '../../lib/wrong-input.ts'
 import { ExecTimeoutError, isDockerError } from '../../sandbox/engine/containers.ts'
 import { type CheckTitle, normalizeCheckTitle } from '../../verdict/record/record.ts'

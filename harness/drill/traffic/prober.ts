@@ -1,6 +1,7 @@
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { formatMs } from '../../lib/time.ts'
-import { getErrorMessage, NotYet, pause, TimedOut } from '../../lib/until.ts'
+import { NotYet, pause, TimedOut } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { findLostValue, findSignaledFailure, listPlacesWithValue } from './returned-value.ts'
 

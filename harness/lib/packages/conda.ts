@@ -8,10 +8,10 @@ import { createZstdDecompress } from 'node:zlib'
 import tar from 'tar-stream'
 import { fromBufferPromise as openZip } from 'yauzl'
 import { runProgram } from '../command.ts'
+import { getErrorMessage } from '../error-message.ts'
 import { fetchOutside } from '../http.ts'
 import { maskCredentials } from '../secret.ts'
 import { minutes } from '../time.ts'
-import { getErrorMessage } from '../until.ts'
 
 const CONDA = 'https://conda.anaconda.org'
 

@@ -9,8 +9,8 @@ import {
   type Response,
   Unsupported,
 } from '../../cluster/stubs/stub.ts'
+import { getErrorMessage, isBug } from '../../lib/error-message.ts'
 import { maskSecrets } from '../../lib/secret.ts'
-import { getErrorMessage, isBug } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { Attempt } from '../attempt.ts'
 import { hasRejectedCa, listUnknownLogins, type Observed, UNKNOWN_LOGINS } from '../hints.ts'

@@ -8,10 +8,11 @@ import {
   queryPrometheus,
   reportSuccess,
 } from '../../cluster/monitoring.ts'
+import { explainError } from '../../lib/error-message.ts'
 import { type File, HOME } from '../../lib/files.ts'
 import { fetchDirect } from '../../lib/http.ts'
 import { parseMs } from '../../lib/time.ts'
-import { explainError, NotYet, until } from '../../lib/until.ts'
+import { NotYet, until } from '../../lib/until.ts'
 import { chooseScheme } from '../../project/network.ts'
 import { findMetricsListener, hidesMetrics } from '../../project/user-config.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'

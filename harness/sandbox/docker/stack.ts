@@ -23,10 +23,10 @@ import {
   listAuditFiles,
 } from '../../cluster/vault/config.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import type { File } from '../../lib/files.ts'
 import { type Endpoint, fetchDirect } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
-import { getErrorMessage } from '../../lib/until.ts'
 import { formatNodeAddress, listHostAliases } from '../../project/network.ts'
 import { hasIpSans } from '../../project/user-config.ts'
 import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'

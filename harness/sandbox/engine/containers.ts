@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
 import tar from 'tar-stream'
 import type { ExecOptions, OpenOptions } from '../../cluster/shell.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import type { File, Folder } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
@@ -11,7 +12,7 @@ import { quoteLastLines } from '../../lib/quote-lines.ts'
 import { say } from '../../lib/say.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import { formatMs } from '../../lib/time.ts'
-import { getErrorMessage, NotYet, pause, until } from '../../lib/until.ts'
+import { NotYet, pause, until } from '../../lib/until.ts'
 
 const HEADER_BYTES = 8
 

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
-import { getErrorMessage } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { Container, ignore } from './containers.ts'
 import { isOomKill } from './oom-kill.ts'
 import { RUN } from './sweep.ts'

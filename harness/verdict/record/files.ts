@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream'
 import { createGunzip, type ZlibOptions } from 'node:zlib'
 import { z } from 'zod'
 import { formatBytes } from '../../lib/bytes.ts'
-import { getErrorMessage } from '../../lib/until.ts'
+import { getErrorMessage } from '../../lib/error-message.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
 /** The version of a run's files. It is frozen: fields may be added, but not removed or changed. */

@@ -16,7 +16,7 @@ import {
   VaultError,
 } from '../../../cluster/vault/api.ts'
 import { listMounts } from '../../../cluster/vault/mounts.ts'
-import { getErrorMessage, isBug } from '../../../lib/until.ts'
+import { getErrorMessage, isBug } from '../../../lib/error-message.ts'
 import { type Change, Part } from '../../../verdict/record/changes.ts'
 import { walkUserSecrets } from '../../secrets/stored-secrets.ts'
 import type { Items } from './inventory.decide.ts'

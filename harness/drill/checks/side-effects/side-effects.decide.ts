@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
+import { getErrorMessage, isBug } from '../../../lib/error-message.ts'
 import { seconds } from '../../../lib/time.ts'
-import { getErrorMessage, ignoreTimeout, isBug, NotYet, until } from '../../../lib/until.ts'
+import { ignoreTimeout, NotYet, until } from '../../../lib/until.ts'
 import { PROCEDURES } from '../../../runbook/procedure-table.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { type Change, type ChangeRule, covers, type Part } from '../../../verdict/record/changes.ts'
