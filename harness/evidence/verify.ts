@@ -9,7 +9,7 @@ import { buildRun, listAdmittedProblems, type Run, type RunProblem } from '../re
 import type { RunKind } from '../report/run-kind.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
 import { formatShare } from '../verdict/judge/judgement.ts'
-import { ofType } from '../verdict/judge/timeline.ts'
+import { ofType } from '../verdict/record/find-events.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
 import { hashPlan } from '../verdict/record/record.ts'
 import {

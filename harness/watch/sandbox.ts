@@ -10,8 +10,8 @@ import { JsonLinesFollower } from '../lib/json-lines.ts'
 import { pause } from '../lib/until.ts'
 import type { Project } from '../project/project.ts'
 import { formatFaultName } from '../verdict/judge/judgement.ts'
-import { ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
+import { ofType } from '../verdict/record/find-events.ts'
 import type { Event, EventBody } from '../verdict/record/record.ts'
 import {
   checkOutput,

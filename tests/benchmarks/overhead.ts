@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { align } from '../../harness/lib/columns.ts'
-import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import { readLines } from '../../harness/verdict/record/files.ts'
+import { ofType } from '../../harness/verdict/record/find-events.ts'
 import { CommonEvent, Phase, type Span } from '../../harness/verdict/record/record.ts'
 import { readAttempts } from '../../harness/verdict/record/run-file.ts'
 

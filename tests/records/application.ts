@@ -1,10 +1,10 @@
 import { buildDrillTimeline } from '../../harness/drill/judge/timeline.ts'
-import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import type {
   HealthCheck,
   InstanceName,
   Symptom,
 } from '../../harness/verdict/record/applications.ts'
+import { ofType } from '../../harness/verdict/record/find-events.ts'
 import type { Event } from '../../harness/verdict/record/record.ts'
 import { faultOf, type Spoil } from './spoil.ts'
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { checkReplicas } from '../../harness/cluster/replicas.decide.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
 import { findAdvice } from '../../harness/report/advice.ts'
-import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import { ofType } from '../../harness/verdict/record/find-events.ts'
 import type { Objective } from '../../harness/verdict/record/objectives.ts'
 import type { Blame, EventOf, Operation } from '../../harness/verdict/record/record.ts'
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import { ofType } from '../../harness/verdict/record/find-events.ts'
 import { judgeRun } from '../support/judge-run.ts'
 import { readKeptRun } from '../support/kept-run.ts'
 

@@ -1,6 +1,6 @@
 import type { ClientsPlan, Plan } from '../../harness/drill/record/plan.ts'
 import { rto } from '../../harness/project/objective-factories.ts'
-import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import { ofType } from '../../harness/verdict/record/find-events.ts'
 import { coversOutages, type Objective } from '../../harness/verdict/record/objectives.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { Event, EventBody, Lane, Operation } from '../../harness/verdict/record/record.ts'

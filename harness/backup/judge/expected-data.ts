@@ -2,7 +2,7 @@ import { type Inventory, isSameCluster } from '../../cluster/snapshot/inventory.
 import { count } from '../../lib/count.ts'
 import { listSentences } from '../../lib/sentence.ts'
 import { type Judgement, notTested, type Objection } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { SecretCounts } from '../record/contents.ts'

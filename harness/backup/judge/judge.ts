@@ -11,8 +11,9 @@ import {
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
 import { duration, type Judgement, notTested, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
-import { buildTimeline, ofType } from '../../verdict/judge/timeline.ts'
+import { buildTimeline } from '../../verdict/judge/timeline.ts'
 import { type ClusterFacts, compareClusters } from '../../verdict/record/cluster-facts.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'

@@ -1,6 +1,6 @@
 import { isSameCluster } from '../../cluster/snapshot/inventory.ts'
 import { findMin } from '../../lib/extremes.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import {

@@ -1,6 +1,6 @@
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, notTested } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Choice } from '../record/expectations.ts'

@@ -3,7 +3,7 @@
 import { count } from '../../lib/count.ts'
 import { sum } from '../../lib/sum.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import type { Contents, VaultMount } from '../record/contents.ts'

@@ -5,7 +5,7 @@ import { toSeconds } from '../../report/metrics.ts'
 import type { Metric, ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
 import { type Html, html } from '../../report/template.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, Span } from '../../verdict/record/record.ts'
 import {
   describeTimeSource,

@@ -5,8 +5,8 @@ import { explainStoppedServers } from '../../cluster/stopped-servers.ts'
 import { isBug } from '../../lib/error-message.ts'
 import { formatMs, minutes, seconds } from '../../lib/time.ts'
 import { describeLastSeen, NotYet, until } from '../../lib/until.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import { type Check, runCheck } from './check.ts'
 
 /** A standby that applies no entry for this long is disconnected, however busy the host is. */

@@ -1,6 +1,6 @@
 import { formatMs } from '../../lib/time.ts'
 import type { Judgement } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline, TimePart } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'

@@ -8,7 +8,7 @@ import {
   unended,
 } from '../../verdict/judge/judgement.ts'
 import { measureDisturbed, weighMiss } from '../../verdict/judge/noise.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 

@@ -5,13 +5,13 @@ import type { Caveat } from '../../verdict/caveats.ts'
 import { formatLimit } from '../../verdict/judge/describe-objective.ts'
 import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 import {
   InstanceName,
   STABLE_MS,
   SYMPTOMS,
   type Symptom,
 } from '../../verdict/record/applications.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Downtime, InstanceOnTimeline, ObjectiveResult } from '../../verdict/record/verdict.ts'

@@ -1,6 +1,6 @@
 /** The rule for the recovery of deleted secrets, which `docs/explanations/results.md` states. */
 
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, EventOf, SecretVersion } from '../../verdict/record/record.ts'
 import { MARKER } from '../secrets/stored-secrets.ts'
 

@@ -1,6 +1,7 @@
 import { duration, type Judgement, NO_FAULT, pickWorst } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
-import { isService, ofType } from '../../verdict/judge/timeline.ts'
+import { isService } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 import { isInside } from './periods.ts'

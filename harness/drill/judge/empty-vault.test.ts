@@ -3,7 +3,7 @@ import { request, smallFacts, transfer, witnessed } from '../../../tests/records
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
 import { judgeEmptyVault } from './empty-vault.ts'
 

@@ -1,6 +1,6 @@
 import { formatMs } from '../../lib/time.ts'
 import { type Judgement, NO_FAULT } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Facts } from './facts.ts'

@@ -6,7 +6,8 @@ import {
   findInterruption,
 } from '../../verdict/judge/ending.ts'
 import { weighTimeout } from '../../verdict/judge/noise.ts'
-import { findChecks, findPhaseStart } from '../../verdict/judge/timeline.ts'
+import { findPhaseStart } from '../../verdict/judge/timeline.ts'
+import { findChecks } from '../../verdict/record/find-events.ts'
 import type { Facts } from './facts.ts'
 
 /** The clients finish their requests before they end, which takes at most 5 s. */

@@ -1,6 +1,6 @@
 /** Says what an outage was, and what the record knows about its cause. */
 
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'

@@ -11,7 +11,7 @@ import {
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
 import { notTested } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import { LATER_OUTAGE, type Objective } from '../../verdict/record/objectives.ts'
 import type { ObjectiveResult, Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import { type DrillRecord, nameSteps } from '../record/plan.ts'

@@ -9,8 +9,8 @@ import {
   type Objection,
   pickWorst,
 } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { isAboutData, type Timeline } from '../../verdict/record/verdict.ts'

@@ -9,7 +9,8 @@ import {
   unended,
 } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
-import { describeInstant, ofType } from '../../verdict/judge/timeline.ts'
+import { describeInstant } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'

@@ -3,7 +3,7 @@
 import { formatMs } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { EventOf, Span } from '../../verdict/record/record.ts'
 import type {
   Downtime,

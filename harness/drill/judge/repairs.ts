@@ -10,7 +10,7 @@ import {
   pickWorst,
 } from '../../verdict/judge/judgement.ts'
 import { weighMiss, weighTimeout } from '../../verdict/judge/noise.ts'
-import { findChecks, ofType } from '../../verdict/judge/timeline.ts'
+import { findChecks, ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { EventOf } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'

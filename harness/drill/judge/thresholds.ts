@@ -1,6 +1,6 @@
 import type { Judgement } from '../../verdict/judge/judgement.ts'
 import { wasBusy } from '../../verdict/judge/noise.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { restateTrend } from '../record/thresholds.ts'
 import type { Facts } from './facts.ts'

@@ -2,11 +2,11 @@ import { findMin } from '../../lib/extremes.ts'
 import {
   buildTimeline,
   listServiceRequests,
-  ofType,
   SERVICE_LANES,
   type ServiceLane,
   type ServiceRequest,
 } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage, Timeline } from '../../verdict/record/verdict.ts'

@@ -2,7 +2,7 @@
 
 import type { Explained } from '../../lib/sentence.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { FaultOnTimeline, Timeline } from '../../verdict/record/verdict.ts'
 import { SEEN_EFFECTS } from '../faults/effects.ts'
 import { isFunctionFault } from '../faults/function.ts'

@@ -16,9 +16,9 @@ import {
   type TaskRun,
 } from '../../runner/runner.ts'
 import { checkSyntheticData } from '../../sandbox/synthetic/fill.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 import { saveLog } from '../../verdict/record/allow-list.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { EventOf, Program } from '../../verdict/record/record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { Applications } from '../applications/applications.ts'

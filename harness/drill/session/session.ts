@@ -1,4 +1,4 @@
-import { findChecks } from '../../verdict/judge/timeline.ts'
+import { findChecks } from '../../verdict/record/find-events.ts'
 import type { Action } from '../scenario/steps.ts'
 import { findSignaledFailure } from '../traffic/returned-value.ts'
 import { ActiveFaults } from './active-faults.ts'

@@ -2,8 +2,8 @@
 
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Health } from '../../cluster/vault/health.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { EventOf } from '../../verdict/record/record.ts'
 import { recordUnseenRestores } from '../checks/unseen-restores.ts'
 import type { Fault } from '../faults/fault.ts'

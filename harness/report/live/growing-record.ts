@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { JsonLinesFollower } from '../../lib/json-lines.ts'
-import { buildTimeline, isService, ofType } from '../../verdict/judge/timeline.ts'
+import { buildTimeline, isService } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { AnyPlan } from '../../verdict/record/plan.ts'
 import { readPlan } from '../../verdict/record/read-record.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'

@@ -1,7 +1,7 @@
 /** Decides what the headline of the live report says about the cluster. */
 
 import { type Diagnosis, diagnose } from '../../cluster/diagnosis.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Downtime } from '../../verdict/record/verdict.ts'
 import type { Progress } from './growing-record.ts'
 

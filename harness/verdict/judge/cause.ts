@@ -1,4 +1,5 @@
 import { joinReason, toSentence } from '../../lib/sentence.ts'
+import { ofType } from '../record/find-events.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Program } from '../record/record.ts'
 import type { Cause, Reason, Verdict } from '../record/verdict.ts'
@@ -6,7 +7,6 @@ import type { Ending } from './ending.ts'
 import { describeLastProcedure } from './last-procedure.ts'
 import { describeBusyHost } from './noise.ts'
 import { findCurrentErrors, simplifyError } from './server-errors.ts'
-import { ofType } from './timeline.ts'
 
 /** Collects what a record has about the first reason why a run did not pass. */
 export function findCause(

@@ -1,9 +1,9 @@
 import { type Explained, listSentences } from '../../lib/sentence.ts'
 import { type Caveat, describeCaveat } from '../caveats.ts'
+import { findChecks, ofType } from '../record/find-events.ts'
 import type { CheckResult, Event, EventOf, HostSample } from '../record/record.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
 import { weighTimeout } from './noise.ts'
-import { findChecks, ofType } from './timeline.ts'
 
 /**
  * Judges the postconditions, side effects and facts of a run. A fact that was not checked has no

@@ -1,8 +1,8 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
+import { ofType } from '../record/find-events.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Objection } from './judgement.ts'
-import { ofType } from './timeline.ts'
 
 /** A reason not to believe a result. */
 export type Doubt = Objection & {

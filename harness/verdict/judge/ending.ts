@@ -1,10 +1,11 @@
 import type { Explained } from '../../lib/sentence.ts'
+import { findChecks, ofType } from '../record/find-events.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { EventOf } from '../record/record.ts'
 import type { Timeline } from '../record/verdict.ts'
 import { explainCheck } from './checks.ts'
 import type { Objection } from './judgement.ts'
-import { findChecks, findPhaseStart, ofType } from './timeline.ts'
+import { findPhaseStart } from './timeline.ts'
 
 /** Why a scenario did not run to its end. */
 export type Ending = Objection & {

@@ -1,6 +1,7 @@
 import { listSentences, toSentence } from '../../lib/sentence.ts'
 import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
 import { FORMAT } from '../record/files.ts'
+import { ofType } from '../record/find-events.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { AnyPlan } from '../record/plan.ts'
 import type { RecordKind, RunRecord } from '../record/read-record.ts'
@@ -11,7 +12,7 @@ import { describeObjective, formatLimit } from './describe-objective.ts'
 import type { Doubt } from './doubts.ts'
 import type { Ending } from './ending.ts'
 import { describeMeasurement, type Judgement, type Objection } from './judgement.ts'
-import { buildTimeline, ofType } from './timeline.ts'
+import { buildTimeline } from './timeline.ts'
 import type { WritesFound } from './writes.ts'
 
 /**

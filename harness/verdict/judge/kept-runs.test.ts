@@ -3,10 +3,10 @@ import { repairCheck } from '../../../tests/records/small-run.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../../tests/support/kept-run.ts'
 import { formatVerdict } from '../../../tests/support/verdict-text.ts'
+import { ofType } from '../record/find-events.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Blame, EventBody, EventOf } from '../record/record.ts'
 import { Verdict } from '../record/verdict.ts'
-import { ofType } from './timeline.ts'
 
 const RUNS_AGAIN = 'the attempt has missed a time on a busy host, so a second attempt decides'
 

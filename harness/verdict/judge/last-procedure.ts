@@ -1,9 +1,9 @@
 /** What a user's procedure did, if it ran to its end and a check then failed. Such a mistake is silent. */
 
 import { listFilledLines, quoteLines } from '../../lib/quote-lines.ts'
+import { ofType } from '../record/find-events.ts'
 import type { Event } from '../record/record.ts'
 import type { Cause } from '../record/verdict.ts'
-import { ofType } from './timeline.ts'
 
 /** How programs report a problem. `curl -s` then still exits with 0, and so does Vault after a warning. */
 const ERROR =

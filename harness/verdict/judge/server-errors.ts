@@ -1,8 +1,8 @@
 /** Selects the errors of the servers that belong to a failure. */
 
+import { ofType } from '../record/find-events.ts'
 import type { Event } from '../record/record.ts'
 import type { Cause } from '../record/verdict.ts'
-import { ofType } from './timeline.ts'
 
 /** A server still logs an error if it has done so within this time. Most retries are faster. */
 const RECENT_MS = 5000

@@ -1,5 +1,6 @@
 import { findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
+import { findChecks, ofType } from '../record/find-events.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Event, EventOf, Lane, Operation, Phase } from '../record/record.ts'
 import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
@@ -39,19 +40,6 @@ export function buildTimeline(
     service: countResponses(requests, listInjectedFaults(events)[0]?.issued ?? 0),
   }
 }
-
-export const ofType = <Type extends Event['type']>(events: readonly Event[], type: Type) =>
-  events.filter((event): event is EventOf<Type> => event.type === type)
-
-/** Returns the checks of one kind, optionally only those with one outcome. */
-export const findChecks = (
-  events: readonly Event[],
-  kind: EventOf<'check'>['kind'],
-  outcome?: EventOf<'check'>['outcome'],
-) =>
-  ofType(events, 'check').filter(
-    (check) => check.kind === kind && (outcome === undefined || check.outcome === outcome),
-  )
 
 function listPhases(events: readonly Event[]): Timeline['phases'] {
   const end = events.at(-1)?.at ?? 0

@@ -3,7 +3,7 @@
 import { seconds } from '../../lib/time.ts'
 import type { Assessment } from '../../verdict/judge/judge.ts'
 import { type Flaw, findFlaw, measure } from '../../verdict/judge/measure.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Disaster, Measurement } from '../../verdict/record/verdict.ts'
 import { judgeLoss } from './loss.ts'
 import { judgeOutages } from './outages.ts'

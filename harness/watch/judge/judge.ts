@@ -11,13 +11,9 @@ import {
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
 import { duration, type Judgement, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
-import {
-  buildTimeline,
-  findPhaseStart,
-  listServiceRequests,
-  ofType,
-} from '../../verdict/judge/timeline.ts'
+import { buildTimeline, findPhaseStart, listServiceRequests } from '../../verdict/judge/timeline.ts'
 import { getEndTime } from '../../verdict/judge/writes.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Disaster, Timeline, Verdict } from '../../verdict/record/verdict.ts'

@@ -10,8 +10,8 @@ import {
   pickWorst,
   unended,
 } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 import { countLost, getEndTime } from '../../verdict/judge/writes.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Rollback, WatchFacts } from './ring.ts'
 

@@ -14,7 +14,7 @@ import {
   pickWorst,
   unended,
 } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { type Gap, isRejected, type WatchFacts } from './ring.ts'

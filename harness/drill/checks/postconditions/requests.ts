@@ -1,6 +1,6 @@
 import { type LoggedRequest, readAwsRequests } from '../../../cluster/aws/aws.ts'
-import { ofType } from '../../../verdict/judge/timeline.ts'
 import type { EventLog } from '../../../verdict/record/event-log.ts'
+import { ofType } from '../../../verdict/record/find-events.ts'
 import type { Condition, ProcedureRun } from './condition.ts'
 import * as decide from './requests.decide.ts'
 

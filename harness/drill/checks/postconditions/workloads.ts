@@ -1,7 +1,7 @@
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { ignoreStatus, listKeys, type VaultApi } from '../../../cluster/vault/api.ts'
 import { Secret } from '../../../lib/secret.ts'
-import { ofType } from '../../../verdict/judge/timeline.ts'
+import { ofType } from '../../../verdict/record/find-events.ts'
 import { recordUnseenRestores } from '../unseen-restores.ts'
 import { BACKUP_STORED } from './backups.ts'
 import { type Condition, prepareCondition, takeSample } from './condition.ts'
