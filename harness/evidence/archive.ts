@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
+import { list } from '../lib/schemas.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
-import { FORMAT, Format, list, readJson, readText } from '../verdict/record/files.ts'
+import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
 import { Code } from '../verdict/record/run-header.ts'
 import {
   checkSigner,

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { list } from '../../verdict/record/files.ts'
+import { list } from '../../lib/schemas.ts'
 
 /** The secrets of one KV mount, counted by the outcome of reading them. Some may be unread. */
 const SecretCounts = z.strictObject({

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { Inventory } from '../../cluster/snapshot/inventory.ts'
-import { list } from '../../verdict/record/files.ts'
+import { list } from '../../lib/schemas.ts'
 
 /** The type of a snapshot's seal, and the IDs of its keys. */
 export const RecordedSeal = z.strictObject({ type: z.string(), keyIds: list(z.string()) })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { Inventory } from '../../cluster/snapshot/inventory.ts'
+import { list } from '../../lib/schemas.ts'
 import { ClusterFacts } from '../../verdict/record/cluster-facts.ts'
-import { list } from '../../verdict/record/files.ts'
 import { Expectations } from './expectations.ts'
 
 /** Milliseconds since 1970. */

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { Inventory } from '../../cluster/snapshot/inventory.ts'
+import { list, Texts } from '../../lib/schemas.ts'
 import { names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
 import { ClusterFacts } from '../../verdict/record/cluster-facts.ts'
-import { list } from '../../verdict/record/files.ts'
-import { AnyPlan, Texts } from '../../verdict/record/plan.ts'
+import { AnyPlan } from '../../verdict/record/plan.ts'
 import { Choice, Expectations, RecordedSeal } from './expectations.ts'
 
 /** What is known about the tested backup before it is restored. */

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { z } from 'zod'
-import { list } from '../../verdict/record/files.ts'
+import { list } from '../../lib/schemas.ts'
 
 /** Keys within a mount that the server creates by itself. */
 const SERVER_ENTRIES = [

@@ -1,13 +1,12 @@
 import { z } from 'zod'
+import { list, Ms, Texts } from '../../lib/schemas.ts'
 import { Application } from '../../verdict/record/applications.ts'
-import { list, Ms } from '../../verdict/record/files.ts'
 import {
   AnyPlan,
   ClusterOptions,
   Replacement,
   RunbookPlan,
   Site,
-  Texts,
 } from '../../verdict/record/plan.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 

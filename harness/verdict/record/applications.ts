@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { list, Ms } from './files.ts'
+import { list, Ms } from '../../lib/schemas.ts'
 
 const COMMON = {
   name: z.string(),

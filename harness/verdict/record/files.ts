@@ -146,15 +146,6 @@ function unreadable(path: string, cause: unknown): WrongInput {
   return new WrongInput(`${path} ${problem}`, { cause })
 }
 
-/** A read-only array. */
-export const list = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()
-
-/**
- * A duration, or a time since the start of a run, in milliseconds. The bounds keep sums within the
- * range of a `Date`.
- */
-export const Ms = z.number().min(-1e14).max(1e14)
-
 /** A path that stays below its folder. */
 export const PathBelow = z
   .string()

@@ -1,14 +1,14 @@
 import { z } from 'zod'
 import type { ConfigSetting } from '../../lib/hcl.ts'
+import { list, Ms, Texts } from '../../lib/schemas.ts'
 import { Amounts } from './amounts.ts'
-import { Format, list, Ms } from './files.ts'
+import { Format } from './files.ts'
 import { Objective } from './objectives.ts'
 import { RunHeader } from './run-header.ts'
 
 export const Product = z.enum(['vault', 'openbao'])
 export type Product = z.infer<typeof Product>
 
-export const Texts = list(z.string())
 const TextsByName = z.record(z.string(), z.string()).readonly()
 
 /** Facts that a drill cannot measure, from `site` in the project file. */

@@ -2,8 +2,9 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { list, Ms } from '../../lib/schemas.ts'
 import { INSTANCE_FIELDS, SYMPTOMS } from './applications.ts'
-import { Format, list, Ms, PathBelow } from './files.ts'
+import { Format, PathBelow } from './files.ts'
 import { Period } from './objectives.ts'
 
 /**

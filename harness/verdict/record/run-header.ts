@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { list } from './files.ts'
+import { list } from '../../lib/schemas.ts'
 
 const Names = list(z.string())
 const Count = z.int().positive().max(100_000)

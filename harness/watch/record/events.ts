@@ -1,7 +1,7 @@
 import { z } from 'zod'
+import { Ms } from '../../lib/schemas.ts'
 import type { Moment } from '../../report/moments.ts'
 import { type EventRules, names } from '../../verdict/record/allow-list.ts'
-import { Ms } from '../../verdict/record/files.ts'
 import { type Event, event } from '../../verdict/record/record.ts'
 
 const WatchEvent = z.discriminatedUnion('type', [

@@ -1,6 +1,7 @@
 import { z } from 'zod'
+import { Texts } from '../../lib/schemas.ts'
 import { names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
-import { AnyPlan, Texts } from '../../verdict/record/plan.ts'
+import { AnyPlan } from '../../verdict/record/plan.ts'
 
 /** The plan of `watch`. */
 export const WatchPlan = AnyPlan.extend({
