@@ -40,7 +40,7 @@ import {
   measureFreeResources,
 } from '../sandbox/synthetic/capacity.ts'
 import { findMissingFeatures } from '../sandbox/try-engine.ts'
-import { formatAmounts } from '../verdict/record/amounts.ts'
+import { formatAmounts } from '../spec/amounts.ts'
 import { buildHeaderSettings } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
 import {

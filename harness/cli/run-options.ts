@@ -3,7 +3,7 @@ import type { Overrides } from '../drill/plan/system.ts'
 import { suites } from '../drill/scenario/scenario.ts'
 import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
 import { TARGETS } from '../sandbox/targets.ts'
-import { type Amounts, syntheticData } from '../verdict/record/amounts.ts'
+import { type Amounts, syntheticData } from '../spec/amounts.ts'
 
 export type Options = Overrides & {
   readonly suite?: string

@@ -1,5 +1,5 @@
 import type { Project } from '../project/project.ts'
-import type { Size } from '../verdict/record/amounts.ts'
+import type { Size } from '../spec/amounts.ts'
 import type { ClusterFacts } from '../verdict/record/cluster-facts.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import type { AnyPlan, Setup } from '../verdict/record/plan.ts'

@@ -1,7 +1,7 @@
 import { formatBandwidth } from '../../lib/bytes.ts'
 import { count } from '../../lib/count.ts'
+import { describeAmounts, formatAmounts } from '../../spec/amounts.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
-import { describeAmounts, formatAmounts } from '../../verdict/record/amounts.ts'
 import { findChecks, ofType } from '../../verdict/record/find-events.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'

@@ -8,7 +8,7 @@ import { applyTargetObjectives, type Project, resolveSiteNames } from '../../pro
 import { findAutoUnseal, readRaftMultiplier } from '../../project/user-config.ts'
 import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
-import type { Amounts } from '../../verdict/record/amounts.ts'
+import type { Amounts } from '../../spec/amounts.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import {
   type ClusterOptions,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { scaleAmounts, syntheticData } from '../../verdict/record/amounts.ts'
+import { scaleAmounts, syntheticData } from '../../spec/amounts.ts'
 import { checkCapacity, findLargestSize } from './capacity.ts'
 
 const synthetic = syntheticData({ bytes: 10e9 })

@@ -8,7 +8,7 @@ import {
   countStorageEntries,
   describeAmounts,
   scaleAmounts,
-} from '../../verdict/record/amounts.ts'
+} from '../../spec/amounts.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import { type Engine, getAvailableMemory } from '../engine/engine.ts'
 

@@ -1,5 +1,5 @@
 import type { Project } from '../../project/project.ts'
-import { type Amounts, syntheticData } from '../../verdict/record/amounts.ts'
+import { type Amounts, syntheticData } from '../../spec/amounts.ts'
 
 /** Returns the amounts of synthetic data that the project file asks for, if any. */
 export function resolveAmounts({ data = {} }: Project): Amounts | undefined {

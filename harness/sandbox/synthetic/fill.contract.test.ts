@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type OneServer, startOneServer } from '../../../tests/support/one-server.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
-import { type Amounts, syntheticData } from '../../verdict/record/amounts.ts'
+import { type Amounts, syntheticData } from '../../spec/amounts.ts'
 import { fillCluster, findUnreadable } from './fill.ts'
 
 async function amountsIn(server: OneServer): Promise<Amounts> {

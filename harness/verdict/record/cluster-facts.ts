@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { formatBytes } from '../../lib/bytes.ts'
 import { count } from '../../lib/count.ts'
-import { Amounts } from './amounts.ts'
+import { Amounts } from '../../spec/amounts.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES, Product } from './plan.ts'
 
 /** What a snapshot states about its cluster, or what a sandbox has. An unknown fact is unset. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { ConfigSetting } from '../../lib/hcl.ts'
 import { list, Ms, Texts } from '../../lib/schemas.ts'
-import { Amounts } from './amounts.ts'
+import { Amounts } from '../../spec/amounts.ts'
 import { Format } from './files.ts'
 import { Objective } from './objectives.ts'
 import { RunHeader } from './run-header.ts'

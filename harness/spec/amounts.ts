@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { formatBytes } from '../../lib/bytes.ts'
-import { count } from '../../lib/count.ts'
-import { Ms } from '../../lib/schemas.ts'
+import { formatBytes } from '../lib/bytes.ts'
+import { count } from '../lib/count.ts'
+import { Ms } from '../lib/schemas.ts'
 
 /** How much data a cluster has. */
 export const Amounts = z.strictObject({
