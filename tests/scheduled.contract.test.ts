@@ -14,7 +14,7 @@ import { resolveImages, resolveRelease } from '../harness/sandbox/images/images.
 import { loadKmsPlugin } from '../harness/sandbox/images/programs.ts'
 import { REPOSITORIES } from '../harness/sandbox/kubernetes/local/pod-images.ts'
 import type { SandboxStack } from '../harness/sandbox/stack.ts'
-import type { Product } from '../harness/verdict/record/plan.ts'
+import type { Product } from '../harness/spec/product.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { runShell, shell } from './support/run-shell.ts'
 import { TestHosts } from './support/test-hosts.ts'

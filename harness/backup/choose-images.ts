@@ -14,7 +14,7 @@ import {
   resolveImages,
   restrictPrivileges,
 } from '../sandbox/images/images.ts'
-import type { Product } from '../verdict/record/plan.ts'
+import type { Product } from '../spec/product.ts'
 import { explainDistrust } from './choose-images.decide.ts'
 
 type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }

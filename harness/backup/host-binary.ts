@@ -5,7 +5,7 @@ import { compareVersions, products } from '../cluster/vault/products.ts'
 import { runProgram } from '../lib/command.ts'
 import type { File } from '../lib/files.ts'
 import type { Image } from '../sandbox/images/images.ts'
-import type { Product } from '../verdict/record/plan.ts'
+import type { Product } from '../spec/product.ts'
 import { hashFile } from '../verdict/record/signature.ts'
 
 /**

@@ -13,8 +13,8 @@ import {
   formatImageRelease,
 } from '../sandbox/images/check-upgrade.ts'
 import type { Image } from '../sandbox/images/images.ts'
+import type { Product } from '../spec/product.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Product } from '../verdict/record/plan.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { resumeAfterRestart } from './restore.ts'
 

@@ -17,7 +17,7 @@ import { startCluster } from '../sandbox/docker/start.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { KEPT_BY, RUN, removeRun, SANDBOX } from '../sandbox/engine/sweep.ts'
 import { findLocalImage, resolveRelease } from '../sandbox/images/images.ts'
-import type { Product } from '../verdict/record/plan.ts'
+import type { Product } from '../spec/product.ts'
 
 const engine = await connectEngine()
 const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))

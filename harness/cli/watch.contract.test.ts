@@ -10,7 +10,7 @@ import { hostDestroyed, kill, type Sandbox, startCluster } from '../index.ts'
 import { pause, until } from '../lib/until.ts'
 import { readRun } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
-import type { Product } from '../verdict/record/plan.ts'
+import type { Product } from '../spec/product.ts'
 import { KINDS } from './kinds.ts'
 
 /** `watch` runs in its own process. It knows only addresses and a token, and has no Docker. */

@@ -1,7 +1,7 @@
 import type { Project } from '../project/project.ts'
+import type { Product } from '../spec/product.ts'
 import type {
   ClusterOptions,
-  Product,
   Replacement,
   SiteNames,
   UserAlerts,

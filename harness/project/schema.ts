@@ -3,6 +3,7 @@ import parseDuration from 'parse-duration'
 import { z } from 'zod'
 import { BANDWIDTH, parseBandwidth, parseBytes, SIZE } from '../lib/bytes.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
+import { Product } from '../spec/product.ts'
 import { CHANGE_RULE, Part } from '../verdict/record/changes.ts'
 import {
   BACKUP_KEY,
@@ -12,7 +13,6 @@ import {
   isSystemFolder,
   NodeCount,
   OFFICIAL_SERVICE,
-  Product,
   Seal,
 } from '../verdict/record/plan.ts'
 import { findEndpointProblem, findProjectLocationProblem } from './location.ts'

@@ -11,7 +11,8 @@ import { loadOnUse } from '../lib/load-on-use.ts'
 import { readPackageVersion } from '../lib/package-version.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
-import { DEFAULT_NAMES, type Product, Seal, type SiteNames } from '../verdict/record/plan.ts'
+import type { Product } from '../spec/product.ts'
+import { DEFAULT_NAMES, Seal, type SiteNames } from '../verdict/record/plan.ts'
 import { PROCEDURES } from './procedure-table.ts'
 
 const liquidjs = loadOnUse<typeof import('liquidjs')>('liquidjs')

@@ -4,9 +4,9 @@ import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
+import type { Product } from '../spec/product.ts'
 import {
   DEFAULT_NAMES,
-  type Product,
   type Seal,
   type SiteNames,
   type UserProcedure,

@@ -5,13 +5,8 @@ import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE, type Project, resolveSiteNames } from '../project/project.ts'
 import { GAP } from '../project/yaml-file.ts'
-import type {
-  Product,
-  RunbookPlan,
-  Seal,
-  SiteNames,
-  UserProcedure,
-} from '../verdict/record/plan.ts'
+import type { Product } from '../spec/product.ts'
+import type { RunbookPlan, Seal, SiteNames, UserProcedure } from '../verdict/record/plan.ts'
 import { findBuiltInPath, listBuiltInNames, listProcedureNames, namePage } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
 import { isManifestWithoutJob, proposeCommand, readProgram } from './import/program.ts'

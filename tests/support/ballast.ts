@@ -9,7 +9,7 @@ import {
   generateSecretEntries,
 } from '../../harness/sandbox/synthetic/kinds.ts'
 import { withShares } from '../../harness/sandbox/synthetic/seals.ts'
-import type { Product } from '../../harness/verdict/record/plan.ts'
+import type { Product } from '../../harness/spec/product.ts'
 import { type OneServer, startOneServer } from './one-server.ts'
 
 export type Ballast = {

@@ -8,7 +8,7 @@ import { Container } from '../../harness/sandbox/engine/containers.ts'
 import { connectEngine, type Engine } from '../../harness/sandbox/engine/engine.ts'
 import { buildRunLabels, removeRun } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
-import type { Product } from '../../harness/verdict/record/plan.ts'
+import type { Product } from '../../harness/spec/product.ts'
 import { buildTestImage } from './test-images.ts'
 
 const ROOT = join(import.meta.dirname, '../..')

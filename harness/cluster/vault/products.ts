@@ -1,4 +1,4 @@
-import type { Product } from '../../verdict/record/plan.ts'
+import type { Product } from '../../spec/product.ts'
 
 /** What differs between HashiCorp Vault (community edition) and OpenBao. */
 

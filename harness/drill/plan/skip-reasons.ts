@@ -15,7 +15,7 @@ import { isBuiltInFormat, readMarkdown } from '../../runbook/procedure.ts'
 import { getProcedureByRole, PROCEDURES } from '../../runbook/procedure-table.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { FEATURES, type MissingFeatures } from '../../sandbox/try-engine.ts'
-import type { Product } from '../../verdict/record/plan.ts'
+import type { Product } from '../../spec/product.ts'
 import { describeNotApplicable } from '../../verdict/record/run-header.ts'
 import { listFaults, listObjectives, type Scenario } from '../scenario/scenario.ts'
 import {

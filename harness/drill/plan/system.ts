@@ -9,12 +9,12 @@ import { findAutoUnseal, readRaftMultiplier } from '../../project/user-config.ts
 import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import type { Amounts } from '../../spec/amounts.ts'
+import type { Product } from '../../spec/product.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import {
   type ClusterOptions,
   type HealthCheck,
   type NodeCount,
-  type Product,
   type Replacement,
   Seal,
   type SiteNames,

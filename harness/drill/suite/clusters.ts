@@ -19,7 +19,7 @@ import {
   resolveRelease,
 } from '../../sandbox/images/images.ts'
 import { getTarget, isReplaceable, replaceCluster, startAnyCluster } from '../../sandbox/targets.ts'
-import type { Product } from '../../verdict/record/plan.ts'
+import type { Product } from '../../spec/product.ts'
 import type { Program } from '../../verdict/record/record.ts'
 import type { ScenarioState } from '../../verdict/record/run-file.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'

@@ -1,7 +1,7 @@
 import { products } from '../../cluster/vault/products.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { readUserConfig } from '../../project/user-config.ts'
-import type { Product } from '../../verdict/record/plan.ts'
+import type { Product } from '../../spec/product.ts'
 import type { Engine } from '../engine/engine.ts'
 import { checkServerInput, findStartupError } from './check-input.ts'
 import type { Image } from './images.ts'

@@ -1,5 +1,6 @@
 import { parse } from 'yaml'
-import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
+import type { Product } from '../../spec/product.ts'
+import type { ClusterOptions } from '../../verdict/record/plan.ts'
 
 const parsedValues = new Map<string, { nameOverride?: string; fullnameOverride?: string }>()
 

@@ -2,12 +2,10 @@ import { z } from 'zod'
 import type { ConfigSetting } from '../../lib/hcl.ts'
 import { list, Ms, Texts } from '../../lib/schemas.ts'
 import { Amounts } from '../../spec/amounts.ts'
+import { Product } from '../../spec/product.ts'
 import { Format } from './files.ts'
 import { Objective } from './objectives.ts'
 import { RunHeader } from './run-header.ts'
-
-export const Product = z.enum(['vault', 'openbao'])
-export type Product = z.infer<typeof Product>
 
 const TextsByName = z.record(z.string(), z.string()).readonly()
 

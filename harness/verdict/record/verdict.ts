@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { list, Ms } from '../../lib/schemas.ts'
+import { Product } from '../../spec/product.ts'
 import { type Caveat, dedupeCaveats } from '../caveats.ts'
 import { INSTANCE_FIELDS } from './applications.ts'
 import { ClusterFacts } from './cluster-facts.ts'
 import { Format } from './files.ts'
 import { Objective, Period } from './objectives.ts'
-import { Product } from './plan.ts'
 import {
   DeliveredAlert,
   DOUBTS,
