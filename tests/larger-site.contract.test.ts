@@ -17,7 +17,7 @@ import { type Container, createContainer } from '../harness/sandbox/engine/conta
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
 import { buildRunLabels } from '../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../harness/sandbox/images/images.ts'
-import { DEFAULT_NAMES } from '../harness/verdict/record/plan.ts'
+import { DEFAULT_NAMES } from '../harness/spec/site-names.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { buildTestImage } from './support/test-images.ts'
 

@@ -7,7 +7,7 @@ import { fetchDirect, HttpClient } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import type { Image } from '../sandbox/images/images.ts'
-import { isSystemFolder } from '../verdict/record/plan.ts'
+import { isSystemFolder } from '../spec/site-names.ts'
 import { type Isolation, type ServerProcess, UPLOAD_PORT } from './isolation/isolation.ts'
 import type { SealConnection } from './seal/stanza.ts'
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
+import { DEFAULT_PATHS } from '../spec/site-names.ts'
 import { listNodeDisks } from './disks.ts'
 
 const tlsIn = (folder: string) => ({

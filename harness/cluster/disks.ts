@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix'
 import type { Folder } from '../lib/files.ts'
-import { isSystemFolder, type SitePaths } from '../verdict/record/plan.ts'
+import { isSystemFolder, type SitePaths } from '../spec/site-names.ts'
 
 /** The UID and GID of the service user, both for a node's server and for its shell. */
 export const SERVICE_UID = 900

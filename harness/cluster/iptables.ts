@@ -1,4 +1,4 @@
-import type { NetworkNames } from '../verdict/record/plan.ts'
+import type { NetworkNames } from '../spec/site-names.ts'
 import type { Controls, Partition } from './controls.ts'
 
 type Firewall = Controls['firewall']

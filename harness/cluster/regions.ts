@@ -1,5 +1,5 @@
 import { listHostAliases } from '../project/network.ts'
-import type { NetworkNames, SiteNames } from '../verdict/record/plan.ts'
+import type { NetworkNames, SiteNames } from '../spec/site-names.ts'
 import { listRegionNames } from './aws/aws.ts'
 
 /** One of the site's two AWS regions, and the name of the container of its load balancer. */

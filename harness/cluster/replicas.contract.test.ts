@@ -5,7 +5,7 @@ import { startCluster } from '../sandbox/docker/start.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
-import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
+import { DEFAULT_PATHS } from '../spec/site-names.ts'
 import { compareReplicas } from './replicas.ts'
 
 const run = `copies-test-${process.pid}`

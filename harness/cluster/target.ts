@@ -1,12 +1,7 @@
 import type { Project } from '../project/project.ts'
 import type { Product } from '../spec/product.ts'
-import type {
-  ClusterOptions,
-  Replacement,
-  SiteNames,
-  UserAlerts,
-  UserConfig,
-} from '../verdict/record/plan.ts'
+import type { SiteNames } from '../spec/site-names.ts'
+import type { ClusterOptions, Replacement, UserAlerts, UserConfig } from '../verdict/record/plan.ts'
 import type { Capability } from './capabilities.ts'
 import type { Stub } from './stubs/stub.ts'
 import type { NodeOverrides } from './vault/adapt-config.ts'

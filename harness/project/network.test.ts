@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
+import { DEFAULT_NAMES } from '../spec/site-names.ts'
 import { fitHosts, formatNodeAddress, formatPublicAddress, listHostAliases } from './network.ts'
 import { loadProject, resolveSiteNames } from './project.ts'
 

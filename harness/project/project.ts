@@ -4,14 +4,14 @@ import { HOME } from '../lib/files.ts'
 import { HclError, readHcl } from '../lib/hcl.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import {
   DEFAULT_NAMES,
-  type NodeCount,
   OFFICIAL_SERVICE,
   type ServicePolicy,
   type SiteNames,
-} from '../verdict/record/plan.ts'
+} from '../spec/site-names.ts'
+import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
+import type { NodeCount } from '../verdict/record/plan.ts'
 import { listProjectApplications } from './applications.ts'
 import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'

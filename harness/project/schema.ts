@@ -4,17 +4,15 @@ import { z } from 'zod'
 import { BANDWIDTH, parseBandwidth, parseBytes, SIZE } from '../lib/bytes.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
 import { Product } from '../spec/product.ts'
-import { CHANGE_RULE, Part } from '../verdict/record/changes.ts'
 import {
   BACKUP_KEY,
-  DEFAULT_HEALTH_CHECK,
   DEFAULT_NAMES,
   DEFAULT_PATHS,
   isSystemFolder,
-  NodeCount,
   OFFICIAL_SERVICE,
-  Seal,
-} from '../verdict/record/plan.ts'
+} from '../spec/site-names.ts'
+import { CHANGE_RULE, Part } from '../verdict/record/changes.ts'
+import { DEFAULT_HEALTH_CHECK, NodeCount, Seal } from '../verdict/record/plan.ts'
 import { findEndpointProblem, findProjectLocationProblem } from './location.ts'
 
 /**

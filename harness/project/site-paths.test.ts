@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
+import { DEFAULT_PATHS } from '../spec/site-names.ts'
 import { loadProject, resolveSiteNames } from './project.ts'
 
 function pathsOf(paths: string, data = '/srv/raft/') {

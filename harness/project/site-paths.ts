@@ -1,6 +1,6 @@
 import { unquoteHcl } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_PATHS, type SitePaths } from '../verdict/record/plan.ts'
+import { DEFAULT_PATHS, type SitePaths } from '../spec/site-names.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
 import { findSettings, flattenSettings, type Parent } from './user-config.ts'
 import type { YamlKeys } from './yaml-file.ts'

@@ -12,7 +12,8 @@ import { readPackageVersion } from '../lib/package-version.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
 import type { Product } from '../spec/product.ts'
-import { DEFAULT_NAMES, Seal, type SiteNames } from '../verdict/record/plan.ts'
+import { DEFAULT_NAMES, type SiteNames } from '../spec/site-names.ts'
+import { Seal } from '../verdict/record/plan.ts'
 import { PROCEDURES } from './procedure-table.ts'
 
 const liquidjs = loadOnUse<typeof import('liquidjs')>('liquidjs')

@@ -5,12 +5,8 @@ import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import type { Product } from '../spec/product.ts'
-import {
-  DEFAULT_NAMES,
-  type Seal,
-  type SiteNames,
-  type UserProcedure,
-} from '../verdict/record/plan.ts'
+import { DEFAULT_NAMES, type SiteNames } from '../spec/site-names.ts'
+import type { Seal, UserProcedure } from '../verdict/record/plan.ts'
 import { explainMissingBucket } from './backup-volume.ts'
 import {
   findBuiltInPath,

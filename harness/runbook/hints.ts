@@ -5,7 +5,7 @@
 
 import { listS3Hosts } from '../cluster/aws/aws.ts'
 import { listSandboxAddresses } from '../cluster/regions.ts'
-import type { SiteNames } from '../verdict/record/plan.ts'
+import type { SiteNames } from '../spec/site-names.ts'
 
 /** What the sandbox has seen its hosts lack during one step. */
 export type Observed = {

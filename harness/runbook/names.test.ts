@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { AWS_PORT, CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
 import { formatNodeAddress, formatPublicAddress } from '../project/network.ts'
 import { listPodNames } from '../sandbox/kubernetes/nodes.ts'
-import { BACKUP_KEY, DEFAULT_NAMES } from '../verdict/record/plan.ts'
+import { BACKUP_KEY, DEFAULT_NAMES } from '../spec/site-names.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/reference/names.md'), 'utf8')
 

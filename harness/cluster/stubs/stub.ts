@@ -1,6 +1,6 @@
 import type { File } from '../../lib/files.ts'
+import type { SiteNames } from '../../spec/site-names.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import type { SiteNames } from '../../verdict/record/plan.ts'
 import type { Shell } from '../shell.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** What faults affect, and therefore which objectives can see them. */
 
+import type { NetworkNames } from '../../spec/site-names.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
-import type { NetworkNames } from '../../verdict/record/plan.ts'
 import { type Effect, type Fault, selectHosts } from './fault.ts'
 
 const OUTAGES = ['nodes', 'requests', 'latency'] as const

@@ -5,9 +5,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { Clock } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
+import { DEFAULT_NAMES } from '../../spec/site-names.ts'
 import { EventLog } from '../../verdict/record/event-log.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
-import { DEFAULT_NAMES } from '../../verdict/record/plan.ts'
 import { getFaultKind } from './catalogue.ts'
 import {
   aim,

@@ -7,10 +7,10 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { findNode } from '../../project/network.ts'
 import type { Incident } from '../../runbook/stubs/values.ts'
 import type { Values } from '../../runbook/substitutions.ts'
+import type { NetworkNames } from '../../spec/site-names.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import type { ChangeRule } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import type { NetworkNames } from '../../verdict/record/plan.ts'
 
 /**
  * A fault as a scenario or a user requests it. Nothing happens until it is injected.

@@ -10,6 +10,7 @@ import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import type { Amounts } from '../../spec/amounts.ts'
 import type { Product } from '../../spec/product.ts'
+import type { SiteNames } from '../../spec/site-names.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import {
   type ClusterOptions,
@@ -17,7 +18,6 @@ import {
   type NodeCount,
   type Replacement,
   Seal,
-  type SiteNames,
   type UserConfig,
 } from '../../verdict/record/plan.ts'
 

@@ -7,7 +7,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { readSince } from '../../sandbox/docker/stubs/journalctl.ts'
 import { readIsolation } from '../../sandbox/docker/stubs/nft.ts'
 import { STUBS } from '../../sandbox/docker/stubs/table.ts'
-import { DEFAULT_NAMES, type SiteNames } from '../../verdict/record/plan.ts'
+import { DEFAULT_NAMES, type SiteNames } from '../../spec/site-names.ts'
 import { readProcedure } from '../procedure.ts'
 import { checkStubCalls } from './check.ts'
 

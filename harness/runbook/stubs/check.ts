@@ -10,7 +10,7 @@ import {
 } from '../../cluster/stubs/stub.ts'
 import { joinParts } from '../../lib/explained-error.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import type { SiteNames } from '../../verdict/record/plan.ts'
+import type { SiteNames } from '../../spec/site-names.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
 import { resolveScriptPath } from '../files.decide.ts'
 import { readIfFile } from '../files.ts'

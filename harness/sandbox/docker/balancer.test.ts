@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { resolveSystem } from '../../drill/plan/system.ts'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
-import { DEFAULT_NAMES } from '../../verdict/record/plan.ts'
+import { DEFAULT_NAMES } from '../../spec/site-names.ts'
 import { buildBalancerConfig } from './balancer.ts'
 
 const STATED = { interval: 5000, fall: 4, rise: 1, 'close-connections': false, standbys: false }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_NAMES } from '../../verdict/record/plan.ts'
+import { DEFAULT_NAMES } from '../../spec/site-names.ts'
 import { layOutHosts } from './layout.ts'
 
 const ACME = {

@@ -1,7 +1,7 @@
 import { AWS_PORT, findS3Port, listS3Hosts } from '../../cluster/aws/aws.ts'
 import { FIRST_REGION, listRegionNodes, listRegions, type Region } from '../../cluster/regions.ts'
 import { listHostAliases } from '../../project/network.ts'
-import type { NetworkNames, SiteNames } from '../../verdict/record/plan.ts'
+import type { NetworkNames, SiteNames } from '../../spec/site-names.ts'
 import type { Link } from './links.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { OFFICIAL_SERVICE, type ServicePolicy } from '../../verdict/record/plan.ts'
+import { OFFICIAL_SERVICE, type ServicePolicy } from '../../spec/site-names.ts'
 import { StartLimit } from './service.ts'
 
 test.each<[string, Partial<ServicePolicy>, readonly (number | 'reset')[], readonly number[]]>([

@@ -1,5 +1,5 @@
 import type { Target } from '../../cluster/target.ts'
-import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../verdict/record/plan.ts'
+import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../spec/site-names.ts'
 import { buildPodSandbox } from './local/install-vault.ts'
 import { listPodImageNames } from './local/pod-images.ts'
 import { listPodNames, nameRelease } from './nodes.ts'

@@ -14,8 +14,9 @@ import { Operator } from '../../runbook/operator.ts'
 import { createContainerHost } from '../../runbook/procedure-host.ts'
 import { Terminal } from '../../runbook/terminal.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
+import { DEFAULT_NAMES } from '../../spec/site-names.ts'
 import { saveLog } from './allow-list.ts'
-import { type AnyPlan, DEFAULT_NAMES } from './plan.ts'
+import type { AnyPlan } from './plan.ts'
 import { findTokens } from './secrets.ts'
 
 const SANDBOX: Plan = {

@@ -12,7 +12,7 @@ import {
 import { type File, HOME } from '../../../lib/files.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
 import { formatNodeAddress } from '../../../project/network.ts'
-import type { SiteNames } from '../../../verdict/record/plan.ts'
+import type { SiteNames } from '../../../spec/site-names.ts'
 import type { Container } from '../../engine/containers.ts'
 import type { HostContext } from './context.ts'
 

@@ -16,7 +16,7 @@ import {
   type Response,
   Unsupported,
 } from '../../../cluster/stubs/stub.ts'
-import type { SiteNames } from '../../../verdict/record/plan.ts'
+import type { SiteNames } from '../../../spec/site-names.ts'
 import type { HostContext, HostStub } from './context.ts'
 
 /** Locks and parallelism change no result, because only one operator uses the state. */

@@ -1,7 +1,7 @@
 import { NotOnNode, type Place, Unsupported } from '../../../cluster/stubs/stub.ts'
 import { seconds } from '../../../lib/time.ts'
 import { NotYet, TimedOut, until } from '../../../lib/until.ts'
-import { OFFICIAL_SERVICE } from '../../../verdict/record/plan.ts'
+import { OFFICIAL_SERVICE } from '../../../spec/site-names.ts'
 import { type Container, ignore } from '../../engine/containers.ts'
 import { BALANCER_CONFIG, RELOAD_BALANCER } from '../balancer.ts'
 import { type ActiveState, type LogLine, Service, type UnitStatus } from '../service.ts'
