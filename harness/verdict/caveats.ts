@@ -1,7 +1,7 @@
 import { count } from '../lib/count.ts'
 import { type Explained, joinReason } from '../lib/sentence.ts'
 import { formatMs } from '../lib/time.ts'
-import { REPLACEMENT_REASONS, type Replacement } from './record/plan.ts'
+import { REPLACEMENT_REASONS, type Replacement } from '../spec/replacement.ts'
 import type { Substitution } from './record/record.ts'
 
 /**

@@ -19,8 +19,9 @@ import {
   TEMPLATE,
   UNREACHABLE,
 } from '../../project/user-config.ts'
+import type { Replacement } from '../../spec/replacement.ts'
 import { dedupeCaveats } from '../../verdict/caveats.ts'
-import type { Replacement, UserConfig } from '../../verdict/record/plan.ts'
+import type { UserConfig } from '../../verdict/record/plan.ts'
 import { compareVersions, products, type Release } from './products.ts'
 import { buildTransitSettings, type TransitSeal } from './transit.ts'
 

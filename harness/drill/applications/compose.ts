@@ -7,8 +7,8 @@ import parseDuration from 'parse-duration'
 import { z } from 'zod'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { type KeyPath, readText, readYamlFile } from '../../project/yaml-file.ts'
+import type { Replacement } from '../../spec/replacement.ts'
 import type { InCompose } from '../../verdict/record/applications.ts'
-import type { Replacement } from '../../verdict/record/plan.ts'
 import { CHECK_TIMEOUT_MS, getInheritedVariables } from './instance.ts'
 
 /** A service, with its variables interpolated. Paths are relative to the folder of its file. */

@@ -10,13 +10,13 @@ import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import type { Amounts } from '../../spec/amounts.ts'
 import type { Product } from '../../spec/product.ts'
+import type { Replacement } from '../../spec/replacement.ts'
 import type { SiteNames } from '../../spec/site-names.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import {
   type ClusterOptions,
   type HealthCheck,
   type NodeCount,
-  type Replacement,
   Seal,
   type UserConfig,
 } from '../../verdict/record/plan.ts'

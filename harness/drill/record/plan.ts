@@ -1,13 +1,8 @@
 import { z } from 'zod'
 import { list, Ms, Texts } from '../../lib/schemas.ts'
+import { Replacement } from '../../spec/replacement.ts'
 import { Application } from '../../verdict/record/applications.ts'
-import {
-  AnyPlan,
-  ClusterOptions,
-  Replacement,
-  RunbookPlan,
-  Site,
-} from '../../verdict/record/plan.ts'
+import { AnyPlan, ClusterOptions, RunbookPlan, Site } from '../../verdict/record/plan.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 
 const Rate = z.number().nonnegative()
