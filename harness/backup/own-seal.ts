@@ -6,7 +6,7 @@
 import type { StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import type { Project } from '../project/project.ts'
 import { findAutoUnseal, findSettings } from '../project/user-config.ts'
-import type { UserConfig } from '../verdict/record/plan.ts'
+import type { UserConfig } from '../spec/cluster-options.ts'
 import type { Baseline } from './record/expectations.ts'
 
 /** What is known about the seal of the user's servers. Each `source` completes "the seal of …". */

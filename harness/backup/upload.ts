@@ -10,7 +10,7 @@ import type { Secret } from '../lib/secret.ts'
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { findSettings, findSettingValue } from '../project/user-config.ts'
-import type { UserConfig } from '../verdict/record/plan.ts'
+import type { UserConfig } from '../spec/cluster-options.ts'
 
 /** The limits of the listener that receives a snapshot. */
 export type Limits = {

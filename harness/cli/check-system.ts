@@ -41,7 +41,7 @@ import {
   resolveRelease,
 } from '../sandbox/images/images.ts'
 import { resolveAmounts } from '../sandbox/synthetic/count.ts'
-import type { UserConfig } from '../verdict/record/plan.ts'
+import type { UserConfig } from '../spec/cluster-options.ts'
 import { print } from './print.ts'
 
 /**

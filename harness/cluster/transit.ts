@@ -1,7 +1,7 @@
 import type { File } from '../lib/files.ts'
 import { type Endpoint, HttpClient } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
-import type { ClusterOptions } from '../verdict/record/plan.ts'
+import type { ClusterOptions } from '../spec/cluster-options.ts'
 import type { AutoUnseal, KmsSeal } from './vault/adapt-config.ts'
 import { VaultApi } from './vault/api.ts'
 import { TRANSIT, type TransitSeal } from './vault/transit.ts'

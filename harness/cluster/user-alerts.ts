@@ -5,8 +5,8 @@ import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { convertYaml } from '../lib/yaml.ts'
+import type { UserAlerts } from '../spec/cluster-options.ts'
 import type { Replacement } from '../spec/replacement.ts'
-import type { UserAlerts } from '../verdict/record/plan.ts'
 
 /** Validates only the fields that the drill reads. Prometheus validates the rest. */
 const Rule = z.object({ alert: Scalar, record: Scalar, for: Scalar, expr: Scalar })

@@ -1,6 +1,6 @@
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { NodeCount } from '../spec/cluster-options.ts'
 import { DEFAULT_NAMES, type NetworkNames } from '../spec/site-names.ts'
-import type { NodeCount } from '../verdict/record/plan.ts'
 import type { ProjectFile } from './schema.ts'
 import { findSettings, listListeners, type Parent } from './user-config.ts'
 import type { YamlKeys } from './yaml-file.ts'

@@ -4,6 +4,7 @@ import { HOME } from '../lib/files.ts'
 import { HclError, readHcl } from '../lib/hcl.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { NodeCount } from '../spec/cluster-options.ts'
 import {
   DEFAULT_NAMES,
   OFFICIAL_SERVICE,
@@ -11,7 +12,6 @@ import {
   type SiteNames,
 } from '../spec/site-names.ts'
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
-import type { NodeCount } from '../verdict/record/plan.ts'
 import { listProjectApplications } from './applications.ts'
 import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'

@@ -3,6 +3,7 @@ import parseDuration from 'parse-duration'
 import { z } from 'zod'
 import { BANDWIDTH, parseBandwidth, parseBytes, SIZE } from '../lib/bytes.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
+import { DEFAULT_HEALTH_CHECK, NodeCount, Seal } from '../spec/cluster-options.ts'
 import { Product } from '../spec/product.ts'
 import {
   BACKUP_KEY,
@@ -12,7 +13,6 @@ import {
   OFFICIAL_SERVICE,
 } from '../spec/site-names.ts'
 import { CHANGE_RULE, Part } from '../verdict/record/changes.ts'
-import { DEFAULT_HEALTH_CHECK, NodeCount, Seal } from '../verdict/record/plan.ts'
 import { findEndpointProblem, findProjectLocationProblem } from './location.ts'
 
 /**

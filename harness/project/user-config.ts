@@ -1,7 +1,7 @@
 import { type ConfigSetting, HclError, readHcl, unquoteHcl } from '../lib/hcl.ts'
 import { hasCredential, isSecretName } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { ClusterOptions, UserConfig } from '../verdict/record/plan.ts'
+import type { ClusterOptions, UserConfig } from '../spec/cluster-options.ts'
 
 /** Parses and queries the user's server configuration. `adapt-config.ts` makes all changes. */
 

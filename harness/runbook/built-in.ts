@@ -11,9 +11,9 @@ import { loadOnUse } from '../lib/load-on-use.ts'
 import { readPackageVersion } from '../lib/package-version.ts'
 import { STATE } from '../lib/state-folder.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
+import { Seal } from '../spec/cluster-options.ts'
 import type { Product } from '../spec/product.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../spec/site-names.ts'
-import { Seal } from '../verdict/record/plan.ts'
 import { PROCEDURES } from './procedure-table.ts'
 
 const liquidjs = loadOnUse<typeof import('liquidjs')>('liquidjs')

@@ -4,9 +4,10 @@ import { shellQuote } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
+import type { Seal } from '../spec/cluster-options.ts'
 import type { Product } from '../spec/product.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../spec/site-names.ts'
-import type { Seal, UserProcedure } from '../verdict/record/plan.ts'
+import type { UserProcedure } from '../verdict/record/plan.ts'
 import { explainMissingBucket } from './backup-volume.ts'
 import {
   findBuiltInPath,

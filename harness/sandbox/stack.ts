@@ -2,7 +2,7 @@ import type Dockerode from 'dockerode'
 import { buildSiteEnvironment, Cluster, type ClusterData } from '../cluster/cluster.ts'
 import type { Release } from '../cluster/vault/products.ts'
 import { Secret } from '../lib/secret.ts'
-import type { ClusterOptions } from '../verdict/record/plan.ts'
+import type { ClusterOptions } from '../spec/cluster-options.ts'
 import {
   Container,
   type ContainerSpec,

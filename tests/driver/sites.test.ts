@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { PLATFORMS } from '../../harness/cluster/target.ts'
 import { collectProcedures } from '../../harness/drill/plan/procedures.ts'
 import { namePage, type RunbookSite, renderRunbook } from '../../harness/runbook/built-in.ts'
-import { Seal } from '../../harness/verdict/record/plan.ts'
+import { Seal } from '../../harness/spec/cluster-options.ts'
 import { ALL_CASES, ALL_SCENARIOS } from './all-cases.ts'
 
 /** The sandbox cannot inject their faults into Kubernetes. docs/guides/kubernetes.md says so. */

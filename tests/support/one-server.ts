@@ -10,8 +10,8 @@ import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { inspectOwnContainer, joinNetwork } from '../../harness/sandbox/engine/own-container.ts'
 import { buildRunLabels } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
+import { DEFAULT_KEY_SHARES } from '../../harness/spec/cluster-options.ts'
 import type { Product } from '../../harness/spec/product.ts'
-import { DEFAULT_KEY_SHARES } from '../../harness/verdict/record/plan.ts'
 
 type Options = {
   /** Vault unless given. */

@@ -3,8 +3,8 @@ import { readBash } from '../../harness/runbook/bash.ts'
 import { provideRunbook, renderRunbook } from '../../harness/runbook/built-in.ts'
 import { findProcedure } from '../../harness/runbook/find-procedure.ts'
 import { TARGETS } from '../../harness/sandbox/targets.ts'
+import { Seal } from '../../harness/spec/cluster-options.ts'
 import { DEFAULT_NAMES } from '../../harness/spec/site-names.ts'
-import { Seal } from '../../harness/verdict/record/plan.ts'
 
 const SINGLE = { ...DEFAULT_NAMES, hosts: ['kv'] }
 export const WITH_DATABASE = { ...DEFAULT_NAMES, database: true }

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fetchDirect } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import { BACKUP_KEY, type SiteNames } from '../../spec/site-names.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import type { ScriptRunner } from '../shell.ts'
 
 /**

@@ -19,9 +19,9 @@ import {
   TEMPLATE,
   UNREACHABLE,
 } from '../../project/user-config.ts'
+import type { UserConfig } from '../../spec/cluster-options.ts'
 import type { Replacement } from '../../spec/replacement.ts'
 import { dedupeCaveats } from '../../verdict/caveats.ts'
-import type { UserConfig } from '../../verdict/record/plan.ts'
 import { compareVersions, products, type Release } from './products.ts'
 import { buildTransitSettings, type TransitSeal } from './transit.ts'
 

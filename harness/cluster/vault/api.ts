@@ -5,7 +5,7 @@ import { findKnownErrors, markForeign } from '../../lib/foreign-text.ts'
 import type { HttpClient, HttpResponse } from '../../lib/http.ts'
 import { Secret } from '../../lib/secret.ts'
 import { NotYet } from '../../lib/until.ts'
-import { DEFAULT_KEY_SHARES, type Seal } from '../../verdict/record/plan.ts'
+import { DEFAULT_KEY_SHARES, type Seal } from '../../spec/cluster-options.ts'
 import { HEALTH, type Health } from './health.ts'
 import { createNodeVault, type RawRequest } from './node-vault.ts'
 

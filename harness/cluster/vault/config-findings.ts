@@ -6,7 +6,7 @@ import {
   findSettingValue,
   findStorageBlock,
 } from '../../project/user-config.ts'
-import type { UserConfig } from '../../verdict/record/plan.ts'
+import type { UserConfig } from '../../spec/cluster-options.ts'
 
 /** Extracts the seal, size, public address and KMS key, without validating them. */
 export function detectConfigSettings(config: UserConfig): readonly ImpliedSetting[] {

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import { chooseScheme, getNodeId, listHostAliases } from '../../project/network.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { SiteNames, SitePaths } from '../../spec/site-names.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import {
   adaptConfig,
   buildAuditBlocks,

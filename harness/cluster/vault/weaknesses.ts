@@ -18,7 +18,7 @@ import {
   parseJoinAddress,
   TEMPLATE,
 } from '../../project/user-config.ts'
-import type { ClusterOptions, UserConfig } from '../../verdict/record/plan.ts'
+import type { ClusterOptions, UserConfig } from '../../spec/cluster-options.ts'
 import { compareVersions, type Release } from './products.ts'
 
 /** Without a product or a version, the newest Vault is assumed. `values` are Helm values. */

@@ -1,9 +1,9 @@
 import { formatBandwidth } from '../../lib/bytes.ts'
 import { count } from '../../lib/count.ts'
 import { describeAmounts, formatAmounts } from '../../spec/amounts.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { findChecks, ofType } from '../../verdict/record/find-events.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import type { DrillRecord, Plan } from '../record/plan.ts'
 

@@ -1,6 +1,6 @@
 /** The caveats for the settings of docs/reference/differences.md that can change a result. */
 
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { System } from './system.ts'
 
 /** Lists how a scenario's sandbox is kinder than the defaults of its programs, or assumes them. */

@@ -1,4 +1,4 @@
-import type { Seal } from '../../verdict/record/plan.ts'
+import type { Seal } from '../../spec/cluster-options.ts'
 import type { PlannedFault } from '../faults/fault.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 

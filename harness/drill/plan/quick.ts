@@ -3,7 +3,7 @@
 import { scalar } from '../../cluster/vault/adapt-config.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { findStorageBlock } from '../../project/user-config.ts'
-import type { ClusterOptions, UserConfig } from '../../verdict/record/plan.ts'
+import type { ClusterOptions, UserConfig } from '../../spec/cluster-options.ts'
 import type { Incident } from '../scenario/steps.ts'
 
 /**

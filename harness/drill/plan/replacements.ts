@@ -6,8 +6,8 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { findSettings, type Listener, LOOPBACK, listListeners } from '../../project/user-config.ts'
 import { needsKmsPlugin } from '../../sandbox/images/programs.ts'
 import { getTarget } from '../../sandbox/targets.ts'
+import type { ClusterOptions, UserConfig } from '../../spec/cluster-options.ts'
 import type { Replacement } from '../../spec/replacement.ts'
-import type { ClusterOptions, UserConfig } from '../../verdict/record/plan.ts'
 import type { System } from './system.ts'
 
 /**

@@ -9,17 +9,17 @@ import { findAutoUnseal, readRaftMultiplier } from '../../project/user-config.ts
 import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
 import type { Amounts } from '../../spec/amounts.ts'
-import type { Product } from '../../spec/product.ts'
-import type { Replacement } from '../../spec/replacement.ts'
-import type { SiteNames } from '../../spec/site-names.ts'
-import type { Objective } from '../../verdict/record/objectives.ts'
 import {
   type ClusterOptions,
   type HealthCheck,
   type NodeCount,
   Seal,
   type UserConfig,
-} from '../../verdict/record/plan.ts'
+} from '../../spec/cluster-options.ts'
+import type { Product } from '../../spec/product.ts'
+import type { Replacement } from '../../spec/replacement.ts'
+import type { SiteNames } from '../../spec/site-names.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
 
 /** The system under test. Each command resolves it once, and plans all scenarios from it. */
 export type System = {

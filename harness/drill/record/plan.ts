@@ -1,8 +1,9 @@
 import { z } from 'zod'
 import { list, Ms, Texts } from '../../lib/schemas.ts'
+import { ClusterOptions } from '../../spec/cluster-options.ts'
 import { Replacement } from '../../spec/replacement.ts'
 import { Application } from '../../verdict/record/applications.ts'
-import { AnyPlan, ClusterOptions, RunbookPlan, Site } from '../../verdict/record/plan.ts'
+import { AnyPlan, RunbookPlan, Site } from '../../verdict/record/plan.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 
 const Rate = z.number().nonnegative()

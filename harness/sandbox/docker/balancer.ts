@@ -1,6 +1,6 @@
 import { CLASSIC_CURVES } from '../../lib/http.ts'
+import { DEFAULT_HEALTH_CHECK, type HealthCheck } from '../../spec/cluster-options.ts'
 import type { NetworkNames } from '../../spec/site-names.ts'
-import { DEFAULT_HEALTH_CHECK, type HealthCheck } from '../../verdict/record/plan.ts'
 import { getLinkIp } from './layout.ts'
 
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'

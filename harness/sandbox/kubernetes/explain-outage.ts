@@ -1,6 +1,6 @@
 import type { Health } from '../../cluster/vault/health.ts'
 import { quoteWeaknesses } from '../../cluster/vault/weaknesses.ts'
-import type { NodeCount } from '../../verdict/record/plan.ts'
+import type { NodeCount } from '../../spec/cluster-options.ts'
 
 type OutageObservation = {
   readonly healths: ReadonlyMap<string, Health | undefined>

@@ -1,6 +1,6 @@
 import { parse } from 'yaml'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { Product } from '../../spec/product.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
 
 const parsedValues = new Map<string, { nameOverride?: string; fullnameOverride?: string }>()
 

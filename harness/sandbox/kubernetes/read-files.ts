@@ -6,8 +6,8 @@ import { getErrorMessage } from '../../lib/error-message.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { Product } from '../../spec/product.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import {
   adaptValues,
   BUILT_IN_VALUES,

@@ -10,8 +10,8 @@ import { checkShape, Scalar } from '../../lib/check-shape.ts'
 import { ensureHostProgramSync } from '../../lib/packages/host-programs.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { convertYaml } from '../../lib/yaml.ts'
+import type { KubernetesOptions } from '../../spec/cluster-options.ts'
 import { Product } from '../../spec/product.ts'
-import type { KubernetesOptions } from '../../verdict/record/plan.ts'
 
 /** A release, as far as its file describes it. */
 export type HelmRelease = Pick<KubernetesOptions, 'release' | 'namespace' | 'chartVersion'> & {

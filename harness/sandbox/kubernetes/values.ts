@@ -14,8 +14,8 @@ import {
   readUserConfig,
   scanBackends,
 } from '../../project/user-config.ts'
+import { NodeCount, type UserConfig } from '../../spec/cluster-options.ts'
 import type { Replacement } from '../../spec/replacement.ts'
-import { NodeCount, type UserConfig } from '../../verdict/record/plan.ts'
 import {
   ALL_VALUES_HINT,
   type HelmRelease,

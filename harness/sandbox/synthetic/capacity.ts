@@ -9,7 +9,7 @@ import {
   describeAmounts,
   scaleAmounts,
 } from '../../spec/amounts.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import { type Engine, getAvailableMemory } from '../engine/engine.ts'
 
 /** Memory and disk space, in bytes. */

@@ -2,8 +2,8 @@ import { z } from 'zod'
 import { formatBytes } from '../../lib/bytes.ts'
 import { count } from '../../lib/count.ts'
 import { Amounts } from '../../spec/amounts.ts'
+import { type ClusterOptions, DEFAULT_KEY_SHARES } from '../../spec/cluster-options.ts'
 import { Product } from '../../spec/product.ts'
-import { type ClusterOptions, DEFAULT_KEY_SHARES } from './plan.ts'
 
 /** What a snapshot states about its cluster, or what a sandbox has. An unknown fact is unset. */
 export const ClusterFacts = z.strictObject({

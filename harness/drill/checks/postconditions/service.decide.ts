@@ -2,7 +2,7 @@ import { ignoreStatus } from '../../../cluster/vault/api.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
 import { explainNoJoin } from '../../../cluster/vault/weaknesses.ts'
 import { describeLastSeen, NotYet, WaitTimeoutError } from '../../../lib/until.ts'
-import type { ClusterOptions } from '../../../verdict/record/plan.ts'
+import type { ClusterOptions } from '../../../spec/cluster-options.ts'
 import { Unchecked } from '../check.ts'
 
 type Nodes = readonly string[]

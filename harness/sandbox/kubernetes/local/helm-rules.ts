@@ -1,5 +1,5 @@
 import { parse } from 'yaml'
-import type { KubernetesOptions } from '../../../verdict/record/plan.ts'
+import type { KubernetesOptions } from '../../../spec/cluster-options.ts'
 import { ALWAYS_REPLACED, CONFIG, hashConfig, TAG } from '../values.ts'
 
 /** The path of the rules file, on the control plane and on the operator's host. */
