@@ -39,7 +39,7 @@ async function examine(): Promise<void> {
   const { bavail, bsize } = statfsSync('.')
   reportFreeSpace('disk', bavail * bsize, DISK_GIB)
   let step = 'connect to the container engine'
-  const attempt: Attempt = async (title, action) => {
+  const attempt: TryStep = async (title, action) => {
     step = title
     signal.throwIfAborted()
     const result = await action()
@@ -61,13 +61,13 @@ async function examine(): Promise<void> {
 }
 
 /** Runs a step, and prints its title when it has succeeded. */
-type Attempt = <T>(title: string, action: () => Promise<T>) => Promise<T>
+type TryStep = <T>(title: string, action: () => Promise<T>) => Promise<T>
 
 /**
  * Runs the code of a snapshot test and of a drill, and measures nothing. Code that is only similar
  * can work on an engine on which a run fails.
  */
-async function rehearse(engine: Engine, attempt: Attempt, signal: AbortSignal): Promise<void> {
+async function rehearse(engine: Engine, attempt: TryStep, signal: AbortSignal): Promise<void> {
   const prepared = await attempt('pull or build the images', () =>
     prepareSandbox({ signal }, () => {}),
   )

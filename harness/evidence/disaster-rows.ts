@@ -25,11 +25,11 @@ import {
 } from './proofs.ts'
 import { qualify } from './qualifications.ts'
 import {
-  type Attempt,
   decideRow,
   findResult,
   listAttempts,
   type Row,
+  type RowAttempt,
   type Sample,
   type Tested,
 } from './row.ts'
@@ -115,7 +115,7 @@ function judgeRun(
 
 const RANKS = { 'not met': 0, 'not measured': 1, met: 2 }
 
-const pickWorst = (attempts: readonly Attempt[]): Attempt | undefined =>
+const pickWorst = (attempts: readonly RowAttempt[]): RowAttempt | undefined =>
   attempts.toSorted(
     (a, b) =>
       RANKS[a.status] - RANKS[b.status] ||
@@ -128,7 +128,7 @@ function judgeDisaster(
   sample: Sample,
   { key, limitMs }: GeneralLimit,
   inputs: Inputs,
-): Attempt {
+): RowAttempt {
   const { gap } = inputs
   const { scenario } = sample
   const { label } = GENERAL[key]
@@ -144,7 +144,7 @@ function judgeDisaster(
   } = measurement
   const time = value === undefined ? undefined : { label, ms: value, assumedMs, hasEnded, limitMs }
   const evidence = key === 'rpo' && gap.listing ? [sample, gap.listing] : [sample]
-  const build = (status: Attempt['status'], ...sentences: readonly string[]): Attempt => {
+  const build = (status: RowAttempt['status'], ...sentences: readonly string[]): RowAttempt => {
     return { status, sentences: sentences.map(toSentence), evidence, time }
   }
   const subject = { time, isAutomatic: key === 'failover', isRto: key === 'rto' }

@@ -36,13 +36,13 @@ export type Time = {
 }
 
 /** What one attempt has shown for a row. */
-export type Attempt = Pick<Row, 'sentences' | 'evidence' | 'time'> & {
+export type RowAttempt = Pick<Row, 'sentences' | 'evidence' | 'time'> & {
   readonly status: 'met' | 'not met' | 'not measured'
   /** Why the attempt cannot prove the row, even if it has met the limit. */
   readonly obstacle?: string | undefined
 }
 
-type Result = Pick<Attempt, 'status' | 'time'> & { readonly day: string }
+type Result = Pick<RowAttempt, 'status' | 'time'> & { readonly day: string }
 
 /** One scenario of a verified run. */
 export type Sample = { readonly drill: VerifiedRun; readonly scenario: ScenarioRun }
@@ -53,7 +53,7 @@ export type Tested = Sample & {
   readonly series: string
   /** How the system of the run differs from today's. */
   readonly changes: readonly string[]
-  readonly attempts: readonly Attempt[]
+  readonly attempts: readonly RowAttempt[]
 }
 
 /**

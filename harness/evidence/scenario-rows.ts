@@ -13,7 +13,7 @@ import type { Period } from './period.ts'
 import { type Demand, NO_PROOF, type Policy } from './policy.ts'
 import { findExcess, listChanges, matchProofs } from './proofs.ts'
 import { qualify } from './qualifications.ts'
-import { type Attempt, decideRow, listAttempts, type Row, type Sample } from './row.ts'
+import { decideRow, listAttempts, type Row, type RowAttempt, type Sample } from './row.ts'
 
 /** What all rows are judged from. `samples` are ordered from oldest to newest. */
 export type Inputs = {
@@ -52,7 +52,7 @@ function judgeAttempt(
   { objectives: today }: Proof,
   { shown, isRequirement }: Demand,
   gap: BackupGap,
-): Attempt {
+): RowAttempt {
   const { scenario } = sample
   const { result, reasons, objectives } = scenario.verdict
   const ids = shown.flatMap((id) => [id, ...InstanceName.options.map((each) => `${id}-${each}`)])
@@ -68,7 +68,7 @@ function judgeAttempt(
   const limitMs = wanted ? describeObjective(wanted).limit : timed?.limit
   const { label = '', value: ms, assumedMs = 0, hasEnded = true } = timed ?? {}
   const time = ms === undefined ? undefined : { label, ms, assumedMs, hasEnded, limitMs }
-  const build = (status: Attempt['status'], ...sentences: readonly string[]): Attempt => {
+  const build = (status: RowAttempt['status'], ...sentences: readonly string[]): RowAttempt => {
     return { status, sentences, evidence: [sample], time }
   }
   const describeMiss = ({ label, measured, target }: ObjectiveResult, run: string) =>

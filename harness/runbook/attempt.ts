@@ -21,7 +21,7 @@ type Watcher = { readonly stream: NodeJS.WritableStream; readonly ended: Promise
  * and the next attempt moves its files aside. `bin/attempt` does that on each host, so that it also
  * happens when this process is killed.
  */
-export class Attempt {
+export class ProcedureAttempt {
   readonly #procedure: string
   readonly #events: Pick<EventLog, 'add'>
   readonly #watchers: Watcher[] = []

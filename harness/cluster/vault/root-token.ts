@@ -1,7 +1,11 @@
 import { Secret } from '../../lib/secret.ts'
 import { type VaultApi, VaultError } from './api.ts'
 
-type Attempt = { readonly nonce: string; readonly otp: string; readonly encoded_token: string }
+type RootGeneration = {
+  readonly nonce: string
+  readonly otp: string
+  readonly encoded_token: string
+}
 
 /**
  * Generates a root token from key shares, cancelling any attempt in progress.
@@ -21,9 +25,13 @@ export async function generateRootToken(
     return cancel('sys/generate-root-token')
   })
   const put = async (step: string, body: object) => {
-    const response = await api.call<Attempt & { data?: Attempt }>('PUT', `${path}/${step}`, {
-      body,
-    })
+    const response = await api.call<RootGeneration & { data?: RootGeneration }>(
+      'PUT',
+      `${path}/${step}`,
+      {
+        body,
+      },
+    )
     return response.data ?? response
   }
   const { nonce, otp } = await put('attempt', {})

@@ -6,7 +6,7 @@ import type { PreparedCheck, ProcedureRun } from './postconditions/condition.ts'
 import { READABLE_WITHIN_MS, type SideEffects } from './side-effects/side-effects.decide.ts'
 
 /** One run of a procedure. `isPartial` means that it was asked to stop before its last step. */
-type Attempt = Pick<ProcedureRun, 'procedure' | 'values' | 'isRepair'> & {
+type CheckedRun = Pick<ProcedureRun, 'procedure' | 'values' | 'isRepair'> & {
   readonly isPartial: boolean
 }
 
@@ -40,7 +40,7 @@ export class ProcedureChecks {
    * @throws {PostconditionMissed}, and what `run` throws
    */
   async around(
-    { procedure, values, isRepair, isPartial }: Attempt,
+    { procedure, values, isRepair, isPartial }: CheckedRun,
     run: () => Promise<void>,
     prepare?: () => Promise<readonly PreparedCheck[]>,
   ): Promise<void> {

@@ -21,7 +21,7 @@ import { findDeclaredProcedure } from './session.decide.ts'
 import { toRunbookCommand } from './stopped-procedure.ts'
 
 /** One run of a procedure. */
-type Attempt = ProcedureRun & {
+type StartedRun = ProcedureRun & {
   /** The procedure was asked to stop before its last step. */
   readonly isPartial: boolean
   /** The faults that were active when the procedure began. */
@@ -65,7 +65,7 @@ export class Procedures {
     const incident = this.#faults.describeForOperator(values)
     const setup = { runbook, site: plan.site, incident }
     const ending = new AbortController()
-    const attempt: Attempt = {
+    const attempt: StartedRun = {
       procedure,
       values,
       faults,
@@ -111,7 +111,7 @@ export class Procedures {
   }
 
   /** Runs the steps of a procedure, and records the backups that the procedure has taken. */
-  async #performAndRecord(attempt: Attempt, perform: () => Promise<void>): Promise<void> {
+  async #performAndRecord(attempt: StartedRun, perform: () => Promise<void>): Promise<void> {
     const { cluster, events, deletions, signal } = this.#context
     const { procedure, isRepair, isPartial } = attempt
     const isBackup = hasRole(procedure, 'backup')

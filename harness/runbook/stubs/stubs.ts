@@ -12,7 +12,7 @@ import {
 import { getErrorMessage, isBug } from '../../lib/error-message.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
-import { Attempt } from '../attempt.ts'
+import { ProcedureAttempt } from '../attempt.ts'
 import { hasRejectedCa, listUnknownLogins, type Observed, UNKNOWN_LOGINS } from '../hints.ts'
 import { openProcess, Terminal } from '../terminal.ts'
 import { createDeploymentState, type Deployments } from './applications.ts'
@@ -49,7 +49,7 @@ export class Stubs {
   #getActiveTerminal: () => Terminal | undefined = () => undefined
   /** The name of each host that has the stubs, by its shell. */
   readonly #hosts = new Map<Shell, string>()
-  #attempt: Attempt | undefined
+  #attempt: ProcedureAttempt | undefined
   readonly #listeners = new Set<Listener>()
   readonly #states = new Map<unknown, unknown>()
 
@@ -97,8 +97,8 @@ export class Stubs {
   }
 
   /** Begins an attempt of a procedure, which includes each host that the procedure reaches. */
-  async beginAttempt(procedure: string): Promise<Attempt> {
-    const attempt = new Attempt(procedure, this.#events)
+  async beginAttempt(procedure: string): Promise<ProcedureAttempt> {
+    const attempt = new ProcedureAttempt(procedure, this.#events)
     this.#attempt = attempt
     await Promise.all([...this.#hosts].map(([shell, host]) => attempt.include(shell, host)))
     return attempt
