@@ -132,7 +132,7 @@ type Context = SnapshotTest &
     readonly connection: Engine | Error | undefined
     /** Keys and tokens, none of which may appear in the record. */
     readonly secrets: Secret[]
-    step: Step
+    step: StepRecorder
     file: NonNullable<Backup['file']>
     seal: StoredSeal
     /** Unset for a Shamir seal. */
@@ -244,10 +244,14 @@ async function checkData(context: Context): Promise<void> {
 }
 
 /** Runs one step. `from` is its start on the run's clock, if the step began earlier. */
-type Step = <T>(title: string, act: (progress: Progress) => Promise<T>, from?: number) => Promise<T>
+type StepRecorder = <T>(
+  title: string,
+  act: (progress: Progress) => Promise<T>,
+  from?: number,
+) => Promise<T>
 
 /** Returns a function that records how long each step takes, and shows the progress of long ones. */
-function createStepRecorder(events: EventLog): Step {
+function createStepRecorder(events: EventLog): StepRecorder {
   const about = { type: 'step', procedure: NAME, origin: 'built-in' } as const
   let number = 0
   return async (title, act, from = events.clock.now()) => {

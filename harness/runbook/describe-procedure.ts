@@ -2,10 +2,10 @@ import chalk from 'chalk'
 import { maskSecrets } from '../lib/secret.ts'
 import { formatStepTitle } from '../lib/step-title.ts'
 import { formatMs, minutes } from '../lib/time.ts'
-import type { Procedure, Step } from './procedure.ts'
+import type { Procedure, ProcedureStep } from './procedure.ts'
 
 /** Formats a step for the terminal: its number, title, hosts and the commands that will run. */
-export function describeStep(step: Step, { secrets }: Procedure): readonly string[] {
+export function describeStep(step: ProcedureStep, { secrets }: Procedure): readonly string[] {
   const { line, text, blocks, expected } = step
   const body = blocks.length > 0 ? blocks.join('\n') : text
   const lines = [
@@ -25,7 +25,7 @@ export function formatStepNote({
   user,
   minutes: count,
   isAfterRecovery,
-}: Step): string {
+}: ProcedureStep): string {
   const duration = count === undefined ? 'no duration' : formatMs(minutes(count))
   if (blocks.length === 0)
     return ` (manual step, ${duration}${isAfterRecovery ? ', after the recovery' : ''})`

@@ -31,9 +31,9 @@ import { lintProcedure } from './lint.ts'
 import {
   isBuiltInFormat,
   type Procedure,
+  type ProcedureStep,
   readMarkdown,
   readProcedure,
-  type Step,
   shortenPath,
 } from './procedure.ts'
 import { DEFAULT_HOST } from './programs.ts'
@@ -178,7 +178,7 @@ function substituteProcedure(procedure: Procedure, runbook: UserRunbook): Proced
     })
     return { executed: exposeNamedValues(executed), applied: [...applied, ...programs] }
   }
-  const substitute = (step: Step): Step => {
+  const substitute = (step: ProcedureStep): ProcedureStep => {
     if (step.blocks.length === 0) return step
     const written = step.blocks.join('\n')
     const { executed, applied } = substituteBlock(written)

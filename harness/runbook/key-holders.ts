@@ -1,7 +1,7 @@
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../verdict/record/plan.ts'
-import { type Procedure, type Step, shortenPath } from './procedure.ts'
+import { type Procedure, type ProcedureStep, shortenPath } from './procedure.ts'
 
 /** The title of the manual step that {@link ensureKeyHolderStep} adds to a free-form procedure. */
 export const KEY_HOLDERS = 'Assemble the key holders'
@@ -23,7 +23,7 @@ export function ensureKeyHolderStep(
   const { steps, path, isFreeForm } = procedure
   const use = findFirstUse(procedure)
   const timed = steps.slice(0, use && steps.indexOf(use)).filter((step) => step.minutes)
-  const assembles = ({ title, text }: Step) =>
+  const assembles = ({ title, text }: ProcedureStep) =>
     isFreeForm
       ? /holder|custodian/i.test(title + text) || source?.steps?.[title]?.takesMs
       : /key holders/i.test(title)
@@ -48,7 +48,7 @@ export function ensureKeyHolderStep(
 }
 
 /** Finds the first step that gets key shares from `drill-value` or a variable. */
-function findFirstUse(procedure: Procedure): Step | undefined {
+function findFirstUse(procedure: Procedure): ProcedureStep | undefined {
   const steps = procedure.steps.filter(({ blocks }) => blocks.length > 0)
   if (procedure.before.some((block) => FROM_SAFE.test(block))) return steps[0]
   const variables = Object.entries(procedure.shell?.environment ?? {})

@@ -2,7 +2,7 @@ import { basename } from 'node:path'
 import { readBash, type ShellCommand } from './bash.ts'
 import type { RunbookSite } from './built-in.ts'
 import { isCheckable } from './expected.ts'
-import type { Jump, Procedure, Step } from './procedure.ts'
+import type { Jump, Procedure, ProcedureStep } from './procedure.ts'
 import { DEFAULT_HOST, findOtherPlatform } from './programs.ts'
 import { readOpeningScripts } from './settings.ts'
 
@@ -48,7 +48,7 @@ function lintBlock(block: string): readonly string[] {
   return [`Bash syntax error: line ${problem.line}: ${problem.why}`, ...waiting]
 }
 
-function lintStep({ blocks, expected, minutes }: Step): readonly string[] {
+function lintStep({ blocks, expected, minutes }: ProcedureStep): readonly string[] {
   const problems: string[] = []
   if (blocks.length > 1)
     problems.push(`the step has ${blocks.length} blocks; put each block in its own step`)

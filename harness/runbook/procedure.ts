@@ -34,8 +34,8 @@ export type Procedure = {
    * The manual step that the first use of a key share adds, unless the procedure has passed its own
    * step for the key holders, which has the number `after`.
    */
-  readonly keyHolders?: { readonly step: Step; readonly after: number | undefined }
-  readonly steps: readonly Step[]
+  readonly keyHolders?: { readonly step: ProcedureStep; readonly after: number | undefined }
+  readonly steps: readonly ProcedureStep[]
   /** The project's shell settings. Unset for a built-in procedure. */
   readonly shell?: ShellSettings
   /** Secret values from the project file. Mask them wherever a command or its output is shown. */
@@ -49,7 +49,7 @@ export type ShellSettings = {
   readonly mayFail: MayFail
 }
 
-export type Step = {
+export type ProcedureStep = {
   readonly number: number
   readonly title: string
   /** The step's first line in the file. */
@@ -95,7 +95,7 @@ export type Jump = { readonly step: number; readonly printed: string }
  * A manual step in "Before you start", with the number 0: "Assemble the key holders. Manual step,
  * about 20 min." After "With a Shamir seal:", it applies only to that seal.
  */
-type Preparation = { readonly step: Step; readonly isOnlyForShamir: boolean }
+type Preparation = { readonly step: ProcedureStep; readonly isOnlyForShamir: boolean }
 
 /** @throws {WrongInput} when the file cannot be read. */
 export function readMarkdown(path: string): string {
@@ -125,7 +125,7 @@ export function readProcedure(path: string, markdown = readMarkdown(path)): Proc
   const title = page.find(isPageHeading)?.lines.join(' ') ?? ''
   const before = findSectionBlocks(page, 'Before you start')
   const items = Map.groupBy(findSectionBlocks(page, 'Procedure'), ({ containers }) => containers[0])
-  const steps: Step[] = []
+  const steps: ProcedureStep[] = []
   for (const [item, content] of items) {
     if (item?.type !== 'numbered') continue
     // A second list may begin at 1 again. A step with a lower number would count as skipped.
@@ -145,7 +145,7 @@ export function readProcedure(path: string, markdown = readMarkdown(path)): Proc
   }
 }
 
-function readStep({ number = 1, line }: Container, content: readonly PageBlock[]): Step {
+function readStep({ number = 1, line }: Container, content: readonly PageBlock[]): ProcedureStep {
   const title = content[0] ? joinLines(content[0]) : ''
   const text = extractProse(content, 1)
   const shellBlocks = content.filter(isShellBlock)

@@ -1,5 +1,5 @@
 import { readBash } from './bash.ts'
-import type { Procedure, Step } from './procedure.ts'
+import type { Procedure, ProcedureStep } from './procedure.ts'
 import { applySubstitutions } from './substitutions.ts'
 
 /** Commands that ask a person for a secret, with the named value that this person types. */
@@ -17,7 +17,7 @@ const PROMPTS: readonly (readonly [command: RegExp, value: string])[] = [
  */
 export const answerPrompts = (procedure: Procedure): Procedure => ({
   ...procedure,
-  steps: procedure.steps.map((step): Step => {
+  steps: procedure.steps.map((step): ProcedureStep => {
     const block = step.blocks.join('\n')
     const answers = readBash(block).commands.flatMap(({ name, words, text, input }) => {
       const command = [name, ...words].join(' ')

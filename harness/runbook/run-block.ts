@@ -3,7 +3,7 @@ import { maskSecrets } from '../lib/secret.ts'
 import type { Span } from '../verdict/record/record.ts'
 import { type BlockOutput, findDifference } from './expected.ts'
 import { type Failure, findDeclared, formatMayFailEntry, RETRY_ADVICE } from './failures.ts'
-import { type Procedure, readMarkdown, type Step, shortenPath } from './procedure.ts'
+import { type Procedure, type ProcedureStep, readMarkdown, shortenPath } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
 import { type LocatedFailure, ShellClosed, type Terminal } from './terminal.ts'
 
@@ -30,7 +30,7 @@ export type BlockResult = {
 export async function runBlock(
   terminal: Terminal,
   procedure: Procedure,
-  step: Step,
+  step: ProcedureStep,
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
@@ -96,7 +96,10 @@ export function adviseMayFail(failure: Failure): string {
 }
 
 /** Whether the project or a step so far has given the operator a token. */
-function mayHaveToken({ shell, steps, before, isFreeForm }: Procedure, { number }: Step): boolean {
+function mayHaveToken(
+  { shell, steps, before, isFreeForm }: Procedure,
+  { number }: ProcedureStep,
+): boolean {
   const blocks = steps.flatMap((step) => (step.number <= number ? step.blocks : []))
   const logsIn = /export (VAULT|BAO)_TOKEN|\b(vault|bao) login\b/.test(
     [...before, ...blocks].join(),
@@ -176,7 +179,7 @@ export const ADVICE: readonly {
 /** Finds the failed line of the block in the Markdown file. */
 export function findLineInFile(
   path: string,
-  step: Pick<Step, 'line' | 'blockLine' | 'blocks' | 'written'>,
+  step: Pick<ProcedureStep, 'line' | 'blockLine' | 'blocks' | 'written'>,
   line?: number,
 ): number | undefined {
   const written = (step.written ?? step.blocks.join('\n')).split('\n')

@@ -3,7 +3,7 @@ import type { Shell } from '../cluster/shell.ts'
 import { HOME } from '../lib/files.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { readProcedureTexts } from './files.ts'
-import type { Procedure, Step } from './procedure.ts'
+import type { Procedure, ProcedureStep } from './procedure.ts'
 import { maskSubstitution, type Substitution } from './substitutions.ts'
 
 /** Sets up the shell of a user's procedure. Tokens are not refreshed after `init` or a restore. */
@@ -26,7 +26,7 @@ type ShellPlace = {
 export function beginUserShell(
   procedure: Procedure,
   { isOperator, hasSafe, isAfterSudo }: ShellPlace,
-): Pick<Step, 'blocks' | 'substitutions'> | undefined {
+): Pick<ProcedureStep, 'blocks' | 'substitutions'> | undefined {
   const { shell, folders, steps, isFreeForm, secrets = [] } = procedure
   if (shell === undefined) return undefined
   const logsIn = isFreeForm && shell.isLoggedIn && isOperator && hasSafe && !isAfterSudo

@@ -4,7 +4,7 @@ import { pause } from '../../lib/until.ts'
 import { findProcedure, getProcedureOrigin } from '../../runbook/find-procedure.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
 import { describeSite } from '../../runbook/prepare-host.ts'
-import type { Procedure, Step } from '../../runbook/procedure.ts'
+import type { Procedure, ProcedureStep } from '../../runbook/procedure.ts'
 import { hasRole } from '../../runbook/procedure-table.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
@@ -141,7 +141,7 @@ export class Procedures {
   #waitAtManualSteps(onStep: ProcedureOptions['onStep']) {
     const { applications, clients, askWho, signal } = this.#context
     let hasWaited = false
-    return async (step: Step, procedure: Procedure) => {
+    return async (step: ProcedureStep, procedure: Procedure) => {
       await onStep?.(step, procedure)
       if (step.blocks.length > 0) hasWaited = false
       if (!isBetweenCommands(step, procedure)) return
@@ -176,6 +176,6 @@ const allowsOutage = (objective: Objective): boolean =>
   objective.kind === 'no-outage' && objective.ignoreBelowMs > 0
 
 /** Whether a step is manual, and a later step has commands. */
-const isBetweenCommands = (step: Step, { steps }: Procedure): boolean =>
+const isBetweenCommands = (step: ProcedureStep, { steps }: Procedure): boolean =>
   step.blocks.length === 0 &&
   steps.some(({ number, blocks }) => number > step.number && blocks.length > 0)

@@ -7,7 +7,7 @@ import { formatStepNote } from '../describe-procedure.ts'
 import { readDuration } from '../durations.ts'
 import { chooseFolders } from '../files.ts'
 import { KEY_HOLDERS } from '../key-holders.ts'
-import { type Procedure, readMarkdown, type Step, shortenPath } from '../procedure.ts'
+import { type Procedure, type ProcedureStep, readMarkdown, shortenPath } from '../procedure.ts'
 import { guessReplacedProcedure, hasRole } from '../procedure-table.ts'
 import { hasLogins } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
@@ -248,7 +248,10 @@ export function requireSection({ source, name }: ImportContext): void {
  * is exempt. Returns the steps, with the times that are excluded.
  * @throws {WrongInput} for such a time, or such a command in "Before you start" or "Procedure"
  */
-export function checkBuiltInFormat(procedure: Procedure, context: ImportContext): readonly Step[] {
+export function checkBuiltInFormat(
+  procedure: Procedure,
+  context: ImportContext,
+): readonly ProcedureStep[] {
   const { path, before, steps } = procedure
   const isOurs = ({ part, line }: Piece) => ours.includes(`${part.lines[line - part.line]}\n`)
   const name = basename(path, '.md')
@@ -307,7 +310,10 @@ export function listTimesOutsideSteps(
 const isCounted = ({ kind, rule }: Piece): boolean => kind === 'manual' && rule !== 'project'
 
 /** Attaches the times that do not count to the first commands, so that the verdict lists them. */
-function noteExcludedTimes(steps: readonly Step[], pieces: readonly Piece[]): readonly Step[] {
+function noteExcludedTimes(
+  steps: readonly ProcedureStep[],
+  pieces: readonly Piece[],
+): readonly ProcedureStep[] {
   const excluded = [
     ...pieces.filter((piece) => piece.hasTime && !isCounted(piece)).map(({ key }) => key),
     ...steps
@@ -361,7 +367,7 @@ function findUnused(
 function applyStepEntries(
   draft: Draft,
   { source, operator, runbook }: ImportContext,
-): readonly Omit<Step, 'number'>[] {
+): readonly Omit<ProcedureStep, 'number'>[] {
   const { pieces, host, ...step } = draft
   const named = host && applySubstitutions(host, runbook.substitutions).executed
   const usual = named === 'unclear' ? (source.hosts ?? named) : (named ?? source.hosts)
@@ -431,7 +437,10 @@ function checkEntry(draft: Draft, context: ImportContext): readonly ImportFindin
 }
 
 /** Reports a step whose hosts are unclear. */
-function checkStep({ title, line, host }: Step, context: ImportContext): readonly ImportFinding[] {
+function checkStep(
+  { title, line, host }: ProcedureStep,
+  context: ImportContext,
+): readonly ImportFinding[] {
   if (host !== 'unclear') return []
   const says = `it is unclear on which nodes "${title}" runs; name them, or "down", "leader", "survivor" or "operator"`
   return requireEntry(line, says, buildProcedureKeys(context, 'steps', title, 'hosts'), 'NODES')

@@ -3,14 +3,14 @@ import { count } from '../../lib/count.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { listProcedureNames } from '../built-in.ts'
-import type { Step } from '../procedure.ts'
+import type { ProcedureStep } from '../procedure.ts'
 import { findNameOfPage, SNAPSHOT_CHECKS, splitHeading, type UserRunbook } from '../user-runbook.ts'
 import { buildProcedureKeys, type ImportContext, type ImportFinding } from './findings.ts'
 import { proposeCommand } from './program.ts'
 
 /** Asks for `manual-time` if a step has no duration, and refuses a total below the stated times. */
 export function checkManualTime(
-  steps: readonly Step[],
+  steps: readonly ProcedureStep[],
   context: ImportContext,
 ): readonly ImportFinding[] {
   const { manualMs = Number.POSITIVE_INFINITY } = context.source
@@ -29,7 +29,7 @@ export function checkManualTime(
 }
 
 /** Lists the manual steps that precede the recovery, and that have no clear duration. */
-export const listUntimedSteps = (steps: readonly Step[]): readonly Step[] =>
+export const listUntimedSteps = (steps: readonly ProcedureStep[]): readonly ProcedureStep[] =>
   listCounted(steps).filter((step) => step.minutes === undefined)
 
 /**
@@ -73,9 +73,9 @@ function proposeEntry(reference: string, runbook: UserRunbook): [name: string, s
  * it also counts for an outage that the procedure itself begins.
  */
 export function addOtherManualWork(
-  steps: readonly Step[],
+  steps: readonly ProcedureStep[],
   { manualMs = 0 }: UserProcedure,
-): readonly Step[] {
+): readonly ProcedureStep[] {
   const restMs = manualMs - sumMs(steps)
   if (restMs <= 0) return steps
   const step = {
@@ -86,8 +86,8 @@ export function addOtherManualWork(
   return [...steps, { ...step, text: '', blocks: [], minutes: restMs / minutes(1) }]
 }
 
-const listCounted = (steps: readonly Step[]): readonly Step[] =>
+const listCounted = (steps: readonly ProcedureStep[]): readonly ProcedureStep[] =>
   steps.filter(({ blocks, isAfterRecovery }) => blocks.length === 0 && !isAfterRecovery)
 
-const sumMs = (steps: readonly Step[]): number =>
+const sumMs = (steps: readonly ProcedureStep[]): number =>
   Math.round(listCounted(steps).reduce((sum, step) => sum + minutes(step.minutes ?? 0), 0))

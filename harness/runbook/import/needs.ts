@@ -7,7 +7,7 @@ import { resolveScriptPath } from '../files.decide.ts'
 import { readProcedureTexts } from '../files.ts'
 import { adviseProgram } from '../hints.ts'
 import { ENVIRONMENT } from '../lint.ts'
-import type { Procedure, Step } from '../procedure.ts'
+import type { Procedure, ProcedureStep } from '../procedure.ts'
 import { hasNeed, hasRole } from '../procedure-table.ts'
 import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
@@ -22,10 +22,10 @@ import { replacePlaceholders } from './read-lines.ts'
 import { PLACEHOLDER } from './rules.ts'
 
 /** A command after substitution. `all` is its command line, with known variables expanded. */
-export type ExpandedCommand = ShellCommand & { readonly step: Step; readonly all: string }
+export type ExpandedCommand = ShellCommand & { readonly step: ProcedureStep; readonly all: string }
 
 /** Parses the steps after substitution. Each is padded so that line numbers match the file. */
-export function readCalls(steps: readonly Step[], { runbook }: ImportContext) {
+export function readCalls(steps: readonly ProcedureStep[], { runbook }: ImportContext) {
   const scripts = steps.map((step) => {
     const { executed } = applySubstitutions(step.blocks.join('\n'), runbook.substitutions)
     const text = '\n'.repeat(step.line - 1) + executed
@@ -63,7 +63,7 @@ function expand(
  * @param folder the folder in which the commands begin
  */
 export function findNeeds(
-  steps: readonly Step[],
+  steps: readonly ProcedureStep[],
   folder: string,
   context: ImportContext,
 ): readonly ImportFinding[] {

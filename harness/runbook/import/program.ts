@@ -3,14 +3,17 @@ import { basename } from 'node:path'
 import { shellQuote } from '../../lib/quoted.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand, unwrapCommand } from '../bash.ts'
-import { readMarkdown, type Step } from '../procedure.ts'
+import { type ProcedureStep, readMarkdown } from '../procedure.ts'
 import { PROGRAMS } from '../programs.ts'
 
 const YAML = /\.ya?ml$/
 const JOB = /^kind: *["']?(Cron)?Job\b/m
 
 /** Returns the only step of a `run` command or of a manifest, or `undefined` for Markdown. */
-export function readProgram({ path, run }: UserProcedure): Omit<Step, 'number'> | undefined {
+export function readProgram({
+  path,
+  run,
+}: UserProcedure): Omit<ProcedureStep, 'number'> | undefined {
   if (run !== undefined) {
     // The title omits the arguments, which may be secrets.
     const { commands } = readBash(run.command)

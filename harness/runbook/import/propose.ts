@@ -1,5 +1,5 @@
 import type { Project } from '../../project/project.ts'
-import type { Step } from '../procedure.ts'
+import type { ProcedureStep } from '../procedure.ts'
 import { hasRole } from '../procedure-table.ts'
 import { buildProcedureKeys, type ImportContext, type ImportFinding } from './findings.ts'
 import { type ExpandedCommand, readCalls } from './needs.ts'
@@ -86,7 +86,7 @@ const REPAIRS = /\b(start|restart|up|unseal|init|join|restore|apply)\b/
 
 /** Proposes optional entries that a run probably needs and the project does not have yet. */
 export function propose(
-  steps: readonly Step[],
+  steps: readonly ProcedureStep[],
   context: ImportContext,
   project: Project,
 ): readonly ImportFinding[] {

@@ -1,5 +1,5 @@
 import { findOpenedShell, readBash, unwrapCommand } from '../bash.ts'
-import type { Step } from '../procedure.ts'
+import type { ProcedureStep } from '../procedure.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 import { toPlainText } from './markdown.ts'
@@ -7,9 +7,9 @@ import { isCommand, type Piece, replacePlaceholders } from './read-lines.ts'
 import { findNamedHosts, matchesHostName } from './rules.ts'
 
 /** A step before the project's entries apply. Its `host` may be `unclear`: see `findNamedHosts`. */
-export type Draft = Omit<Step, 'number'> & { readonly pieces: readonly Piece[] }
+export type Draft = Omit<ProcedureStep, 'number'> & { readonly pieces: readonly Piece[] }
 
-type Shell = Pick<Step, 'host' | 'user' | 'accountShell' | 'login'> & {
+type Shell = Pick<ProcedureStep, 'host' | 'user' | 'accountShell' | 'login'> & {
   readonly from?: string | undefined
 }
 

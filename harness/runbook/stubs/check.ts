@@ -15,7 +15,7 @@ import { readBash, type ShellCommand } from '../bash.ts'
 import { resolveScriptPath } from '../files.decide.ts'
 import { readIfFile } from '../files.ts'
 import { listPrograms } from '../import/program.ts'
-import { type Procedure, type Step, shortenPath } from '../procedure.ts'
+import { type Procedure, type ProcedureStep, shortenPath } from '../procedure.ts'
 import { findStub } from './table.ts'
 
 /** A call that its stub does not support, in a procedure or in a file that it sources. */
@@ -86,7 +86,7 @@ export function describeUnsupported(
 /** Reports a step that runs after `su - NAME` on a host without that user. */
 function findUnknownUser(
   path: string,
-  { user, host, line }: Step,
+  { user, host, line }: ProcedureStep,
   site: SiteNames,
 ): UnsupportedCall | undefined {
   const users = host ? ['root', site.login, site.user] : ['root']
@@ -102,7 +102,7 @@ function findUnknownUser(
 /** Reports `su - vault`, which exits at once: the service user's shell is `/bin/false`. */
 function findMissingShell(
   path: string,
-  { user, host, accountShell }: Step,
+  { user, host, accountShell }: ProcedureStep,
   site: SiteNames,
 ): readonly UnsupportedCall[] {
   const hasShell = user !== site.user || user === site.login || user === 'root'
@@ -122,7 +122,7 @@ function findMissingShell(
  */
 export function locateStubCall(
   path: string,
-  step: Step | undefined,
+  step: ProcedureStep | undefined,
   words: readonly string[],
 ): Source {
   const program = new RegExp(`\\b${RegExp.escape(words[0] ?? '')}\\b`)
