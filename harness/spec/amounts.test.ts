@@ -1,11 +1,6 @@
 import { expect, test } from 'vitest'
-import { parseBandwidth, parseBytes } from '../../lib/bytes.ts'
-import {
-  computeValueBytes,
-  describeAmounts,
-  scaleAmounts,
-  syntheticData,
-} from '../../spec/amounts.ts'
+import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
+import { computeValueBytes, describeAmounts, scaleAmounts, syntheticData } from './amounts.ts'
 
 test.each([
   ['only bytes are secrets of 4 kB', { bytes: 500e6 }, 4096],
