@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
 import { KMS_PLUGIN } from '../cluster/vault/config.ts'
-import { compareVersions, products } from '../cluster/vault/products.ts'
+import { hasFeature, products } from '../cluster/vault/products.ts'
 import { runProgram } from '../lib/command.ts'
 import type { File } from '../lib/files.ts'
 import type { Image } from '../sandbox/images/images.ts'
@@ -35,7 +35,7 @@ export async function readHostPlugin({
   version,
   reference,
 }: Image): Promise<File | undefined> {
-  if (name !== 'openbao' || compareVersions(version, '2.7') < 0) return undefined
+  if (!hasFeature({ product: name as Product, version }, 'kmsOnlyAsPlugin')) return undefined
   const found = findInPath(basename(KMS_PLUGIN), dirname(reference))
   if (found) return { path: KMS_PLUGIN, content: readFileSync(found), mode: 0o755 }
   throw new Error(

@@ -7,6 +7,7 @@ import { inspectOwnContainer, joinNetwork } from '../../sandbox/engine/own-conta
 import { buildRunLabels } from '../../sandbox/engine/sweep.ts'
 import { type Image, restrictPrivileges } from '../../sandbox/images/images.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram } from '../../sandbox/images/programs.ts'
+import type { Product } from '../../spec/product.ts'
 import { keepLog } from '../server-log.ts'
 import { type Isolation, PORTS } from './isolation.ts'
 import { NOBODY, startRelay } from './relay.ts'
@@ -39,7 +40,7 @@ export async function isolateInContainers(
     discard: async (addresses) => void (await netns.script(buildAuditRedirects(addresses))),
     write: (file) => writeToTmpfs(netns, file),
     findLeak: () => callOutside(netns),
-    loadKmsPlugin: ({ name, version }) => loadKmsPlugin(name, version),
+    loadKmsPlugin: ({ name, version }) => loadKmsPlugin(name as Product, version),
     async addFolder(folder) {
       await server?.remove()
       await netns.script('rm -r /memory/data && mkdir /memory/data')

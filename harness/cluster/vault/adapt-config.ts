@@ -22,7 +22,7 @@ import {
 import type { UserConfig } from '../../spec/cluster-options.ts'
 import type { Replacement } from '../../spec/replacement.ts'
 import { dedupeCaveats } from '../../verdict/caveats.ts'
-import { compareVersions, products, type Release } from './products.ts'
+import { hasFeature, products, type Release } from './products.ts'
 import { buildTransitSettings, type TransitSeal } from './transit.ts'
 
 /**
@@ -220,12 +220,10 @@ const TRUSTED_CA = {
 
 /** Lists the settings that the sandbox adds to the user's file, each with its reason. */
 function listAdditions({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
-  const { product, version, plugin } = sandbox
+  const { plugin } = sandbox
   const lacks = (name: string) => findSettings(config, name).length === 0
   const additions: [Replacement['reason'], ConfigSetting][] = []
-  // Before 1.20, Vault locks memory by default. Later releases require an explicit setting.
-  const locksByDefault = product === 'vault' && compareVersions(version, '1.20') < 0
-  if (locksByDefault && !sandbox.isPod && lacks('disable_mlock'))
+  if (hasFeature(sandbox, 'mlockByDefault') && !sandbox.isPod && lacks('disable_mlock'))
     additions.push(['mlock', NO_MLOCK])
   const type = findAutoUnseal(config)?.labels[0] ?? 'awskms'
   if (plugin !== undefined && asKmsSeal(sandbox.seal) !== undefined && type !== 'awskms') {

@@ -1,6 +1,9 @@
 import type { Product } from '../../spec/product.ts'
 
-/** What differs between HashiCorp Vault (community edition) and OpenBao. */
+/**
+ * What differs between HashiCorp Vault (community edition) and OpenBao, and between their releases.
+ * `docs/reference/releases.md` is generated from these tables.
+ */
 
 type ProductFacts = {
   /** Display name. */
@@ -9,10 +12,6 @@ type ProductFacts = {
   readonly program: string
   /** Whether audit devices are created through the API, or must be declared in the configuration. */
   readonly auditBy: 'api' | 'config'
-  /** The first release whose standbys serve reads by default. */
-  readonly standbyReadsFrom?: string
-  /** The first release in which a cluster can create a namespace safely. */
-  readonly namespacesFrom?: string
 }
 
 export const products: Readonly<Record<Product, ProductFacts>> = {
@@ -25,21 +24,61 @@ export const products: Readonly<Record<Product, ProductFacts>> = {
     title: 'OpenBao',
     program: 'bao',
     auditBy: 'config',
-    standbyReadsFrom: '2.5.0',
-    // Namespaces exist since 2.3, but up to 2.6.1 creating one can crash standbys (openbao #3662).
-    namespacesFrom: '2.6.2',
   },
 }
 
+/** The releases from `from` on, without `before` and later ones. A missing end is open. */
+export type ReleaseRange = { readonly from?: string; readonly before?: string }
+
+/** No release of a product that is missing has the feature. */
+type FeatureFacts = { readonly means: string } & { readonly [P in Product]?: ReleaseRange }
+
+/** What only some releases do. Code asks {@link hasFeature}, and never compares with a number. */
+export const FEATURES = {
+  standbyReads: {
+    means: 'Standbys serve reads by default',
+    openbao: { from: '2.5' },
+  },
+  namespaces: {
+    means: 'A cluster can create a namespace safely',
+    // Namespaces exist since 2.3, but up to 2.6.1 creating one can crash standbys (openbao #3662).
+    openbao: { from: '2.6.2' },
+  },
+  kmsPlugin: {
+    means: 'The seal `awskms` can be a plugin, and is one in the sandbox',
+    openbao: { from: '2.6' },
+  },
+  kmsOnlyAsPlugin: {
+    means: 'The seal `awskms` exists only as a plugin',
+    openbao: { from: '2.7' },
+  },
+  mlockByDefault: {
+    means: 'A server locks its memory if `disable_mlock` is not set',
+    vault: { before: '1.20' },
+  },
+  generateRootNeedsToken: {
+    means: 'Generating a root token needs a token by default',
+    vault: { from: '2.0' },
+    openbao: { from: '2.5.3' },
+  },
+} as const satisfies Readonly<Record<string, FeatureFacts>>
+
 export type Release = { readonly product: Product; readonly version: string }
 
-/** Whether a release has a feature in its default configuration. */
-export function hasFeature(
-  { product, version }: Release,
-  feature: 'standbyReads' | 'namespaces',
-): boolean {
-  const first = products[product][`${feature}From`]
-  return first !== undefined && compareVersions(version, first) >= 0
+/**
+ * Whether a release has a feature in its default configuration. A version that is no number, such as
+ * the tag `latest`, counts as the newest release.
+ */
+export function hasFeature({ product, version }: Release, feature: keyof typeof FEATURES): boolean {
+  const { [product]: range }: FeatureFacts = FEATURES[feature]
+  return range !== undefined && isInRange(version, range)
+}
+
+function isInRange(version: string, { from, before }: ReleaseRange): boolean {
+  const [, number] = /^v?(\d+\.\d.*)/.exec(version) ?? []
+  if (number === undefined) return before === undefined
+  const isFrom = (first: string) => compareVersions(number, first) >= 0
+  return (from === undefined || isFrom(from)) && (before === undefined || !isFrom(before))
 }
 
 /** Returns the version that a user's server sent, or `unknown` if it is malformed or redacted. */

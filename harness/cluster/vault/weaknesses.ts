@@ -19,7 +19,7 @@ import {
   TEMPLATE,
 } from '../../project/user-config.ts'
 import type { ClusterOptions, UserConfig } from '../../spec/cluster-options.ts'
-import { compareVersions, type Release } from './products.ts'
+import { hasFeature, type Release } from './products.ts'
 
 /** Without a product or a version, the newest Vault is assumed. `values` are Helm values. */
 type Servers = ClusterOptions & { readonly [Key in keyof Release | 'values']?: string | undefined }
@@ -36,6 +36,11 @@ type Weakness = {
 type Find = (
   servers: Servers,
 ) => readonly (string | Omit<Weakness, 'scenario'> | false | undefined)[]
+
+const assumeRelease = ({ product, version = 'latest' }: Servers): Release => ({
+  product: product === 'openbao' ? product : 'vault',
+  version,
+})
 
 /** Limits a rule to the user's own configuration. */
 const inConfig =
@@ -73,8 +78,8 @@ const WEAKNESSES = {
       },
     ]
   }),
-  'runbook:generate-root-token': inConfig((config, { product, version }) => {
-    const isFrom = (first: string) => compareVersions(version ?? first, first) >= 0
+  'runbook:generate-root-token': inConfig((config, servers) => {
+    const needsToken = hasFeature(assumeRelease(servers), 'generateRootNeedsToken')
     const problem = 'if every token is lost, the key holders cannot generate a root token'
     const isDisabled = findSettingValue(
       config,
@@ -82,14 +87,12 @@ const WEAKNESSES = {
       'disable_unauthed_generate_root_endpoints',
     )
     return [
-      product === 'openbao'
-        ? isTrue(isDisabled ?? `${isFrom('2.5.3')}`) && {
+      servers.product === 'openbao'
+        ? isTrue(isDisabled ?? `${needsToken}`) && {
             text: `${problem}: write disable_unauthed_generate_root_endpoints = false into the listener`,
-            remedy: isFrom('2.5.3')
-              ? 'disable_unauthed_generate_root_endpoints = false'
-              : undefined,
+            remedy: needsToken ? 'disable_unauthed_generate_root_endpoints = false' : undefined,
           }
-        : isFrom('2') &&
+        : needsToken &&
           !allowsGenerateRoot(config) && {
             text: `${problem}: write enable_unauthenticated_access = ["generate-root"]`,
             remedy: 'enable_unauthenticated_access = ["generate-root"]',
@@ -171,10 +174,9 @@ export function describeSelfInitialization(config: UserConfig | undefined): stri
 
 /** Warns of a seal that the release has only as a plugin. Such a server does not start. */
 export function describeMissingSealPlugin(servers: Servers): string | undefined {
-  const { config, product, version = '0' } = servers
-  if (config === undefined || product !== 'openbao' || compareVersions(version, '2.7') < 0) {
-    return undefined
-  }
+  const { config, version } = servers
+  if (config === undefined || version === undefined) return undefined
+  if (!hasFeature(assumeRelease(servers), 'kmsOnlyAsPlugin')) return undefined
   const seal = findAutoUnseal(config)
   const hasPlugin = findSettings(config, 'plugin').some(({ labels }) => labels[1] === 'awskms')
   if (seal?.labels[0] !== 'awskms' || hasPlugin) return undefined

@@ -1,10 +1,9 @@
 import { adaptConfig, type NodeOverrides } from '../../cluster/vault/adapt-config.ts'
 import { describeKmsPlugin } from '../../cluster/vault/config.ts'
-import type { Release } from '../../cluster/vault/products.ts'
+import { hasFeature, type Release } from '../../cluster/vault/products.ts'
 import { unquoteHcl } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findSettings, type Listener, LOOPBACK, listListeners } from '../../project/user-config.ts'
-import { needsKmsPlugin } from '../../sandbox/images/programs.ts'
 import { getTarget } from '../../sandbox/targets.ts'
 import type { ClusterOptions, UserConfig } from '../../spec/cluster-options.ts'
 import type { Replacement } from '../../spec/replacement.ts'
@@ -32,7 +31,7 @@ function adaptToPlaceholder(config: UserConfig, cluster: ClusterOptions, release
   const node = getTarget(cluster.target).buildOverrides(release, cluster)
   refuseLoopback(config, node)
   const plugin = { ...describeKmsPlugin(''), sha256: '<checksum>' }
-  const hasPlugin = needsKmsPlugin(release.product, release.version)
+  const hasPlugin = hasFeature(release, 'kmsPlugin')
   return adaptConfig(config, hasPlugin ? { ...node, plugin } : node).replacements
 }
 

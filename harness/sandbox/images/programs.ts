@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import type Dockerode from 'dockerode'
 import { KMS_PLUGIN } from '../../cluster/vault/config.ts'
-import { compareVersions } from '../../cluster/vault/products.ts'
+import { hasFeature } from '../../cluster/vault/products.ts'
 import type { File } from '../../lib/files.ts'
+import type { Product } from '../../spec/product.ts'
 import { type Container, createContainer } from '../engine/containers.ts'
 import { connectEngine } from '../engine/engine.ts'
 import { buildRunLabels } from '../engine/sweep.ts'
@@ -90,11 +91,11 @@ export async function provideSystem(stack: SandboxStack, viewer: Container): Pro
 let plugin: Promise<File> | undefined
 
 /**
- * Returns the AWS KMS seal plugin, or `undefined` if the built-in seal is used. OpenBao supports
- * the plugin since 2.6 and requires it since 2.7. The file is read from its image and cached.
+ * Returns the AWS KMS seal plugin, or `undefined` if the built-in seal is used. The file is read
+ * from its image and cached.
  */
-export async function loadKmsPlugin(product: string, version: string): Promise<File | undefined> {
-  if (!needsKmsPlugin(product, version)) return undefined
+export async function loadKmsPlugin(product: Product, version: string): Promise<File | undefined> {
+  if (!hasFeature({ product, version }, 'kmsPlugin')) return undefined
   const read = async (): Promise<File> => {
     const engine = await connectEngine()
     const awskms = await reuseImage(engine, 'awskms')
@@ -108,7 +109,3 @@ export async function loadKmsPlugin(product: string, version: string): Promise<F
   })
   return plugin
 }
-
-/** Whether the servers of a release get the AWS KMS seal as a plugin. */
-export const needsKmsPlugin = (product: string, version: string): boolean =>
-  product === 'openbao' && compareVersions(version, '2.6') >= 0
