@@ -5,12 +5,8 @@ import { NotYet } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasNeed } from '../../runbook/procedure-table.ts'
 import type { Values } from '../../runbook/substitutions.ts'
-import {
-  DRILL_FOLDERS,
-  fingerprintSecrets,
-  isMarker,
-  locateSecret,
-} from '../secrets/stored-secrets.ts'
+import { isMarker } from '../record/marker.ts'
+import { DRILL_FOLDERS, fingerprintSecrets, locateSecret } from '../secrets/stored-secrets.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
 /**

@@ -2,19 +2,9 @@
 
 import type { NetworkNames } from '../../spec/site-names.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
-import { type Effect, type Fault, selectHosts } from './fault.ts'
-
-const OUTAGES = ['nodes', 'requests', 'latency'] as const
-
-/** What each objective can see. The other objectives, such as `noOutage()`, suit any fault. */
-export const SEEN_EFFECTS = {
-  failover: OUTAGES,
-  rto: [...OUTAGES, 'secrets'],
-  rpo: ['nodes', 'disks', 'secrets'],
-  dnsFailover: ['region'],
-  noEmptyVault: ['disks', 'region'],
-} as const satisfies Record<string, readonly Effect[]>
-export type Measure = keyof typeof SEEN_EFFECTS
+import type { Effect } from '../record/effects.ts'
+import { type Measure, SEEN_EFFECTS } from '../record/effects.ts'
+import { type Fault, selectHosts } from './fault.ts'
 
 /** Returns the function that creates an objective, if the objective sees only some faults. */
 export function findMeasure(objective: Objective): Measure | undefined {

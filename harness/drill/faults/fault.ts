@@ -11,6 +11,7 @@ import type { NetworkNames } from '../../spec/site-names.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import type { ChangeRule } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { Effect } from '../record/effects.ts'
 
 /**
  * A fault as a scenario or a user requests it. Nothing happens until it is injected.
@@ -117,23 +118,6 @@ export type FaultKind<C extends Capability = never> = Needs<C> & {
    */
   heal?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
 }
-
-/** What a fault can harm, and when the cluster has recovered from that. */
-export const EFFECTS = {
-  nodes: 'The selected nodes stop serving. The cluster has recovered when clients are served.',
-  requests:
-    'Requests may fail while the nodes run. The cluster has recovered when clients are served.',
-  latency: 'Requests get slower, and may time out.',
-  disks: 'The selected nodes lose their data.',
-  region: 'Clients have to move to the second region.',
-  secrets:
-    'Secrets are gone. They have recovered when each one in the restored backup is readable.',
-  seal: 'The KMS or the unsealing server fails. Clients notice nothing until a server restarts.',
-  backups: 'A backup is damaged. Clients notice nothing until a restore.',
-  metrics: 'Only an alert can notice the fault.',
-  unknown: 'The fault is a function. Only the probe of its incident knows what it has broken.',
-} as const
-export type Effect = keyof typeof EFFECTS
 
 /** The capabilities that a fault uses. Its functions find them in `cluster.can`. */
 type Needs<C extends Capability> = [C] extends [never]

@@ -32,7 +32,3 @@ export function bindFunctionFault(
   const checked = actions.heal && { isRepairable: true as const }
   return { id, kind: { ...kind, ...actions, ...checked }, on: [], settings: {}, found: {} }
 }
-
-/** Whether a kind of fault, a recorded fault or a planned step is or has a function. */
-export const isFunctionFault = ({ affects }: { readonly affects: readonly string[] }): boolean =>
-  affects.includes('unknown')

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { fault, request, smallFacts, step, traffic } from '../../../tests/records/small-run.ts'
 import type { Event, SecretVersion } from '../../verdict/record/record.ts'
-import { MARKER } from '../secrets/stored-secrets.ts'
+import { MARKER } from '../record/marker.ts'
 import { findDeletions } from './deletions.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeRecovery } from './recovery.ts'

@@ -2,7 +2,7 @@
 
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, EventOf, SecretVersion } from '../../verdict/record/record.ts'
-import { MARKER } from '../secrets/stored-secrets.ts'
+import { MARKER } from '../record/marker.ts'
 
 /** The time in which a folder lacked its secrets. It is not an outage of the service. */
 export type Deletion = {

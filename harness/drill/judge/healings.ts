@@ -10,7 +10,7 @@ import { findPhaseStart } from '../../verdict/judge/timeline.ts'
 import { findChecks, ofType } from '../../verdict/record/find-events.ts'
 import type { Operation, Span } from '../../verdict/record/record.ts'
 import type { FaultOnTimeline } from '../../verdict/record/verdict.ts'
-import { isFunctionFault } from '../faults/function.ts'
+import { isFunctionFault } from '../record/effects.ts'
 import type { Facts } from './facts.ts'
 import { findPeriod, findStepSpan } from './periods.ts'
 

@@ -24,7 +24,7 @@ import {
 import { isEnforcedIn, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, LoadSample, Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
-import { isFunctionFault } from '../faults/function.ts'
+import { isFunctionFault } from '../record/effects.ts'
 import { type LoadPlan, nameSteps } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
 import { isAtRest, isInside } from './periods.ts'

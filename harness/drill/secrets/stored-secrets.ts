@@ -15,11 +15,6 @@ export const DRILL_FOLDERS = new RegExp(
   `^secret/(journal|register|deleted|${PROBES}|tenants/load-\\d+|${CLOCK_FOLDER}|${SYNTHETIC})/$`,
 )
 
-/** The secret that the drill keeps rewriting in each folder that a scenario will delete. */
-export const MARKER = 'vault-drill/marker'
-
-export const isMarker = (path: string): boolean => path.endsWith(`/${MARKER}`)
-
 /** Yields the full path and the data of the KV secrets of all mounts, without the drill's own. */
 export async function* walkUserSecrets(api: VaultApi) {
   for (const mount of (await listMounts(api)).filter(({ isKv }) => isKv)) {

@@ -18,7 +18,8 @@ import {
   summarizeProbes,
   waitUntilFaultGone,
 } from '../faults/fault.ts'
-import { bindFunctionFault, type FunctionActions, isFunctionFault } from '../faults/function.ts'
+import { bindFunctionFault, type FunctionActions } from '../faults/function.ts'
+import { isFunctionFault } from '../record/effects.ts'
 import type { Backups } from './backups.ts'
 import type { Context } from './context.ts'
 import * as rules from './incident.decide.ts'

@@ -4,7 +4,7 @@
  */
 
 import type { PlannedFault } from '../faults/fault.ts'
-import { isFunctionFault } from '../faults/function.ts'
+import { isFunctionFault } from '../record/effects.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Step } from '../scenario/steps.ts'
 

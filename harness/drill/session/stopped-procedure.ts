@@ -7,7 +7,7 @@ import { ofType } from '../../verdict/record/find-events.ts'
 import type { EventOf } from '../../verdict/record/record.ts'
 import { recordUnseenRestores } from '../checks/unseen-restores.ts'
 import type { Fault } from '../faults/fault.ts'
-import { isFunctionFault } from '../faults/function.ts'
+import { isFunctionFault } from '../record/effects.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 import { listRepairSteps } from '../scenario/steps.ts'
 

@@ -10,7 +10,8 @@ import type { SecretVersion } from '../../verdict/record/record.ts'
 import { listDeletedFolders } from '../faults/deletion.ts'
 import type { Fault, PlannedFault } from '../faults/fault.ts'
 import { findDeletions } from '../judge/deletions.ts'
-import { isMarker, locateSecret, MARKER, SECRET_MOUNT } from '../secrets/stored-secrets.ts'
+import { isMarker, MARKER } from '../record/marker.ts'
+import { locateSecret, SECRET_MOUNT } from '../secrets/stored-secrets.ts'
 
 /** The precision of the RTO of a deletion. */
 const PAUSE_MS = 500

@@ -2,7 +2,8 @@ import type { LoggedRequest, LoggedToken } from '../../../cluster/aws/aws.ts'
 import { matchesPattern } from '../../../verdict/record/changes.ts'
 import { parseJson } from '../../../verdict/record/files.ts'
 import type { Span } from '../../../verdict/record/record.ts'
-import { DRILL_FOLDERS, isMarker } from '../../secrets/stored-secrets.ts'
+import { isMarker } from '../../record/marker.ts'
+import { DRILL_FOLDERS } from '../../secrets/stored-secrets.ts'
 
 export type RefusalRules = {
   /** The patterns of `runbook.may-be-refused`. */

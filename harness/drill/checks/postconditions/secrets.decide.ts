@@ -1,6 +1,6 @@
 import { count } from '../../../lib/count.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
-import { isMarker } from '../../secrets/stored-secrets.ts'
+import { isMarker } from '../../record/marker.ts'
 import { Unchecked } from '../check.ts'
 
 /** Where the log host keeps the audit logs of all nodes: see `runbook/audit-collector.conf`. */
