@@ -109,3 +109,6 @@ export const formatAmounts = ({ leaseTtlMs: _, ...amounts }: Amounts): string =>
     .filter(([, amount]) => amount > 0)
     .map(([name, amount]) => `${name}=${amount}`)
     .join()
+
+/** The folder below `secret/`, and the prefix of token accessors and entity names. */
+export const SYNTHETIC = 'synthetic'

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { encodePath, type VaultApi } from '../../cluster/vault/api.ts'
 import { listMounts, type Mount, walkSecrets } from '../../cluster/vault/mounts.ts'
-import { SYNTHETIC } from '../../sandbox/synthetic/kinds.ts'
+import { SYNTHETIC } from '../../spec/amounts.ts'
 
 /** The folder of `secret/` to which checks write. No client uses it. */
 export const PROBES = 'postconditions'

@@ -6,10 +6,8 @@
 import * as crypto from 'node:crypto'
 import { listKeys, type VaultApi } from '../../cluster/vault/api.ts'
 import { encodeField, encodeInteger } from '../../lib/protobuf.ts'
+import { SYNTHETIC } from '../../spec/amounts.ts'
 import { type Entry, NONCE_BYTES, type Storage } from './barrier.ts'
-
-/** The folder below `secret/`, and the prefix of token accessors and entity names. */
-export const SYNTHETIC = 'synthetic'
 
 type Secrets = {
   readonly count: number

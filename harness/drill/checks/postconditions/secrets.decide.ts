@@ -1,5 +1,5 @@
 import { count } from '../../../lib/count.ts'
-import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
+import { SYNTHETIC } from '../../../spec/amounts.ts'
 import { isMarker } from '../../record/marker.ts'
 import { Unchecked } from '../check.ts'
 

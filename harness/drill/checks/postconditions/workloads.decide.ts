@@ -1,5 +1,5 @@
 import { VaultError } from '../../../cluster/vault/api.ts'
-import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
+import { SYNTHETIC } from '../../../spec/amounts.ts'
 import { Unchecked } from '../check.ts'
 
 export type Named = { readonly namespace: string; readonly name: string }
