@@ -32,7 +32,7 @@ import { collectRuns } from './ci/collect-runs.ts'
 import { FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
-import { PROJECT } from './run-options.ts'
+import { PROJECT } from './project-option.ts'
 
 const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen').argParser(

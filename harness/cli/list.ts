@@ -12,7 +12,8 @@ import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { print, printText } from './print.ts'
-import { ON, PROJECT } from './run-options.ts'
+import { PROJECT } from './project-option.ts'
+import { ON } from './run-options.ts'
 
 export const listCommand = (): Command =>
   new Command('list')

@@ -4,6 +4,7 @@ import { suites } from '../drill/scenario/scenario.ts'
 import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { type Amounts, syntheticData } from '../spec/amounts.ts'
+import { PROJECT } from './project-option.ts'
 
 export type Options = Overrides & {
   readonly suite?: string
@@ -42,8 +43,6 @@ export const OPEN = new Option(
   '--open',
   'show the report in your browser while it grows',
 ).conflicts('dryRun')
-
-export const PROJECT = new Option('--project <file>', 'instead of the nearest vault-drill.yaml')
 
 /** Builds the `--product` option. Its choices are `vault`, `openbao` and any in `others`. */
 export const buildProductOption = (description: string, ...others: readonly string[]): Option =>

@@ -25,7 +25,8 @@ import {
 import { getTarget } from '../sandbox/targets.ts'
 import type { Choice } from './ask-import.ts'
 import { print, printWarnings } from './print.ts'
-import { ON, PROJECT } from './run-options.ts'
+import { PROJECT } from './project-option.ts'
+import { ON } from './run-options.ts'
 
 type Options = {
   readonly project?: string

@@ -17,7 +17,7 @@ import { reportSingleRun } from './kinds.ts'
 import { getLocation, type LocationFlags, readAccess } from './location-options.ts'
 import { printJson, printText } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { PROJECT } from './run-options.ts'
+import { PROJECT } from './project-option.ts'
 import { createStopSignal } from './stop-signal.ts'
 
 type Options = LocationFlags & {

@@ -28,7 +28,8 @@ import { getLocation, type LocationFlags, PLACE, readAccess } from './location-o
 import { print, printText } from './print.ts'
 import { describeEvent, formatElapsedPrefix } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { buildProductOption, PROJECT, parseVersion } from './run-options.ts'
+import { PROJECT } from './project-option.ts'
+import { buildProductOption, parseVersion } from './run-options.ts'
 import { createStopSignal } from './stop-signal.ts'
 
 type Options = LocationFlags & {

@@ -1,0 +1,3 @@
+import { Option } from 'commander'
+
+export const PROJECT = new Option('--project <file>', 'instead of the nearest vault-drill.yaml')
