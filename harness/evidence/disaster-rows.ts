@@ -13,8 +13,8 @@ import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import type { Setup } from '../verdict/record/plan.ts'
 import type { Disaster, Measurement } from '../verdict/record/verdict.ts'
 import { addBackupGap } from './backup-gap.ts'
+import { type Demand, GENERAL, type GeneralLimit, type Policy } from './demands.ts'
 import { formatDay, getDay, isRecent } from './period.ts'
-import { type Demand, GENERAL, type GeneralLimit, type Policy } from './policy.ts'
 import {
   describeChange,
   getPart,

@@ -1,7 +1,7 @@
 /** Who proves a row of the audit report, and with which command. */
 
 import type { Proof } from '../report/run-kind.ts'
-import type { Demand } from './policy.ts'
+import type { Demand } from './demands.ts'
 import { getPart } from './proofs.ts'
 import type { Row } from './row.ts'
 

@@ -2,8 +2,8 @@
 
 import { compareClusters } from '../verdict/record/cluster-facts.ts'
 import { shortHash } from './corrective-actions.ts'
+import type { Policy } from './demands.ts'
 import { countsAsEvidence } from './drills.ts'
-import type { Policy } from './policy.ts'
 import { getPart, listDisasters } from './proofs.ts'
 import type { Row, Sample } from './row.ts'
 

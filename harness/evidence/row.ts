@@ -3,9 +3,9 @@
 import { prefer } from '../lib/prefer.ts'
 import { formatMs } from '../lib/time.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
+import type { Demand } from './demands.ts'
 import { countsAsEvidence } from './drills.ts'
 import { formatDay, getDay, isRecent, listSkipped, type Period } from './period.ts'
-import type { Demand } from './policy.ts'
 import type { VerifiedRun } from './verify.ts'
 
 export type Row = {

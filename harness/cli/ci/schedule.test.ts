@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Demand } from '../../evidence/policy.ts'
+import type { Demand } from '../../evidence/demands.ts'
 import type { Proof } from '../../report/run-kind.ts'
 import { planAdditions } from './schedule.ts'
 

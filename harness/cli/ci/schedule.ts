@@ -1,7 +1,7 @@
 /** Decides what the CI job runs besides the nightly suite, so that the audit report can be green. */
 
+import type { Demand } from '../../evidence/demands.ts'
 import { getSandbox, listApplicable } from '../../evidence/duties.ts'
-import type { Demand } from '../../evidence/policy.ts'
 import { prefer } from '../../lib/prefer.ts'
 
 /** The scenarios that are added on one target. */
