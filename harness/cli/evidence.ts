@@ -1,45 +1,38 @@
-import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join, relative, resolve } from 'node:path'
+import { existsSync, realpathSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { z } from 'zod'
-import { isArchive, verifyArchive, writeArchive } from '../evidence/archive.ts'
-import { type Audit, buildAudit, describeDuty, summarizeAudit } from '../evidence/audit.ts'
-import { renderAuditPage } from '../evidence/audit-page.ts'
-import { countsAsEvidence, PACKED_RUN, readDrills } from '../evidence/drills.ts'
+import { isArchive, verifyArchive } from '../evidence/archive.ts'
+import { countsAsEvidence, PACKED_RUN } from '../evidence/drills.ts'
 import { writeRunPage } from '../evidence/pages.ts'
-import { getDay, type Period } from '../evidence/period.ts'
-import { readPolicy } from '../evidence/policy.ts'
 import { REVIEW } from '../evidence/review.ts'
-import { describeOrigin } from '../evidence/review-sections.ts'
-import { describeAttempts } from '../evidence/row.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { describeRevision, type Revision, verifyRun } from '../evidence/verify.ts'
 import { count } from '../lib/count.ts'
-import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject } from '../project/project.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
 import {
   describePerson,
   hashChecksumFile,
-  hashFile,
   type Role,
   requireSigners,
 } from '../verdict/record/signature.ts'
+import { report } from './audit.ts'
 import { collectRuns } from './ci/collect-runs.ts'
 import { FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
+import { printAudit } from './print-audit.ts'
 import { PROJECT } from './project-option.ts'
 
-const signers = () =>
+export const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen').argParser(
     requireSigners,
   )
 
-const since = () =>
+export const since = () =>
   new Option('--since <date>', 'the first day, such as 2026-10-01')
     .argParser(parseDate)
     .default(startOfQuarter(), 'the start of this quarter')
@@ -97,7 +90,10 @@ export function evidenceCommand(): Command {
 
 type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
 
-async function sign(folder: string, { key, as: role, operator }: SignOptions): Promise<void> {
+export async function sign(
+  folder: string,
+  { key, as: role, operator }: SignOptions,
+): Promise<void> {
   if (isArchive(folder)) {
     throw new WrongInput(
       `${folder} is not the folder of a run. Signatures cannot be added to an archive; approve each run before you create the archive`,
@@ -206,87 +202,11 @@ function parseDate(text: string): string {
   throw new InvalidArgumentError('Write it like 2026-10-01.')
 }
 
-type Runs = Period & { readonly project?: string; readonly from: string; readonly signers?: string }
-
-type Output = { out: string; archive?: string; key?: string; operator?: string }
-
-async function report(options: Runs & Readonly<Output>): Promise<void> {
-  const { out, archive, key, operator: author, signers } = options
-  if ([archive, key, author].some(Boolean) && !(archive && key && author)) {
-    throw new WrongInput(
-      'an archive must be signed, so give all three options: --archive FILE --key FILE --operator "Ada Lovelace <ada@example.com>"',
-    )
-  }
-  const audit = await readAudit(options)
-  const locate = ({ folder }: Run) => relative(dirname(resolve(out)), folder)
-  mkdirSync(dirname(archive ?? out), { recursive: true })
-  if (archive && key && author) await writeArchive(archive, audit, { key, author, signers })
-  else writeFileSync(out, renderAuditPage(audit, { locate, hasSigners: signers !== undefined }))
-  printAudit(audit)
-  for (const advice of listAdvice(audit)) print(`· ${advice}`)
-  print(archive ? `archive ${archive}, SHA-256 ${hashFile(archive)}` : `report ${out}`)
-}
-
-/** Lists what the operator can do about the report. The page leaves this out: an auditor reads it. */
-function listAdvice({ policy, rows, findings }: Audit): readonly string[] {
-  const isUnmeasured = ({ status, demand }: Audit['rows'][number]) =>
-    status === 'not measured' && demand?.proofs[0]?.name === 'snapshot-test'
-  return [
-    !(policy.organization && policy.system) &&
-      'For the first page, set evidence.organization and evidence.system in the project file.',
-    rows.some(isUnmeasured) &&
-      'Copy the signed runs of your scheduled snapshot test into the folder with the runs, or run and sign "vault-drill snapshot test".',
-    findings.some((each) => !each.closedBy && each.hasPassed) &&
-      `To close a failure that has passed again, state its corrective action in ${REVIEW} of a newer run, and sign that run.`,
-  ].filter((advice) => typeof advice === 'string')
-}
-
 async function collect(source: string, options: Readonly<{ since: string; out: string }>) {
   const { downloaded, present, skipped } = await collectRuns(source, options.since, options.out)
   print(
     `${count(downloaded, 'run')} downloaded into ${options.out}, ${present} already there, and ${skipped} skipped`,
   )
-}
-
-async function readAudit({ from, project, signers, since, until }: Runs) {
-  const today = new Date().toISOString().slice(0, 10)
-  if (since > today) throw new WrongInput(`--since ${since} is in the future`)
-  if (since > until) throw new WrongInput(`--since ${since} is after --until ${until}`)
-  const { drills, unreadable } = await readDrills(from, KINDS, { signers })
-  if (drills.length === 0) say(`There is no readable run in ${from}. --from names another folder.`)
-  for (const { why } of unreadable) say(`skipped: ${why}`)
-  const policy = await readPolicy(loadProject(project), KINDS)
-  if (signers === undefined) say('The signers are not verified: any key counts without --signers.')
-  return buildAudit(drills, policy, { since, until: until < today ? until : today }, unreadable)
-}
-
-/** Prints the table, and sets the exit code. */
-function printAudit(audit: Audit): void {
-  const { policy, period } = audit
-  const subject = [policy.organization, policy.system, `${period.since} to ${period.until}`]
-  print(`Audit report: ${subject.filter(Boolean).join(', ')}`)
-  for (const row of audit.rows) {
-    const { title, demand, status, sentences, evidence } = row
-    const duty =
-      demand &&
-      [demand.target, describeDuty(demand, evidence[0]), ...describeAttempts(row)].filter(Boolean)
-    const origins = evidence.map(({ drill, scenario }) =>
-      chalk.dim(`${getDay(drill)}  ${describeOrigin(scenario)}  ${basename(drill.run.folder)}`),
-    )
-    print(
-      `${status === 'met' ? chalk.green('✓') : chalk.red('✗')} ${title}: ${status}${duty ? `  (${duty.join('; ')})` : ''}`,
-      ...[...sentences, ...origins].map((line) => `    ${line}`),
-    )
-  }
-  if (audit.otherScenarios.length > 0) print('', 'Your other scenarios, which prove no row:')
-  for (const { drill, scenario, passed } of audit.otherScenarios) {
-    print(
-      `  ${scenario.plan.name}: ${scenario.entry.result} on ${getDay(drill)}  (${passed} runs passed)`,
-    )
-  }
-  const { title, sentence } = summarizeAudit(audit)
-  print('', `${title}. ${sentence}`.trimEnd())
-  process.exitCode = audit.isMet ? 0 : 1
 }
 
 function summarizeRun(run: Run): string {
