@@ -1,5 +1,4 @@
 import { type RunKind, repeatCommand } from '../report/run-kind.ts'
-import { buildLocationObjectives, describeBackups, resolveBackupRpo } from './expectations.ts'
 import { judgeSnapshotRpo, judgeSnapshotTest } from './judge/judge.ts'
 import { BACKUP_EVENTS } from './record/events.ts'
 import {
@@ -25,17 +24,6 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
   describeSubject: ({ backup }) => `Real backup ${backup.name}`,
   listArguments: repeatCommand('snapshot', 'test'),
   listSections: listSnapshotSections,
-  listProofs: (project) => [
-    {
-      name: 'snapshot-test',
-      objectives: [
-        { id: 'recovery', kind: 'restore' },
-        { id: 'snapshot-age', kind: 'snapshot-age', maxAgeMs: resolveBackupRpo(project).limit },
-      ],
-      setup: describeBackups(project),
-      product: project.server.product,
-    },
-  ],
   describeTested: ({ name, backup }) => ({ name, isNewest: backup.choice?.kind === 'newest' }),
   metrics: SNAPSHOT_METRICS,
   labelMetrics: ({ name, backup }) => ({ scenario: name, location: backup.location ?? '' }),
@@ -61,13 +49,6 @@ export const SNAPSHOT_RPO: RunKind<LocationPlan> = {
   describeSubject: ({ location }) => `Real backups in ${location}`,
   listArguments: repeatCommand('snapshot', 'rpo'),
   listSections: listRpoSections,
-  listProofs: (project) => [
-    {
-      name: 'snapshot-rpo',
-      objectives: buildLocationObjectives({ project, periodMs: undefined }, project.backups, 0),
-      setup: describeBackups(project),
-    },
-  ],
   metrics: RPO_METRICS,
   labelMetrics: ({ location }) => ({ location }),
   limitations: {

@@ -13,6 +13,7 @@ import { loadProject } from '../project/project.ts'
 import type { Run } from '../report/read-run.ts'
 import { hashFile } from '../verdict/record/signature.ts'
 import { KINDS } from './kinds.ts'
+import { PLANNERS } from './planners.ts'
 import { print } from './print.ts'
 import { printAudit } from './print-audit.ts'
 
@@ -20,7 +21,7 @@ type Runs = Period & { readonly project?: string; readonly from: string; readonl
 
 type Output = { out: string; archive?: string; key?: string; operator?: string }
 
-export async function report(options: Runs & Readonly<Output>): Promise<void> {
+export async function writeAuditReport(options: Runs & Readonly<Output>): Promise<void> {
   const { out, archive, key, operator: author, signers } = options
   if ([archive, key, author].some(Boolean) && !(archive && key && author)) {
     throw new WrongInput(
@@ -58,7 +59,7 @@ async function readAudit({ from, project, signers, since, until }: Runs) {
   const { drills, unreadable } = await readDrills(from, KINDS, { signers })
   if (drills.length === 0) say(`There is no readable run in ${from}. --from names another folder.`)
   for (const { why } of unreadable) say(`skipped: ${why}`)
-  const policy = await readPolicy(loadProject(project), KINDS)
+  const policy = await readPolicy(loadProject(project), PLANNERS)
   if (signers === undefined) say('The signers are not verified: any key counts without --signers.')
   return buildAudit(drills, policy, { since, until: until < today ? until : today }, unreadable)
 }

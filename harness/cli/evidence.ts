@@ -19,7 +19,6 @@ import {
   type Role,
   requireSigners,
 } from '../verdict/record/signature.ts'
-import { report } from './audit.ts'
 import { collectRuns } from './ci/collect-runs.ts'
 import { FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
@@ -84,7 +83,8 @@ export function evidenceCommand(): Command {
     )
     .option('--key <file>', 'your SSH key, which signs the archive')
     .option('--operator <person>', 'who signs the archive: "Ada Lovelace <ada@example.com>"')
-    .action(report)
+    // Only this command plans runs, so only it loads the planners and the sandbox.
+    .action(async (options) => (await import('./audit.ts')).writeAuditReport(options))
   return evidence
 }
 

@@ -21,6 +21,7 @@ import { RunFolder } from '../runner/run-folder.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { buildRunFile, mergeRuns, readAttempts, readRunFile } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
+import { PLANNERS } from './planners.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'flaky-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -156,7 +157,7 @@ test('the audit report shows both numbers of a flaky pass', async () => {
   const record = (await replay('failover', '2026-08-18T09:00Z', project)) as DrillRecord
   const folder = write(busy(bad(0, 7000)(record)), record)
   const drill = { ...(await verifyRun(folder, KINDS)), isSigned: true }
-  const policy = await readPolicy(loadProject(project), KINDS)
+  const policy = await readPolicy(loadProject(project), PLANNERS)
   const audit = buildAudit([drill], policy, { since: '2026-08-18', until: '2026-08-18' })
   expect(audit.findings).toEqual([])
   expect(audit.rows.find(({ title }) => title.startsWith('Failover'))).toMatchObject({
@@ -178,7 +179,7 @@ test.each([
   const error: Event = { at: 1, type: 'error', blame, kind: 'other', message: 'no' }
   const second = { ...record, history: [], events: [...record.events.slice(0, 3), error] }
   const drill = await verifyRun(write(busy(bad(0, 7000)(record)), second), KINDS)
-  const policy = await readPolicy(loadProject(project), KINDS)
+  const policy = await readPolicy(loadProject(project), PLANNERS)
   const { rows } = buildAudit([drill], policy, { since: '2026-08-18', until: '2026-08-18' })
   expect(rows[2]).toMatchObject({ title: 'Failover', status: 'not met' })
 })

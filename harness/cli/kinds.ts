@@ -6,10 +6,7 @@ import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
 import { chooseExitCode } from '../verdict/record/run-file.ts'
 import { WATCH } from '../watch/kind.ts'
 
-/**
- * All kinds of run. A command that reads arbitrary run folders passes this table down. The sandbox is
- * first, because the first proof of an objective sets its limit in the audit report.
- */
+/** All kinds of run. A command that reads arbitrary run folders passes this table down. */
 export const KINDS: readonly RunKind[] = [DRILL, WATCH, SNAPSHOT_TEST, SNAPSHOT_RPO]
 
 /** Writes the reports of a watch, a snapshot test or an RPO measurement, and sets the exit code. */

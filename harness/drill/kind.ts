@@ -17,7 +17,6 @@ import { toTimelineRows } from './judge/facts.ts'
 import { judgeDrill } from './judge/judge.ts'
 import { findStepSpan } from './judge/periods.ts'
 import { findProbes } from './judge/probes.ts'
-import { listDrillProofs } from './plan/proofs.ts'
 import { describeActivity } from './record/activity.ts'
 import { nameSteps, Plan } from './record/plan.ts'
 
@@ -32,7 +31,6 @@ export const DRILL: RunKind<Plan> = {
   }),
   listInputLines,
   nameSteps,
-  listProofs: listDrillProofs,
   describeTested: ({ name, product, version, upgradeTo, cluster, load, site }) => ({
     facts: toSandboxFacts(product, version, cluster),
     name,

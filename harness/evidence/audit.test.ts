@@ -14,6 +14,7 @@ import {
 import { writeRun } from '../../tests/support/write-run.ts'
 import { SnapshotPlan } from '../backup/record/plan.ts'
 import { KINDS } from '../cli/kinds.ts'
+import { PLANNERS } from '../cli/planners.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { hours, minutes } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
@@ -53,7 +54,7 @@ async function audit(drills: readonly VerifiedRun[], settings?: Settings) {
   const key = JSON.stringify(settings)
   const policy =
     policies.get(key) ??
-    JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), KINDS))
+    JSON.stringify(await readPolicy(loadProject(writeProject(home, settings)), PLANNERS))
   policies.set(key, policy)
   const { rows } = buildAudit(drills, JSON.parse(policy), PERIOD)
   return Object.fromEntries(
@@ -335,7 +336,7 @@ describe('a time beyond its limit on a busy host', async () => {
 
   test('is replaced by a newer signed pass, and still counted', async () => {
     const drills = [busy, await drill('failover', '08-20', team)]
-    const policy = await readPolicy(loadProject(writeProject(home, team)), KINDS)
+    const policy = await readPolicy(loadProject(writeProject(home, team)), PLANNERS)
     const row = buildAudit(drills, policy, PERIOD).rows[2] as Row
     expect([row.status, countPasses(row)]).toEqual(['met', '1 of 2'])
   })
@@ -350,7 +351,7 @@ test.each([
     ...team,
     objectives: { ...OBJECTIVES, rto: '2h' },
   })
-  const policy = await readPolicy(loadProject(writeProject(home, team)), KINDS)
+  const policy = await readPolicy(loadProject(writeProject(home, team)), PLANNERS)
   // The first restore had no provisioning time, so it is no attempt on today's system.
   const row = buildAudit([restored, slow], policy, PERIOD).rows[0] as Row
   expect([row.status, countPasses(row), row.time?.limitMs]).toEqual([status, passes, minutes(30)])
@@ -615,7 +616,7 @@ test.each([
     failover: '30s',
     overrides: [{ ...override, target: 'docker' }],
   }
-  const { demands } = await readPolicy(loadProject(writeProject(home, { objectives })), KINDS)
+  const { demands } = await readPolicy(loadProject(writeProject(home, { objectives })), PLANNERS)
   expect(demands.slice(2).map(({ title }) => title)).toEqual(['Failover', ...added])
   expect(demands[2]?.target).toBe('30 s')
 })
@@ -636,7 +637,7 @@ test.each<[Replayed, string, RegExp]>([
 test('a run in Docker is no result for a limit in Kubernetes', async () => {
   const overrides = [{ scenarios: ['full-restore'], target: 'kubernetes', rto: '20min' }]
   const project = loadProject(writeProject(home, { objectives: { ...OBJECTIVES, overrides } }))
-  const { rows } = buildAudit([restored], await readPolicy(project, KINDS), PERIOD)
+  const { rows } = buildAudit([restored], await readPolicy(project, PLANNERS), PERIOD)
   const rtos = rows.filter(({ title }) => title.startsWith('RTO'))
   expect(rtos.map((row) => [row.title, row.status, countPasses(row)])).toEqual([
     ['RTO of the cluster', 'met', '1 of 1'],
@@ -693,7 +694,7 @@ describe('the newest real backup', async () => {
 
   test('holds back the clauses of a standard too', async () => {
     const team = { evidence: { standards: ['iso27001'] } }
-    const policy = await readPolicy(loadProject(writeProject(home, team)), KINDS)
+    const policy = await readPolicy(loadProject(writeProject(home, team)), PLANNERS)
     const isShown = (backup: VerifiedRun) =>
       buildAudit([restored, backup], policy, PERIOD).clauses[0]?.evidence !== undefined
     expect([isShown(later), isShown(five)]).toEqual([true, false])
@@ -726,7 +727,7 @@ test.each([
 })
 
 test('the first sentence of a row says what was not measured', async () => {
-  const policy = await readPolicy(loadProject(writeProject(home)), KINDS)
+  const policy = await readPolicy(loadProject(writeProject(home)), PLANNERS)
   const [first] = buildAudit([restored], policy, PERIOD).rows[0]?.sentences ?? []
   expect(first).toMatch(/% of this time is assumed\. The built-in .*restore-cluster.* ran/)
 })
@@ -734,7 +735,7 @@ test('the first sentence of a row says what was not measured', async () => {
 describe('the first page', async () => {
   const team = { objectives: { ...OBJECTIVES, failover: '30s' } }
   const read = async (drills: readonly VerifiedRun[], settings: Settings = team) => {
-    const policy = await readPolicy(loadProject(writeProject(home, settings)), KINDS)
+    const policy = await readPolicy(loadProject(writeProject(home, settings)), PLANNERS)
     const { text } = renderFirstPage(buildAudit(drills, policy, PERIOD))
     return text.replaceAll(/<svg.*?<\/svg>|<[^>]+>/gs, ' ').replaceAll(/\s+/g, ' ')
   }

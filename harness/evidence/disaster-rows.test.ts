@@ -11,6 +11,7 @@ import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeProject } from '../../tests/support/write-quarter.ts'
 import { HEADER, writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
+import { PLANNERS } from '../cli/planners.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { sum } from '../lib/sum.ts'
 import { hours, minutes } from '../lib/time.ts'
@@ -102,7 +103,7 @@ export default {
     scenarios: ['our.scenario.ts'],
     files: { 'our.scenario.ts': file },
   })
-  return readPolicy(loadProject(project), KINDS)
+  return readPolicy(loadProject(project), PLANNERS)
 }
 
 const policies = new Map<string, Policy>()

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { newFolder } from '../../tests/support/new-folder.ts'
 import { OBJECTIVES, type Settings, writeProject } from '../../tests/support/write-quarter.ts'
-import { KINDS } from '../cli/kinds.ts'
+import { PLANNERS } from '../cli/planners.ts'
 import { loadProject } from '../project/project.ts'
 import { buildAudit } from './audit.ts'
 import { addCommand } from './duties.ts'
@@ -16,7 +16,7 @@ async function judge(requirement: object, settings: Settings = {}) {
     files: { 'plan.yaml': JSON.stringify([{ title: 'Plan', source: 'DR 1', ...requirement }]) },
     ...settings,
   })
-  const policy = await readPolicy(loadProject(project), KINDS)
+  const policy = await readPolicy(loadProject(project), PLANNERS)
   const { rows } = buildAudit([], policy, { since: '2026-07-01', until: '2026-09-30' })
   return rows.find(({ title }) => title === 'Plan') ?? expect.unreachable()
 }

@@ -9,6 +9,7 @@ import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { type Settings, writeProject } from '../../tests/support/write-quarter.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
+import { PLANNERS } from '../cli/planners.ts'
 import { loadProject } from '../project/project.ts'
 import type { Proof } from '../report/run-kind.ts'
 import { ofType } from '../verdict/record/find-events.ts'
@@ -56,7 +57,7 @@ const plan = (settings: Settings = {}) =>
         ...settings,
       }),
     ),
-    KINDS,
+    PLANNERS,
   )
 const usual = await plan()
 

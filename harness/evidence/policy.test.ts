@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { newFolder } from '../../tests/support/new-folder.ts'
 import { OBJECTIVES, writeProject } from '../../tests/support/write-quarter.ts'
-import { KINDS } from '../cli/kinds.ts'
+import { PLANNERS } from '../cli/planners.ts'
 import { loadProject } from '../project/project.ts'
 import { GUARD, readPolicy } from './policy.ts'
 
@@ -13,7 +13,7 @@ async function listRows(objectives: object, ...requirements: readonly object[]) 
     requirements: 'plan.yaml',
     files: { 'plan.yaml': JSON.stringify(plan) },
   })
-  const { demands } = await readPolicy(loadProject(project), KINDS)
+  const { demands } = await readPolicy(loadProject(project), PLANNERS)
   return demands.slice(2).map(({ title }) => title)
 }
 

@@ -6,11 +6,11 @@ import { isNamed } from '../project/objectives.ts'
 import type { Project } from '../project/project.ts'
 import { describeLimit, type Requirement, readRequirements } from '../project/requirements.ts'
 import { Interval } from '../project/schema.ts'
-import type { Proof, RunKind } from '../report/run-kind.ts'
+import type { Proof } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { getObjectiveName, type Objective } from '../verdict/record/objectives.ts'
 import { type Demand, GENERAL, type GeneralLimit, NO_PROOF, type Policy } from './demands.ts'
-import { getLimit, getPart, getTarget, listProofs } from './proofs.ts'
+import { getLimit, getPart, getTarget, listProofs, type Planner } from './proofs.ts'
 import { listScenariosOfStandards } from './standards.ts'
 
 const RESTORES = [
@@ -31,8 +31,8 @@ const OBJECTIVES = [
  * Derives the rows of the audit table from a project.
  * @throws {WrongInput} for a requirement whose scenario does not exist or does not enforce its limit
  */
-export async function readPolicy(project: Project, kinds: readonly RunKind[]): Promise<Policy> {
-  const proofs = await listProofs(project, kinds)
+export async function readPolicy(project: Project, planners: readonly Planner[]): Promise<Policy> {
+  const proofs = await listProofs(project, planners)
   const expand = (requirement: Requirement) =>
     requirement.scenarios.map((name) => buildRequirement(requirement, name, proofs, project))
   const requirements = readRequirements(project)

@@ -2,22 +2,25 @@ import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
 import { isBuiltIn } from '../report/read-run.ts'
-import type { Proof, RunKind, ScenarioRun } from '../report/run-kind.ts'
+import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { coversSize } from '../spec/amounts.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { getPlannedId, type Objective } from '../verdict/record/objectives.ts'
 import { OWN_SETTINGS, type Setup } from '../verdict/record/plan.ts'
 import type { Disaster } from '../verdict/record/verdict.ts'
 
+/** Lists the runs of one kind that are possible in a project. */
+export type Planner = (project: Project) => readonly Proof[] | Promise<readonly Proof[]>
+
 /**
- * Lists all runs that are possible in a project, with their enforced objectives, in the order of `kinds`.
+ * Lists all runs that are possible in a project, with their enforced objectives, in the order of `planners`.
  * @throws {WrongInput} if a scenario or a file that describes the servers cannot be read
  */
 export async function listProofs(
   project: Project,
-  kinds: readonly RunKind[],
+  planners: readonly Planner[],
 ): Promise<readonly Proof[]> {
-  const proofs = await Promise.all(kinds.map((kind) => kind.listProofs(project)))
+  const proofs = await Promise.all(planners.map((plan) => plan(project)))
   return proofs.flat().map((proof) => ({
     ...proof,
     objectives: proof.objectives.filter(({ isInformational }) => !isInformational),

@@ -7,7 +7,7 @@ import { Document } from 'yaml'
 import { z } from 'zod'
 import { CHECKOUT } from '../../tests/support/checkout.ts'
 import { newFolder } from '../../tests/support/new-folder.ts'
-import { KINDS } from '../cli/kinds.ts'
+import { PLANNERS } from '../cli/planners.ts'
 import { listProofs } from '../evidence/proofs.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { TIMED } from './objectives.ts'
@@ -294,5 +294,5 @@ async function describeProofs(folder: string, settings: Settings): Promise<strin
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     writeFileSync(join(folder, name), text)
   }
-  return JSON.stringify(await listProofs(loadProject(folder), KINDS))
+  return JSON.stringify(await listProofs(loadProject(folder), PLANNERS))
 }

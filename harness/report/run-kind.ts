@@ -1,4 +1,3 @@
-import type { Project } from '../project/project.ts'
 import type { Size } from '../spec/amounts.ts'
 import type { ClusterFacts } from '../verdict/record/cluster-facts.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
@@ -11,17 +10,12 @@ import type { Moment } from './moments.ts'
 import type { Section } from './section.ts'
 
 /**
- * One kind of run: a drill, a watch, a snapshot test or an RPO measurement. The CLI
+ * Judges and reports one kind of run: a drill, a watch, a snapshot test or an RPO measurement. The CLI
  * holds the table of kinds and passes it down, so shared code never asks which kind it serves.
  */
 export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
   /** The limitations of this kind of run, for the audit report. */
   readonly limitations: Section
-  /**
-   * Lists the runs of this kind that are possible in a project, for the audit report.
-   * @throws {WrongInput} if one of the project's files cannot be read
-   */
-  listProofs(project: Project): readonly Proof[] | Promise<readonly Proof[]>
   /** Returns what the audit report compares with a proof, besides the fields that all plans have. */
   describeTested?(plan: Planned): Tested
   /** Whether a run is only an experiment, which the audit report leaves out. */

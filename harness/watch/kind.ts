@@ -1,10 +1,7 @@
-import { describeWatch } from '../drill/plan/setup.ts'
-import type { Project } from '../project/project.ts'
-import { type Proof, type RunKind, repeatCommand } from '../report/run-kind.ts'
+import { type RunKind, repeatCommand } from '../report/run-kind.ts'
 import { judgeWatch, listActions } from './judge/judge.ts'
-import { listWatchObjectives } from './preflight.ts'
 import { describeWatchEvent, WATCH_EVENTS } from './record/events.ts'
-import { WATCH_RULES, WatchPlan } from './record/plan.ts'
+import { nameWatch, WATCH_RULES, WatchPlan } from './record/plan.ts'
 
 /** `watch`: clients measure a drill that people run on one of the user's clusters, or on the sandbox. */
 export const WATCH: RunKind<WatchPlan> = {
@@ -29,7 +26,6 @@ export const WATCH: RunKind<WatchPlan> = {
     ),
   }),
   listArguments: repeatCommand('watch'),
-  listProofs: listWatchProofs,
   describeTested: ({ watch }) => ({ name: nameWatch(watch.expects) }),
   limitations: {
     title: 'Watched drills',
@@ -40,19 +36,3 @@ export const WATCH: RunKind<WatchPlan> = {
     ],
   },
 }
-
-/** Lists a watch of each of the user's clusters, for each value of `--expect` and without one. */
-function listWatchProofs(project: Project): readonly Proof[] {
-  return Object.keys(project.clusters).flatMap((cluster) =>
-    ([undefined, 'failover', 'restore'] as const).map((expects) => ({
-      name: nameWatch(expects),
-      cluster,
-      product: project.server.product,
-      version: project.server.version,
-      objectives: listWatchObjectives(cluster, project, expects),
-      setup: describeWatch(cluster, project, expects),
-    })),
-  )
-}
-
-const nameWatch = (expects?: string): string => (expects ? `watch:${expects}` : 'watch')

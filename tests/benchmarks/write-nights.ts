@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { crc32, deflateRawSync } from 'node:zlib'
 import { Zip, type ZipInputFile } from 'fflate'
 import { KINDS } from '../../harness/cli/kinds.ts'
+import { PLANNERS } from '../../harness/cli/planners.ts'
 import { extract } from '../../harness/evidence/extract.ts'
 import { listProofs } from '../../harness/evidence/proofs.ts'
 import { signRun } from '../../harness/evidence/sign.ts'
@@ -88,7 +89,7 @@ export async function writeNights(home: string, count: number) {
 async function writeLastNight(home: string, project: string, key: string): Promise<string> {
   const startOf = (i: number) =>
     new Date(Date.parse(LAST_DAY) + hours(2) + minutes(5 * i)).toISOString()
-  const proofs = await listProofs(loadProject(project), KINDS)
+  const proofs = await listProofs(loadProject(project), PLANNERS)
   const setup = proofs.find(({ name }) => name === 'leader-crash')?.setup
   const records = [
     await replay('restore', startOf(0), project),

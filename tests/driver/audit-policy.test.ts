@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CI_FILES } from '../../harness/cli/ci/write-job.ts'
-import { KINDS } from '../../harness/cli/kinds.ts'
+import { PLANNERS } from '../../harness/cli/planners.ts'
 import { describeDuty } from '../../harness/evidence/audit.ts'
 import { readPolicy } from '../../harness/evidence/policy.ts'
 import { getTarget } from '../../harness/evidence/proofs.ts'
@@ -12,7 +12,7 @@ import { loadProject } from '../../harness/project/project.ts'
 import { callDrill } from '../support/call-drill.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 
-const { demands } = await readPolicy(loadProject(CHECKOUT), KINDS)
+const { demands } = await readPolicy(loadProject(CHECKOUT), PLANNERS)
 
 /** Lists what the commands of the workflow plan on a Sunday, such as `full-restore docker`. */
 async function listScheduled(): Promise<readonly string[]> {

@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { KINDS } from '../../harness/cli/kinds.ts'
+import { PLANNERS } from '../../harness/cli/planners.ts'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
 import { GUARD, readPolicy } from '../../harness/evidence/policy.ts'
 import { isNamed } from '../../harness/project/objectives.ts'
@@ -33,11 +33,11 @@ const CONTROLS = new Map(
 )
 
 test('each scenario of a requirement exists, and enforces its limit', async () => {
-  await expect(readPolicy(matrix, KINDS)).resolves.toBeDefined()
+  await expect(readPolicy(matrix, PLANNERS)).resolves.toBeDefined()
 })
 
 test('a limit is called a regression guard exactly where the project calls it so', async () => {
-  const wrong = (await readPolicy(matrix, KINDS)).demands
+  const wrong = (await readPolicy(matrix, PLANNERS)).demands
     .filter(({ isRequirement, target }) => isRequirement && target !== undefined)
     .filter(({ target, proofs, shown }) => {
       const objectives = proofs[0]?.objectives.filter(({ id }) => shown.includes(id))

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
+import { PLANNERS } from '../../harness/cli/planners.ts'
 import { buildAudit } from '../../harness/evidence/audit.ts'
 import { readPolicy } from '../../harness/evidence/policy.ts'
 import { verifyRun } from '../../harness/evidence/verify.ts'
@@ -18,7 +19,7 @@ import { startedAt, writeRun } from '../support/write-run.ts'
 const home = mkdtempSync(join(tmpdir(), 'watched-drills-'))
 afterAll(() => rmSync(home, { recursive: true }))
 
-const policy = await readPolicy(loadProject(CHECKOUT), KINDS)
+const policy = await readPolicy(loadProject(CHECKOUT), PLANNERS)
 
 /** A real watch whose leader stops after 2.5 s. Each secret is read again 16 s after its write. */
 const kept = readKeptRun<WatchPlan>('watch-failover')

@@ -3,6 +3,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } f
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { KINDS } from '../../harness/cli/kinds.ts'
+import { PLANNERS } from '../../harness/cli/planners.ts'
 import { listProofs } from '../../harness/evidence/proofs.ts'
 import { prepareEvidence, signRun } from '../../harness/evidence/sign.ts'
 import { loadProject } from '../../harness/project/project.ts'
@@ -50,7 +51,7 @@ export type Replayed = keyof typeof RECORDS
 
 /** Returns the observations of a real run, as if a project had planned it and started it at `time`. */
 export const replay = async (what: Replayed, time: string, project: string): Promise<RunRecord> =>
-  replayAs(what, time, await listProofs(loadProject(project), KINDS))
+  replayAs(what, time, await listProofs(loadProject(project), PLANNERS))
 
 function replayAs(what: Replayed, time: string, proofs: readonly Proof[]): RunRecord {
   const [file, name] = RECORDS[what]
@@ -139,7 +140,7 @@ export async function writeQuarter(home: string, quarter: Quarter): Promise<read
   // The records were made with this timing.
   const settings = { server: { raft: { 'performance-multiplier': 1 } }, ...quarter.project }
   const project = writeProject(home, settings)
-  const proofs = await listProofs(loadProject(project), KINDS)
+  const proofs = await listProofs(loadProject(project), PLANNERS)
   for (const [what, day, finding = ''] of quarter.runs) {
     const scenarios = isNight(what) ? NIGHTS[what] : [[what]]
     const records = scenarios.map((attempts, i) =>

@@ -9,7 +9,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import type { Project } from '../../project/project.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget } from '../../sandbox/targets.ts'
-import { KINDS } from '../kinds.ts'
+import { PLANNERS } from '../planners.ts'
 import { planAdditions } from './schedule.ts'
 
 export const CI_FILES = {
@@ -79,7 +79,7 @@ export async function writeCiJob(system: CiSystem, project: Project, shards = 1)
 export async function renderCiJob(system: CiSystem, project: Project, shards = 1): Promise<string> {
   const target = project.targets.kubernetes.values ? 'kubernetes' : 'docker'
   const folder = runGit('.', 'rev-parse', '--show-prefix')
-  const { demands, forStandards } = await readPolicy(project, KINDS)
+  const { demands, forStandards } = await readPolicy(project, PLANNERS)
   const catalogue = await readCatalogue([], project, getTarget(target))
   const scenarios = select(catalogue, { names: [], suite: 'nightly' })
   const jobs = planAdditions([...demands, ...forStandards], { target, scenarios })

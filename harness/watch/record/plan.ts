@@ -28,3 +28,5 @@ export const WATCH_RULES: Rules<WatchPlan> = {
   ...PLAN_RULES,
   watch: names('cluster', 'address', 'clusterId', 'nodes', 'path', 'expects'),
 }
+
+export const nameWatch = (expects?: string): string => (expects ? `watch:${expects}` : 'watch')
