@@ -21,6 +21,7 @@ const SETTING = { file: 'vault.hcl', setting: 'a', written: 'theirs', used: 'our
 const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   doubt: [{ reason: 'clock-set', text: 'the clock jumped' }, 'The clock jumped.'],
   'not-checked': [{ what: 'the disk', why: 'no shell' }, 'The disk was not checked: no shell.'],
+  'older-format': [{ check: 'stale-reads' }, 'too old to show whether only standbys'],
   'judged-from-outside': [{ programs: ['./backup.sh'] }, './backup.sh'],
   substitution: [{ written: '<token>', executed: 'a|b' }, '<token> → a|b'],
   replacement: [{ ...SETTING, reason: 'seal' }, 'theirs → ours'],

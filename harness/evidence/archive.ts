@@ -1,14 +1,12 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { z } from 'zod'
 import { readCodeVersion } from '../lib/code-version.ts'
-import { list } from '../lib/schemas.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
-import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
-import { Code } from '../verdict/record/run-header.ts'
+import { readJson, readText } from '../verdict/record/files.ts'
+import { FORMAT } from '../verdict/record/format.ts'
 import {
   checkSigner,
   findChanges,
@@ -19,34 +17,14 @@ import {
 } from '../verdict/record/signature.ts'
 import { type Audit, buildAudit, nameProblem } from './audit.ts'
 import { renderAuditPage } from './audit-page.ts'
-import type { Policy } from './demands.ts'
 import { readDrills } from './drills.ts'
 import { extract } from './extract.ts'
+import { MANIFEST, Manifest } from './manifest.ts'
 import { isPackedFrom, pack } from './pack.ts'
 import { locate, writeAuditPages } from './pages.ts'
 import { describeAttempts } from './row.ts'
 import { findLeaks } from './sign.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
-
-/** This file holds all that the audit report needs besides the runs. */
-const MANIFEST = 'audit.json'
-const Manifest = z.strictObject({
-  format: Format,
-  /** The author's version of vault-drill. */
-  code: Code,
-  period: z.strictObject({ since: z.iso.date(), until: z.iso.date() }),
-  /** Who has signed the archive: `Ada Lovelace <ada@example.com>`. */
-  author: z.string(),
-  /** The policy is used only after the signature of the archive was verified. */
-  policy: z.custom<Policy>(),
-  /** The status of each row, as the author's version derived it. */
-  statuses: list(z.string()),
-  /** The folders that could not be read, and are not in the archive. */
-  unreadable: list(z.strictObject({ name: z.string(), why: z.string(), mattersUntil: z.string() })),
-  /** The invalid runs, which the report names and the archive does not contain. */
-  invalid: list(z.strictObject({ id: z.string(), why: z.string() })),
-})
-type Manifest = z.infer<typeof Manifest>
 
 /**
  * Writes a `.tar.gz` file with the audit report, its runs, and instructions to verify them. The
@@ -85,6 +63,7 @@ export async function writeArchive(file: string, full: Audit, signing: Signing):
       author,
     }),
   })
+  readJson(join(root, MANIFEST), Manifest) // never sign what no version can open
   signList(root, 'operator', key, ofRuns)
   const problem = signers && checkSigner(root, 'operator', author, signers)
   if (problem)
@@ -155,12 +134,19 @@ export async function verifyArchive(path: string, kinds: readonly RunKind[], sig
   ]
   if (broken.length > 0) return { problems: broken }
   const { audit, page } = await deriveReport(root, drills, manifest)
-  const revised = audit.rows.flatMap(({ title, status }, i) =>
-    status === statuses[i]
+  return { audit, author, revised: compareRows(statuses, audit), page }
+}
+
+/** Describes each row that now has another status. If the tables have other rows, only their results compare. */
+function compareRows(statuses: readonly string[], { rows, isMet }: Audit): readonly string[] {
+  const describe = (subject: string, signed: string | undefined, derived: string) =>
+    signed === derived
       ? []
-      : `“${title}” was signed as ${statuses[i]}, and this version derives ${status}`,
-  )
-  return { audit, author, revised, page }
+      : [`${subject} was signed as ${signed}, and this version derives ${derived}`]
+  if (rows.length === statuses.length)
+    return rows.flatMap(({ title, status }, i) => describe(`“${title}”`, statuses[i], status))
+  const wasMet = statuses.every((status) => status === 'met')
+  return describe('The table', wasMet ? 'met' : 'not met', isMet ? 'met' : 'not met')
 }
 
 const PACKED_AGAIN =
@@ -168,17 +154,8 @@ const PACKED_AGAIN =
 
 async function deriveReport(root: string, drills: readonly VerifiedRun[], manifest: Manifest) {
   const { policy, period, unreadable, invalid, author } = manifest
-  try {
-    const audit = buildAudit(drills, policy, period, unreadable, invalid)
-    return { audit, page: await writeAuditPages(root, audit, author) }
-  } catch (cause) {
-    // A system error, such as a full disk, says nothing about the archive.
-    if (cause instanceof WrongInput || (cause as NodeJS.ErrnoException).syscall) throw cause
-    throw new WrongInput(
-      `${MANIFEST} has requirements that this version of vault-drill cannot evaluate; use the version that wrote the archive`,
-      { cause },
-    )
-  }
+  const audit = buildAudit(drills, policy, period, unreadable, invalid)
+  return { audit, page: await writeAuditPages(root, audit, author) }
 }
 
 /** Unpacks an archive into an empty folder, and returns the folder that it contains. */

@@ -27,9 +27,10 @@ import {
   listLimitations,
   tabulateAction,
 } from './review-sections.ts'
+import { describeRevision } from './revision.ts'
 import { describeAttempts, type Row, type Sample } from './row.ts'
 import { ABOUT_STANDARDS } from './standards.ts'
-import { describeRevision, type VerifiedRun } from './verify.ts'
+import type { VerifiedRun } from './verify.ts'
 
 type Options = {
   /** Returns the folder of a run, relative to the page. */

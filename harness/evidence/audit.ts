@@ -14,9 +14,10 @@ import { addCommand } from './duties.ts'
 import { getDay, isRecent, type Period } from './period.ts'
 import { isRunOf, listDisasters } from './proofs.ts'
 import { judgeRealCluster } from './real-cluster.ts'
+import { describeRevision } from './revision.ts'
 import type { Row, Sample } from './row.ts'
 import { judgeScenarioRow } from './scenario-rows.ts'
-import { describeRevision, isInvalid, type VerifiedRun } from './verify.ts'
+import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /** The ID of a run that does not count, and its first problem. */
 type RejectedRun = { readonly id: string; readonly why: string }

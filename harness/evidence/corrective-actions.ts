@@ -5,8 +5,10 @@ import { buildTrends, type PastResult, toPastResult } from '../report/history.ts
 import { isBuiltIn, listMissingScenarios, type Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatLimit } from '../verdict/judge/describe-objective.ts'
+import { listEarlierIdentities } from '../verdict/record/migrate.ts'
 import { isPass } from '../verdict/record/run-file.ts'
 import { getPart } from './proofs.ts'
+import { listMisses } from './revision.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -51,15 +53,10 @@ export function draftActions(run: Run): readonly CorrectiveAction[] {
 const listNotPassed = ({ scenarios }: Run) =>
   scenarios.filter(({ entry }) => !isPass(entry.result) && entry.result !== 'error')
 
-const listMissedObjectives = ({ verdict }: ScenarioRun) =>
-  verdict.objectives.filter(
-    ({ isInformational, result }) => !isInformational && result === 'missed',
-  )
-
 function describeFailure(scenario: ScenarioRun): string {
   const { verdict } = scenario
   // For an objective without a limit, give the reason: "Data: 32 secrets" explains nothing.
-  const missed = listMissedObjectives(scenario).map(
+  const missed = listMisses(verdict).map(
     ({ label, measured, target, because, explanation = [] }) =>
       target === undefined && because
         ? [because, ...explanation].join('; ')
@@ -69,7 +66,20 @@ function describeFailure(scenario: ScenarioRun): string {
 }
 
 const getFailureId = (scenario: ScenarioRun): string =>
-  shortHash([identifyTest(scenario), listMissedObjectives(scenario).map(({ id }) => id)])
+  shortHash([identifyTest(scenario), listMisses(scenario.verdict).map(({ id }) => id)])
+
+/** Lists the IDs that the version which made a run may have given its failures, each with today's ID. */
+export const listEarlierIds = (run: Run): readonly (readonly [earlier: string, today: string])[] =>
+  listNotPassed(run).flatMap((scenario) => {
+    const { plan, verdict } = scenario
+    const missed = verdict.recordedMisses ?? listMisses(verdict).map(({ id }) => id)
+    const tests = [identifyTest(scenario), ...listEarlierIdentities(plan, verdict.cluster)]
+    return tests.map((test) => [shortHash([test, missed]), getFailureId(scenario)] as const)
+  })
+
+/** Gives each row of a stored review today's ID of its failure. */
+export const renewIds = (rows: readonly CorrectiveAction[], ids: ReadonlyMap<string, string>) =>
+  rows.map((row) => ({ ...row, id: ids.get(row.id) ?? row.id }))
 
 /** Returns an ID for a row of a review. */
 export const shortHash = (value: unknown): string =>
@@ -89,7 +99,7 @@ function identifyTest(scenario: ScenarioRun) {
 /** Whether a pass has repeated a failed test. */
 function isSameTest(passed: ScenarioRun, failed: ScenarioRun): boolean {
   // The options of a snapshot test decide what it checks, for example whether it has a token.
-  const missed = 'backup' in failed.plan ? listMissedObjectives(failed) : []
+  const missed = 'backup' in failed.plan ? listMisses(failed.verdict) : []
   const met = passed.verdict.objectives.flatMap(({ id, result }) => (result === 'met' ? id : []))
   return (
     isDeepStrictEqual(identifyTest(passed), identifyTest(failed)) &&
@@ -114,12 +124,14 @@ export function listFindings<Drill extends SignedReview>(
   const findings: Finding<Drill>[] = []
   const repeated = new Set<ScenarioRun>()
   const past: PastResult[] = []
+  const ids = new Map<string, string>()
   for (const drill of drills) {
     const { run } = drill
     past.push(...listResults(run))
     followFlakiness(findings, past, drill)
     const counts = drill.isSigned && run.problems.length === 0
-    const rows = addFindings(findings, drill)
+    for (const [earlier, today] of listEarlierIds(run)) ids.set(earlier, today)
+    const rows = addFindings(findings, drill, renewIds(drill.review.actions, ids))
     if (counts) applyReview(rows, findings, drill)
     // A flaky or noisy pass does not show that a failure is gone.
     const passed = counts ? run.scenarios.filter(({ entry }) => entry.result === 'passed') : []
@@ -147,10 +159,11 @@ type ReviewRow<Drill> = { readonly stated: CorrectiveAction; readonly finding: F
 function addFindings<Drill extends SignedReview>(
   findings: Finding<Drill>[],
   drill: Drill,
+  reviewed: readonly CorrectiveAction[],
 ): readonly ReviewRow<Drill>[] {
-  const { run, review, isSigned } = drill
+  const { run, isSigned } = drill
   const drafts = draftActions(run)
-  return (isSigned ? review.actions : drafts).flatMap((stated) => {
+  return (isSigned ? reviewed : drafts).flatMap((stated) => {
     const key = stated.id || stated.failure
     const now = listNotPassed(run).filter((scenario) => getFailureId(scenario) === key)
     if (!isSigned && !now.some(isFailure)) return []

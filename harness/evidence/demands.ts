@@ -3,12 +3,12 @@ import type { Proof } from '../report/run-kind.ts'
 
 /** What a project has to prove: the audit table before any run is read. It is plain data. */
 export type Policy = {
-  readonly organization: string | undefined
-  readonly system: string | undefined
+  readonly organization?: string | undefined
+  readonly system?: string | undefined
   readonly standards: readonly string[]
-  readonly backupEveryMs: number | undefined
+  readonly backupEveryMs?: number | undefined
   /** As the setup of a snapshot test names it. Unset if the project names no location. */
-  readonly backupLocation: string | undefined
+  readonly backupLocation?: string | undefined
   readonly proofs: readonly Proof[]
   readonly demands: readonly Demand[]
   /** Scenarios that only a clause of a standard asks for. They are no rows. */
@@ -20,8 +20,8 @@ export type Policy = {
 /** An objective, or one scenario of a requirement. Each is a row of the audit table. */
 export type Demand = {
   readonly title: string
-  readonly target: string | undefined
-  readonly source: string | undefined
+  readonly target?: string | undefined
+  readonly source?: string | undefined
   readonly every: Project['evidence']['every']
   /** A run of any of these proves the demand. With `general`, they describe today's targets. */
   readonly proofs: readonly Proof[]

@@ -4,7 +4,12 @@ import { escapeControls, escapeMarkdown } from '../lib/escape.ts'
 import { parseTableRows } from '../lib/markdown-table.ts'
 import type { Run } from '../report/read-run.ts'
 import { readText } from '../verdict/record/files.ts'
-import { type CorrectiveAction, draftActions } from './corrective-actions.ts'
+import {
+  type CorrectiveAction,
+  draftActions,
+  listEarlierIds,
+  renewIds,
+} from './corrective-actions.ts'
 
 /** The review of a run: its file `review.md`, filled in before the run is signed. */
 export type Review = Readonly<Record<keyof typeof LABELS, string>> & {
@@ -81,6 +86,6 @@ export function readReview(run: Run): Review {
   const fields = Object.entries(LABELS).map(([name, text]) => [name, line(text)])
   return {
     ...(Object.fromEntries(fields) as Record<keyof typeof LABELS, string>),
-    actions: withFailures(run, written),
+    actions: withFailures(run, renewIds(written, new Map(listEarlierIds(run)))),
   }
 }

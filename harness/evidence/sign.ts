@@ -16,13 +16,8 @@ import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
 import { listReviewSections } from './review-sections.ts'
-import {
-  describeRevision,
-  findWrongSigners,
-  NO_EVIDENCE,
-  type VerifiedRun,
-  verifyRun,
-} from './verify.ts'
+import { describeRevision } from './revision.ts'
+import { findWrongSigners, NO_EVIDENCE, type VerifiedRun, verifyRun } from './verify.ts'
 
 /**
  * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective

@@ -3,12 +3,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { getErrorMessage } from '../lib/error-message.ts'
 import { joinReason } from '../lib/sentence.ts'
-import { formatMs, hours } from '../lib/time.ts'
+import { hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { buildRun, listAdmittedProblems, type Run, type RunProblem } from '../report/read-run.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
-import { formatShare } from '../verdict/judge/judgement.ts'
 import { ofType } from '../verdict/record/find-events.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
 import { hashPlan } from '../verdict/record/record.ts'
@@ -33,13 +32,9 @@ import {
   roles,
   signatureFile,
 } from '../verdict/record/signature.ts'
-import {
-  isUnjudged,
-  type StoredVerdict,
-  toStoredVerdict,
-  type Verdict,
-} from '../verdict/record/verdict.ts'
+import { isUnjudged, toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
+import { type Revision, revise } from './revision.ts'
 
 /** A run, or a snapshot test, after `verifyRun`. */
 export type VerifiedRun = {
@@ -53,24 +48,12 @@ export type VerifiedRun = {
   readonly contents: ReadonlySet<string>
 }
 
-/** A result or a number, as it is stored and as this version derives it. */
-export type Revision = {
-  /** The folder of the scenario, and the label of the objective if there is one. */
-  readonly subject: string
-  readonly stored: string
-  readonly derived: string
-  readonly isOtherResult: boolean
-}
-
-export const describeRevision = ({ subject, stored, derived }: Revision): string =>
-  `${subject} was recorded as ${stored}, and this version derives ${derived}`
-
 /**
  * Decides whether a run counts: it does when `run.problems` is empty. Every summary relies on this
  * function, and on no stored result.
  *
  * - Each verdict is derived again from the raw files, and `run.json` from the verdicts. A verdict of
- *   another version may differ. That is a revision and no problem, and the derived verdict counts.
+ *   another version may differ. That is a revision and no problem, and `revise` decides what counts.
  * - The run has ended, and has all its shards and scenarios. Its shards fit together.
  * - If the run is signed, no file was changed, operator and approver have signed, and it is not a
  *   quick run.
@@ -162,7 +145,7 @@ async function judgeAgain(runFolder: string, attempt: Attempt<RunKind>): Promise
     if (isDeepStrictEqual(toStoredVerdict(verdict), stored)) return judged
     // A judge that throws has corrected nothing, and must not make a stored failure disappear.
     if (isOtherVersion(plan.run.code) && (isUnjudged(stored) || !isUnjudged(verdict))) {
-      return { ...judged, revisions: listRevisions(folder, stored, verdict) }
+      return { ...judged, ...revise(folder, stored, verdict) }
     }
     const gives = `its files give "${verdict.result}: ${joinReason(verdict)}"`
     return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}` }
@@ -211,40 +194,15 @@ function findOmissions(file: RunFile, attempts: readonly Attempt[]): RunProblem[
   return [...omissions.map(incomplete), ...listAdmittedProblems(file)]
 }
 
-/** Compares the result and the objectives of a stored verdict with the derived ones. */
-function listRevisions(folder: string, stored: StoredVerdict, derived: Verdict): Revision[] {
-  const describe = (each: StoredVerdict['objectives'][number] | undefined, isExact: boolean) => {
-    if (each?.value === undefined) return each?.result ?? 'no result'
-    const format = { ms: formatMs, share: formatShare, count: String }[each.unit ?? 'count']
-    const exact = `${each.value}${each.unit === 'ms' ? ' ms' : ''}`
-    return `${isExact ? exact : format(each.value)} (${each.result})`
-  }
-  const ids = new Set([...stored.objectives, ...derived.objectives].map(({ id }) => id))
-  const ofObjectives = [...ids].flatMap((id) => {
-    const was = stored.objectives.findLast((each) => each.id === id)
-    const is = derived.objectives.findLast((each) => each.id === id)
-    // A check that only one version has matters only if it is not met.
-    const isOtherResult = (was?.result ?? 'met') !== (is?.result ?? 'met')
-    if (!isOtherResult && (!was || !is || was.value === is.value)) return []
-    const isExact = describe(was, false) === describe(is, false)
-    const subject = `${folder}: ${is?.label ?? id}`
-    const isEnforced = !(is ?? was)?.isInformational
-    const both = { stored: describe(was, isExact), derived: describe(is, isExact) }
-    return { subject, ...both, isOtherResult: isOtherResult && isEnforced }
-  })
-  const [was, is] = [stored, derived].map(({ result, runAgainAlone }) =>
-    runAgainAlone ? `${result}, to be run again` : result,
-  ) as [string, string]
-  const result = { subject: folder, stored: was, derived: is, isOtherResult: true }
-  return was === is ? ofObjectives : [result, ...ofObjectives]
-}
-
-/** Drops a second attempt if this version takes the first one as final, so that it hides no failure. */
+/**
+ * Drops a second attempt if this version takes the first one as final, so that it hides no failure.
+ * A failed one stays, so that the first does not hide it either.
+ */
 const dropUndueAttempts = (judged: readonly Judged[]): readonly Judged[] => {
   const undue = groupByScenario(judged).flatMap((all) =>
     all.filter((_, i) => i > 0 && getScenarioState(all.slice(0, i)) === 'done'),
   )
-  return judged.filter((each) => !undue.includes(each))
+  return judged.filter((each) => !undue.includes(each) || each.outcome?.result === 'failed')
 }
 
 /** Quotes each field of `run.json` that differs from the derived value. */

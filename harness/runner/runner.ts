@@ -7,7 +7,7 @@ import { Clock } from '../lib/time.ts'
 import { timeInContainers } from '../sandbox/engine/engine.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
-import { FORMAT } from '../verdict/record/files.ts'
+import { FORMAT } from '../verdict/record/format.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
 import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import {
@@ -122,7 +122,7 @@ export async function recordTasks<State>(
   const onError = (blame: Blame, error: unknown) => {
     if (!signal.aborted) events.add(describeError(blame, error))
   }
-  events.add({ type: 'plan', format: FORMAT, sha256: hashPlan(folder) })
+  events.add({ type: 'plan', format: plan.format, sha256: hashPlan(folder) })
   addTime()
   const lastPass = plan.run && compareWithLastPass(folder, kind)
   if (lastPass) events.add(lastPass)

@@ -2,6 +2,7 @@ import { count } from '../lib/count.ts'
 import { type Explained, joinReason } from '../lib/sentence.ts'
 import { formatMs } from '../lib/time.ts'
 import { REPLACEMENT_REASONS, type Replacement } from '../spec/replacement.ts'
+import { LATER_CHECKS, type LaterCheck } from './record/format.ts'
 import type { Substitution } from './record/record.ts'
 
 /**
@@ -77,6 +78,12 @@ const CAVEATS = {
   'not-checked': gap<{ what: string; why: string }>(
     ({ what }) => `${what} not checked`,
     ({ what, why }) => `${what} was not checked: ${why}`,
+  ),
+  'older-format': named(
+    'judged without a later check',
+    important<{ check: LaterCheck }>(
+      ({ check }) => `the record's format is too old to show ${LATER_CHECKS[check].what}`,
+    ),
   ),
   substitution: important(describeSubstitution),
   'judged-from-outside': named(

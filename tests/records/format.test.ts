@@ -6,7 +6,7 @@ import { KINDS } from '../../harness/cli/kinds.ts'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
 import { verifyRun } from '../../harness/evidence/verify.ts'
 import { shellQuote } from '../../harness/lib/quoted.ts'
-import { FORMAT } from '../../harness/verdict/record/files.ts'
+import { FORMAT } from '../../harness/verdict/record/format.ts'
 import { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import { CommonEvent, HostSample, Operation } from '../../harness/verdict/record/record.ts'
 import { RunFile } from '../../harness/verdict/record/run-file.ts'
@@ -75,7 +75,7 @@ The folder contains \`run.json\` and the reports. Each scenario has a subfolder 
 
 In Kubernetes, a server writes its audit log to standard output. When the run ends, vault-drill searches the whole logs for secrets, and then removes the audit entries that no check reads. The responses to writes and snapshots and the errors remain, except those of the drill's clients. A log that contains a secret stays whole.
 
-This page describes format ${FORMAT}. Later versions of vault-drill may add fields and events. They can still verify the signed records of earlier versions.
+This page describes format ${FORMAT}. Later versions of vault-drill may add fields and events, and read [each earlier format](evidence.md#runs-of-earlier-versions).
 
 ${describeFile('run.json', 'RunFile', RunFile)}
 

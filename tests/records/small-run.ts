@@ -3,6 +3,7 @@
 import type { SnapshotPlan } from '../../harness/backup/record/plan.ts'
 import { deriveFacts, type Facts } from '../../harness/drill/judge/facts.ts'
 import type { DrillRecord, Plan } from '../../harness/drill/record/plan.ts'
+import { FORMAT } from '../../harness/verdict/record/format.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
 import type { WatchPlan } from '../../harness/watch/record/plan.ts'
@@ -12,7 +13,7 @@ import { NO_CLIENTS } from './no-clients.ts'
 export type Parts = Partial<RunRecord<Partial<Plan> | Partial<SnapshotPlan> | Partial<WatchPlan>>>
 
 const PLAN: Plan = {
-  format: 2,
+  format: FORMAT,
   kind: 'drill',
   name: 'small',
   title: 'A small run',

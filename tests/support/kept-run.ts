@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import type { Plan } from '../../harness/drill/record/plan.ts'
+import { migrate } from '../../harness/verdict/record/migrate.ts'
 import type { AnyPlan } from '../../harness/verdict/record/plan.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { RunHeader } from '../../harness/verdict/record/run-header.ts'
@@ -24,5 +25,6 @@ export const pathOfKeptRun = (name: string): string => join(FOLDER, `${name}.jso
 
 export const readKeptRun = <Planned extends AnyPlan = Plan>(name: string): KeptRun<Planned> => {
   const text = gunzipSync(readFileSync(pathOfKeptRun(name))).toString()
-  return { ...JSON.parse(text), folder: name }
+  const kept = JSON.parse(text)
+  return { ...kept, plan: migrate('plan.json', kept.plan), folder: name }
 }

@@ -35,6 +35,7 @@ import { judgeLaterOutages, judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, listFailedProcedures, needsNoProcedure } from './repairs.ts'
 import { judgeExceptions, listScriptCaveats } from './script-problems.ts'
 import { decideSecondAttempt } from './second-attempt.ts'
+import { cannotTellStandbys } from './standby-reads.ts'
 import { judgeThreshold } from './thresholds.ts'
 import { describeData, listInputCaveats } from './user-inputs.ts'
 
@@ -90,6 +91,9 @@ function assessDrill(facts: Facts): Assessment {
         }),
       ),
       ...listScriptCaveats(facts),
+      ...(cannotTellStandbys(facts)
+        ? [{ code: 'older-format', check: 'stale-reads' } as const]
+        : []),
       ...listDrillCaveats(facts),
       ...(objectives.some(isByPlatform) ? [{ code: 'no-credit' } as const] : []),
       ...listApplicationCaveats(facts, objectives),

@@ -1,5 +1,6 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
+import { predates } from '../../verdict/record/format.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { type DataLoss, splitAtLosses } from './timeline.ts'
@@ -13,6 +14,8 @@ import { type DataLoss, splitAtLosses } from './timeline.ts'
 /** Whether a response may be stale, because the node that served it was not the leader then. */
 export type MayLag = (operation: Operation) => boolean
 
+type Responses = Pick<DrillRecord, 'plan' | 'history'>
+
 export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
 
 /**
@@ -20,8 +23,9 @@ export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
  * and by acknowledging a write, which only a leader does. A delete shows no role, because a standby
  * that lacks the secret can acknowledge it too.
  */
-export function createMayLag({ plan, history }: Pick<DrillRecord, 'plan' | 'history'>): MayLag {
+export function createMayLag({ plan, history }: Responses): MayLag {
   if (plan.standbyReads === undefined) return () => false
+  if (cannotTellStandbys({ plan, history })) return ({ lane }) => lane !== 'read-back'
   const writes = history.filter((each) => isAcknowledgedWrite(each) && each.nodeId !== undefined)
   const rolesByNode = Map.groupBy(history.filter(showsRole), ({ nodeId }) => nodeId)
 
@@ -39,6 +43,12 @@ export function createMayLag({ plan, history }: Pick<DrillRecord, 'plan' | 'hist
     return lastWrite !== undefined && lastWrite.nodeId !== nodeId
   }
 }
+
+/** Whether standbys serve reads, in a record whose format lets the responses name no node. */
+export const cannotTellStandbys = ({ plan, history }: Responses): boolean =>
+  plan.standbyReads !== undefined &&
+  predates(plan, 'stale-reads') &&
+  history.every(({ nodeId }) => nodeId === undefined)
 
 const isAcknowledgedWrite = ({ f, outcome }: Operation): boolean =>
   f === 'write' && outcome === 'ok'

@@ -1,6 +1,5 @@
 import { listSentences, toSentence } from '../../lib/sentence.ts'
 import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
-import { FORMAT } from '../record/files.ts'
 import { ofType } from '../record/find-events.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { AnyPlan } from '../record/plan.ts'
@@ -77,7 +76,7 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
   const programs = ofType(events, 'programs')[0]?.programs
   const conclusion = conclude({ ...assessment, caveats })
   return {
-    format: FORMAT,
+    format: plan.format,
     name,
     title,
     source,

@@ -1,20 +1,12 @@
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs'
+import { basename } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createGunzip, type ZlibOptions } from 'node:zlib'
 import { z } from 'zod'
 import { formatBytes } from '../../lib/bytes.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-
-/** The version of a run's files. It is frozen: fields may be added, but not removed or changed. */
-export const FORMAT = 2
-
-export const Format = z.literal(FORMAT, {
-  error: ({ input }) =>
-    input === undefined
-      ? 'missing; vault-drill did not write this file'
-      : `${JSON.stringify(input)} is not supported; this version of vault-drill reads format ${FORMAT}`,
-})
+import { migrate } from './migrate.ts'
 
 /** The maximum size of a whole file or of one line. A listing of 100,000 backups has 20 MB. */
 export const MAX_TEXT_BYTES = 64e6
@@ -71,13 +63,13 @@ export async function* readInPieces(path: string, zlib?: ZlibOptions): AsyncGene
 }
 
 /**
- * Reads a JSON file and validates it.
+ * Reads a JSON file of any released format, and validates it in today's shape.
  * @throws {WrongInput} with the file and the field, when it is missing, malformed or foreign
  */
 export function readJson<Value>(path: string, schema: z.ZodType<Value>): Value {
   const value = parseJson(readText(path))
   if (value === undefined) throw new WrongInput(`${path} is not valid JSON`)
-  return validate(value, schema, path)
+  return validate(migrate(basename(path), value), schema, path)
 }
 
 /**
@@ -90,6 +82,7 @@ export async function* readLines<Line>(
   schema: z.ZodType<Line>,
 ): AsyncGenerator<Line> {
   if (!existsSync(path)) return
+  const name = basename(path)
   let number = 0
   let isIncomplete = false
   for await (const piece of readInPieces(path, path.endsWith('.gz') ? {} : undefined)) {
@@ -98,7 +91,8 @@ export async function* readLines<Line>(
       number++
       const value = parseJson(text)
       isIncomplete = value === undefined
-      if (!isIncomplete) yield validate(value, schema, `${path}:${number}`)
+      const line = isIncomplete ? undefined : migrate(name, value)
+      if (line !== undefined) yield validate(line, schema, `${path}:${number}`)
     }
   }
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { list, Ms, Texts } from '../../lib/schemas.ts'
 import { Product } from '../../spec/product.ts'
-import { Format } from './files.ts'
+import { Format } from './format.ts'
 import { Objective } from './objectives.ts'
 import { RunHeader } from './run-header.ts'
 
@@ -62,7 +62,7 @@ export const RunbookPlan = z.strictObject({
 export type RunbookPlan = z.infer<typeof RunbookPlan>
 
 /** The parts of the tested system, such as `seal`. The value of a file is a hash of its meaning. */
-const Setup = list(z.strictObject({ part: z.string(), value: z.string() }))
+export const Setup = list(z.strictObject({ part: z.string(), value: z.string() }))
 export type Setup = z.infer<typeof Setup>
 
 /** Only a scenario that changes the servers or the data of the project has this part of a setup. */

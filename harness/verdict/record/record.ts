@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { list, Ms } from '../../lib/schemas.ts'
 import { INSTANCE_FIELDS, SYMPTOMS } from './applications.ts'
-import { Format, PathBelow } from './files.ts'
+import { PathBelow } from './files.ts'
+import { Format } from './format.ts'
 import { Period } from './objectives.ts'
 
 /**

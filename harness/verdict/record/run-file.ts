@@ -14,7 +14,8 @@ import { writeJson } from '../../lib/replace-file.ts'
 import { list, Texts } from '../../lib/schemas.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { Product } from '../../spec/product.ts'
-import { FORMAT, Format, PathBelow, readJson, validate } from './files.ts'
+import { PathBelow, readJson, validate } from './files.ts'
+import { Format } from './format.ts'
 import type { BegunPlan } from './plan.ts'
 import { type RecordKind, readPlan } from './read-record.ts'
 import { RunHeader, Shard } from './run-header.ts'
@@ -197,7 +198,7 @@ export function buildRunFile(attempts: readonly Attempt[], isOver: boolean): Run
   const ends = attempts.flatMap(({ outcome }) => outcome?.ended || [])
   const entries = scenarios.flatMap(buildScenarioEntry)
   return {
-    format: FORMAT,
+    format: first[0].plan.format,
     id,
     ...(suite !== undefined && { suite }),
     ...(leftOut.length > 0 && { leftOut }),

@@ -4,7 +4,7 @@ import { Product } from '../../spec/product.ts'
 import { type Caveat, dedupeCaveats } from '../caveats.ts'
 import { INSTANCE_FIELDS } from './applications.ts'
 import { ClusterFacts } from './cluster-facts.ts'
-import { Format } from './files.ts'
+import { Format } from './format.ts'
 import { Objective, Period } from './objectives.ts'
 import {
   DeliveredAlert,
@@ -412,6 +412,8 @@ export const Verdict = StoredVerdict.extend({
   realCluster: z.strictObject({ facts: ClusterFacts, savedAt: z.number() }).optional(),
   /** The audit report judges these by the project's general limits. */
   disasters: list(Disaster).optional(),
+  /** The IDs of the objectives that the run's own version found missed. Set if this one judges otherwise. */
+  recordedMisses: list(z.string()).optional(),
   /** The version of k6, if it ran. */
   k6Version: z.string().optional(),
   /** The requests of k6, by period and operation. */

@@ -9,7 +9,7 @@ import {
 } from '../../../tests/support/verdict-text.ts'
 import { seconds } from '../../lib/time.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
-import { FORMAT } from '../../verdict/record/files.ts'
+import { FORMAT } from '../../verdict/record/format.ts'
 import type { Objective, ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Event, Lane, Operation } from '../../verdict/record/record.ts'
 import type { WatchPlan } from '../record/plan.ts'
