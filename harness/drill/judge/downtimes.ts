@@ -6,7 +6,7 @@ import {
 import type {
   Downtime,
   InstanceOnTimeline,
-  Outage,
+  LaneOutage,
   Timeline,
 } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
@@ -14,7 +14,7 @@ import type { DrillRecord } from '../record/plan.ts'
 /** Lists each application instance with its downtimes, in the order of the plan. */
 export function listInstances(
   { plan, events, healthChecks = [] }: DrillRecord,
-  outages: readonly Outage[],
+  outages: readonly LaneOutage[],
 ): readonly InstanceOnTimeline[] {
   const starts = events.filter((event) => event.type === 'application')
   return (plan.applications ?? []).flatMap(({ name }) =>
@@ -36,7 +36,7 @@ export function listInstances(
  * Finds the downtimes. Each ends when checks pass for `STABLE_MS`. A single failed check outside an
  * outage is ignored: a client that logs in only after a 403 fails once per token.
  */
-function findDowntimes(checks: readonly HealthCheck[], outages: readonly Outage[]): Downtime[] {
+function findDowntimes(checks: readonly HealthCheck[], outages: readonly LaneOutage[]): Downtime[] {
   const all: { from: number; failures: number; back?: number | undefined; isOpen: boolean }[] = []
   for (const { from, to, isHealthy } of checks) {
     const open = all.at(-1)?.isOpen ? all.at(-1) : undefined

@@ -2,11 +2,11 @@
 
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { Span } from '../../verdict/record/record.ts'
-import type { Outage } from '../../verdict/record/verdict.ts'
+import type { LaneOutage } from '../../verdict/record/verdict.ts'
 import type { Facts } from './facts.ts'
 
 /** Whether an outage is one failed request, while the requests before and after it succeeded. */
-function isSingleRequest(outage: Outage, { timeline }: Facts): boolean {
+function isSingleRequest(outage: LaneOutage, { timeline }: Facts): boolean {
   const { lane, from, to, lastBad, isOpen } = outage
   const hasNeighbour = timeline.outages.some((other) => {
     return other.lane === lane ? other.to === from : other.from <= to && other.to >= from
@@ -15,7 +15,7 @@ function isSingleRequest(outage: Outage, { timeline }: Facts): boolean {
 }
 
 /** Returns a text such as `1 request timed out`, or `undefined` unless all are single requests. */
-export function describeSingleRequests(outages: readonly Outage[], facts: Facts) {
+export function describeSingleRequests(outages: readonly LaneOutage[], facts: Facts) {
   const { length } = outages
   if (length === 0 || !outages.every((each) => isSingleRequest(each, facts))) return undefined
   const how = outages.some(({ hasErrors }) => hasErrors) ? 'failed' : 'timed out'

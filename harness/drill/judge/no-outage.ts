@@ -14,7 +14,7 @@ import { ofType } from '../../verdict/record/find-events.ts'
 import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type { ObjectiveResult, Outage } from '../../verdict/record/verdict.ts'
+import type { LaneOutage, ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { nameSteps } from '../record/plan.ts'
 import { describeSum, requireStepDurations } from './added-time.ts'
 import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
@@ -77,7 +77,7 @@ const UNCOVERED = {
 
 const REQUESTS = { write: 'writes', read: 'reads', fresh: 'new connections' }
 
-function judgeOutages(outages: readonly Outage[], ignoreBelowMs: number, facts: Facts) {
+function judgeOutages(outages: readonly LaneOutage[], ignoreBelowMs: number, facts: Facts) {
   const { timeline } = facts
   const counted = outages.filter((each) => !hasEndedAttempt(each, facts))
   const single = describeSingleRequests(counted, facts)
@@ -138,9 +138,9 @@ const findUnsteady = ({ events }: Facts): number | undefined =>
  * Merges consecutive outages of a lane if the errors lasted longer than the service in between.
  * Outages with only timeouts are not merged, because a busy host causes bursts of timeouts.
  */
-function joinFlapping(outages: readonly Outage[]): readonly Outage[] {
+function joinFlapping(outages: readonly LaneOutage[]): readonly LaneOutage[] {
   return [...Map.groupBy(outages, ({ lane }) => lane).values()].flatMap((ofLane) => {
-    const joined: Outage[] = []
+    const joined: LaneOutage[] = []
     for (const [i, outage] of ofLane.entries()) {
       const before = ofLane[i - 1]
       const isSame =

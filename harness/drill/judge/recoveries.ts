@@ -1,6 +1,6 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
-import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type { FaultOnTimeline, LaneOutage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
@@ -21,7 +21,7 @@ export type Recovery = {
   /** The upper bound of the recovery time, in milliseconds. */
   readonly high: number
   /** The individual outages. Clients may have been served between them. */
-  readonly outages: readonly Outage[]
+  readonly outages: readonly LaneOutage[]
 }
 
 type Cause = { readonly what: string; readonly issued: number; readonly effective: number }
@@ -105,14 +105,14 @@ function groupOutages(timeline: Timeline): readonly Group[] {
   return groups
 }
 
-function extend(group: Group, outage: Outage): void {
+function extend(group: Group, outage: LaneOutage): void {
   group.outages.push(outage)
   group.to = Math.max(group.to, outage.to)
 }
 
 type Group = {
   readonly cause: Cause | undefined
-  readonly outages: Outage[]
+  readonly outages: LaneOutage[]
   /** When the last outage ended. */
   to: number
 }

@@ -9,7 +9,7 @@ import {
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type { LaneOutage, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { listInstances } from './downtimes.ts'
 
@@ -57,9 +57,9 @@ function findLaneOutages(
   requests: readonly ServiceRequest[],
   findIntervalMs: IntervalFinder,
   watched: Timeline['watched'],
-): readonly Outage[] {
-  const outages: Outage[] = []
-  let open: Omit<Outage, 'lane' | 'to' | 'isOpen'> | undefined
+): readonly LaneOutage[] {
+  const outages: LaneOutage[] = []
+  let open: Omit<LaneOutage, 'lane' | 'to' | 'isOpen'> | undefined
   let previous = requests[0]?.at ?? watched.from
   // Treats a long gap between requests as an outage. Between two successful requests, the gap must
   // also exceed the clients' timeout.

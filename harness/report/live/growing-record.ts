@@ -5,7 +5,7 @@ import { ofType } from '../../verdict/record/find-events.ts'
 import type { AnyPlan } from '../../verdict/record/plan.ts'
 import { readPlan } from '../../verdict/record/read-record.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
-import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type { LaneOutage, Timeline } from '../../verdict/record/verdict.ts'
 import type { RunKind } from '../run-kind.ts'
 import { aggregateBySecond, type Second, toSamples } from '../timeline-figure.ts'
 
@@ -107,12 +107,12 @@ function keepChanges(history: readonly Operation[]): readonly Operation[] {
 }
 
 /** Finds when each lane failed. Unlike a judge, this does not look for pauses or stale reads. */
-function findOutages(history: readonly Operation[], now: number): readonly Outage[] {
-  const outages: Outage[] = []
-  const open = new Map<string, Outage>()
+function findOutages(history: readonly Operation[], now: number): readonly LaneOutage[] {
+  const outages: LaneOutage[] = []
+  const open = new Map<string, LaneOutage>()
   for (const request of history.filter(isService)) {
     const { call, end = call } = request
-    const lane = request.lane as Outage['lane']
+    const lane = request.lane as LaneOutage['lane']
     const outage = open.get(lane)
     if (describeState(request) === 'served') {
       if (outage) outages.push({ ...outage, to: end, isOpen: false })

@@ -205,7 +205,7 @@ export type FaultOnTimeline = z.infer<typeof FaultOnTimeline>
  * A time in which clients were not served, or sent no request (a hole). `from` is when the first
  * failed request was sent, and `to` is when the next successful response arrived.
  */
-const Outage = Span.extend({
+const LaneOutage = Span.extend({
   lane: z.enum(['write', 'read', 'fresh']),
   /** When the first failure arrived or, if clients had stopped sending, when they resumed. */
   noticed: Ms,
@@ -218,7 +218,7 @@ const Outage = Span.extend({
   /** A request got an error or a wrong value. Otherwise the requests only timed out. */
   hasErrors: z.boolean(),
 })
-export type Outage = z.infer<typeof Outage>
+export type LaneOutage = z.infer<typeof LaneOutage>
 
 /**
  * The time from a failed health check until the checks pass again for good. If they never do,
@@ -245,7 +245,7 @@ const Timeline = z.strictObject({
   /** The periods in which each node reported itself as leader in `sys/health`. */
   leaders: list(Span.extend({ node: z.string() })),
   /** The outages seen through the load balancer, separately for each client workload. */
-  outages: list(Outage),
+  outages: list(LaneOutage),
   steps: list(PerformedStep.required({ manualMs: true })),
   /** Nodes that were restarted on purpose, and not by a step. */
   restarts: list(Span.extend({ node: z.string() })),

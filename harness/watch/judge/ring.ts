@@ -4,7 +4,7 @@ import { findMin } from '../../lib/extremes.ts'
 import type { WritesFound } from '../../verdict/judge/writes.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import type { Outage } from '../../verdict/record/verdict.ts'
+import type { LaneOutage } from '../../verdict/record/verdict.ts'
 import type { WatchPlan } from '../record/plan.ts'
 
 /** The record of a watch, and what its judges derive from the history. */
@@ -146,12 +146,12 @@ export function findProbeGaps(history: readonly Operation[], perSecond: number):
 export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
 
 /** Converts the gaps with failed requests into outages for the timeline. */
-export const toOutages = (gaps: readonly Gap[]): readonly Outage[] =>
+export const toOutages = (gaps: readonly Gap[]): readonly LaneOutage[] =>
   gaps.flatMap(({ to, failed, isOpen }) => {
     const [first, last] = [failed[0], failed.at(-1)]
     if (first === undefined || last === undefined || failed.every(isRejected)) return []
     const times = { from: first.call, to, noticed: first.end ?? first.call, lastBad: last.call }
     const hasErrors = failed.some(({ status }) => status !== undefined)
     const lanes = failed.some(({ f }) => f === 'read') ? ['write', 'read'] : ['write']
-    return lanes.map((lane) => ({ lane, ...times, isOpen, isHole: false, hasErrors }) as Outage)
+    return lanes.map((lane) => ({ lane, ...times, isOpen, isHole: false, hasErrors }) as LaneOutage)
   })
