@@ -4,7 +4,7 @@ import { expectJudgement, type Outcome } from '../../../tests/support/verdict-te
 import { readUserConfig } from '../../project/user-config.ts'
 import type { Event, EventOf } from '../../verdict/record/record.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
-import { narrowFacts } from './periods.ts'
+import { narrowFacts } from './facts.ts'
 
 const alert = (at: number, status: EventOf<'alert'>['status'] = 'firing', name = 'Sealed') =>
   ({ type: 'alert', at, name, status, receiver: '', procedure: '' }) as const

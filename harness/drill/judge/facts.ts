@@ -3,6 +3,7 @@ import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 import { type Deletion, findDeletions } from './deletions.ts'
+import { findPeriod, isInside } from './periods.ts'
 import { findProbes, type ProbeHistory } from './probes.ts'
 import { type Failovers, findFailovers, findRecoveries, type Recovery } from './recoveries.ts'
 import { createMayLag, type MayLag, measureStaleReads, type StaleReads } from './standby-reads.ts'
@@ -64,4 +65,24 @@ export function toTimelineRows(deletions: Facts['deletions'], probes: Facts['pro
   })
   const rows = probes.map(({ step, from, to, downtimes }) => ({ step, from, to, downtimes }))
   return { ...(spans.length > 0 && { deletions: spans }), ...(rows.length > 0 && { probes: rows }) }
+}
+
+/** Keeps the faults and outages of one step, for the objectives of that step. */
+export function narrowFacts(facts: Facts, scope: Span): Facts {
+  const { timeline, recoveries, failovers, blindSpots } = facts
+  const overlaps = ({ from, to }: Span) => from < scope.to && to > scope.from
+  return {
+    ...facts,
+    scope,
+    deletions: facts.deletions.filter(({ from }) => isInside(scope, from)),
+    probes: facts.probes.filter(({ step }) => step === findPeriod(timeline, scope.from)?.step),
+    recoveries: recoveries.filter(overlaps),
+    failovers: { first: failovers.first.filter(overlaps), later: failovers.later.filter(overlaps) },
+    blindSpots: blindSpots.filter(overlaps),
+    timeline: {
+      ...timeline,
+      faults: timeline.faults.filter(({ issued }) => isInside(scope, issued)),
+      outages: timeline.outages.filter(overlaps),
+    },
+  }
 }

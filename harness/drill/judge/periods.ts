@@ -3,7 +3,6 @@
 import type { Period } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
-import type { Facts } from './facts.ts'
 
 /** Whether no step runs in a period, so that nothing can explain an outage. */
 export const isAtRest = ({ kind }: Period): boolean => kind === 'baseline' || kind === 'after'
@@ -20,23 +19,3 @@ export function findStepSpan({ periods }: Timeline, step: number): Span | undefi
 
 /** Whether an instant is in a span. */
 export const isInside = ({ from, to }: Span, at: number): boolean => from <= at && at < to
-
-/** Keeps the faults and outages of one step, for the objectives of that step. */
-export function narrowFacts(facts: Facts, scope: Span): Facts {
-  const { timeline, recoveries, failovers, blindSpots } = facts
-  const overlaps = ({ from, to }: Span) => from < scope.to && to > scope.from
-  return {
-    ...facts,
-    scope,
-    deletions: facts.deletions.filter(({ from }) => isInside(scope, from)),
-    probes: facts.probes.filter(({ step }) => step === findPeriod(timeline, scope.from)?.step),
-    recoveries: recoveries.filter(overlaps),
-    failovers: { first: failovers.first.filter(overlaps), later: failovers.later.filter(overlaps) },
-    blindSpots: blindSpots.filter(overlaps),
-    timeline: {
-      ...timeline,
-      faults: timeline.faults.filter(({ issued }) => isInside(scope, issued)),
-      outages: timeline.outages.filter(overlaps),
-    },
-  }
-}
