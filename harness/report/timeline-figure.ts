@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { formatMs } from '../lib/time.ts'
+import { joinOutages } from '../verdict/availability/outages.ts'
 import { formatFaultName } from '../verdict/judge/judgement.ts'
 import { findTimeOrigin, isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
@@ -16,7 +17,7 @@ import type {
   Timeline,
   Verdict,
 } from '../verdict/record/verdict.ts'
-import { INSTANCE_NAMES, joinOutages } from './moments.ts'
+import { INSTANCE_NAMES } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 

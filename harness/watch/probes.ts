@@ -65,6 +65,11 @@ export class Probes {
     }
   }
 
+  /** Sends one more probe of the read-back. Each secret must have been read back before. */
+  confirm(): Promise<ProbeResult> {
+    return this.#probe(this.#slots[0] as Slot, ['read-back', 'read-back'], this.#clock.now())
+  }
+
   close(): void {
     for (const http of this.#idle.splice(0)) http.close()
   }

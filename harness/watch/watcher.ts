@@ -5,7 +5,10 @@ import { minutes } from '../lib/time.ts'
 import { pause, until } from '../lib/until.ts'
 import { Recorder } from '../runner/recorder.ts'
 import type { TaskRun } from '../runner/runner.ts'
+import { OutageTracker } from '../verdict/availability/outages.ts'
+import { HOLD_MS, measureRecovery } from '../verdict/availability/recovery.ts'
 import { dateSnapshot } from './canary.ts'
+import { scheduleProbes, toCall } from './judge/probes.ts'
 import { LeaderTracker, readLeader } from './leader.ts'
 import type { Watched } from './preflight.ts'
 import { type ProbeResult, Probes } from './probes.ts'
@@ -44,6 +47,7 @@ export class Watcher {
   readonly #startedUtc: number
   readonly #closed = new AbortController()
   #renewals: Promise<void> | undefined
+  readonly #outages: OutageTracker
   #outage: WatchStatus['outage']
   /** When the newest probe with a result was sent. Probes end out of order. */
   #latest = 0
@@ -56,6 +60,7 @@ export class Watcher {
     this.#startedUtc = Date.now() - events.clock.now()
     const access = { path: `${watched.folder.mount}data/`, token: () => token.current.reveal() }
     this.#recorder = new Recorder(folder, events.clock, access)
+    this.#outages = new OutageTracker(scheduleProbes(setup.perSecond), events.clock.now())
     this.#probes = new Probes(watched.folder.path, endpoint, this.#recorder, events.clock)
   }
 
@@ -71,7 +76,12 @@ export class Watcher {
   }
 
   async readBack(): Promise<void> {
-    await this.#probes.readBack(AbortSignal.timeout(LAST_WAIT_MS), (each) => this.#note(each))
+    const signal = AbortSignal.timeout(LAST_WAIT_MS)
+    await this.#probes.readBack(signal, (each) => this.#note(each))
+    while (!signal.aborted && !this.#hasHeld()) {
+      await pause(1000 / this.#setup.perSecond)
+      this.#note(await this.#probes.confirm())
+    }
     await this.#checkLeader() // an outage may have ended during the read-back
     await this.#canaryRead
   }
@@ -145,11 +155,21 @@ export class Watcher {
     const { last, lostAt } = result
     if (last.status === 403) void this.#setup.watched.token.replace()
     if (lostAt !== undefined) this.#canaryRead ??= this.#readCanary(lostAt)
-    if (last.due < this.#latest) return
-    this.#latest = last.due
-    const from = this.#outage?.from ?? last.call
-    this.#outage = last.outcome === 'ok' ? undefined : { from, error: last.error ?? '' }
+    const call = toCall(last)
+    if (call === undefined || call.from < this.#latest) return
+    this.#latest = call.from
+    this.#outages.add(call)
+    const outage = this.#outages.findLast(call.from)
+    this.#outage = outage?.isOpen ? { from: outage.from, error: last.error ?? '' } : undefined
     this.#report()
+  }
+
+  /** Whether the probes have succeeded for the hold time since the last outage, if there was one. */
+  #hasHeld(): boolean {
+    const last = this.#outages.findLast(this.#latest)
+    // The judge also knows the probes that ended out of order, so leave it some time.
+    const observation = { to: this.#latest, holdMs: HOLD_MS + 1000 }
+    return last === undefined || measureRecovery({ outages: [last] }, observation).isOver
   }
 
   #report(): void {

@@ -33,6 +33,7 @@ function plan(files: Record<string, string>, entry: (folder: string) => Applicat
   const events = new EventLog(folder, new Clock())
   const planned = [entry(folder)]
   const applications = new Applications({
+    holdMs: 3000,
     planned,
     limitMs: 0,
     cluster: vault.cluster,

@@ -12,16 +12,16 @@ import { ignoreTimeout, NotYet, until } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
 import {
   type Application,
+  computeInstanceHoldMs,
   type HealthCheck,
   type InstanceName,
-  STABLE_MS,
 } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { Redactor } from '../secrets/redactor.ts'
 import { keepTime } from './clock.ts'
 import { runScript } from './files.ts'
 import { createInContainers } from './in-containers.ts'
-import { ApplicationFailed, type Deployment } from './instance.ts'
+import { ApplicationFailed, CHECK_TIMEOUT_MS, type Deployment } from './instance.ts'
 import { createOnHost } from './on-host.ts'
 import { RunningInstance } from './running-instance.ts'
 
@@ -29,6 +29,8 @@ type Setup = {
   readonly planned: readonly Application[]
   /** How long each application may take to recover after Vault has recovered. */
   readonly limitMs: number
+  /** The hold time of the scenario. */
+  readonly holdMs: number
   readonly cluster: Cluster
   readonly events: EventLog
   /** The folder of the scenario's record. */
@@ -118,9 +120,12 @@ export class Applications implements Deployments {
   /** Waits until all instances are stably healthy and served by Vault, or the limit has passed. */
   async waitForRecovery(signal: AbortSignal): Promise<void> {
     const restoredAt = this.#setup.events.all.findLast(({ type }) => type === 'restore')?.at ?? 0
+    const holdMs = computeInstanceHoldMs(this.#setup.holdMs)
     const works = (each: RunningInstance, since: number) =>
-      each.wasHealthy(since, STABLE_MS) && each.isServed(Math.max(this.#outageAt, restoredAt))
-    await this.#waitForAll(works, this.#setup.limitMs + STABLE_MS + 2000, signal)
+      each.wasHealthy(since, holdMs) && each.isServed(Math.max(this.#outageAt, restoredAt))
+    // Only a failed check that began after the limit proves a miss, and each check may hang.
+    const lastCheckMs = 2 * CHECK_TIMEOUT_MS
+    await this.#waitForAll(works, this.#setup.limitMs + holdMs + lastCheckMs, signal)
     for (const instance of this.#instances) instance.endChecks()
   }
 

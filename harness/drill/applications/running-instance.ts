@@ -5,6 +5,7 @@ import { quoteLastLines } from '../../lib/quote-lines.ts'
 import { maskCredentials } from '../../lib/secret.ts'
 import { NotYet, pause, until, WaitTimeoutError } from '../../lib/until.ts'
 import {
+  CHECK_EVERY_MS,
   type HealthCheck,
   type InstanceName,
   STABLE_MS,
@@ -25,8 +26,6 @@ type Setup = {
   readonly checks: JsonLines<HealthCheck>
   readonly redactor: Redactor
 }
-
-const CHECK_EVERY_MS = 1000
 
 /** Error messages of Vault, OpenBao, their agents and common SDKs, by symptom. */
 const PATTERNS: readonly (readonly [Symptom, RegExp])[] = [

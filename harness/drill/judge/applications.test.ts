@@ -277,7 +277,7 @@ function judgeInstance({
   return rows.find(({ id }) => id.endsWith(instance))
 }
 
-const LATE = { down: [10_000, 16_000] } as const
+const LATE = { vault: [[10_000, 11_900]], down: [10_000, 16_000] } as const
 const LONG = { vault: [[10_000, 30_100]] } as const
 const UNTIMED = [step(11_000, 11_000, { outcome: 'manual', lacksDuration: true })]
 const restoreOf = (savedAt: number) => [
@@ -314,6 +314,7 @@ test('Vault is not blamed for a manual step that only an instance has needed', (
 test.each<[string, Case, Outcome]>([
   ['recovers at the limit', {}, 'met'],
   ['recovers after the limit', LATE, 'slow-recovery'],
+  ['recovers between two checks around the limit', { down: [10_000, 16_000] }, 'limit-inside'],
   ['is late on a busy host', { ...LATE, host: BUSY }, 'slow-recovery'],
   ['is late on a disturbed host', { ...LATE, host: DISTURBED }, 'disturbed'],
   ['recovers soon after a step', { ...LATE, events: [step(10_000, 13_010)] }, 'met'],
@@ -332,7 +333,9 @@ test.each<[string, Case, Outcome]>([
     { ...LATE, events: [step(9000, 14_000), step(16_010, 17_000)] },
     'slow-recovery',
   ],
-  ['misses only the RTO', { plan: { objectives: [rto('5009ms')] } }, 'slow-recovery'],
+  ['misses only the RTO', { plan: { objectives: [rto('3999ms')] } }, 'slow-recovery'],
+  ['may miss the RTO', { plan: { objectives: [rto('5009ms')] } }, 'limit-inside'],
+  ['has not held for a long hold time', { plan: { holdMs: 20_000 }, checks: 27 }, 'short-watch'],
   [
     'misses an informational RTO',
     { plan: { objectives: [rto('5009ms', { informational: true })] } },
@@ -344,7 +347,11 @@ test.each<[string, Case, Outcome]>([
     'no-duration',
   ],
   ['has an untimed step, and no RTO', { events: UNTIMED }, 'met'],
-  ['is down at the limit when the checks end', { ...LATE, checks: 11 }, 'short-watch'],
+  [
+    'is down at the limit when the checks end',
+    { down: [10_000, 16_000], checks: 11 },
+    'short-watch',
+  ],
   ['is healthy, and watched for 4 s', { down: [0, 0], checks: 12 }, 'short-watch'],
   ['is healthy, and watched for 5 s', { down: [0, 0], checks: 13 }, 'met'],
   ['has no Vault until the end', { vault: [[10_000, 70_000]] }, 'short-watch'],

@@ -1,11 +1,13 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
 import type { Explained } from '../../lib/sentence.ts'
 import { formatMs } from '../../lib/time.ts'
+import { type Bounds, compareRecovery, type Recovery } from '../../verdict/availability/recovery.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { formatLimit } from '../../verdict/judge/describe-objective.ts'
 import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
 import {
+  CHECK_EVERY_MS,
   InstanceName,
   STABLE_MS,
   SYMPTOMS,
@@ -13,12 +15,14 @@ import {
 } from '../../verdict/record/applications.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import { coversOutages, type ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type { Downtime, InstanceOnTimeline, ObjectiveResult } from '../../verdict/record/verdict.ts'
+import type { InstanceOnTimeline, ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { describeSum, findAddedTime, requireStepDurations } from './added-time.ts'
-import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
+import { describeInstance, type InstanceHistory } from './instances.ts'
 import { findPeriod } from './periods.ts'
+import { judgeBlindness } from './recovery.ts'
 
 /** After a shorter outage without a restore, an application that is not proven is only a caveat. */
 const LONG_OUTAGE_MS = 20_000
@@ -44,7 +48,7 @@ export function judgeApplications(
   const limits = { delayMs: objective.withinMs, rtos }
   return (plan.applications ?? []).flatMap(({ name }) =>
     listExpectedInstances(facts).map((instance): ObjectiveResult => {
-      const found = timeline.instances?.find(
+      const found = facts.instances.find(
         (each) => each.application === name && each.instance === instance,
       )
       const label = `${name}, ${describeInstance(instance, timeline)}`
@@ -72,9 +76,10 @@ function completeReason(judged: Judgement, instance: string): Explained {
 }
 
 function listMissedTimes(judged: Judgement): readonly string[] {
-  const { result, measured, value = 0, limit = Infinity, target, delay, hasEnded } = judged
+  const { result, measured, value, limit = Infinity, target, delay, hasEnded } = judged
   if (result !== 'missed') return []
-  const ofRto = value > limit ? [`application RTO missed: ${measured}${formatLimit(target)}`] : []
+  const isLate = value !== undefined && (judged.low ?? value) > limit
+  const ofRto = isLate ? [`application RTO missed: ${measured}${formatLimit(target)}`] : []
   if (delay === undefined) return ofRto
   const time = (hasEnded === false ? unended : duration)(delay.value).measured
   return [
@@ -104,7 +109,7 @@ const unmeasured = (because: string): Judgement => ({
 })
 
 function judgeInstance(
-  instance: InstanceOnTimeline | undefined,
+  instance: InstanceHistory | undefined,
   limits: Limits,
   facts: Facts,
 ): Judgement {
@@ -112,9 +117,8 @@ function judgeInstance(
   const vault = facts.recoveries.at(-1)
   if (vault?.isOver === false)
     return unmeasured('could not recover, because Vault was still down at the end')
-  const worst = pickWorst(
-    instance.downtimes.map((each) => judgeDowntime(instance, each, limits, facts)),
-  )
+  const judged = instance.recoveries.map((each) => judgeDowntime(instance, each, limits, facts))
+  const worst = pickWorst([...judged, ...judgeUnseen(instance, limits, facts)])
   if (worst !== undefined && worst.result !== 'met') return worst
   if (instance.to - (vault?.to ?? instance.from) < STABLE_MS) {
     return unmeasured('was not watched for long enough after the recovery of Vault')
@@ -130,6 +134,13 @@ function judgeInstance(
   return pickWorst([worst ?? served, served]) ?? served
 }
 
+/** Returns a result if an outage between two checks could have missed a limit. */
+function judgeUnseen({ pauses }: InstanceHistory, { delayMs, rtos }: Limits, facts: Facts) {
+  const blindness = { observer: 'has a health check that', intervalMs: CHECK_EVERY_MS, pauses }
+  const limitMs = Math.min(delayMs, rtos[0]?.withinMs ?? delayMs)
+  return [judgeBlindness(blindness, limitMs, facts)].filter(({ result }) => result !== 'met')
+}
+
 /**
  * Judges when Vault served the instance again. A health check cannot prove that, because it may
  * ask `sys/health`, or read from a cache.
@@ -141,26 +152,27 @@ function judgeResponses(instance: InstanceOnTimeline, limits: Limits, facts: Fac
   const { issued = Infinity } = timeline.faults[0] ?? {}
   const from = recoveries.at(-1)?.from ?? issued
   const since = findProofStart(instance, facts)
-  const servedAt = checks.find(({ servedAt = 0 }) => servedAt > since)?.servedAt
-  const downtime = { from, to: servedAt ?? instance.to, isOpen: servedAt === undefined }
+  const responses = checks.flatMap(({ servedAt }) => servedAt ?? [])
+  const servedAt = responses.find((at) => at > since)
+  const to = servedAt ?? instance.to
+  const downtime = { from, to, low: to - from, high: to - from, isOver: servedAt !== undefined }
   const judged = judgeDowntime(instance, downtime, limits, facts)
   // Some clients try paths that they may not read. Their refusals say nothing about a recovery.
   // A refusal during start-up excuses only the instance that starts after the fault.
   const isNew = instance.instance === 'in-outage'
-  const upAt = isNew ? 0 : (checks.find(({ isHealthy }) => isHealthy)?.to ?? issued)
-  const isUsual = (isNew ? all : checks).some(
-    ({ refusedAt = 0 }) => refusedAt > upAt && refusedAt < issued,
-  )
-  const refusedAt = isUsual ? 0 : findMax(checks.map((each) => each.refusedAt ?? 0))
+  const upAt = isNew ? -Infinity : (checks.find(({ isHealthy }) => isHealthy)?.to ?? issued)
+  const listRefusals = (some: typeof checks) => some.flatMap(({ refusedAt }) => refusedAt ?? [])
+  const isUsual = listRefusals(isNew ? all : checks).some((at) => at > upAt && at < issued)
+  const refusedAt = findMax(isUsual ? [] : listRefusals(checks))
   const isRefused = refusedAt > since
   if (isRefused && judged.result !== 'met') return judged
-  const isServedSince = checks.some(({ servedAt = 0 }) => servedAt >= refusedAt)
+  const isServedSince = responses.some((at) => at >= refusedAt)
   if (isRefused && (!isServedSince || instance.to - refusedAt < STABLE_MS)) {
     return unproven('Vault still refuses some of its requests', true)
   }
   const wasRestored = ofType(events, 'restore').length > 0
   if (recoveries.length === 0 && !wasRestored) return unproven('Vault had no outage', false)
-  if (!downtime.isOpen && judged.result !== 'missed') return judged
+  if (downtime.isOver && judged.result !== 'missed') return judged
   const isRequired = wasRestored || recoveries.some(({ high }) => high >= LONG_OUTAGE_MS)
   return unproven(
     'the drill saw no successful authenticated request from the application to Vault in time',
@@ -208,71 +220,66 @@ const isNewerThanRestored = ({ from }: InstanceOnTimeline, { events }: Facts): b
  */
 function judgeDowntime(
   instance: InstanceOnTimeline,
-  downtime: Downtime,
+  downtime: Pick<Recovery, 'from' | 'to' | 'low' | 'high' | 'isOver'> & Partial<Recovery>,
   { delayMs, rtos }: Limits,
   facts: Facts,
 ): Judgement {
   const { timeline, recoveries } = facts
-  const { to, isOpen } = downtime
-  const earlier = recoveries.filter((each) => each.from <= to)
-  // A check may begin just before the fault, and fail because of it.
-  const cause = earlier.findLast((each) => each.from <= downtime.from + 1000) ?? earlier[0]
-  const fault = timeline.faults.findLast(({ issued }) => issued <= downtime.from)
-  const from = Math.min(cause?.from ?? fault?.issued ?? downtime.from, downtime.from)
-  const rto = rtos.find((each) => coversOutages(each, findPeriod(timeline, from)?.step ?? 0))
-  const vaultBack = earlier.at(-1)?.to ?? from
+  const { from, to, isOver, outages } = downtime
+  const period = findPeriod(timeline, from)
+  const rto = period && rtos.find((each) => coversOutages(each, period.step))
+  const vault = recoveries.findLast((each) => each.from <= to && each.to > from)
+  const vaultBack = vault?.to ?? from
   const step = timeline.steps.findLast(
     (each) => each.from >= from && each.from < to && ['done', 'failed'].includes(each.outcome),
   )
-  const since = Math.max(vaultBack, Math.min(step?.to ?? 0, to))
-  const added = findAddedTime(facts, { from, to: Math.max(vaultBack, step?.from ?? 0) })
-  const measuredMs = Math.max(to, added.end > vaultBack ? added.end : 0) - from
-  const total = measuredMs + added.assumedMs
-  const start = fault ? 'the fault' : 'its first failed check'
-  const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : start}`
-  const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
-  const delay = { value: Math.max(0, to - since), limit: delayMs }
-  const isDelayed = delay.value > delayMs
-  const deciding = {
-    ...(rto && { target: formatMs(rto.withinMs), limit: rto.withinMs }),
-    ...((isDelayed || rto === undefined) && { delay }),
-  }
-  const allowed = isDelayed ? ` (limit ${formatMs(delayMs)} after the repair)` : ''
-  const weigh = (missed: Judgement): Judgement => {
-    const rtoMs = rto?.withinMs ?? Infinity
-    if (added.assumedMs >= rtoMs) return missed
-    const limits = [
-      { time: { from: since, to }, excessMs: to - since - delayMs },
-      { time: { from, to }, excessMs: total - rtoMs },
-    ].filter(({ excessMs }) => excessMs > 0)
-    const weighed = limits.map(({ time, excessMs }) =>
-      weighMiss(missed, facts.host, time, excessMs),
-    )
-    return pickWorst(weighed) ?? missed
-  }
-  if (isOpen) {
-    const about = { ...unended(total), ...deciding, detail: `still down ${lag}${allowed}` }
-    const why = {
-      because: 'was still down when the run ended',
-      explanation: [explain(instance, facts)],
-    }
-    return overMs > 0
-      ? weigh({ result: 'missed', reason: 'no-recovery', ...about, ...why })
-      : { result: 'inconclusive', reason: 'short-watch', ...about, ...why }
-  }
-  const detail = `${lag}${allowed}${added.assumedMs > 0 ? `; ${describeSum(measuredMs, added)}` : ''}`
+  const since = Math.max(vaultBack, Math.min(step?.to ?? vaultBack, to))
+  const added = findAddedTime(facts, { from, to: Math.max(vaultBack, step?.from ?? vaultBack) })
   const { assumedMs } = added
-  const about = { ...duration(total), ...deciding, detail, ...(assumedMs > 0 && { assumedMs }) }
-  if (overMs <= 0) {
-    const met: Judgement = { result: 'met', ...about }
-    return rto === undefined ? met : requireStepDurations(met, added)
-  }
+  const manualMs = added.end > vaultBack ? added.end - from : 0
+  const measuredMs = Math.max(downtime.high, manualMs)
+  // A hole proves no outage, and so cannot prove that manual steps count.
+  const lastBad = findMax(outages?.flatMap((each) => each.lastBad ?? []) ?? [to])
+  const low = lastBad < from ? 0 : Math.max(downtime.low, manualMs) + assumedMs
+  const total = { low, high: measuredMs + assumedMs, isOver }
+  const delay = { low: Math.max(0, lastBad - since), high: Math.max(0, to - since), isOver }
+  const isDelayed = delay.high > delayMs
+  const start = timeline.faults.some(({ issued }) => issued <= to)
+    ? 'the fault'
+    : 'its first failed check'
+  const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${vault ? 'Vault' : start}`
+  const allowed = isDelayed ? ` (limit ${formatMs(delayMs)} after the repair)` : ''
   const forVault = findAddedTime(facts, { from, to: vaultBack })
   const vaultMs = forVault.end - from + forVault.assumedMs
-  const isVaultLate = !isDelayed && vaultMs > (rto?.withinMs ?? Infinity)
-  const why = isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)
-  const because = `recovered ${lag}`
-  return weigh({ result: 'missed', reason: 'slow-recovery', ...about, because, explanation: [why] })
+  const rtoMs = rto?.withinMs ?? Number.POSITIVE_INFINITY
+  const isVaultLate = isOver && !isDelayed && vaultMs > rtoMs
+  const isDown = outages?.at(-1)?.isOpen ?? !isOver
+  const state = isDown ? 'still down' : 'not yet healthy for the hold time'
+  const why = {
+    because: isOver ? `recovered ${lag}` : `was ${state} when the run ended`,
+    explanation: [isVaultLate ? 'Vault itself was back too late' : explain(instance, facts)],
+  }
+  const imprecise = 'that time is not precise enough to tell whether the limit was met'
+  const unclear = isOver ? { ...why, explanation: [imprecise, ...why.explanation] } : why
+  const compare = (bounds: Bounds, limitMs: number, time: Span) => {
+    const compared = compareRecovery(bounds, limitMs, why, unclear)
+    return assumedMs >= rtoMs
+      ? compared
+      : weighMiss(compared, facts.host, time, bounds.low - limitMs)
+  }
+  const ofRto = compare(total, rtoMs, { from, to })
+  const worst = pickWorst([ofRto, compare(delay, delayMs, { from: since, to })]) ?? ofRto
+  const sum = assumedMs > 0 ? `; ${describeSum(measuredMs, added)}` : ''
+  const { low: _, ...result } = worst
+  const judged = {
+    ...result,
+    ...(isOver ? { ...duration(total.high), low } : unended(low)),
+    ...(rto && { target: formatMs(rtoMs), limit: rtoMs }),
+    ...((isDelayed || rto === undefined) && { delay: { value: delay.high, limit: delayMs } }),
+    ...(isOver && assumedMs > 0 && { assumedMs }),
+    detail: isDown ? `still down ${lag}${allowed}` : `${lag}${allowed}${sum}`,
+  }
+  return judged.result === 'met' && rto ? requireStepDurations(judged, added) : judged
 }
 
 const REDEPLOY = 'redeploy it with a new secret ID (see the procedure after-restore)'

@@ -1,22 +1,19 @@
-/** The rule for the recovery of deleted secrets, which `docs/explanations/results.md` states. */
+/** Decides from the reads of a deleted folder whether its secrets are back. */
 
+import { findOutages, type SeenOutage } from '../../verdict/availability/outages.ts'
+import { type Cause, measureRecovery, type Recovery } from '../../verdict/availability/recovery.ts'
+import { type Call, type Series, UNSCHEDULED } from '../../verdict/availability/series.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, EventOf, SecretVersion } from '../../verdict/record/record.ts'
 import { MARKER } from '../record/marker.ts'
 
 /** The time in which a folder lacked its secrets. It is not an outage of the service. */
-export type Deletion = {
+export type Deletion = Recovery<SeenOutage> & {
   readonly fault: number
   /** The folder with its mount: `secret/tenants/acme`. */
   readonly path: string
-  /** When the fault was issued. */
-  readonly from: number
   /** When the last secret was deleted. */
   readonly effective: number
-  /** When the last read began that did not get the secrets. */
-  readonly lastBad: number
-  /** When the secrets were back for good, or else when the last read ended. */
-  readonly to: number
   /** What was still wrong at the end. Unset if the folder has recovered. */
   readonly problem: string | undefined
   /** Unset if no marker came back, or if the scenario did not declare the fault. */
@@ -43,29 +40,43 @@ export function findDeletions(events: readonly Event[]): readonly Deletion[] {
     const { fault, folder } = deletion
     const injected = ofType(events, 'fault').find((each) => each.fault === fault)
     if (injected === undefined) return []
-    const { issued: from, effective } = injected
+    const { issued, effective } = injected
     const writes = ofType(events, 'marker-write').filter(
-      (write) => write.folder === folder && write.from < from,
+      (write) => write.folder === folder && write.from < issued,
     )
     const past = { deletion, allDeletions, writes }
     const reads = ofType(events, 'folder-read').filter((read) => read.fault === fault)
-    // A read that fails after the recovery shows an outage, which other rules judge.
-    const answered = reads.filter(({ secrets }) => secrets !== undefined)
-    const back = answered[answered.findLastIndex((read) => findProblem(read, past)) + 1]
-    const bad = back === undefined ? reads : reads.slice(0, reads.indexOf(back))
-    const last = answered.at(-1)
+    const last = reads.findLast(({ secrets }) => secrets !== undefined)
     const path = formatPath(folder)
+    const cause = { what: `the deletion of ${path}`, issued, effective }
+    const series = toSeries(reads, cause, past)
+    const [first, ...rest] = findOutages(series)
+    if (first === undefined) throw new Error(`${cause.what} is missing from its own series`)
+    // Stored secrets do not flap, so one complete read proves the recovery.
+    const observation = { to: series.watched.to, holdMs: 0 }
     return {
+      ...measureRecovery({ cause, outages: [first, ...rest] }, observation),
       fault,
       path,
-      from,
       effective,
-      lastBad: bad.at(-1)?.from ?? effective,
-      to: (back ?? reads.at(-1))?.at ?? effective,
       problem: last === undefined ? `${path} could not be read` : findProblem(last, past),
       recoveryPoint: last && findRecoveryPoint(last, past),
     }
   })
+}
+
+/**
+ * The deletion itself is the first failed call. A read without a response changes nothing, because
+ * it shows an outage of Vault, which the clients measure. For the same reason, a pause hides nothing.
+ */
+function toSeries(reads: readonly Read[], { issued, effective }: Cause, past: Past): Series {
+  let isServed = false
+  const calls: Call[] = [{ from: effective, to: effective, isServed }]
+  for (const read of reads) {
+    if (read.secrets !== undefined) isServed = findProblem(read, past) === undefined
+    calls.push({ from: read.from, to: read.at, isServed })
+  }
+  return { ...UNSCHEDULED, calls, watched: { from: issued, to: reads.at(-1)?.at ?? effective } }
 }
 
 /** Describes the secrets that a read lacks. Returns `undefined` if the folder has recovered. */

@@ -1,5 +1,6 @@
 /** Says what an outage was, and what the record knows about its cause. */
 
+import { isSingleCall } from '../../verdict/availability/outages.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { LaneOutage } from '../../verdict/record/verdict.ts'
@@ -7,11 +8,11 @@ import type { Facts } from './facts.ts'
 
 /** Whether an outage is one failed request, while the requests before and after it succeeded. */
 function isSingleRequest(outage: LaneOutage, { timeline }: Facts): boolean {
-  const { lane, from, to, lastBad, isOpen } = outage
+  const { lane, from, to } = outage
   const hasNeighbour = timeline.outages.some((other) => {
     return other.lane === lane ? other.to === from : other.from <= to && other.to >= from
   })
-  return lastBad === from && !isOpen && !hasNeighbour
+  return isSingleCall(outage) && !hasNeighbour
 }
 
 /** Returns a text such as `1 request timed out`, or `undefined` unless all are single requests. */

@@ -99,8 +99,8 @@ function findOutageAt(healed: number, includesRecent: boolean, { timeline, probe
     .filter(({ isHole }) => !isHole)
     .map((each) => ({ ...each, goal: 'clients were served again' }))
   const ofProbes = probes
-    .flatMap(({ downtimes }) => downtimes)
-    .map((each) => ({ ...each, noticed: each.from, goal: 'the probe passed again' }))
+    .flatMap(({ outages }) => outages)
+    .map((each) => ({ ...each, goal: 'the probe passed again' }))
   return [...ofClients, ...ofProbes].find(({ from, noticed, to, isOpen }) => {
     const isBefore = from < healed - ON_ITS_WAY_MS || (includesRecent && noticed < healed)
     return !isOpen && isBefore && to > healed
@@ -137,8 +137,9 @@ export function findUncheckedRepairs(facts: Facts): readonly Doubt[] {
   return timeline.faults.flatMap((injected): Doubt[] => {
     const { fault, issued, healed, isRepairable } = injected
     if (!isRepairable || (healed !== undefined && findOccasion(healed, facts) === 'code')) return []
-    const step = findPeriod(timeline, issued)?.step ?? 0
-    const end = healed ?? findStepSpan(timeline, step)?.to ?? Number.POSITIVE_INFINITY
+    const period = findPeriod(timeline, issued)
+    const end =
+      healed ?? (period && findStepSpan(timeline, period.step))?.to ?? Number.POSITIVE_INFINITY
     const isInFault = ({ from }: Span) => issued < from && from < end
     // A procedure that the fault has interrupted is not its repair.
     const first = timeline.steps.find((each) => each.number <= 1 && isInFault(each))

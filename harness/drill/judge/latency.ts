@@ -1,6 +1,7 @@
 import { count } from '../../lib/count.ts'
 import { findMax, findMin } from '../../lib/extremes.ts'
 import { sum } from '../../lib/sum.ts'
+import { hasFailedCalls } from '../../verdict/availability/outages.ts'
 import {
   describeObjective,
   describePeriod,
@@ -23,8 +24,7 @@ import {
 } from '../../verdict/judge/noise.ts'
 import { isEnforcedIn, type ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { HostSample, LoadLine, LoadSample, Span } from '../../verdict/record/record.ts'
-import type { Timeline } from '../../verdict/record/verdict.ts'
-import { isFunctionFault } from '../record/effects.ts'
+import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
 import { type LoadPlan, nameSteps } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
 import { isAtRest, isInside } from './periods.ts'
@@ -153,11 +153,15 @@ function selectPeriod(
   period: Timeline['periods'][number],
 ): LoadPart {
   const { from, isInOutage } = findJudgedTime(facts, period)
-  const served = selectLines(objective, facts.load).filter(
-    (line) => !isInOutage(line.at, line.at + ('ms' in line ? line.ms : 0)),
+  const served = selectLines(objective, facts.load).filter((line) =>
+    'ms' in line
+      ? !isInOutage(line.at, line.at + line.ms, !line.ok)
+      : !isInOutage(line.at, line.at),
   )
   const part = sliceLoad(served, { from, to: period.to })
-  const healings = facts.timeline.faults.flatMap(({ healed = 0 }) => (healed > from ? healed : []))
+  const healings = facts.timeline.faults.flatMap(({ healed = from }) =>
+    healed > from ? healed : [],
+  )
   const end = findMin([period.to, ...healings])
   return { ...part, isCutShort: isInOutage(end, end) && hasTooFewRequests(objective, part) }
 }
@@ -167,25 +171,27 @@ function selectPeriod(
  * a fault that adds latency, a timeout is a slow request, so it leaves out nothing.
  */
 export function findJudgedTime(facts: Facts, period: Timeline['periods'][number]) {
-  const { plan, load, recoveries, probes } = facts
+  const { plan, load, recoveries, probes, deletions, instances } = facts
   const affects = plan.steps[period.step - 1]?.affects ?? []
   const countsAll = isAtRest(period) || affects.join() === 'latency'
   // Between two outages, the SLO applies.
-  const ofClients = recoveries
-    .flatMap((recovery) => recovery.outages)
-    .filter(({ isHole }) => !isHole)
-  // Only the probe sees the outage that a function causes.
-  const ofProbes = isFunctionFault({ affects })
-    ? probes.flatMap(({ recovery }) => recovery ?? [])
-    : []
-  const outages = (countsAll ? [] : [...ofClients, ...ofProbes]).map(({ from, to }) => ({
-    from: from - MARGIN_MS,
-    to: to + MARGIN_MS,
-  }))
-  const isInOutage = (from: number, to: number) =>
-    outages.some((outage) => from < outage.to && to >= outage.from)
+  const listSpans = (observed: readonly { readonly outages: readonly ObservedOutage[] }[]) =>
+    (countsAll ? [] : observed.flatMap(({ outages }) => outages))
+      .filter(hasFailedCalls)
+      .map(({ from, to, lastGood = from }) => ({
+        from: Math.min(lastGood, from - MARGIN_MS),
+        to: to + MARGIN_MS,
+      }))
+  const ofAll = listSpans([...recoveries, ...probes, ...deletions])
+  // An application that is still down says nothing about the speed of Vault.
+  const ofFailed = [...ofAll, ...listSpans(instances)]
+  const isInOutage = (from: number, to: number, hasFailed = false) =>
+    (hasFailed ? ofFailed : ofAll).some((outage) => from < outage.to && to >= outage.from)
   return { from: Math.max(period.from, findWarmUpEnd(plan.load, load)), isInOutage }
 }
+
+/** The other observers call less often than the clients, so their last good call dates an outage. */
+type ObservedOutage = Outage & { readonly lastGood?: number }
 
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
 const MARGIN_MS = 100

@@ -1,5 +1,6 @@
 import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
+import { TOGETHER_MS } from '../../verdict/availability/groups.ts'
 import { describePeriod } from '../../verdict/judge/describe-objective.ts'
 import {
   duration,
@@ -20,7 +21,6 @@ import { describeSum, requireStepDurations } from './added-time.ts'
 import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
 import { isAtRest, isInside } from './periods.ts'
-import { TOGETHER_MS } from './recoveries.ts'
 import { pickWorstOutage } from './recovery.ts'
 import type { BlindSpot } from './timeline.ts'
 
@@ -98,7 +98,7 @@ function judgeOutages(outages: readonly LaneOutage[], ignoreBelowMs: number, fac
       return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
     }
     if (high < ignoreBelowMs)
-      return addManualSteps({ result: 'met', ...about }, outage, ignoreBelowMs, facts)
+      return addManualSteps({ result: 'met', ...about, low }, outage, ignoreBelowMs, facts)
     const because = `${single ? 'a failure occurred' : 'the outage began'} ${describeInstant(outage.from, facts.wholeTimeline)}, and affected ${REQUESTS[outage.lane]}`
     const explanation = quoteDiagnosis(outage, facts)
     if (low < ignoreBelowMs)
@@ -109,12 +109,17 @@ function judgeOutages(outages: readonly LaneOutage[], ignoreBelowMs: number, fac
 }
 
 /** An outage that has outlasted a manual step would also outlast the work of people. */
-function addManualSteps(met: Judgement, outage: Span, limitMs: number, facts: Facts): Judgement {
+function addManualSteps(
+  met: Judgement & { readonly value: number; readonly low: number },
+  outage: Span,
+  limitMs: number,
+  facts: Facts,
+): Judgement {
   const steps = facts.timeline.steps.filter(({ from, to }) => outage.from < from && to < outage.to)
   const manualMs = sum(steps.map((step) => step.manualMs))
   const added = { steps, end: outage.to, manualMs, assumedMs: manualMs }
   if (manualMs === 0) return requireStepDurations(met, added)
-  const { value: measuredMs = 0, low = measuredMs } = met
+  const { value: measuredMs, low } = met
   const about = {
     ...duration(measuredMs + manualMs, low + manualMs),
     detail: describeSum(measuredMs, added),

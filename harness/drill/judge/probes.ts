@@ -1,136 +1,110 @@
 /** What the probes of a run have seen. */
 
 import { formatMs } from '../../lib/time.ts'
+import {
+  findOutages,
+  findPauses,
+  hasFailedCalls,
+  type SeenOutage,
+} from '../../verdict/availability/outages.ts'
+import { measureRecovery, type Recovery } from '../../verdict/availability/recovery.ts'
+import type { Call, Schedule, Series } from '../../verdict/availability/series.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { EventOf, Span } from '../../verdict/record/record.ts'
-import type {
-  Downtime,
-  FaultOnTimeline,
-  ObjectiveResult,
-  Timeline,
-} from '../../verdict/record/verdict.ts'
+import type { FaultOnTimeline, ObjectiveResult, Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { type Failovers, HELD, type Recovery } from './recoveries.ts'
+import { findRecoveries, type Recoveries } from './recoveries.ts'
+
+export const PROBE_EVERY_MS = 250
+export const PROBE_SCHEDULE: Schedule = { findIntervalMs: () => PROBE_EVERY_MS, isSequential: true }
 
 /** The probe of one incident, from its first call to its last. */
-export type ProbeHistory = Span & {
-  readonly step: number
-  readonly downtimes: readonly Downtime[]
-  /** From the fault to the end of the last failure. Unset if no call after the fault has failed. */
-  readonly recovery: Recovery | undefined
-  /** The same time, split wherever the probe passed for the hold time. */
-  readonly failovers: Failovers
-  /** The probe had failed, and then passed for the hold time, before the repair began. */
-  readonly hasRecoveredByItself: boolean
-  readonly lastError: string | undefined
-  /** The run has waited for the probe in vain. */
-  readonly hasTimedOut: boolean
-}
-
-type Calls = readonly EventOf<'probe'>[]
+export type ProbeHistory = Span &
+  Recoveries & {
+    readonly step: number
+    /** The outages since the fault, without holes. */
+    readonly outages: readonly SeenOutage[]
+    readonly pauses: readonly Span[]
+    /** From the fault to the end of the last failure. Unset if no call after the fault has failed. */
+    readonly recovery: Recovery | undefined
+    /** The probe had failed, and then passed for the hold time, before the repair began. */
+    readonly hasRecoveredByItself: boolean
+    readonly lastError: string | undefined
+    /** The run has waited for the probe in vain. */
+    readonly hasTimedOut: boolean
+  }
 
 /** Derives the history of each probe whose fault was injected. */
 export function findProbes(
   { plan, events }: DrillRecord,
-  { periods, faults }: Timeline,
+  timeline: Timeline,
 ): readonly ProbeHistory[] {
+  const { periods, faults } = timeline
+  const { holdMs } = plan
   return [...Map.groupBy(ofType(events, 'probe'), ({ step }) => step)].flatMap(([step, all]) => {
     const begun = periods.find((period) => period.step === step)?.from ?? Infinity
     const fault = faults.find(({ issued }) => issued >= begun)
-    if (fault === undefined) return []
-    const calls = all.filter(({ at }) => at >= fault.issued)
+    const [first, last] = [all[0], all.at(-1)]
+    if (fault === undefined || first === undefined || last === undefined) return []
+    const series = toSeries(all, fault)
+    const outages = findOutages(series)
     const hasTimedOut = ofType(events, 'probe-timeout').some((each) => each.step === step)
-    const heldMs = HELD * plan.holdMs
-    const measure = (some: Calls, cause?: FaultOnTimeline) =>
-      measureRecovery(some, cause, {
-        heldMs,
-        hasTimedOut: hasTimedOut && some.at(-1) === all.at(-1),
-      })
+    const recovery = measureFailures(series, fault, holdMs)
     const repair = periods.find((period) => period.step === step && period.kind === 'repair')
-    const repairAt = repair && repair.from + (plan.steps[step - 1]?.repairDelayMs ?? 0)
-    const beforeRepair = calls.filter(({ at }) => repairAt !== undefined && at <= repairAt)
-    const parts = splitAtHolds(calls, heldMs)
-    const helpedAt = Math.min(repair?.from ?? Infinity, fault.healed ?? Infinity)
-    const failover = parts.slice(0, 1).filter((some) => isFailover(some, fault, helpedAt, heldMs))
+    const delayMs = plan.steps[step - 1]?.repairDelayMs ?? 0
+    const beforeRepair = all.filter(({ at }) => repair && at <= repair.from + delayMs)
+    const byItself = measureFailures(toSeries(beforeRepair, fault), fault, holdMs)
+    const observation = { to: series.watched.to, holdMs }
+    const { recoveries, failovers } = findRecoveries(outages, timeline, observation)
+    // A probe with retries may not notice the failover, and still fail during the repair.
+    const isOfRepair = ({ outages: [{ from }] }: Recovery) =>
+      repair !== undefined && from > repair.from
+    const ofRepair = failovers.first
+      .filter(isOfRepair)
+      .map((each) => measureRecovery({ outages: each.outages }, observation))
     return {
       step,
-      from: all[0]?.from ?? 0,
-      to: all.at(-1)?.at ?? 0,
-      downtimes: findDowntimes(calls),
-      recovery: measure(calls, fault),
+      from: first.from,
+      to: last.at,
+      outages: outages.filter(hasFailedCalls),
+      pauses: findPauses(series),
+      recoveries,
       failovers: {
-        first: failover.flatMap((some) => measure(some, fault) ?? []),
-        later: parts.slice(failover.length).flatMap((some) => measure(some) ?? []),
+        first: failovers.first.filter((each) => !isOfRepair(each)),
+        later: [...ofRepair, ...failovers.later],
       },
-      hasRecoveredByItself: measure(beforeRepair)?.isOver ?? false,
-      lastError: calls.findLast(hasFailed)?.error,
+      recovery: recovery && { ...recovery, isOver: recovery.isOver && !hasTimedOut },
+      hasRecoveredByItself: byItself?.isOver ?? false,
+      lastError: all.findLast(({ at, error }) => at >= fault.issued && error !== undefined)?.error,
       hasTimedOut,
     }
   })
 }
 
-const hasFailed = ({ error }: EventOf<'probe'>): boolean => error !== undefined
+export const toProbeCall = ({
+  from,
+  at,
+  error,
+}: Pick<EventOf<'probe'>, 'from' | 'at' | 'error'>): Call => ({
+  from,
+  to: at,
+  isServed: error === undefined,
+})
 
-/** Measures from the fault, or else from the first call, to the end of the last failure. */
-function measureRecovery(
-  calls: Calls,
-  fault: FaultOnTimeline | undefined,
-  { heldMs, hasTimedOut }: { readonly heldMs: number; readonly hasTimedOut: boolean },
-): Recovery | undefined {
-  const [firstBad, lastBad] = [calls.find(hasFailed), calls.findLast(hasFailed)]
-  if (firstBad === undefined || lastBad === undefined) return undefined
-  const end = calls.at(-1)?.at ?? 0
-  const { to = end, isOpen = false } = findDowntimes(calls).at(-1) ?? {}
-  const from = fault?.issued ?? firstBad.from
-  // A function may go on for a long time after it has done its harm.
-  const sureFrom = Math.min(fault?.effective ?? Number.POSITIVE_INFINITY, firstBad.at)
-  return {
-    cause: fault && `"${formatFaultName(fault)}"`,
-    goal: 'the probe passed again',
-    from,
-    to,
-    certainTo: to,
-    isOver: !isOpen && !hasTimedOut && end - lastBad.at >= heldMs,
-    low: Math.max(0, lastBad.from - sureFrom),
-    high: to - from,
-    outages: [],
-  }
+function toSeries(all: readonly EventOf<'probe'>[], { issued }: FaultOnTimeline): Series {
+  const calls = all.filter(({ at }) => at >= issued).map(toProbeCall)
+  return { ...PROBE_SCHEDULE, calls, watched: { from: issued, to: calls.at(-1)?.to ?? issued } }
 }
 
-/**
- * Whether the first failures of a probe are those of the failover. As for the clients, they are not
- * if they follow the repair or the healing, or are a single call long after the fault.
- */
-function isFailover(calls: Calls, fault: FaultOnTimeline, helpedAt: number, heldMs: number) {
-  const [first, second] = calls.filter(hasFailed)
-  if (first === undefined || first.from > helpedAt) return false
-  return second !== undefined || first.from - fault.effective < heldMs
-}
-
-/** Splits calls before each failure that follows an earlier failure by `heldMs` of passed calls. */
-function splitAtHolds(calls: Calls, heldMs: number): readonly Calls[] {
-  const parts: EventOf<'probe'>[][] = [[]]
-  let failedAt = Number.POSITIVE_INFINITY
-  for (const [i, call] of calls.entries()) {
-    if (hasFailed(call)) {
-      if ((calls[i - 1]?.at ?? 0) - failedAt >= heldMs) parts.push([])
-      failedAt = call.at
-    }
-    parts.at(-1)?.push(call)
-  }
-  return parts
-}
-
-function findDowntimes(calls: Calls): readonly Downtime[] {
-  const downtimes: Downtime[] = []
-  for (const { from, at, error } of calls) {
-    const open = downtimes.at(-1)?.isOpen ? downtimes.pop() : undefined
-    const isOpen = error !== undefined
-    if (open || isOpen) downtimes.push({ from: open?.from ?? from, to: at, isOpen })
-  }
-  return downtimes
+/** Measures all failures of a probe as one recovery. Returns `undefined` if there are none. */
+function measureFailures(series: Series, fault: FaultOnTimeline, holdMs: number) {
+  const [first, ...rest] = findOutages(series).filter(hasFailedCalls)
+  const { issued, effective } = fault
+  const cause = { what: `"${formatFaultName(fault)}"`, issued, effective }
+  const observation = { to: series.watched.to, holdMs }
+  return first && measureRecovery({ cause, outages: [first, ...rest] }, observation)
 }
 
 /** Returns a result for each probe, so that its time is shown even if no RTO limits it. */
@@ -175,5 +149,6 @@ export const listProbeCaveats = (
     const repair = periods.find((each) => each.step === step && each.kind === 'repair')
     const isEarly =
       repair && (recovery === undefined || (recovery.isOver && recovery.to < repair.from))
-    return isEarly ? { code: 'recovered-before-repair', step, text: stepNames[step - 1] ?? '' } : []
+    const text = stepNames[step - 1] ?? `step ${step}`
+    return isEarly ? { code: 'recovered-before-repair', step, text } : []
   })

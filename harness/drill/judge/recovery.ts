@@ -1,9 +1,17 @@
 import { findMax } from '../../lib/extremes.ts'
 import { formatInterval, formatMs } from '../../lib/time.ts'
+import { hasFailedCalls } from '../../verdict/availability/outages.ts'
+import {
+  type Blindness,
+  type Bounds,
+  compareRecovery,
+  computeHeldMs,
+  countFrom,
+  judgePauses,
+  type Recovery,
+} from '../../verdict/availability/recovery.ts'
 import { findFirstError } from '../../verdict/judge/ending.ts'
 import {
-  compareWithLimit,
-  duration,
   type Judgement,
   NO_FAULT,
   notTested,
@@ -29,9 +37,15 @@ import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
 import { judgeHealedFaults } from './healings.ts'
 import { findPeriod } from './periods.ts'
-import type { ProbeHistory } from './probes.ts'
-import { HELD, type Recovery } from './recoveries.ts'
+import { PROBE_EVERY_MS, type ProbeHistory } from './probes.ts'
 import { whyFailoverIsUnseen, whyRepairIsUnseen, whyRtoIsUnseen } from './unseen.ts'
+
+/** How a sentence says that an observer has recovered, and that it has not. */
+type Observer = { readonly goal: string; readonly stillDown: string }
+
+const CLIENTS = { goal: 'clients were served again', stillDown: 'clients were still not served' }
+const PROBE = { goal: 'the probe passed again', stillDown: 'the probe still did not pass' }
+const FOLDER = { goal: 'the secrets were back', stillDown: 'the secrets were still not back' }
 
 /** Judges whether service returned within the limit after every outage, deletion and failing probe. */
 export function judgeRecovery(objective: ObjectiveOf<'recovery'>, facts: Facts): Judgement {
@@ -39,18 +53,19 @@ export function judgeRecovery(objective: ObjectiveOf<'recovery'>, facts: Facts):
   if (lacksFault(step, facts)) return NO_FAULT
   const recoveries = isFailover ? facts.failovers.first : facts.recoveries
   const deletions = isFailover ? [] : facts.deletions
-  const restored = deletions.filter(({ problem }) => problem === undefined).map(toRecovery)
-  const unrestored = deletions.filter(({ problem }) => problem !== undefined).map(judgeUnrestored)
-  const judged = [...recoveries, ...restored].map((each) =>
-    judgeOneRecovery(objective, each, facts),
-  )
+  const judged = [
+    ...recoveries.map((each) => judgeOneRecovery(objective, each, CLIENTS, facts)),
+    ...deletions.map((each) =>
+      each.isOver ? judgeOneRecovery(objective, each, FOLDER, facts) : judgeUnrestored(each),
+    ),
+  ]
   const probed = listJudgedProbes(objective, facts).flatMap((each) =>
     judgeProbe(objective, each, facts),
   )
   const helped = isFailover
     ? []
     : judgeHealedFaults(facts).filter(({ result }) => result === 'missed')
-  const all = [...judged, ...unrestored, ...probed, ...helped.map(toUnrecovered)]
+  const all = [...judged, ...probed, ...helped.map(toUnrecovered)]
   const worst = pickWorstOutage(all, withinMs, facts, facts.scope.from)
   const unseen = isFailover
     ? whyFailoverIsUnseen(facts)
@@ -65,27 +80,33 @@ const listJudgedProbes = ({ isFailover }: ObjectiveOf<'recovery'>, { plan, probe
 /** A probe that still fails after its repair has ended or stopped misses any limit. */
 function judgeProbe(
   objective: ObjectiveOf<'recovery'>,
-  { hasTimedOut, downtimes, lastError, ...probe }: ProbeHistory,
+  { hasTimedOut, outages, lastError, recovery, pauses, ...probe }: ProbeHistory,
   facts: Facts,
 ): readonly Judgement[] {
-  const recovery = objective.isFailover ? probe.failovers.first[0] : probe.recovery
-  if (recovery === undefined) return []
-  const hasStopped = downtimes.at(-1)?.isOpen && findFirstError(facts)?.kind === 'step-failed'
-  const isUnrecovered = (hasTimedOut || hasStopped) && !recovery.isOver
-  if (!isUnrecovered) return [judgeOneRecovery(objective, recovery, facts)]
-  const because = `${formatMs(recovery.high)} after ${recovery.cause}, the probe still failed: ${lastError}`
-  return [toUnrecovered({ value: recovery.high, because })]
+  const { isFailover, withinMs } = objective
+  const hasStopped = outages.at(-1)?.isOpen && findFirstError(facts)?.kind === 'step-failed'
+  const isLater = isFailover && probe.failovers.later.length > 0
+  if (recovery !== undefined && (hasTimedOut || hasStopped) && !isLater) {
+    const because = `${formatMs(recovery.high)} after ${recovery.cause}, the probe still failed: ${lastError}`
+    return [toUnrecovered({ value: recovery.high, because })]
+  }
+  const recoveries = isFailover ? probe.failovers.first : probe.recoveries
+  const blindness = { observer: 'the probe', intervalMs: PROBE_EVERY_MS, pauses }
+  return [
+    ...recoveries.map((each) => judgeOneRecovery(objective, each, PROBE, facts)),
+    judgeBlindness(blindness, withinMs, facts),
+  ]
 }
 
 const toUnrecovered = ({
-  value = 0,
+  value,
   because,
   explanation,
   wasHostBusy,
 }: Partial<Judgement>): Judgement => ({
   result: 'missed',
   reason: 'not-repaired',
-  ...unended(value),
+  ...(value !== undefined && unended(value)),
   measured: 'not recovered',
   because,
   explanation,
@@ -102,10 +123,13 @@ export function judgeLaterOutages(
 ): Judgement | undefined {
   if (!objective.isFailover) return undefined
   const ofProbes = listJudgedProbes(objective, facts).flatMap(({ failovers }) => failovers.later)
-  const later = [...facts.failovers.later, ...ofProbes]
-  const outages = later.flatMap((each) => each.outages)
+  const outages = facts.failovers.later.flatMap((each) => each.outages)
   const single = ofProbes.length === 0 ? describeSingleRequests(outages, facts) : undefined
-  const worst = pickWorst(later.map((each) => judgeOneRecovery(objective, each, facts)))
+  const later = [
+    ...facts.failovers.later.map((each) => judgeOneRecovery(objective, each, CLIENTS, facts)),
+    ...ofProbes.map((each) => judgeOneRecovery(objective, each, PROBE, facts)),
+  ]
+  const worst = pickWorst(later)
   if (worst === undefined) return undefined
   if (single !== undefined && worst.result === 'met') return { result: 'met', measured: single }
   return { ...worst, ...(later.length > 1 && { scope: `longest of ${later.length} outages` }) }
@@ -114,6 +138,7 @@ export function judgeLaterOutages(
 function judgeOneRecovery(
   { withinMs, includesManualSteps, isFailover, from: start }: ObjectiveOf<'recovery'>,
   recovery: Recovery,
+  observer: Observer,
   facts: Facts,
 ): Judgement {
   const { timeline } = facts
@@ -122,17 +147,17 @@ function judgeOneRecovery(
       ? findAddedTime(facts, { from: recovery.from, to }, { isRto: true })
       : { steps: [], end: to, manualMs: 0, assumedMs: 0 }
   // A hole proves no outage, and so cannot prove that manual steps count.
-  const isCertain = recovery.outages.length === 0 || recovery.outages.some(({ isHole }) => !isHole)
+  const isCertain = recovery.outages.some(hasFailedCalls)
   const added = {
     certain: addUntil(recovery.certainTo, includesManualSteps && isCertain),
     all: addUntil(recovery.to),
   }
   const counted = start === 'alert' ? countFromAlert(recovery, timeline) : recovery
   const limitAt = counted.from + withinMs - added.all.assumedMs
-  const compared = judgeOne(withinMs, counted, added)
+  const compared = judgeOne(withinMs, counted, observer, added)
   const isAssumed = added.certain.assumedMs >= withinMs
   const time = { from: counted.from, to: added.certain.end }
-  const excessMs = (compared.low ?? compared.value ?? 0) - withinMs
+  const excessMs = addToBounds(counted, added).low - withinMs
   const judgement = {
     ...(isAssumed ? compared : weighMiss(compared, facts.host, time, excessMs)),
     ...(recovery.isOver &&
@@ -141,7 +166,7 @@ function judgeOneRecovery(
   }
   if (judgement.result === 'met') {
     if (isEndedByCleanUp(recovery, facts)) return notTested(BY_CLEAN_UP, 'not measured')
-    if (isFailover) return requireNoHelp(judgement, recovery, timeline)
+    if (isFailover) return requireNoHelp(judgement, recovery, observer, timeline)
     if (includesManualSteps && isUnsealedByCode(recovery, facts)) {
       return { ...judgement, result: 'inconclusive', reason: 'not-tested', because: BY_RESTART }
     }
@@ -186,12 +211,17 @@ const BY_CLEAN_UP =
 function isEndedByCleanUp({ from, to }: Recovery, { events, timeline }: Facts): boolean {
   const failedAt = ofType(events, 'error')[0]?.at ?? Number.POSITIVE_INFINITY
   return timeline.faults.some(
-    ({ healed = 0 }) => from < failedAt && failedAt <= healed && healed < to,
+    ({ healed }) => healed !== undefined && from < failedAt && failedAt <= healed && healed < to,
   )
 }
 
 /** A failover is automatic, so an outage that a healing or a repair may have ended proves none. */
-function requireNoHelp(met: Judgement, recovery: Recovery, timeline: Timeline): Judgement {
+function requireNoHelp(
+  met: Judgement,
+  recovery: Recovery,
+  observer: Observer,
+  timeline: Timeline,
+): Judgement {
   const { faults, steps, periods } = timeline
   const { cause, from, outages } = recovery
   const repairs = [...steps, ...periods.filter(({ kind }) => kind === 'repair')]
@@ -199,8 +229,8 @@ function requireNoHelp(met: Judgement, recovery: Recovery, timeline: Timeline): 
     ...faults.flatMap(({ healed }) => healed ?? []),
     ...repairs.map(({ from }) => from),
   ]
-  // The recovery of a probe has no outages of clients.
-  const end = outages[0] ? (outages[0].lastBad ?? from) : recovery.to
+  // The clients have several lanes, and the first of them shows when Vault had a leader again.
+  const end = observer === CLIENTS ? (outages[0].lastBad ?? from) : recovery.to
   const isInOutage = (at: number) => at > from && at < end
   const isHelped = starts.some(isInOutage)
   // A later outage has no cause of its own. It belongs to its fault until a repair or healing begins.
@@ -210,21 +240,9 @@ function requireNoHelp(met: Judgement, recovery: Recovery, timeline: Timeline): 
   const begins = (spans: readonly Span[]) => spans.some((span) => isInOutage(span.from))
   const work = begins(steps) ? 'a procedure' : 'the repair'
   const help = begins(repairs) ? `${work} had started` : 'a fault had been undone'
-  const because = `the run does not prove an automatic failover after ${cause ?? 'the fault'}: ${outages[0] ? 'Vault served clients again' : recovery.goal} only after ${help}`
+  const because = `the run does not prove an automatic failover after ${cause ?? 'the fault'}: ${observer === CLIENTS ? 'Vault served clients again' : observer.goal} only after ${help}`
   return { ...met, result: 'inconclusive', reason: 'not-repaired', because }
 }
-
-const toRecovery = ({ path, from, effective, lastBad, to }: Deletion): Recovery => ({
-  cause: `the deletion of ${path}`,
-  goal: 'the secrets were back',
-  from,
-  to,
-  certainTo: to,
-  isOver: true,
-  low: lastBad - effective,
-  high: to - from,
-  outages: [],
-})
 
 /** Deleted secrets do not return by themselves, so they miss any limit. */
 const judgeUnrestored = ({ from, to, problem }: Deletion): Judgement =>
@@ -258,12 +276,10 @@ function nameLateSteps({ to }: Recovery, { steps }: AddedTime): readonly string[
 
 /** Subtracts the time until an alert was delivered, if one was. */
 function countFromAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
-  const { from, to, low, high } = recovery
+  const { from, to } = recovery
   const alert = alerts.find(({ at, status }) => status === 'firing' && at >= from && at <= to)
   if (alert === undefined) return recovery
-  const before = alert.at - from
-  const cause = `the alert ${alert.name}`
-  return { ...recovery, cause, from: alert.at, low: Math.max(0, low - before), high: high - before }
+  return { ...countFrom(recovery, alert.at), cause: `the alert ${alert.name}` }
 }
 
 /**
@@ -279,9 +295,9 @@ export function pickWorstOutage(
   const { faults, watched } = facts.timeline
   const judged = [...outages, judgeUnseen(withinMs, facts, since)]
   // A fault or its healing may cause an outage only later, so clients are watched for a while.
-  const changes = faults.flatMap(({ effective, healed = 0 }) => [effective, healed])
+  const changes = faults.flatMap(({ effective, healed = effective }) => [effective, healed])
   const watchedMs = watched.to - findMax([watched.from, ...changes])
-  if (watchedMs < HELD * facts.plan.holdMs) {
+  if (watchedMs < computeHeldMs(facts.plan.holdMs)) {
     const because = `clients were watched for only ${formatMs(Math.max(0, watchedMs))} after the last fault, so a later outage could have gone unseen`
     judged.push({ result: 'inconclusive', reason: 'short-watch', measured: '–', because })
   }
@@ -295,49 +311,46 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
     const because = 'to detect an outage, the scenario needs both reading and writing clients'
     return { result: 'inconclusive', reason: 'too-few-requests', measured: 'not observed', because }
   }
-  if (intervalMs > withinMs) {
-    const because = `clients sent a request only every ${formatMs(intervalMs)}, so an outage longer than the limit of ${formatMs(withinMs)} could have gone unseen`
-    return { result: 'inconclusive', reason: 'too-few-requests', measured: 'not observed', because }
-  }
-  const [longest] = blindSpots
-    .filter(({ to }) => to > since)
-    .toSorted((a, b) => b.to - b.from - (a.to - a.from))
-  if (longest === undefined) return { result: 'met', ...duration(0, 0), measured: 'no outage' }
-  const blindMs = longest.to - longest.from
-  const length = formatMs(blindMs)
-  if (blindMs <= withinMs) {
-    return { result: 'met', ...duration(blindMs, 0), measured: `no outage longer than ${length}` }
-  }
-  return {
-    result: 'inconclusive',
-    reason: 'limit-inside',
-    ...duration(blindMs, 0),
-    measured: `not observed for ${length}`,
-    because: `the drill's clients paused for ${length}, starting ${describeInstant(longest.from, facts.wholeTimeline)}, so an outage could have gone unseen`,
-  }
+  const pauses = blindSpots.filter(({ to }) => to > since)
+  return judgeBlindness({ observer: "the drill's clients", intervalMs, pauses }, withinMs, facts)
 }
+
+/** Judges the pauses of one of the drill's observers. */
+export const judgeBlindness = (
+  blindness: Omit<Blindness, 'describeInstant'>,
+  withinMs: number,
+  { wholeTimeline }: Facts,
+): Judgement =>
+  judgePauses(
+    { ...blindness, describeInstant: (at) => describeInstant(at, wholeTimeline) },
+    withinMs,
+  )
+
+/** The time that certainly belongs to a recovery, and the time that may. */
+type Added = { readonly certain: AddedTime; readonly all: AddedTime }
+
+const addToBounds = (recovery: Recovery, { certain, all }: Added): Bounds => ({
+  low: recovery.low + (certain.end - recovery.certainTo) + certain.assumedMs,
+  high: recovery.high + (all.end - recovery.to) + all.assumedMs,
+  isOver: recovery.isOver,
+})
 
 function judgeOne(
   withinMs: number,
-  { cause, goal, isOver, ...recovery }: Recovery,
-  { certain, all }: { readonly certain: AddedTime; readonly all: AddedTime },
+  recovery: Recovery,
+  { goal, stillDown }: Observer,
+  added: Added,
 ): Judgement {
-  const measuredMs = recovery.high + (all.end - recovery.to)
-  const low = recovery.low + (certain.end - recovery.certainTo) + certain.assumedMs
-  const high = measuredMs + all.assumedMs
-  const start = cause ?? 'the first failed request'
-  if (!isOver) {
-    const because = `${recovery.outages.length > 0 ? 'clients were still not served' : 'the probe still did not pass'} reliably after ${start}`
-    const unclear = `the run ended before ${goal} after ${start}`
-    const miss = { reason: 'no-recovery', because } as const
-    return {
-      ...unended(low),
-      ...compareWithLimit([low, undefined], withinMs, miss, { because: unclear }),
-    }
+  const { all } = added
+  const bounds = addToBounds(recovery, added)
+  const start = recovery.cause ?? 'the first failed request'
+  if (!recovery.isOver) {
+    const unclear = { because: `the run ended before ${goal} after ${start}` }
+    const missed = { because: `${stillDown} reliably after ${start}` }
+    return compareRecovery(bounds, withinMs, missed, unclear)
   }
   const { assumedMs } = all
-  const sum = { measured: formatMs(high), assumedMs, detail: describeSum(measuredMs, all) }
-  const about = { ...duration(high, low), ...(assumedMs > 0 && sum) }
+  const detail = describeSum(recovery.high + (all.end - recovery.to), all)
   const work = [all.manualMs > 0 && 'manual steps', assumedMs > all.manualMs && 'provisioning']
     .filter(Boolean)
     .join(' and ')
@@ -346,6 +359,8 @@ function judgeOne(
   const because = `${goal} ${formatInterval(recovery.low, recovery.high)} after ${start}`
   const imprecise = 'that time is not precise enough to tell whether the limit was met'
   const unclear = { because, explanation: [...assumed, imprecise] }
-  const miss = { reason: 'slow-recovery', because, explanation: assumed } as const
-  return { ...about, ...compareWithLimit([low, high], withinMs, miss, unclear) }
+  return {
+    ...compareRecovery(bounds, withinMs, { because, explanation: assumed }, unclear),
+    ...(assumedMs > 0 && { measured: formatMs(bounds.high), assumedMs, detail }),
+  }
 }

@@ -78,7 +78,7 @@ function selectProblems(facts: Facts, period: Period, kind: LoadProblem['problem
   return facts.load
     .filter((line) => 'problem' in line)
     .filter(({ problem, at, to }) => problem === kind && at >= from && to < period.to)
-    .filter(({ at, to }) => !isInOutage(at, to))
+    .filter(({ at, to }) => !isInOutage(at, to, true))
 }
 
 /** Lists the distinct texts, the most frequent first. */

@@ -1,4 +1,5 @@
 import { findMin } from '../../lib/extremes.ts'
+import { findOutages, findPauses, toLaneOutage } from '../../verdict/availability/outages.ts'
 import {
   buildTimeline,
   listServiceRequests,
@@ -8,29 +9,38 @@ import {
 } from '../../verdict/judge/timeline.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
-import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
-import type { LaneOutage, Timeline } from '../../verdict/record/verdict.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
-import { listInstances } from './downtimes.ts'
 
-/** A lane has a hole if this many consecutive requests are missing: the clients stalled or died. */
-const HOLE = 3
-
-/** Derives the timeline of a drill, with the outages of its clients and applications. */
+/** Derives the timeline of a drill, with the outages of its clients. */
 export function buildDrillTimeline(record: DrillRecord): Timeline {
-  const { plan, history } = record
+  const { history } = record
   const written = new Map<string, Operation['value']>()
   for (const { lane, key, value } of history) if (lane === 'write') written.set(key, value)
   // The read lanes ask for acknowledged writes, so a stale read does not count as service.
   const requests = listServiceRequests(history, ({ key, value }) => value === written.get(key))
   const timeline = buildTimeline(record, requests)
-  const outages = SERVICE_LANES.flatMap((lane) => {
-    if (plan.clients[lane] <= 0) return []
-    const ofLane = requests.filter((request) => request.lane === lane)
-    return findLaneOutages(lane, ofLane, createIntervalFinder(record, lane), timeline.watched)
-  }).sort((a, b) => a.from - b.from)
-  const instances = plan.applications && listInstances(record, outages)
-  return { ...timeline, outages, ...(instances && { instances }) }
+  const outages = listLanes(record, requests, timeline)
+    .flatMap(({ lane, series }) => findOutages(series).map((each) => toLaneOutage(lane, each)))
+    .sort((a, b) => a.from - b.from)
+  return { ...timeline, outages }
+}
+
+/** Turns the requests of each lane that the plan has into a series. */
+function listLanes(
+  record: DrillRecord,
+  requests: readonly ServiceRequest[],
+  { watched }: Timeline,
+) {
+  return SERVICE_LANES.filter((lane) => record.plan.clients[lane] > 0).map((lane) => {
+    const rates = listRates(record, lane)
+    const findIntervalMs = (from: number, to: number) => {
+      const during = rates.filter((each) => each.from <= to && each.to > from)
+      return 1000 / findMin(during.map(({ perSecond }) => perSecond))
+    }
+    const calls = requests.filter((request) => request.lane === lane)
+    return { lane, series: { calls, watched, findIntervalMs } }
+  })
 }
 
 /** Lists the rates of a lane in requests per second, each with the time in which it applied. */
@@ -41,69 +51,14 @@ export function listRates({ plan, events }: DrillRecord, lane: ServiceLane | 're
   })
 }
 
-/** Returns the longest planned time between two requests of a lane during a span. */
-type IntervalFinder = (from: number, to: number) => number
-
-function createIntervalFinder(record: DrillRecord, lane: ServiceLane): IntervalFinder {
-  const rates = listRates(record, lane)
-  return (from, to) => {
-    const during = rates.filter((each) => each.from <= to && each.to > from)
-    return 1000 / findMin(during.map(({ perSecond }) => perSecond))
-  }
-}
-
-function findLaneOutages(
-  lane: ServiceLane,
-  requests: readonly ServiceRequest[],
-  findIntervalMs: IntervalFinder,
-  watched: Timeline['watched'],
-): readonly LaneOutage[] {
-  const outages: LaneOutage[] = []
-  let open: Omit<LaneOutage, 'lane' | 'to' | 'isOpen'> | undefined
-  let previous = requests[0]?.at ?? watched.from
-  // Treats a long gap between requests as an outage. Between two successful requests, the gap must
-  // also exceed the clients' timeout.
-  const checkForHole = (next: number, isGood: boolean): void => {
-    const intervalMs = findIntervalMs(previous, next)
-    if (next - previous <= Math.max(HOLE * intervalMs, isGood ? CLIENT_TIMEOUT_MS : 0)) return
-    open ??= { from: previous, noticed: next, isHole: true, hasErrors: false }
-  }
-  for (const { at, end, isGood, isError } of requests) {
-    checkForHole(at, isGood)
-    previous = at
-    if (!isGood) {
-      // Record the preceding gap in requests separately, because the service was not observed.
-      if (open?.isHole) outages.push({ lane, ...open, to: at, isOpen: false })
-      const begun = open?.isHole === false ? open : { from: at, noticed: end, isHole: false }
-      open = { ...begun, lastBad: at, hasErrors: isError || open?.hasErrors === true }
-    } else if (open !== undefined) {
-      outages.push({ lane, ...open, to: end, isOpen: false })
-      open = undefined
-    }
-  }
-  checkForHole(watched.to, true)
-  if (open !== undefined) outages.push({ lane, ...open, to: watched.to, isOpen: true })
-  return outages
-}
-
 /** An interval in which a lane sent no request, so that it is unknown whether clients were served. */
 export type BlindSpot = Span & { readonly lane: ServiceLane }
 
 /** Finds where a lane skipped at least one request of its schedule. */
-export function findBlindSpots(record: DrillRecord, { watched }: Timeline): readonly BlindSpot[] {
-  const { plan, history } = record
-  return SERVICE_LANES.flatMap((lane) => {
-    if (plan.clients[lane] <= 0) return []
-    const findIntervalMs = createIntervalFinder(record, lane)
-    const calls = history.filter((each) => each.lane === lane).map(({ call }) => call)
-    return [...calls, watched.to]
-      .map((to, i) => ({ lane, from: calls[i - 1] ?? calls[0] ?? watched.from, to }))
-      .filter(({ from, to }) => to - from >= SKIPPED * findIntervalMs(from, to))
-  })
-}
-
-/** A gap of this many intervals means a skipped request. It is below 2 to allow timer jitter. */
-const SKIPPED = 1.9
+export const findBlindSpots = (record: DrillRecord, timeline: Timeline): readonly BlindSpot[] =>
+  listLanes(record, listServiceRequests(record.history), timeline).flatMap(({ lane, series }) =>
+    findPauses(series).map((pause) => ({ lane, ...pause })),
+  )
 
 /** Returns the time of the first fault, step or planned restart. */
 export const findFirstChange = (timeline: Timeline): number =>
@@ -151,7 +106,7 @@ export function findDataLosses(
         return isHit && !isBack(node, each.effective, issued)
       }),
     )
-    const isNew = issued > (losses.at(-1)?.to ?? 0)
+    const isNew = losses.every(({ to }) => issued > to)
     if (!isNew || gone.length <= nodes.length / 2) continue
     const outage = recoveries.find(({ from, to }) => from <= effective && to > effective)
     const needsBackup = gone.length === nodes.length

@@ -6,6 +6,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ScenarioObjective } from '../../project/objectives.ts'
 import { ClusterOptions } from '../../spec/cluster-options.ts'
 import { Product } from '../../spec/product.ts'
+import { HOLD_MS } from '../../verdict/availability/recovery.ts'
 import { Application } from '../../verdict/record/applications.ts'
 import type { Fault } from '../faults/fault.ts'
 import { ScenarioLoad } from '../load/k6.ts'
@@ -174,7 +175,7 @@ const FIELDS = {
  */
 export function scenario(title: string, options: ScenarioOptions & ShortForm): Scenario {
   checkOptions('scenario()', FIELDS, options)
-  const { fault, hold = '3s', timeout, cluster: wanted, ...others } = options
+  const { fault, hold, timeout, cluster: wanted, ...others } = options
   const { inject, undo, probe, recoversWithin, lasts, repair, uses, ...rest } = others
   const { version, upgradeTo, ...cluster } = wanted ?? {}
   if (fault !== undefined && rest.steps !== undefined) {
@@ -199,7 +200,7 @@ export function scenario(title: string, options: ScenarioOptions & ShortForm): S
     cluster,
     version,
     upgradeTo,
-    holdMs: parseMs(hold),
+    holdMs: hold === undefined ? HOLD_MS : parseMs(hold),
     timeoutMs: timeout === undefined ? minutes(5) * Math.max(1, steps.length) : parseMs(timeout),
   }
 }

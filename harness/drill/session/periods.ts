@@ -1,10 +1,11 @@
 /** Records where each period of a scenario begins, and measures the load in it. */
 
 import type { Cluster } from '../../cluster/cluster.ts'
+import { findMax } from '../../lib/extremes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { isEnforcedIn, isOfLoad, type Period } from '../../verdict/record/objectives.ts'
+import { findDeletions } from '../judge/deletions.ts'
 import type { Load } from '../load/load.ts'
-import { isFunctionFault } from '../record/effects.ts'
 import type { Plan } from '../record/plan.ts'
 import { chooseRates } from '../traffic/rates.ts'
 import type { Clients } from '../traffic/start-clients.ts'
@@ -38,18 +39,20 @@ export async function runPeriod(
     await load?.measure({ from: begun, atLeastMs: plan.load?.lengthMs ?? 0, objectives })
   } else if (objectives.length > 0) {
     // Requests during an outage do not count for the SLO.
-    const since = findServedSince(run, period)
+    const since = findServedSince(run)
     if (since === undefined) return
     await load?.measure({ from: Math.max(begun, since), atLeastMs: 0, objectives })
   }
 }
 
-/** Returns since when Vault serves, if it does. Only its probe sees the outage that a function causes. */
-function findServedSince({ plan, clients, session }: Run, { step }: Period): number | undefined {
-  const isFunction = isFunctionFault(plan.steps[step - 1] ?? { affects: [] })
-  const passingSince = isFunction ? session.current.probe?.prober.passingSince : 0
-  if (!clients.isServed || passingSince === undefined) return undefined
-  return Math.max(clients.servedSince, passingSince)
+/** Returns since when the clients, the probe and the readers of deleted folders are all served. */
+function findServedSince({ clients, session, events }: Run): number | undefined {
+  const { probe } = session.current
+  const passingSince = probe === undefined ? clients.servedSince : probe.prober.passingSince
+  const deletions = findDeletions(events.all)
+  const isServed = clients.isServed && deletions.every(({ isOver }) => isOver)
+  if (!isServed || passingSince === undefined) return undefined
+  return findMax([clients.servedSince, passingSince, ...deletions.map(({ to }) => to)])
 }
 
 /** Gives the clients the rates of a period, and records a change. */

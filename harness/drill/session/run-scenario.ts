@@ -134,7 +134,8 @@ const CREATE_APPLICATIONS: Task<DrillState> = {
     const planned = plan.applications
     const limits = plan.objectives.map((each) => (each.kind === 'application' ? each.withinMs : 0))
     const limitMs = Math.max(0, ...limits)
-    run.applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
+    const times = { limitMs, holdMs: plan.holdMs }
+    run.applications = planned && new Applications({ planned, ...times, cluster, events, folder })
   },
   teardown: ({ applications }) => applications?.close(),
 }

@@ -2,10 +2,11 @@ import { getErrorMessage } from '../../lib/error-message.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { formatMs } from '../../lib/time.ts'
 import { NotYet, pause, TimedOut } from '../../lib/until.ts'
+import { OutageTracker } from '../../verdict/availability/outages.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { PROBE_EVERY_MS, PROBE_SCHEDULE, toProbeCall } from '../judge/probes.ts'
 import { findLostValue, findSignaledFailure, listPlacesWithValue } from './returned-value.ts'
 
-const EVERY_MS = 250
 /** Twice the timeout of the clients, because a probe often logs in before it reads. */
 const TIMEOUT_MS = 2000
 
@@ -27,6 +28,7 @@ type Call = { readonly from: number; readonly error: string | undefined }
 export class Prober {
   readonly #options: Options
   readonly #calls: Call[] = []
+  readonly #outages: OutageTracker
   readonly #running: Promise<void>
   readonly #placesWithValue = new Set<number>()
   /** What the last failed call has thrown. Its message may hold secrets, so use only its stack. */
@@ -37,6 +39,7 @@ export class Prober {
 
   constructor(options: Options) {
     this.#options = options
+    this.#outages = new OutageTracker(PROBE_SCHEDULE, options.events.clock.now())
     this.#running = this.#run()
     this.#running.catch(() => {}) // thrown by `stop`
   }
@@ -88,7 +91,10 @@ export class Prober {
     while (!this.#isStopped) {
       const { passingSince } = this
       const lastCall = this.#calls.at(-1)?.from ?? 0
-      if (passingSince !== undefined && lastCall - Math.max(since, passingSince) >= holdMs)
+      // The hold time begins again after a hole, in which this process has stalled.
+      const hole = this.#outages.list(lastCall).findLast(({ to }) => to <= deadline)
+      const from = Math.max(since, hole?.isHole ? hole.to : since)
+      if (passingSince !== undefined && lastCall - Math.max(from, passingSince) >= holdMs)
         return true
       if (lastCall > deadline && (passingSince ?? lastCall) > deadline) return false
       await Promise.race([pause(50, signal), this.#running])
@@ -111,8 +117,9 @@ export class Prober {
       if (signal.aborted) return
       this.#calls.push(call)
       events.add({ type: 'probe', step, ...call })
+      this.#outages.add(toProbeCall({ ...call, at: events.clock.now() }))
       if (call.error !== undefined) this.#onFailure?.(call.from, call.error)
-      await pause(Math.max(1, call.from + EVERY_MS - events.clock.now()))
+      await pause(Math.max(1, call.from + PROBE_EVERY_MS - events.clock.now()))
     }
   }
 

@@ -2,13 +2,23 @@
 
 import { toSentence } from '../../lib/sentence.ts'
 import { formatMs } from '../../lib/time.ts'
+import {
+  FROM_THE_START,
+  findBlips,
+  groupOutages,
+  listChanges,
+  splitFailovers,
+} from '../../verdict/availability/groups.ts'
+import { joinOutages } from '../../verdict/availability/outages.ts'
+import { HOLD_MS, measureRecovery } from '../../verdict/availability/recovery.ts'
 import { QUICK_RUN } from '../../verdict/caveats.ts'
 import { addStepName, describeObjective } from '../../verdict/judge/describe-objective.ts'
-import { findPhaseStart, findTimeOrigin, RELAPSE_MS } from '../../verdict/judge/timeline.ts'
+import { findPhaseStart, findTimeOrigin } from '../../verdict/judge/timeline.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
+import type { Downtime, Timeline } from '../../verdict/record/verdict.ts'
 import { putRecoveryFirst } from '../figures.ts'
 import { renderMoment } from '../html.ts'
-import { joinOutages, listMoments } from '../moments.ts'
+import { listMoments } from '../moments.ts'
 import { type Html, html, raw } from '../template.ts'
 import { drawTimeline } from '../timeline-figure.ts'
 import type { Progress } from './growing-record.ts'
@@ -74,7 +84,7 @@ function renderState(progress: Progress): Html {
 function renderClock({ plan, timeline, now }: Progress): Html {
   const { outages, deletions = [], probes = [], periods } = timeline
   const all = [...outages, ...deletions, ...probes.flatMap(({ downtimes }) => downtimes)]
-  const last = joinOutages(all, RELAPSE_MS).at(-1)
+  const last = joinOutages(all, HOLD_MS).at(-1)
   if (!last?.isOpen) {
     const note = last ? `last outage: ${formatMs(last.to - last.from)}` : 'no outage so far'
     return html`<li class="clock"><b>Clients</b><strong>served</strong><small>${note}</small></li>`
@@ -82,12 +92,31 @@ function renderClock({ plan, timeline, now }: Progress): Html {
   const current = periods.at(-1)?.step
   const limits = plan.objectives
     .filter(({ kind, step = current }) => kind === 'recovery' && step === current)
-    .map((each) => describeObjective({ ...each, step: undefined }))
-    .map(({ label, target, limit = 0 }) => {
-      const used = Math.min(100, Math.ceil((100 * (now - last.from)) / limit))
+    .map((each) => {
+      const { label, target, limit = 0 } = describeObjective({ ...each, step: undefined })
+      const usedMs = measureSoFar(all, 'isFailover' in each && each.isFailover, timeline, now)
+      const used = Math.min(100, Math.ceil((100 * usedMs) / limit))
       return html`<small>${label}: limit ${target}</small><i class="gauge" style="--used:${used}%"></i>`
     })
   return html`<li class="clock down"><b>Outage</b><strong>${formatClock(now - last.from)}</strong>${limits}</li>`
+}
+
+/** Returns the time of the running recovery, as an RTO or a failover limit counts it. */
+function measureSoFar(
+  downtimes: readonly Downtime[],
+  isFailover: boolean | undefined,
+  timeline: Timeline,
+  now: number,
+): number {
+  const outages = joinOutages(downtimes).map((each) => {
+    return { ...each, noticed: each.from, isHole: false, hasErrors: true }
+  })
+  const blips = timeline.periods.length === 0 ? findBlips(outages) : []
+  const ofIncident = outages.filter((each) => !blips.includes(each))
+  const groups = groupOutages(ofIncident, [FROM_THE_START, ...listChanges(timeline)]).slice(-1)
+  const { first, later } = splitFailovers(groups, timeline, HOLD_MS)
+  const running = (isFailover ? [...first, ...later] : groups).at(-1)
+  return now - (running ? measureRecovery(running, { to: now, holdMs: HOLD_MS }).from : now)
 }
 
 /** Formats a running time as `1:05`. */

@@ -1,6 +1,8 @@
 import { join } from 'node:path'
 import { JsonLinesFollower } from '../../lib/json-lines.ts'
-import { buildTimeline, isService } from '../../verdict/judge/timeline.ts'
+import { findOutages, toLaneOutage } from '../../verdict/availability/outages.ts'
+import { UNSCHEDULED } from '../../verdict/availability/series.ts'
+import { buildTimeline, isService, listServiceRequests } from '../../verdict/judge/timeline.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { AnyPlan } from '../../verdict/record/plan.ts'
 import { readPlan } from '../../verdict/record/read-record.ts'
@@ -57,7 +59,7 @@ export class GrowingRecord {
     const shared: Timeline = {
       ...common,
       periods: common.periods.map((each, i, all) => (all[i + 1] ? each : { ...each, to: now })),
-      outages: findOutages(history, now),
+      outages: listOutages(history, now),
       steps: common.steps.concat(step ?? []),
       regions: [], // their shares would need every request
     }
@@ -107,22 +109,14 @@ function keepChanges(history: readonly Operation[]): readonly Operation[] {
 }
 
 /** Finds when each lane failed. Unlike a judge, this does not look for pauses or stale reads. */
-function findOutages(history: readonly Operation[], now: number): readonly LaneOutage[] {
-  const outages: LaneOutage[] = []
-  const open = new Map<string, LaneOutage>()
-  for (const request of history.filter(isService)) {
-    const { call, end = call } = request
-    const lane = request.lane as LaneOutage['lane']
-    const outage = open.get(lane)
-    if (describeState(request) === 'served') {
-      if (outage) outages.push({ ...outage, to: end, isOpen: false })
-      open.delete(lane)
-    } else if (outage === undefined) {
-      const times = { from: call, noticed: end, to: now }
-      open.set(lane, { lane, ...times, isOpen: true, isHole: false, hasErrors: true })
-    }
-  }
-  return [...outages, ...open.values()]
+function listOutages(history: readonly Operation[], now: number): readonly LaneOutage[] {
+  const requests = listServiceRequests(history.filter(({ outcome }) => outcome !== 'conflict'))
+  return [...Map.groupBy(requests, ({ lane }) => lane)]
+    .flatMap(([lane, calls]) => {
+      const series = { ...UNSCHEDULED, calls, watched: { from: 0, to: now } }
+      return findOutages(series).map((outage) => toLaneOutage(lane, outage))
+    })
+    .sort((a, b) => a.from - b.from)
 }
 
 function findRunningStep(

@@ -6,11 +6,12 @@ import { rewindRun } from '../../../tests/support/growing-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
 import { KINDS } from '../../cli/kinds.ts'
+import { joinOutages } from '../../verdict/availability/outages.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { renderHtmlReport } from '../html.ts'
-import { joinOutages } from '../moments.ts'
 import { addInterruptedAttempts, readRun } from '../read-run.ts'
+import { renderProgress } from './frame.ts'
 import { GrowingRecord } from './growing-record.ts'
 import { LiveReport } from './live-report.ts'
 
@@ -128,4 +129,34 @@ test('the report of a killed drill has its timeline, and no result', async () =>
   expect(await renderHtmlReport(killed)).toMatch(
     /Not finished.*<figure class="timeline.*bar fault/s,
   )
+})
+
+test.each([
+  ['an RTO counts from the first outage', false, 20_000, 50],
+  ['an RTO leaves out a blip long before', false, 1000, 10],
+  ['a failover limit counts from the last outage', true, 20_000, 10],
+])('the gauge of %s', async (_, isFailover, firstMs, used) => {
+  const { folder, growTo } = await rewind()
+  growTo(10_000)
+  const record = new GrowingRecord(folder, KINDS)
+  await record.update()
+  const progress = record.summarize()
+  const about = { lane: 'write', isHole: false, hasErrors: true } as const
+  const outages = [
+    { ...about, from: 0, noticed: 0, to: firstMs, isOpen: false },
+    { ...about, from: 80_000, noticed: 80_000, to: 100_000, isOpen: true },
+  ]
+  const limit = {
+    id: 'rto',
+    kind: 'recovery',
+    includesManualSteps: false,
+    ...(isFailover && { isFailover }),
+  } as const
+  const page = renderProgress({
+    ...progress,
+    plan: { ...progress.plan, objectives: [{ ...limit, withinMs: 200_000 }] },
+    timeline: { ...progress.timeline, faults: [], outages },
+    now: 100_000,
+  })
+  expect(JSON.stringify(page)).toContain(`--used:${used}%`)
 })

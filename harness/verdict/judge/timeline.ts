@@ -1,13 +1,11 @@
 import { findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { Call } from '../availability/series.ts'
 import { findChecks, ofType } from '../record/find-events.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Event, EventOf, Lane, Operation, Phase } from '../record/record.ts'
 import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
 import { formatFaultName } from './judgement.ts'
-
-/** Service is back only after this long without a failed request. */
-export const RELAPSE_MS = 5000
 
 /** The client workloads (lanes) whose successful requests show that the service is up. */
 export const SERVICE_LANES = ['write', 'read', 'fresh'] as const
@@ -23,7 +21,7 @@ export function buildTimeline(
   return {
     phases,
     periods: listPeriods(events),
-    watched: { from, to: requests.at(-1)?.at ?? phases.at(-1)?.to ?? from },
+    watched: { from, to: requests.at(-1)?.from ?? phases.at(-1)?.to ?? from },
     faults: listInjectedFaults(events).map((fault) => addEnd(fault, events)),
     leaders: listLeaderTerms(history),
     outages: [],
@@ -63,15 +61,7 @@ export const findPhaseStart = (
   phase: Phase,
 ): number | undefined => phases.find(({ name }) => name === phase)?.from
 
-export type ServiceRequest = {
-  readonly lane: ServiceLane
-  /** When the request was sent. */
-  readonly at: number
-  readonly end: number
-  readonly isGood: boolean
-  /** The request got an error or a wrong value, as opposed to a timeout. */
-  readonly isError: boolean
-}
+export type ServiceRequest = Call & { readonly lane: ServiceLane }
 
 /** Clients time out after 1 s, so a failure faster than this is not a timeout. */
 const FAST_FAILURE_MS = 500
@@ -87,9 +77,9 @@ export function listServiceRequests(
   return history.flatMap((operation) => {
     const { lane, f, outcome, call, end = call } = operation
     if (!isServiceLane(lane)) return []
-    const isGood = outcome === 'ok' && (f !== 'read' || hasRightValue(operation))
+    const isServed = outcome === 'ok' && (f !== 'read' || hasRightValue(operation))
     const hasResponse = operation.status !== undefined || end - call < FAST_FAILURE_MS
-    return [{ lane, at: call, end, isGood, isError: !isGood && hasResponse }]
+    return [{ lane, from: call, to: end, isServed, isError: !isServed && hasResponse }]
   })
 }
 
@@ -195,9 +185,9 @@ function listLeaderTerms(history: readonly Operation[]): Timeline['leaders'] {
 
 /** Counts responses per second. Buckets align with the fault, so no failure appears before it. */
 function countResponses(requests: readonly ServiceRequest[], fault: number): Timeline['service'] {
-  const bySecond = Map.groupBy(requests, ({ end }) => Math.floor((end - fault) / 1000))
+  const bySecond = Map.groupBy(requests, ({ to }) => Math.floor((to - fault) / 1000))
   const seconds = [...bySecond].map(([second, all]) => {
-    const good = all.filter(({ isGood }) => isGood).length
+    const good = all.filter(({ isServed }) => isServed).length
     return { at: fault + 1000 * second, good, bad: all.length - good }
   })
   return seconds.sort((a, b) => a.at - b.at)

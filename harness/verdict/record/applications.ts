@@ -55,8 +55,13 @@ export const HealthCheck = z.strictObject({
 })
 export type HealthCheck = z.infer<typeof HealthCheck>
 
-/** An instance is healthy again when its health check has passed for this long. */
+export const CHECK_EVERY_MS = 1000
+
+/** Failed checks or refused requests that are closer together than this are no coincidence. */
 export const STABLE_MS = 5000
+
+/** Returns the hold time of an instance. It is longer than that of the clients, who call more often. */
+export const computeInstanceHoldMs = (holdMs: number): number => Math.max(holdMs, STABLE_MS)
 
 /** The recognized causes of an instance's failure, the most specific first. */
 export const SYMPTOMS = [

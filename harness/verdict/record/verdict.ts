@@ -202,28 +202,28 @@ const FaultOnTimeline = InjectedFault.extend({
 export type FaultOnTimeline = z.infer<typeof FaultOnTimeline>
 
 /**
- * A time in which clients were not served, or sent no request (a hole). `from` is when the first
- * failed request was sent, and `to` is when the next successful response arrived.
+ * A time in which an observer was not served, or made no call (a hole). `from` is when the first
+ * failed call began, and `to` is when the next successful call ended.
  */
-const LaneOutage = Span.extend({
-  lane: z.enum(['write', 'read', 'fresh']),
-  /** When the first failure arrived or, if clients had stopped sending, when they resumed. */
+const Outage = Span.extend({
+  /** When the first failure arrived or, if the observer had paused, when it resumed. */
   noticed: Ms,
-  /** When the last failed request was sent. Unset if no request was sent during the outage. */
+  /** When the last failed call began. Unset in a hole. */
   lastBad: Ms.optional(),
-  /** The outage had not ended when the clients stopped. */
+  /** The outage had not ended when the observer stopped. */
   isOpen: z.boolean(),
-  /** True for a gap in the measurement: clients sent no requests, so none failed. */
+  /** True for a gap in the measurement: the observer made no calls, so none failed. */
   isHole: z.boolean(),
-  /** A request got an error or a wrong value. Otherwise the requests only timed out. */
+  /** A call got an error or a wrong value. Otherwise the calls only timed out. */
   hasErrors: z.boolean(),
 })
+export type Outage = z.infer<typeof Outage>
+
+/** An outage of one workload of the clients. */
+const LaneOutage = Outage.extend({ lane: z.enum(['write', 'read', 'fresh']) })
 export type LaneOutage = z.infer<typeof LaneOutage>
 
-/**
- * The time from a failed health check until the checks pass again for good. If they never do,
- * `isOpen` is true, and `to` is the end of the observation.
- */
+/** An outage as a timeline shows it. If it `isOpen`, `to` is the end of the observation. */
 const Downtime = Span.extend({ isOpen: z.boolean() })
 export type Downtime = z.infer<typeof Downtime>
 

@@ -43,14 +43,15 @@ export function hasMoved(facts: WatchFacts): boolean {
     const served = facts.history.filter(
       ({ lane, outcome, call }) => lane === 'write' && outcome === 'ok' && call > at && call < to,
     )
-    return (served.at(-1)?.call ?? 0) - (served[0]?.call ?? 0) >= MOVED_FOR_MS
+    const [first] = served
+    return served.some(({ call }) => first !== undefined && call - first.call >= MOVED_FOR_MS)
   })
 }
 
 /** A cluster that was only initialized again also serves requests. */
 function findMissingData({
   result,
-  because = '',
+  because = 'the age of the restored data is unknown',
   explanation = [],
 }: Measurement): Flaw | undefined {
   if (result !== 'inconclusive') return undefined

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { fault } from '../../../tests/records/small-run.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import {
@@ -186,12 +187,7 @@ test.each<[string, string, string, (story: Story) => Story]>([
     'inconclusive',
     (it) => it.elect().fail(LONG, 429),
   ],
-  [
-    'partial errors after an election',
-    'inconclusive',
-    'inconclusive',
-    (it) => it.elect().flap(LONG, 500),
-  ],
+  ['partial errors after an election', 'failed', 'failed', (it) => it.elect().flap(LONG, 500)],
   ['a fast election', 'passed', 'passed', (it) => it.cut(2000).elect()],
   [
     'an election that only the nodes report',
@@ -225,8 +221,8 @@ test.each<[string, string, string, (story: Story) => Story]>([
   ],
   [
     'a relapse after two good probes and a pause',
-    'inconclusive',
-    'inconclusive',
+    'failed',
+    'failed',
     (it) => it.fail(12_000).elect().serve(500).sleep(1500).serve(500).fail(12_000),
   ],
   [
@@ -303,14 +299,51 @@ test('a token that ends during a long outage does not excuse it', () => {
   expect(judge(story, [rto(seconds(10))]).reasons).toEqual(['no-recovery', 'token-refused'])
 })
 
-test('a refused token or a pause of the host proves no long outage', () => {
-  for (const story of [
-    new Story().serve(5000).elect().fail(seconds(20), 403),
-    new Story().serve(5000).fail(500).sleep(seconds(20)).fail(500),
-  ]) {
-    const { reasons } = judge(story.serve(6000).readBack(), [rto(seconds(10))])
-    expect(reasons).toEqual(['limit-inside'])
-  }
+test('a refused token proves no long outage', () => {
+  const story = new Story().serve(5000).elect().fail(seconds(20), 403).serve(6000)
+  expect(judge(story.readBack(), [rto(seconds(10))]).reasons).toEqual(['limit-inside'])
+})
+
+const MINUTE = seconds(61)
+
+test.each<[string, (story: Story) => Story, Outcome]>([
+  ['a dropped connection long after', (it) => it.serve(MINUTE).cut(2000), 'met'],
+  ['a 502 of a proxy long after', (it) => it.serve(MINUTE).cut(500, 502), 'met'],
+  ['a short pause long after', (it) => it.serve(MINUTE).sleep(2000), 'met'],
+  ['a dropped connection soon after', (it) => it.serve(seconds(50)).cut(500), 'limit-inside'],
+  ['a lost network long after', (it) => it.serve(MINUTE).cut(4000), 'limit-inside'],
+  ['a long pause long after', (it) => it.serve(MINUTE).sleep(4000), 'limit-inside'],
+  ['a sealed Vault long after', (it) => it.serve(MINUTE).fail(500), 'slow-recovery'],
+  ['repeated 502s long after', (it) => it.serve(MINUTE).flap(4000, 502), 'slow-recovery'],
+])('the RTO of a watch with %s its outage', (_, act, outcome) => {
+  const story = new Story().serve(1000).cut(500).serve(MINUTE).fail(2000)
+  const { objectives } = judgeStory(act(story).serve(5000), [rto(seconds(15))])
+  expectJudgement(objectives[0], outcome)
+})
+
+test.each([
+  [false, 'missed'],
+  [true, 'met'],
+])('if a second fault is known (%s), the RTO of two outages is %s', (isKnown, result) => {
+  const story = outage(8000)
+  if (isKnown) story.events.push(fault(story.now))
+  story.fail(8000).serve(5000)
+  const { objectives } = judgeStory(story, [rto(seconds(15))], [], { isSandbox: true })
+  expect(objectives[0]?.result).toBe(result)
+})
+
+test('the audit report gets the time from the first outage of a restore to the last', () => {
+  const story = new Story().nodes('leader', 'standby').serve(seconds(10))
+  const backup = story.backup()
+  story.serve(5000).nodes('uninitialized', 'uninitialized').fail(seconds(20))
+  story.restore(backup).nodes('leader', 'standby').serve(6000).fail(seconds(20)).serve(seconds(10))
+  const more = { expects: 'restore' } as const
+  const verdict = judgeStory(story.readBack(), [rto(seconds(30))], ['kv-0', 'kv-1'], more)
+  expect(verdict).toMatchObject({
+    result: 'failed',
+    disasters: [{ kind: 'total-loss', rto: { low: 45_500, value: 46_510 } }],
+  })
+  expect(verdict.explanation?.join()).toContain('from the first of 2 outages to the last')
 })
 
 test('a suspended host has a record that lacks that time', () => {
@@ -336,9 +369,9 @@ test.each([
   expect(numbers.writesLost).toBe(writesLost)
 })
 
-test('one good probe ends the proven downtime, but is no recovery', () => {
+test('one good probe is no recovery', () => {
   const story = new Story().serve(5000).fail(4000).serve(500).fail(4000).serve(10_000).readBack()
-  expect(judge(story, [rto(seconds(6))]).result).toBe('inconclusive')
+  expect(judge(story, [rto(seconds(6))]).result).toBe('failed')
 })
 
 test('a slow second of the host widens the outage, and voids nothing', () => {
@@ -455,8 +488,9 @@ test.each<[string, Story, Outcome]>([
   ['a sealed node', outage(0).nodes('sealed'), 'met'],
   ['an uninitialized node', outage(0).nodes('uninitialized'), 'met'],
   ['a removed node', outage(0).nodes('removed'), 'met'],
-  ['a 500 of Vault', outage(0).fail(500, 500).serve(500), 'met'],
-  ['two separate outages', outage(1000).fail(2000).serve(500), 'met'],
+  ['a 500 of Vault', outage(0).fail(500, 500).serve(3000), 'met'],
+  ['less than the hold time', outage(0).fail(500, 500).serve(2000), 'short-watch'],
+  ['two separate outages', outage(1000).fail(2000).serve(3000), 'met'],
   ['an election 4.5 s after an outage', outage(0).cut(LONG).serve(4500).elect(), 'slow-recovery'],
   ['an election 5.5 s after an outage', outage(0).cut(LONG).serve(5500).elect(), 'limit-inside'],
   ['failing nodes until the end', outage(0).nodes('failing').cut(LONG), 'not-tested'],

@@ -21,19 +21,20 @@ import type { WatchPlan } from '../record/plan.ts'
 import { hasMoved, measureDisasters } from './disasters.ts'
 import { judgeLoss } from './loss.ts'
 import { describeErrors, judgeOutages } from './outages.ts'
-import { findProbeGaps, findRingWrites, toOutages, type WatchFacts } from './ring.ts'
+import { findWatchProbes, listLaneOutages } from './probes.ts'
+import { findRingWrites, type WatchFacts } from './ring.ts'
 
 export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
   const { plan, events, history } = record
-  const gaps = findProbeGaps(history, plan.watch.perSecond)
+  const probes = findWatchProbes(history, plan.watch.perSecond)
   const writes = findRingWrites(history)
-  const facts = { ...record, gaps, writes }
-  const objectives = plan.objectives.map((each) => judgeObjective(each, JUDGES, facts))
   const timeline = {
     ...buildTimeline(record, listServiceRequests(history)),
-    outages: toOutages(gaps),
+    outages: listLaneOutages(probes),
     ...listActions(events),
   }
+  const facts = { ...record, timeline, probes, writes }
+  const objectives = plan.objectives.map((each) => judgeObjective(each, JUDGES, facts))
   const assessment = {
     timeline,
     objectives,
@@ -108,7 +109,7 @@ function findWatchEnding(facts: WatchFacts, timeline: Timeline): Ending | undefi
 function dateKill({ events }: RunRecord, timeline: Timeline): Partial<Verdict> {
   const [clock] = ofType(events, 'clock')
   if (clock === undefined || findPhaseStart(timeline, 'end') !== undefined) return {}
-  const at = Math.max(timeline.watched.to, events.at(-1)?.at ?? 0)
+  const at = Math.max(timeline.watched.to, events.at(-1)?.at ?? clock.at)
   return { ended: new Date(Date.parse(clock.utc) + at - clock.at).toISOString() }
 }
 

@@ -57,7 +57,7 @@ export function judgeLoss(
 function judgeRollback(
   rollback: Rollback,
   withinMs: number,
-  { plan, events, writes, gaps }: WatchFacts,
+  { plan, events, writes, probes }: WatchFacts,
 ): Judgement {
   const { lost, lastKept, seenAt } = rollback
   const [first] = lost
@@ -67,7 +67,7 @@ function judgeRollback(
     const because = `${lost.length} of ${writes.acknowledged.length} writes are lost, but later writes survived, so the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', measured: detail, because }
   }
-  const failure = gaps.flatMap(({ failed }) => failed).find(({ call }) => call > lastLost)
+  const failure = probes.outages.flatMap(({ failed }) => failed).find(({ call }) => call > lastLost)
   const stoppedAt = Math.min(failure?.call ?? seenAt, seenAt)
   const canary = ofType(events, 'canary').find(({ at }) => at >= seenAt)
   const keptAt = lastKept?.call ?? canary?.writtenAt

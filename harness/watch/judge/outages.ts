@@ -4,70 +4,65 @@
  */
 
 import { count } from '../../lib/count.ts'
-import { findMax } from '../../lib/extremes.ts'
+import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
-  compareWithLimit,
-  duration,
-  type Judgement,
-  notTested,
-  pickWorst,
-  unended,
-} from '../../verdict/judge/judgement.ts'
+  FROM_THE_START,
+  findBlips,
+  groupOutages,
+  listChanges,
+  splitAtHolds,
+} from '../../verdict/availability/groups.ts'
+import { hasFailedCalls } from '../../verdict/availability/outages.ts'
+import {
+  compareRecovery,
+  HOLD_MS,
+  judgePauses,
+  measureRecovery,
+  type Recovery,
+} from '../../verdict/availability/recovery.ts'
+import { type Judgement, notTested, pickWorst } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import { type Gap, isRejected, type WatchFacts } from './ring.ts'
+import { isRejected, type WatchOutage } from './probes.ts'
+import type { WatchFacts } from './ring.ts'
 
-/** The failure-free time that ends an incident, and how late a server may confirm an outage. */
-const SETTLED_MS = 5000
+/** How long after the end of an outage a server may confirm it. */
+const CONFIRMED_WITHIN_MS = 5000
 
-/** Judges the outages. Each is measured from its own start, as the fault's time is unknown. */
+/** An outage, and when its failed requests that prove downtime were sent. */
+type ProvenOutage = WatchOutage & {
+  readonly isWitnessed: boolean
+  readonly proofs: readonly number[]
+}
+
+/** Judges the outages. A watch is one incident, whose fault it knows only from the probes. */
 export function judgeOutages(
   { withinMs, isFailover }: ObjectiveOf<'recovery'>,
   facts: WatchFacts,
 ): Judgement {
-  const { plan, gaps } = facts
+  const { plan, probes } = facts
   const witnesses = findWitnesses(facts)
-  const failing = gaps.filter(({ failed }) => failed.length > 0)
-  // A server's report that arrives after the next outage has begun confirms that next outage.
-  const nextFailureAt = new Map(failing.map((gap, i) => [gap, failing[i + 1]?.failed[0]?.call]))
-  const isWitnessed = (gap: Gap) => {
-    const deadline = Math.min(gap.to + SETTLED_MS, nextFailureAt.get(gap) ?? Infinity)
-    return witnesses.some(({ at }) => at >= gap.from && at < deadline)
-  }
-  const nodes = [...Map.groupBy(ofType(facts.events, 'node'), ({ node }) => node).values()]
-  const listStates = ({ call }: Operation) =>
-    nodes.flatMap((all) => all.findLast(({ at }) => at <= call)?.state ?? [])
-  const measureProvenMs = (gap: Gap) => {
-    const context = { isFailover, isOpen: gap.isOpen, isWitnessed: isWitnessed(gap) }
-    const proofs = gap.failed.filter((each) => provesOutage(each, listStates(each), context))
-    return measureLongestRunMs(proofs)
-  }
-  // `findWatchEnding` reports an expired token. Earlier outages still count.
-  const isExpiry = (gap: Gap) =>
-    gap.isOpen && !isWitnessed(gap) && gap.failed.every(({ status }) => status === 403)
-  const outages = groupGaps(failing.filter((gap) => !isExpiry(gap)))
-  const pauses = gaps.filter(({ failed }) => failed.length === 0).map((gap) => [gap])
-  const unseen = { from: 0, to: 1000 / plan.watch.perSecond, failed: [], isOpen: false }
-  const worst = pickWorst(
-    [[unseen], ...outages, ...pauses].map((parts) =>
-      judgeIncident(parts, findMax(parts.map(measureProvenMs)), withinMs, facts),
-    ),
-  ) as Judgement
+  const recoveries = findRecoveries(addProofs(witnesses, isFailover, facts), isFailover, facts)
+  const intervalMs = 1000 / plan.watch.perSecond
+  // The fault is unknown, so a whole outage may lie between any two probes.
+  const pauses = [{ from: 0, to: intervalMs }, ...probes.pauses]
+  const unseen = judgePauses(
+    { observer: 'the watch', intervalMs, pauses, describeInstant },
+    withinMs,
+  )
+  const judged = recoveries.map((each) => judgeRecovery(each, withinMs, facts))
+  const worst = pickWorst([...judged, unseen]) ?? unseen
   if (worst.result === 'missed') return worst
-  const [first] = failing
+  const [first] = recoveries
   const firstWrite = facts.writes.acknowledged[0]
-  if (
-    plan.watch.isSandbox &&
-    first &&
-    (first.failed[0]?.call ?? 0) < (firstWrite?.call ?? Infinity)
-  ) {
+  if (plan.watch.isSandbox && first && first.outages[0].from < (firstWrite?.call ?? Infinity)) {
     const why = {
       because: 'the outage began before the watch, so its length is unknown',
       explanation: ['Start the watch before the fault'],
     }
-    return notTested(why, `at least ${formatMs(measureProvenMs(first))}`)
+    return notTested(why, `at least ${formatMs(first.low)}`)
   }
   if (!witnesses.some(({ isNewLeader }) => isNewLeader || !isFailover)) {
     const why = isFailover
@@ -75,12 +70,71 @@ export function judgeOutages(
       : 'the watch saw no drill: no server reported an election, a sealed node or a restore'
     return notTested({ because: why, explanation: describeErrors(facts.history) }, 'not observed')
   }
-  if (outages.length < 2 || worst.detail !== undefined) return worst
-  const totalMs = outages.flat().reduce((sum, { from, to }) => sum + to - from, 0)
+  if (recoveries.length < 2 || worst.detail !== undefined) return worst
+  const totalMs = sum(recoveries.map(({ high }) => high))
   return {
     ...worst,
-    detail: `${count(outages.length, 'outage')}, at most ${formatMs(totalMs)} in all`,
+    detail: `${count(recoveries.length, 'outage')}, at most ${formatMs(totalMs)} in all`,
   }
+}
+
+const describeInstant = (at: number): string => `${formatMs(at)} after the start of the watch`
+
+/** Measures the recoveries that a limit judges, in order. */
+function findRecoveries(
+  all: readonly ProvenOutage[],
+  isFailover: boolean | undefined,
+  { probes, timeline }: WatchFacts,
+): readonly Recovery<ProvenOutage>[] {
+  // `findWatchEnding` reports an expired token. Earlier outages still count.
+  const expiry = all.find(
+    ({ isOpen, isHole, isWitnessed, failed }) =>
+      isOpen && !isHole && !isWitnessed && failed.every(({ status }) => status === 403),
+  )
+  const outages = all.filter((each) => each !== expiry)
+  // This host's network drops a request now and then, long before the drill or long after it.
+  const blips = new Set(findBlips(outages).filter(({ isWitnessed }) => !isWitnessed))
+  const ofIncident = outages.filter((each) => !blips.has(each))
+  // Only the watch of a sandbox sees faults.
+  const changes = [FROM_THE_START, ...listChanges(timeline)]
+  const groups = isFailover
+    ? splitAtHolds(outages, HOLD_MS)
+    : [...groupOutages(ofIncident, changes), ...splitAtHolds([...blips], HOLD_MS)]
+  const observation = { to: expiry?.from ?? probes.watched.to, holdMs: HOLD_MS }
+  return groups
+    .flatMap(({ outages: grouped }) => {
+      // A hole before the first failure is only a pause.
+      const start = grouped.findIndex(hasFailedCalls)
+      const first = grouped[start]
+      if (first === undefined) return []
+      const proofs = grouped.flatMap((each) => each.proofs)
+      const cause = { issued: first.lastGood, effective: proofs[0] ?? Number.POSITIVE_INFINITY }
+      const own = [first, ...grouped.slice(start + 1)] as const
+      return measureRecovery({ cause, outages: own, provenTo: proofs.at(-1) }, observation)
+    })
+    .sort((a, b) => a.from - b.from)
+}
+
+function addProofs(
+  witnesses: readonly Witness[],
+  isFailover: boolean | undefined,
+  { probes, events }: WatchFacts,
+): readonly ProvenOutage[] {
+  const failing = probes.outages.filter(hasFailedCalls)
+  // A server's report that arrives after the next outage has begun confirms that next outage.
+  const nextFailureAt = new Map(failing.map((each, i) => [each, failing[i + 1]?.from]))
+  const nodes = [...Map.groupBy(ofType(events, 'node'), ({ node }) => node).values()]
+  const listStates = ({ call }: Operation) =>
+    nodes.flatMap((all) => all.findLast(({ at }) => at <= call)?.state ?? [])
+  return probes.outages.map((outage) => {
+    const { lastGood, to, isOpen, isHole, failed } = outage
+    const deadline = Math.min(to + CONFIRMED_WITHIN_MS, nextFailureAt.get(outage) ?? Infinity)
+    const isWitnessed = !isHole && witnesses.some(({ at }) => at >= lastGood && at < deadline)
+    const proofs = failed
+      .filter((each) => provesOutage(each, listStates(each), { isFailover, isOpen, isWitnessed }))
+      .map(({ call }) => call)
+    return { ...outage, isWitnessed, proofs }
+  })
 }
 
 type Witness = { readonly at: number; readonly isNewLeader?: boolean }
@@ -91,7 +145,7 @@ const NOT_SERVING = ['sealed', 'uninitialized', 'removed']
 /** Finds the server reports (witnesses) that confirm an election, a sealed node or a restore. */
 function findWitnesses({
   plan,
-  gaps,
+  probes,
   events,
   history,
   writes: { rollbacks },
@@ -108,12 +162,12 @@ function findWitnesses({
       .map(({ at }) => ({ at, isNewLeader: true })),
     ...states.filter(({ state }) => NOT_SERVING.includes(state)),
     // No network lies between a watch and the sandbox, so a failed request needs no confirmation.
-    ...gaps.flatMap(({ failed: [first] }) =>
+    ...probes.outages.flatMap(({ failed: [first] }) =>
       plan.watch.isSandbox && first ? { at: first.call } : [],
     ),
     // These are Vault's "sealed" and "no active node" errors. A proxy's 5xx is `unknown`.
     ...history
-      .filter(({ outcome, status = 0 }) => outcome === 'refused' && status >= 500)
+      .filter((request) => request.outcome === 'refused' && isServerError(request))
       .map(({ call }) => ({ at: call })),
     // Only a lower version number proves a restore. A missing secret may just have been deleted.
     ...rollbacks.filter(({ hasOldVersion }) => hasOldVersion).map(({ seenAt }) => ({ at: seenAt })),
@@ -121,86 +175,59 @@ function findWitnesses({
   ]
 }
 
-type GapContext = Readonly<Record<'isFailover' | 'isOpen' | 'isWitnessed', boolean | undefined>>
+const isServerError = ({ status }: Operation): boolean => status !== undefined && status >= 500
+
+type OutageContext = Readonly<Record<'isFailover' | 'isOpen' | 'isWitnessed', boolean | undefined>>
 
 /**
  * Decides whether a failed request shows that the cluster was down, and not only this client.
  * @param states the state of each listed node when the request was sent
  */
-function provesOutage(request: Operation, states: readonly string[], context: GapContext) {
+function provesOutage(request: Operation, states: readonly string[], context: OutageContext) {
   const { isFailover, isOpen, isWitnessed } = context
   if (isRejected(request)) return false
   const hasContact = states.some((state) => state !== 'unreachable' && state !== 'failing')
   // Most nodes survive a failover. If none of them responds, this host has lost its network.
   if (isFailover && states.length > 0 && !hasContact && request.status === undefined) return false
-  if (isWitnessed || (request.status ?? 0) >= 500) return true
+  if (isWitnessed || isServerError(request)) return true
   // Without a leader, a TCP load balancer closes connections, and no request gets a status.
   return isOpen && hasContact && !states.includes('leader')
 }
 
-/** Measures the longest series of failed requests. A pause of this host ends a series. */
-function measureLongestRunMs(failed: readonly Operation[]): number {
-  let [from = 0, longest] = [failed[0]?.call, 0]
-  for (const [i, { call }] of failed.entries()) {
-    if (call - (failed[i - 1]?.call ?? call) > SETTLED_MS) from = call
-    longest = Math.max(longest, call - from)
-  }
-  return longest
-}
-
-/** Groups gaps into incidents: a few successful probes between failures are no recovery. */
-function groupGaps(gaps: readonly Gap[]): readonly (readonly Gap[])[] {
-  const incidents: Gap[][] = []
-  for (const gap of gaps) {
-    const [previous, first] = [incidents.at(-1)?.at(-1), gap.failed[0]]
-    const continues = previous && first && first.call - previous.to < SETTLED_MS
-    if (continues) incidents.at(-1)?.push(gap)
-    else incidents.push([gap])
-  }
-  return incidents
-}
-
-/**
- * Judges one incident. It passes if its whole length is within the limit, and fails only if the
- * proven downtime exceeds the limit.
- * @param low the longest proven downtime in the incident, in milliseconds
- */
-function judgeIncident(
-  parts: readonly Gap[],
-  low: number,
+/** Compares a recovery with its limit. Only the failures that prove downtime can miss it. */
+function judgeRecovery(
+  recovery: Recovery<ProvenOutage>,
   withinMs: number,
   { history }: WatchFacts,
 ): Judgement {
-  const [{ from, failed }, { to, isOpen }] = [parts[0], parts.at(-1)] as [Gap, Gap]
-  const high = to - from
-  const when = `${formatMs(failed[0]?.call ?? from)} after the start of the watch`
-  if (failed.length === 0) {
-    const about = { ...duration(high, low), measured: `no outage longer than ${formatMs(high)}` }
-    if (high <= withinMs) return { result: 'met', ...about }
-    const because = `no probe was completed for ${formatMs(high)}, beginning ${when}, so an outage could have gone unseen`
-    return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
-  }
-  const [begun = from, ended = to] = [failed[0]?.call, parts.at(-1)?.failed.at(-1)?.call]
+  const { low, high, isOver } = recovery
+  const outages = recovery.outages.filter(hasFailedCalls)
+  const failed = outages.flatMap((each) => each.failed)
+  const begun = recovery.outages[0].from
+  const ended = failed.at(-1)?.call ?? begun
   const [errors] = describeErrors(history.filter(({ call }) => call >= begun && call <= ended))
-  const isPartial = parts.length > 1 || failed.some(isRejected)
-  const about = {
-    ...(isOpen ? unended(low) : duration(high, low)),
-    ...(isPartial && { detail: errors }),
-  }
-  const miss = {
-    reason: isOpen ? 'no-recovery' : 'slow-recovery',
+  const when = describeInstant(begun)
+  const parts = splitAtHolds(outages, HOLD_MS).length
+  const several = `the time runs from the first of ${parts} outages to the last, because a watch measures one incident. Start a new watch for each drill`
+  const explanation = parts > 1 ? [several] : []
+  const hole = recovery.outages.find(({ isHole }) => isHole)
+  const paused = hole ? [`the watch also paused, starting ${describeInstant(hole.from)}`] : []
+  const missed = {
     because: `the outage began ${when}`,
-    explanation: errors === undefined ? [] : [errors],
-  } as const
-  const span = isOpen ? 'until the watch ended' : `for up to ${formatMs(high)}`
+    explanation: [...(errors === undefined ? [] : [errors]), ...explanation],
+  }
+  const span = isOver ? `for up to ${formatMs(high)}` : 'until the end of the watch'
   const proven =
     low > 0
-      ? `These errors prove only ${formatMs(low)} of continuous downtime`
+      ? `These errors prove only ${formatMs(low)} of downtime`
       : 'These errors do not prove that Vault itself was down'
   const because = `errors began ${when}, and continued ${span}: ${errors}. ${proven}, so it is unknown whether the limit was met`
+  const doubts = [...explanation, ...paused]
+  const unclear = { because, ...(doubts.length > 0 && { explanation: doubts }) }
+  const isPartial = outages.length > 1 || failed.some(isRejected)
   return {
-    ...about,
-    ...compareWithLimit([low, isOpen ? undefined : high], withinMs, miss, { because }),
+    ...compareRecovery(recovery, withinMs, missed, unclear),
+    ...(isPartial && { detail: errors }),
   }
 }
 

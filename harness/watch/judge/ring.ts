@@ -1,15 +1,17 @@
-/** Derives lost writes and outages from a watch, whose probes overwrite a ring of secrets. */
+/** Derives lost writes from a watch, whose probes overwrite a ring of secrets. */
 
-import { findMin } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import type { WritesFound } from '../../verdict/judge/writes.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import type { LaneOutage } from '../../verdict/record/verdict.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
 import type { WatchPlan } from '../record/plan.ts'
+import type { WatchProbes } from './probes.ts'
 
 /** The record of a watch, and what its judges derive from the history. */
 export type WatchFacts = RunRecord<WatchPlan> & {
-  readonly gaps: readonly Gap[]
+  readonly timeline: Timeline
+  readonly probes: WatchProbes
   readonly writes: ReturnType<typeof findRingWrites>
 }
 
@@ -42,7 +44,8 @@ export function findRingWrites(history: readonly Operation[]) {
   const ofSecrets = history.filter(({ f }) => f !== 'health')
   const valuesRead = new Set(ofSecrets.flatMap(({ f, value }) => (f === 'read' && value) || []))
   const tookEffect = (write: Operation | undefined) =>
-    write?.f === 'write' && (write.outcome === 'ok' || valuesRead.has(write.value ?? ''))
+    write?.f === 'write' &&
+    (write.outcome === 'ok' || (typeof write.value === 'string' && valuesRead.has(write.value)))
   for (const [key, operations] of Map.groupBy(ofSecrets, (each) => each.key)) {
     let open: Operation | undefined
     for (const [i, operation] of operations.entries()) {
@@ -89,7 +92,8 @@ function buildRollback(
   unread: readonly Operation[],
 ): Rollback {
   const missed = misses.map(({ write }) => write)
-  const before = acknowledged.filter(({ call }) => call <= (missed.at(-1)?.call ?? 0))
+  const lastMissed = findMax(missed.map(({ call }) => call))
+  const before = acknowledged.filter(({ call }) => call <= lastMissed)
   const newest = [...new Map(before.map((write) => [write.key, write])).values()]
   const kept = [
     ...newest.filter((write) => !missed.includes(write) && !unread.includes(write)),
@@ -97,61 +101,11 @@ function buildRollback(
   ]
   const lastKept = kept.toSorted((a, b) => a.call - b.call).at(-1)
   const lost = before.filter(
-    (write) => write.call > (lastKept?.call ?? -1) || missed.includes(write),
+    (write) => write.call > (lastKept?.call ?? -Infinity) || missed.includes(write),
   )
   const seenAt = findMin(misses.map(({ at }) => at))
   const hasOldVersion = misses.some(
-    ({ write, version = Infinity }) => version < (write.version ?? 0),
+    ({ write, version = Infinity }) => write.version !== undefined && version < write.version,
   )
   return { seenAt, lastKept, hasOldVersion, lost: lost as [Operation, ...Operation[]] }
 }
-
-/** A time between two good probes, or after the last one. */
-export type Gap = {
-  /** The gap lasts from the start of the last good probe to the end of the next one. */
-  readonly from: number
-  readonly to: number
-  /** The failed requests. If there are none, this host sent nothing during the gap. */
-  readonly failed: readonly Operation[]
-  readonly isOpen: boolean
-}
-
-/** Finds the outages of a watch and its unobserved intervals. A slow host can only lengthen them. */
-export function findProbeGaps(history: readonly Operation[], perSecond: number): readonly Gap[] {
-  const blindMs = Math.max(1000, 3000 / perSecond)
-  const gaps: { from: number; to: number; failed: Operation[]; isOpen: boolean }[] = []
-  // A request has no end if the watch was killed while it was in flight.
-  const requests = history.filter(({ f, end }) => f !== 'health' && end !== undefined)
-  let lastGood = requests[0]?.call ?? 0
-  const addBlind = (to: number) => {
-    if (to - lastGood > blindMs) gaps.push({ from: lastGood, to, failed: [], isOpen: false })
-  }
-  for (const operation of requests) {
-    const { f, outcome, call, end = call } = operation
-    const last = gaps.at(-1)
-    if (outcome !== 'ok' && outcome !== 'conflict') {
-      if (last?.isOpen) Object.assign(last, { to: end }).failed.push(operation)
-      else gaps.push({ from: lastGood, to: end, failed: [operation], isOpen: true })
-    } else if (f === 'write' && outcome === 'ok') {
-      if (last?.isOpen) Object.assign(last, { to: end, isOpen: false })
-      else addBlind(end)
-      lastGood = call
-    }
-  }
-  if (!gaps.at(-1)?.isOpen) addBlind(history.at(-1)?.call ?? 0)
-  return gaps
-}
-
-/** Whether a request hit a refused token or a rate limit. Neither is downtime of the cluster. */
-export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
-
-/** Converts the gaps with failed requests into outages for the timeline. */
-export const toOutages = (gaps: readonly Gap[]): readonly LaneOutage[] =>
-  gaps.flatMap(({ to, failed, isOpen }) => {
-    const [first, last] = [failed[0], failed.at(-1)]
-    if (first === undefined || last === undefined || failed.every(isRejected)) return []
-    const times = { from: first.call, to, noticed: first.end ?? first.call, lastBad: last.call }
-    const hasErrors = failed.some(({ status }) => status !== undefined)
-    const lanes = failed.some(({ f }) => f === 'read') ? ['write', 'read'] : ['write']
-    return lanes.map((lane) => ({ lane, ...times, isOpen, isHole: false, hasErrors }) as LaneOutage)
-  })

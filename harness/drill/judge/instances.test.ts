@@ -7,7 +7,7 @@ import type { Downtime } from '../../verdict/record/verdict.ts'
 test.each<[string, InstanceName, string, readonly [number, number], string]>([
   ['fails at its start', 'first', 'xx......', [0, 0], ''],
   ['starts in an outage', 'in-outage', 'xx......', [0, 0], '0-2020'],
-  ['is healthy for only 4 s', 'first', '.xx.....', [0, 0], '1000-7020 open'],
+  ['is healthy for only 4 s', 'first', '.xx....', [0, 0], '1000-6020 open'],
   ['relapses', 'first', '.x..x......', [0, 0], '1000-5020'],
   ['fails twice', 'first', '.xx......xx', [0, 0], '1000-3020, 9000-10020 open'],
   ['fails once in an outage', 'first', '.x......', [1000, 2000], '1000-2020'],
