@@ -45,7 +45,7 @@ export function findBackupGap(samples: readonly Sample[], policy: Policy): Backu
   })
   if (!isProof && stated.ms === undefined) return stated
   const gaps = isProof ? measured : [stated, ...measured]
-  return gaps.reduce((a, b) => ((b.ms ?? 0) > (a.ms ?? 0) ? b : a))
+  return gaps.reduce((a, b) => (b.ms !== undefined && (a.ms === undefined || b.ms > a.ms) ? b : a))
 }
 
 const getPeriodMs = ({ scenario }: Sample): number =>

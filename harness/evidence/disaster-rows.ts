@@ -25,6 +25,7 @@ import {
 } from './proofs.ts'
 import { qualify } from './qualifications.ts'
 import {
+  compareTimes,
   decideRow,
   findResult,
   listAttempts,
@@ -120,7 +121,7 @@ const pickWorst = (attempts: readonly RowAttempt[]): RowAttempt | undefined =>
     (a, b) =>
       RANKS[a.status] - RANKS[b.status] ||
       Number(!a.obstacle) - Number(!b.obstacle) ||
-      (b.time?.ms ?? 0) - (a.time?.ms ?? 0),
+      compareTimes(b, a),
   )[0]
 
 function judgeDisaster(
@@ -161,7 +162,7 @@ function judgeDisaster(
       result === 'missed' ? 'not met' : 'not measured',
       joinReason({ because, explanation }),
     )
-  if ((value ?? 0) > limitMs)
+  if (value === undefined || value > limitMs)
     return build(
       'not measured',
       `${label} inconclusive: ${compared}`,
@@ -189,13 +190,14 @@ function readMeasurement(
   const everyMs = plan.objectives.find((each) => each.kind === 'rpo')?.backupEveryMs
   const olderMs = everyMs === undefined ? 0 : (rpo.assumedMs ?? 0)
   const intervals = verdict.cluster === undefined ? 1 + olderMs / (everyMs ?? 1) : 0
-  const [least, most] = [rpo.low, rpo.value ?? 0].map((ms) =>
+  // A restore that has lost no write has no upper bound of its own.
+  const [least, most] = [rpo.low, rpo.value ?? rpo.low].map((ms) =>
     addBackupGap({ lostMs: Math.max(0, ms - olderMs), intervals }, gap),
   ) as [Measurement, Measurement]
   const { result, because, explanation } = most.result === 'met' ? rpo : most
   return {
     ...most,
-    low: Math.max(rpo.low - olderMs, least.value ?? 0),
+    low: Math.max(rpo.low - olderMs, least.value ?? least.low),
     result,
     because,
     explanation,

@@ -27,7 +27,7 @@ export function renderFirstPage({ rows, period }: Audit): Html {
 
 /** Whether something other than its time has missed a row, such as a restore that has stopped. */
 const hasFailed = ({ status, time }: Pick<Row, 'status' | 'time'>): boolean =>
-  status === 'not met' && (time?.ms ?? 0) <= (time?.limitMs ?? Infinity)
+  status === 'not met' && (time?.limitMs === undefined || time.ms <= time.limitMs)
 
 function renderTile(row: Row, period: Period): Html {
   const { title, demand, status, time, results, evidence } = row

@@ -5,6 +5,7 @@ import { isBuiltIn } from '../report/read-run.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { coversSize } from '../spec/amounts.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
+import { exceeds } from '../verdict/judge/judgement.ts'
 import { getPlannedId, type Objective } from '../verdict/record/objectives.ts'
 import { OWN_SETTINGS, type Setup } from '../verdict/record/plan.ts'
 import type { Disaster } from '../verdict/record/verdict.ts'
@@ -128,8 +129,7 @@ function compareObjective(run: ScenarioRun, wanted: Objective, proof: Proof): st
   const slack = sign * (getLimit(judged) - getLimit(wanted))
   // A miss of a stricter limit says nothing about today's limit, unless it exceeds that too.
   const missesBoth = run.verdict.objectives.some(
-    ({ id, low, value = 0 }) =>
-      getPlannedId(id) === wanted.id && sign > 0 && (low ?? value) > getLimit(wanted),
+    (each) => getPlannedId(each.id) === wanted.id && sign > 0 && exceeds(each, getLimit(wanted)),
   )
   if (slack > 0 ? !findExcess(run, [wanted]) : slack < 0 && !isMet && !missesBoth) {
     return describeChange(`limit for "${label}"`, describeObjective(judged).target, target)
@@ -161,7 +161,7 @@ export function findExcess(run: ScenarioRun, today: readonly Objective[]) {
     const limit = getLimit(wanted)
     const isLooser = plan.objectives.some((each) => each.id === wanted.id && getLimit(each) > limit)
     const found = verdict.objectives.find(
-      ({ id, low, value = 0 }) => getPlannedId(id) === wanted.id && (low ?? value) > limit,
+      (each) => getPlannedId(each.id) === wanted.id && exceeds(each, limit),
     )
     if (isLooser && found) return { ...found, target: describeObjective(wanted).target }
   }

@@ -56,14 +56,17 @@ function findNewestBackups(
   samples: readonly Sample[],
   { backupLocation }: Policy,
 ): readonly Sample[] {
-  const getTime = ({ scenario }: Sample) => scenario.verdict.realCluster?.savedAt ?? 0
   const isOwn = ({ scenario }: Sample) =>
     backupLocation === undefined ||
     mayBeFrom(backupLocation, getPart(scenario.plan.setup ?? [], 'backup location'))
   const all = samples
-    .filter(getTime)
     .filter(isOwn)
-    .sort((a, b) => getTime(a) - getTime(b))
+    .flatMap((sample) => {
+      const { realCluster } = sample.scenario.verdict
+      return realCluster ? { sample, savedAt: realCluster.savedAt } : []
+    })
+    .sort((a, b) => a.savedAt - b.savedAt)
+    .map(({ sample }) => sample)
   const signed = all.filter(({ drill }) => countsAsEvidence(drill))
   return [...new Set([...signed.slice(-1), ...all.slice(-1)])]
 }

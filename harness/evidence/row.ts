@@ -94,7 +94,7 @@ export function decideRow(
   )
   const deciding = prefer(valid, ({ status }) => status === 'not met')
   // The row shows the slowest, so that a fast sandbox does not hide a slow real cluster.
-  const found = deciding.toSorted((a, b) => (a.time?.ms ?? 0) - (b.time?.ms ?? 0)).at(-1)
+  const found = deciding.toSorted(compareTimes).at(-1)
   const build = (status: Row['status'], ...sentences: readonly string[]): Row => {
     return { title, demand, status, sentences, evidence: found?.evidence ?? [], results }
   }
@@ -172,3 +172,7 @@ export function findWorstTime({ results }: Row): Time | undefined {
 /** Returns a text such as `44 s` or `more than 3 min`. */
 export const formatTime = ({ ms, hasEnded }: Time): string =>
   `${hasEnded ? '' : 'more than '}${formatMs(ms)}`
+
+/** Orders results from the fastest to the slowest. Those without a time come first. */
+export const compareTimes = (a: Pick<RowAttempt, 'time'>, b: Pick<RowAttempt, 'time'>): number =>
+  (a.time?.ms ?? -1) - (b.time?.ms ?? -1)

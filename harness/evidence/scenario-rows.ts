@@ -4,7 +4,7 @@ import { prefer } from '../lib/prefer.ts'
 import { joinReason } from '../lib/sentence.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
-import { describeMeasurement } from '../verdict/judge/judgement.ts'
+import { describeMeasurement, exceeds } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
 import { getPlannedId } from '../verdict/record/objectives.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
@@ -104,8 +104,8 @@ function judgeAttempt(
 }
 
 /** Whether even the lower bound of a measurement exceeds its limit. */
-const isBeyondLimit = ({ result, isInformational, low, value = 0, limit }: ObjectiveResult) =>
-  result !== 'met' && !isInformational && (low ?? value) > (limit ?? Infinity)
+const isBeyondLimit = (each: ObjectiveResult) =>
+  each.result !== 'met' && !each.isInformational && exceeds(each, each.limit)
 
 const isAutomatic = ({ id }: ObjectiveResult, { plan }: ScenarioRun): boolean =>
   plan.objectives.some(
@@ -126,11 +126,12 @@ function applyBackupGap(
   if (planned?.kind !== 'rpo' || rpo.result !== 'met' || rpo.unit !== 'ms') return rpo
   const { backupEveryMs: everyMs, withinMs } = planned
   if (gap.listing === undefined && everyMs !== undefined) return rpo
-  const { assumedMs = 0, value = 0 } = rpo
+  const { assumedMs = 0, value } = rpo
+  if (value === undefined) return { ...rpo, result: 'inconclusive' }
   const real = addBackupGap(
     { lostMs: value - assumedMs, intervals: assumedMs / (everyMs ?? 1) },
     gap,
   )
-  const isMissed = (real.value ?? 0) > withinMs
+  const isMissed = real.value !== undefined && real.value > withinMs
   return { ...rpo, ...real, low: real.value, ...(isMissed && { result: 'missed' }) }
 }

@@ -43,8 +43,8 @@ export function judgeNewestData(_: ObjectiveOf<'expected-data'>, { events }: Run
   const { newest, listing, counted = [] } = findRecoveryPoints(events, 'primary') ?? {}
   const [found, expected] = [newest?.file.inventory, listing?.expected]
   if (!found || !expected) return notTested('no snapshot was read in full')
-  const older = counted.flatMap(({ file: { name, inventory, savedAt = 0 } }) => {
-    const isBaseline = inventory && inventory !== found && savedAt >= (expected.acceptedAt ?? 0)
+  const older = counted.flatMap(({ time, file: { name, inventory } }) => {
+    const isBaseline = inventory && inventory !== found && time >= (expected.acceptedAt ?? time)
     return isBaseline ? [describeLosses(name, inventory, found)] : []
   })
   const stated = compareWithProject(found, expected).filter(isMiss)

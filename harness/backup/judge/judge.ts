@@ -29,8 +29,8 @@ import { judgeUpgrade, listUpgradeCaveats } from './upgrade.ts'
 /** Judges `snapshot test`: the restore, the snapshot's age, and the data that the server returned. */
 export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
   const { plan, events } = record
-  const { bytes, cluster: facts, savedAt = '', choice } = plan.backup
-  const isCurrent = facts !== undefined && choice?.kind !== 'random'
+  const { bytes, cluster: facts, savedAt, choice } = plan.backup
+  const isCurrent = facts !== undefined && savedAt !== undefined && choice?.kind !== 'random'
   const objectives = [
     ...plan.objectives.map((each) => judgeObjective(each, JUDGES, record)),
     ...judgeChecks(events),
@@ -58,13 +58,13 @@ export function judgeSnapshotRpo(record: RunRecord<LocationPlan>): Verdict {
     judgeObjective(each, { location: judgeLocation, 'expected-data': judgeNewestData }, record),
   )
   const judged = objectives.filter(({ id }) => id !== 'expected-data' || !leavesSecretsOpen(record))
-  const { file, time: savedAt = 0 } = findRecoveryPoints(record.events, 'primary')?.newest ?? {}
-  const facts = file?.cluster
+  const newest = findRecoveryPoints(record.events, 'primary')?.newest
+  const facts = newest?.file.cluster
   return buildVerdict(record, {
     ...assessSteps(record),
     objectives,
     summary: [summarizeResults(objectives.filter(({ target }) => target !== undefined))],
-    details: facts ? { realCluster: { facts, savedAt } } : {},
+    details: facts ? { realCluster: { facts, savedAt: newest.time } } : {},
     caveats: [
       ...listProjectDifferences(facts, record.plan.drilled),
       ...listLocationCaveats(record),

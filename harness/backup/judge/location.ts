@@ -75,7 +75,8 @@ function findUnmeasured(objective: Objective, points: Points): Caveat[] {
   // A clone has the mounts of its origin, so only the names show that one of two jobs has stopped.
   const jobs = Map.groupBy(listPossiblePoints(points), ({ file }) => getNamePattern(file))
   for (const [pattern, own] of jobs.size > 1 ? jobs : []) {
-    const [ageMs = 0, ...earlier] = listGaps(own, 0, now).map(measureSpan).reverse()
+    const [ageMs, ...earlier] = listGaps(own, -Infinity, now).map(measureSpan).reverse()
+    if (ageMs === undefined) continue
     const hasStopped =
       earlier.length > 0 && ageMs > Math.max(objective.limitMs, 2 * findMax(earlier))
     if (hasStopped) caveats.push({ code: 'series-stopped', pattern, ageMs })
@@ -131,7 +132,7 @@ function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement
       ...missed(reason, because),
     }
   }
-  if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? 0))) {
+  if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? -Infinity))) {
     return notTested(`the newest file was not verified: ${describeUnsure(points)}`)
   }
   const last = bad.at(-1)
@@ -163,7 +164,7 @@ function judgeGap(objective: Objective, points: Points): Judgement {
     const span = `${formatUtcMinute(gap.from)} to ${gap.to === now ? 'now' : formatUtcMinute(gap.to)}`
     return { ...duration(measureSpan(gap)), detail: `${span}, from ${origins}` }
   }
-  const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
+  const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? -Infinity
   const possible = listGapBoundaries(points, since)
   const certain = findLongestGap(
     listGaps(possible, since, now).filter(({ from }) => from >= lastUndated),
@@ -262,7 +263,9 @@ function judgeCopy(
     // A snapshot that was never copied is covered by the next arrival.
     const { name, listedAt } = point.file
     const next = whole.find((each) => each.listedAt >= listedAt)
-    const lagMs = (arrivals.get(name) ?? next?.listedAt ?? 0) - listedAt
+    const arrivedAt = arrivals.get(name) ?? next?.listedAt
+    if (arrivedAt === undefined) continue // `measureLag` judges how long it has waited
+    const lagMs = arrivedAt - listedAt
     if (lagMs <= limitMs || predatesLocation(point, copy.listing)) continue
     const because = `the data of ${name} reached the copy ${location} late: check the replication`
     return { ...citeSnapshot(lagMs, point), ...missed('stalled-copy', because) }
@@ -293,7 +296,7 @@ function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judg
   const { now, counted, all } = points
   const longestGap = Math.max(rpoMs, LONGEST_GAP_SHARE * limitMs)
   const findOldestRetained = (some: readonly Point[]) =>
-    some.findLast(({ time }, i) => time - (some[i - 1]?.time ?? 0) > longestGap)
+    some.findLast(({ time }, i) => time - (some[i - 1]?.time ?? -Infinity) > longestGap)
   // Allow up to one RPO of slack: expiry keeps the oldest snapshot younger than the retention.
   const isKept = ({ time }: Point) => now - time >= limitMs - Math.min(rpoMs, limitMs / 2)
   const about = (point: Point) => citeSnapshot(Math.max(0, now - point.time), point, 'back to ')

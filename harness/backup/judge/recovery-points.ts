@@ -94,7 +94,7 @@ export function classifyListing(listing: Listing, now: number): Points {
  * time then says nothing about the job.
  */
 export const predatesLocation = ({ time }: Dated, { files }: Listing): boolean =>
-  time < (files[0]?.listedAt ?? 0) - TOLERANCE_MS
+  files[0] !== undefined && time < files[0].listedAt - TOLERANCE_MS
 
 /**
  * Returns the upload time, rounded down to seconds as the time in an archive is. A transfer such as
@@ -200,7 +200,7 @@ export function listGapBoundaries(points: Points, since: number): readonly Point
  */
 export function listGaps(points: readonly Point[], since: number, now: number): readonly Span[] {
   const gaps: Span[] = []
-  let to = Math.max(now, points.at(-1)?.arrival ?? 0)
+  let to = Math.max(now, points.at(-1)?.arrival ?? now)
   for (const { time, arrival } of points.toReversed()) {
     if (gaps.at(-1)?.to === to) gaps.pop()
     gaps.push({ from: time, to })

@@ -15,9 +15,10 @@ export function judgeSnapshotAge(
   { maxAgeMs, source }: ObjectiveOf<'snapshot-age'>,
   { plan, events }: RunRecord<SnapshotPlan>,
 ): Judgement {
-  const { savedAt = '', choice, damaged = [] } = plan.backup
-  const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
-  if (Number.isNaN(ageMs)) return notTested('the age of the snapshot is unknown')
+  const { savedAt, choice, damaged = [] } = plan.backup
+  const [clock] = ofType(events, 'clock')
+  if (!clock || !savedAt) return notTested('the age of the snapshot is unknown')
+  const ageMs = Date.parse(clock.utc) - Date.parse(savedAt)
   if (ageMs < -TOLERANCE_MS) {
     const measured = `${formatMs(-ageMs)} in the future`
     const because = `the snapshot is dated ${savedAt}, ${measured}, so its age is unknown`

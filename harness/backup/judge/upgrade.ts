@@ -46,6 +46,7 @@ function listRefusals(before: VaultMount, after: VaultMount | undefined, isCompl
   const { returned = 0, denied = 0, listed } = before.secrets ?? {}
   if (returned === 0 && listUsed(before).length === 0) return []
   if (after?.path === undefined) return [`${path} is no longer listed`]
+  if (returned > 0 && after.secrets === undefined) return [`no secret in ${path} was read`]
   // A secret may expire between the readings, so only refusals count.
   const newlyDenied = (after.secrets?.denied ?? 0) - denied
   if (newlyDenied > 0 && (isComplete || denied === 0)) {

@@ -50,7 +50,7 @@ function listCountedSteps(timeline: Timeline, { from, to }: Span, isRto: boolean
     counted.push(...later.filter((step) => findPeriod(timeline, step.from)?.step === period?.step))
   }
   const command = during.findLast(({ outcome }) => outcome !== 'manual' && outcome !== 'skipped')
-  return counted.filter((step) => !step.isAfterRecovery || step.from < (command?.from ?? 0))
+  return counted.filter((step) => !step.isAfterRecovery || (command && step.from < command.from))
 }
 
 /**

@@ -30,7 +30,8 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
     return notTested({ because, explanation: ['wait until it is resolved'] })
   }
   const first = own.find(({ at, status }) => status === 'firing' && at >= fault.issued)
-  const afterMs = (first?.at ?? Math.min(facts.scope.to, phases.at(-1)?.to ?? 0)) - fault.issued
+  const afterMs =
+    (first?.at ?? Math.min(facts.scope.to, phases.at(-1)?.to ?? fault.issued)) - fault.issued
   const about = first === undefined ? unended(afterMs) : duration(afterMs)
   if (first !== undefined && afterMs <= withinMs) return { result: 'met', ...about }
   const why = first

@@ -4,7 +4,13 @@ import { formatMs } from '../../lib/time.ts'
 import { type Bounds, compareRecovery, type Recovery } from '../../verdict/availability/recovery.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { formatLimit } from '../../verdict/judge/describe-objective.ts'
-import { duration, type Judgement, pickWorst, unended } from '../../verdict/judge/judgement.ts'
+import {
+  duration,
+  exceeds,
+  type Judgement,
+  pickWorst,
+  unended,
+} from '../../verdict/judge/judgement.ts'
 import { weighMiss } from '../../verdict/judge/noise.ts'
 import {
   CHECK_EVERY_MS,
@@ -76,9 +82,9 @@ function completeReason(judged: Judgement, instance: string): Explained {
 }
 
 function listMissedTimes(judged: Judgement): readonly string[] {
-  const { result, measured, value, limit = Infinity, target, delay, hasEnded } = judged
+  const { result, measured, limit, target, delay, hasEnded } = judged
   if (result !== 'missed') return []
-  const isLate = value !== undefined && (judged.low ?? value) > limit
+  const isLate = exceeds(judged, limit)
   const ofRto = isLate ? [`application RTO missed: ${measured}${formatLimit(target)}`] : []
   if (delay === undefined) return ofRto
   const time = (hasEnded === false ? unended : duration)(delay.value).measured

@@ -138,8 +138,8 @@ function checkConditions(versioned: readonly Versioned[]): Violation | undefined
   const wrong = versioned.find(({ operation: { f, cas }, version }) => {
     return f === 'write' && cas !== undefined && cas + 1 !== version
   })
-  if (wrong === undefined) return undefined
-  const { key, cas = 0 } = wrong.operation
+  if (wrong?.operation.cas === undefined) return undefined
+  const { key, cas } = wrong.operation
   const because = `a write to ${key} with cas=${cas} created version ${wrong.version} instead of version ${cas + 1}`
   return { reason: 'wrong-condition', because }
 }

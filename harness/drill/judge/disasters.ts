@@ -15,14 +15,15 @@ import { findLeader } from './unseen.ts'
 /** Lists the disaster of each step that had one, by the faults that were really injected. */
 export function measureDisasters(facts: Facts, assessment: Assessment): readonly Disaster[] {
   const { timeline } = facts
-  const stepOf = (at: number) => findPeriod(timeline, at)?.step ?? 0
+  const stepOf = (at: number) => findPeriod(timeline, at)?.step
   const byStep = Map.groupBy(timeline.faults, ({ issued }) => stepOf(issued))
   return [...byStep].flatMap(([step, faults]): Disaster | [] => {
+    if (step === undefined) return []
     const [kind, span] = [classify(faults, facts), findStepSpan(timeline, step)]
     if (kind === undefined || span === undefined) return []
     // The judges of noise only choose between a miss and a second attempt.
     const own = { ...narrowFacts(facts, span), host: [] }
-    const next = timeline.faults.find(({ issued }) => stepOf(issued) > step)
+    const next = timeline.faults.find(({ issued }) => issued >= span.to)
     const flaw = excuseLaterFailure(findFlaw(assessment), next?.issued, facts)
     if (kind === 'leader-loss') {
       return { kind, failover: measure((limit) => judgeFailover(limit, step, own), flaw) }
@@ -30,7 +31,7 @@ export function measureDisasters(facts: Facts, assessment: Assessment): readonly
     const rto = { id: 'rto', kind: 'recovery', includesManualSteps: true, step } as const
     const rpo = { id: 'rpo', kind: 'rpo', backupEveryMs: 0, step } as const
     const repair = timeline.steps.filter(
-      ({ from }) => from > (faults[0]?.issued ?? 0) && stepOf(from) === step,
+      ({ from }) => faults.some(({ issued }) => from > issued) && stepOf(from) === step,
     )
     return {
       kind,
@@ -81,5 +82,7 @@ function judgeFailover(withinMs: number, step: number, facts: Facts): Judgement 
   const worst = pickWorst(judged.flat()) as Judgement
   // A whole failover may lie between two requests.
   const unseenMs = computeRequestIntervalMs(facts.plan.clients)
-  return worst.result === 'met' ? { ...worst, value: Math.max(worst.value ?? 0, unseenMs) } : worst
+  return worst.result === 'met'
+    ? { ...worst, value: Math.max(worst.value ?? unseenMs, unseenMs) }
+    : worst
 }

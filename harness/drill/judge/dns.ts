@@ -24,7 +24,7 @@ export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, facts: Facts): Judgem
     const missed: Judgement = { result: 'missed', reason: 'slow-dns', because, ...about }
     return weighMiss(missed, host, { from: at, to: at + took }, took - withinMs)
   })
-  const own = judged.filter((_, i) => isInside(facts.scope, changes[i]?.at ?? 0))
+  const own = changes.flatMap(({ at }, i) => (isInside(facts.scope, at) && judged[i]) || [])
   return (
     pickWorst(own) ?? {
       ...NO_FAULT,

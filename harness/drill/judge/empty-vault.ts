@@ -40,7 +40,7 @@ export function judgeEmptyVault(
   const about = { measured, unit: 'count', value: answered.length } as const
   const [first] = answered
   if (first !== undefined) {
-    const lasted = formatMs((answered.at(-1)?.call ?? 0) - first.call)
+    const lasted = formatMs((answered.at(-1) ?? first).call - first.call)
     const how = answered.length > 1 ? `within ${lasted}, the first with` : 'with'
     const because = 'clients reached an empty Vault before its data was restored'
     const explanation = [

@@ -30,8 +30,12 @@ function findClientFailure(facts: Facts): Ending | undefined {
     }
     if (timeline.steps.length === 0) return { result: 'error', reason: 'token-refused', because }
   }
-  const stopped = findPhaseStart(timeline, 'read-back') ?? timeline.phases.at(-1)?.to ?? 0
-  if (plan.clients.write > 0 && stopped - timeline.watched.to > SILENCE_MS) {
+  const stopped = findPhaseStart(timeline, 'read-back') ?? timeline.phases.at(-1)?.to
+  if (
+    plan.clients.write > 0 &&
+    stopped !== undefined &&
+    stopped - timeline.watched.to > SILENCE_MS
+  ) {
     const because = `the drill's clients sent nothing in the last ${formatMs(stopped - timeline.watched.to)} before they were stopped, so an outage could have gone unseen`
     return { result: 'error', reason: 'clients-silent', because }
   }
@@ -47,6 +51,7 @@ function findClusterFailure(facts: Facts): Ending | undefined {
   const [check] = findChecks(events, 'postcondition', 'missed')
   const { at: to, waitedMs } = (error.kind === 'postcondition' && check) || error
   if (waitedMs !== undefined) return weighTimeout(ending, host, { from: to - waitedMs, to })
-  const { from = 0 } = timeline.phases.findLast((phase) => phase.from < to) ?? {}
-  return error.kind === 'timeout' ? weighTimeout(ending, host, { from, to }) : ending
+  const phase = timeline.phases.findLast(({ from }) => from < to)
+  if (error.kind !== 'timeout' || phase === undefined) return ending
+  return weighTimeout(ending, host, { from: phase.from, to })
 }

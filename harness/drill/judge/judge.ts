@@ -10,7 +10,7 @@ import {
   judgeObjective,
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
-import { notTested } from '../../verdict/judge/judgement.ts'
+import { notTested, pickWorst } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import { LATER_OUTAGE, type Objective } from '../../verdict/record/objectives.ts'
 import type { ObjectiveResult, Timeline, Verdict } from '../../verdict/record/verdict.ts'
@@ -181,11 +181,10 @@ function listImplicitObjectives({ plan, dataLosses }: Facts): readonly Objective
 }
 
 function summarizeDrill(objectives: readonly ObjectiveResult[]): readonly string[] {
-  const slowest = objectives
-    .filter(({ kind, result }) => kind === 'application' && result === 'met')
-    .toSorted((a, b) => (b.value ?? 0) - (a.value ?? 0))
-    .slice(0, 1)
-    .map(({ measured }) => `slowest application: ${measured}`)
+  const worst = pickWorst(
+    objectives.filter(({ kind, result }) => kind === 'application' && result === 'met'),
+  )
+  const slowest = worst ? [`slowest application: ${worst.measured}`] : []
   return [summarizeResults(objectives.filter(({ kind }) => kind !== 'application')), ...slowest]
 }
 

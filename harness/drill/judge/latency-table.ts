@@ -10,6 +10,7 @@ import { isInside } from './periods.ts'
 export function tabulateLatencies(facts: Facts): readonly LatencyRow[] {
   const { plan, load, timeline } = facts
   const warm = findWarmUpEnd(plan.load, load)
+  if (warm === undefined) return []
   const responses = load.filter((line) => 'ms' in line).filter(({ at }) => at >= warm)
   return timeline.periods.flatMap((period) => {
     const enforced = plan.objectives

@@ -35,9 +35,11 @@ type RequestLine = Exclude<LoadLine, { metric: string } | { problem: string }>
 /** k6's users connect all at once, which alone makes responses late on a small host. */
 export const WARM_UP_MS = 3000
 
-/** Returns when k6 has warmed up, and a script has reached its full load, on the run's clock. */
-export const findWarmUpEnd = (plan: LoadPlan | undefined, lines: readonly LoadLine[]): number =>
-  (lines[0]?.at ?? 0) + Math.max(WARM_UP_MS, plan?.script?.rampMs ?? 0)
+/** Returns when k6 has warmed up, and a script has reached its full load, unless it sent nothing. */
+export const findWarmUpEnd = (
+  plan: LoadPlan | undefined,
+  [first]: readonly LoadLine[],
+): number | undefined => first && first.at + Math.max(WARM_UP_MS, plan?.script?.rampMs ?? 0)
 
 /** Returns the maximum length of a measurement that needs `wantedMs` of undisturbed time. */
 export const computeMaxLoadMs = (wantedMs: number): number => wantedMs / (1 - MAX_DISTURBED)
@@ -53,7 +55,7 @@ export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: 
 /** Compares k6's requests with an SLO in each period to which it applies. The worst one decides. */
 export function judgeLoad(objective: LoadObjective, facts: Facts): Judgement {
   const { load, plan, timeline } = facts
-  if (plan.load?.doublings) return judgeGrowth(objective, facts, load[0]?.at ?? 0, plan.load)
+  if (plan.load?.doublings) return judgeGrowth(objective, facts, load[0]?.at ?? Infinity, plan.load)
   const periods = timeline.periods.filter((period) => isEnforcedIn(objective, period))
   const judged = periods.flatMap((period): Judgement[] => {
     const judgement = judgePeriod(objective, facts, period)
@@ -187,7 +189,7 @@ export function findJudgedTime(facts: Facts, period: Timeline['periods'][number]
   const ofFailed = [...ofAll, ...listSpans(instances)]
   const isInOutage = (from: number, to: number, hasFailed = false) =>
     (hasFailed ? ofFailed : ofAll).some((outage) => from < outage.to && to >= outage.from)
-  return { from: Math.max(period.from, findWarmUpEnd(plan.load, load)), isInOutage }
+  return { from: Math.max(period.from, findWarmUpEnd(plan.load, load) ?? period.to), isInOutage }
 }
 
 /** The other observers call less often than the clients, so their last good call dates an outage. */
@@ -200,7 +202,8 @@ const FEW_SAMPLES = { result: 'inconclusive', reason: 'few-samples', measured: '
 
 /** Returns an inconclusive result if k6 has sent fewer requests than planned. */
 function judgeCount({ plan, load }: Facts): readonly Judgement[] {
-  const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
+  if (plan.load?.perSecond === undefined) return [] // a script has its own schedule
+  const planned = (plan.load.perSecond * plan.load.lengthMs) / 1000
   const due = sum(load.map((line) => ('dropped' in line ? line.dropped : Number('ms' in line))))
   if (due >= 0.99 * planned) return []
   return [
@@ -273,8 +276,9 @@ export function judgePart(
   part: LoadPart,
 ): Judgement {
   const all = judgeRequests(objective, part)
-  const sent = { from: part.lines[0]?.at ?? 0, to: findMax([0, ...part.lines.map(({ at }) => at)]) }
-  if (all.result === 'met' || !wasBusy(host, sent)) return all
+  const times = part.lines.map(({ at }) => at)
+  const sent = { from: findMin(times), to: findMax(times) }
+  if (all.result === 'met' || times.length === 0 || !wasBusy(host, sent)) return all
   const onBusyHost = all.result === 'missed' ? { ...all, wasHostBusy: true as const } : all
   const disturbedMs = measureDisturbed(host, sent)
   if (disturbedMs === 0) return onBusyHost

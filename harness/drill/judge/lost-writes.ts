@@ -119,7 +119,7 @@ function judgeLosses(objective: ObjectiveOf<'rpo'>, noLoss: Judgement, facts: Fa
     return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
   })
   const ofData = judged.find(({ reason }) => reason !== undefined && isAboutData(reason))
-  const own = judged.filter((_, i) => isInside(facts.scope, dataLosses[i]?.from ?? 0))
+  const own = dataLosses.flatMap(({ from }, i) => (isInside(facts.scope, from) && judged[i]) || [])
   return (
     ofData ??
     pickWorst(objective.step ? own : judged) ??
@@ -177,7 +177,9 @@ type Schedule = { everyMs: number; olderMs: number }
 /** Compares the worst case of a loss with the RPO: a disaster just before the next backup. */
 function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule): Judgement {
   const { everyMs, olderMs } = schedule
-  const { low = 0, value = 0 } = measured.unit === 'ms' ? measured : {}
+  // Only a rollback that has lost no write is measured as a count.
+  const { value, low = value } = measured.unit === 'ms' ? measured : duration(0)
+  if (value === undefined || low === undefined) return notTested('the loss was not measured')
   const assumedMs = everyMs + olderMs
   const [least, most] = [low + assumedMs, value + assumedMs]
   const compare = (because: string) =>
@@ -220,11 +222,14 @@ function measureLoss(
   const old = kept.filter((write) => getEndTime(write) < from)
   // A second restore of a backup keeps no write since the first one, so only the snapshot dates it.
   const saved = old.length === 0 ? snapshot : undefined
-  const lastKept = findMax([saved?.from ?? 0, ...old.map(({ call }) => call)])
+  const lastKept = findMax([
+    saved?.from ?? Number.NEGATIVE_INFINITY,
+    ...old.map(({ call }) => call),
+  ])
   const firstLost = findMin([saved?.to ?? Number.POSITIVE_INFINITY, ...lost.map(getEndTime)])
   const about = { measured: count }
   const inexcusable = lost.filter(
-    (write) => getEndTime(write) < (snapshot?.from ?? 0) || write.call > to,
+    (write) => (snapshot && getEndTime(write) < snapshot.from) || write.call > to,
   )
   if (inexcusable[0] !== undefined) {
     const rule =

@@ -38,7 +38,7 @@ export function decideSecondAttempt(
   const measuredUntil = isOfReadBack ? undefined : findPhaseStart(timeline, 'read-back')
   const whole = {
     from: timeline.watched.from,
-    to: measuredUntil ?? timeline.phases.at(-1)?.to ?? 0,
+    to: measuredUntil ?? timeline.phases.at(-1)?.to ?? timeline.watched.to,
   }
   const hasFinalMiss = objectives
     .filter((each) => !each.isInformational && !(result === 'error' && isUnfinished(each)))

@@ -21,7 +21,8 @@ export function whyFailoverIsUnseen({ timeline, events }: Facts): Explained | un
   const { faults, leaders } = timeline
   const hasHitLeader = (fault: FaultOnTimeline) => {
     const { issued, nodes, affects } = fault
-    const leader = findLeader(timeline, issued) ?? ofType(events, 'cluster')[0]?.leader ?? ''
+    const leader = findLeader(timeline, issued) ?? ofType(events, 'cluster')[0]?.leader
+    if (leader === undefined) return false
     const canEndTerm = SEEN_EFFECTS.failover.some((effect) => affects.includes(effect))
     const isReplaced = leaders.some(
       ({ node, from }) => node !== leader && from > issued && isLeftAlone(fault, from, timeline),

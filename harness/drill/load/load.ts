@@ -178,7 +178,7 @@ export class Load {
   async measure({ from, atLeastMs, objectives }: Measurement): Promise<void> {
     const { events, host, signal } = this.#options
     const { doublings } = this.#plan.load
-    const warm = findWarmUpEnd(this.#plan.load, this.#lines)
+    const warm = findWarmUpEnd(this.#plan.load, this.#lines) ?? from
     const isEnough = () => {
       // Exclude the last second: it has no host sample yet, and may turn out to be noisy.
       const span = { from: Math.max(from, warm), to: events.clock.now() - 1000 }

@@ -34,7 +34,7 @@ export function findCause(
   // cluster starts during the read-back.
   const findStart = (phase: string) =>
     ofType(record.events, 'phase').find(({ name }) => name === phase)?.at
-  const started = findStart('steady') ?? 0
+  const started = findStart('steady') ?? Number.NEGATIVE_INFINITY
   const ended = (isTimeout ? undefined : findStart('read-back')) ?? Number.POSITIVE_INFINITY
   const samples = record.host.filter(({ at }) => at > started && at <= ended)
   const failure = findFirstFailure(record, reason)
@@ -46,7 +46,7 @@ export function findCause(
     .filter(({ at }) => failure !== undefined && at <= failure.at)
     .flatMap(({ claims }) => claims)
   const leaderless =
-    isEnding && ending.kind === 'step-failed' && findLeaderless(record, failure?.at)
+    isEnding && ending.kind === 'step-failed' && failure && findLeaderless(record, failure.at)
   return {
     ...(leaderless && { leaderless }),
     ...(lostClaims.length > 0 && { lostClaims }),
@@ -69,12 +69,12 @@ const HEALTH_IS_CURRENT_MS = 5000
 /** Returns the health that each node had at an instant, unless one was the leader, or it is unknown. */
 export function findLeaderless(
   { history }: Pick<RunRecord, 'history'>,
-  at = 0,
+  at: number,
 ): Cause['leaderless'] {
   const polls = history.filter(({ lane, end = Infinity }) => lane === 'health' && end <= at)
   const latest = [...new Map(polls.map((poll) => [poll.key, poll])).values()]
   const isKnown =
-    latest.length > 0 && latest.every(({ end = 0 }) => at - end <= HEALTH_IS_CURRENT_MS)
+    latest.length > 0 && latest.every(({ call, end = call }) => at - end <= HEALTH_IS_CURRENT_MS)
   if (!isKnown || latest.some(({ value }) => value === 'leader')) return undefined
   return latest
     .map(({ key, value }) => ({ name: key, health: value ?? 'unreachable' }))

@@ -67,6 +67,10 @@ export function compareWithLimit(
   return { ...unclear, result: 'inconclusive', reason }
 }
 
+/** Whether even the lower bound of a measurement exceeds a limit. It does not if either is missing. */
+export const exceeds = ({ value, low = value }: Judgement, limit: number | undefined): boolean =>
+  low !== undefined && limit !== undefined && low > limit
+
 /** Returns the judgement of an objective that the run could not test. */
 export const notTested = (why: string | Explained, measured = 'unknown'): Judgement => ({
   result: 'inconclusive',
@@ -79,9 +83,12 @@ export const notTested = (why: string | Explained, measured = 'unknown'): Judgem
 const rank = ({ result, wasHostBusy, undisturbed }: Judgement): number =>
   ({ missed: wasHostBusy ? 3 : 4, inconclusive: 2, met: undisturbed === undefined ? 0 : 1 })[result]
 
+/** A judgement without a value comes after those that have one. */
+const getSize = ({ value = -1 }: Judgement): number => value
+
 /** Returns the worst judgement. Among equal results, the highest value wins. */
 export const pickWorst = (judgements: readonly Judgement[]): Judgement | undefined =>
-  judgements.toSorted((a, b) => rank(b) - rank(a) || (b.value ?? 0) - (a.value ?? 0))[0]
+  judgements.toSorted((a, b) => rank(b) - rank(a) || getSize(b) - getSize(a))[0]
 
 /** Formats a share between 0 and 1: `0.15 %`. */
 export const formatShare = (share: number): string => `${Number((100 * share).toPrecision(2))} %`

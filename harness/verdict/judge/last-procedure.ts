@@ -21,7 +21,8 @@ export function describeLastProcedure(
 ): Cause['procedure'] {
   const before = events.slice(0, events.indexOf(failure))
   const periods = ofType(before, 'period')
-  const begun = periods.find(({ step }) => step === periods.at(-1)?.step)?.at ?? 0
+  const begun =
+    periods.find(({ step }) => step === periods.at(-1)?.step)?.at ?? Number.NEGATIVE_INFINITY
   const steps = ofType(before, 'step').filter(({ from }) => from >= begun)
   const last = steps.at(-1)
   if (last?.origin !== 'user' || last.outcome === 'failed') return undefined

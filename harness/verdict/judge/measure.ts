@@ -23,14 +23,16 @@ const NO_LIMIT_MS = Number.MAX_SAFE_INTEGER
 export function measure(judge: (withinMs: number) => Judgement, flaw?: Flaw): Measurement {
   const [valid, strict] = [judge(NO_LIMIT_MS), judge(0)]
   const getMs = ({ unit, value }: Judgement) => (unit === 'ms' ? value : undefined)
-  const longest = (getMs(strict) ?? 0) > (getMs(valid) ?? 0) ? strict : valid
+  const [validMs, strictMs] = [getMs(valid), getMs(strict)]
+  const longest = strictMs && (validMs === undefined || strictMs > validMs) ? strict : valid
   const { assumedMs, hasEnded, measured, detail } = longest
-  const low = strict.result === 'missed' && strict.unit === 'ms' ? (strict.low ?? strict.value) : 0
+  // Unless the judge has proven more, the lower bound of a time is 0.
+  const low = strict.result === 'missed' && strictMs !== undefined ? (strict.low ?? strictMs) : 0
   const { result, because, explanation } =
     flaw === undefined || (flaw.result !== 'failed' && valid.result === 'missed')
       ? valid
       : ({ ...flaw, result: flaw.result === 'failed' ? 'missed' : 'inconclusive' } as const)
-  const numbers = { value: getMs(longest), low: low ?? 0, assumedMs, hasEnded, measured, detail }
+  const numbers = { value: getMs(longest), low, assumedMs, hasEnded, measured, detail }
   return { result, because, explanation, ...numbers }
 }
 

@@ -11,13 +11,16 @@ import { formatFaultName } from './judgement.ts'
 export const SERVICE_LANES = ['write', 'read', 'fresh'] as const
 export type ServiceLane = (typeof SERVICE_LANES)[number]
 
+/** The origin of the times in a run without clients, or without a fault. */
+const RUN_START = 0
+
 /** Derives the parts of a timeline that all kinds of run share. A kind with clients adds outages. */
 export function buildTimeline(
   { events, history }: RunRecord,
   requests: readonly ServiceRequest[] = [],
 ): Timeline {
   const phases = listPhases(events)
-  const from = findPhaseStart({ phases }, 'steady') ?? 0
+  const from = findPhaseStart({ phases }, 'steady') ?? RUN_START
   return {
     phases,
     periods: listPeriods(events),
@@ -35,24 +38,26 @@ export function buildTimeline(
       return { name, status, receiver, at }
     }),
     regions: listRegionShares(history),
-    service: countResponses(requests, listInjectedFaults(events)[0]?.issued ?? 0),
+    service: countResponses(requests, listInjectedFaults(events)[0]?.issued ?? RUN_START),
   }
 }
 
 function listPhases(events: readonly Event[]): Timeline['phases'] {
-  const end = events.at(-1)?.at ?? 0
+  const last = events.at(-1)
+  if (last === undefined) return []
   const starts = ofType(events, 'phase')
-  return starts.map(({ name, at }, i) => ({ name, from: at, to: starts[i + 1]?.at ?? end }))
+  return starts.map(({ name, at }, i) => ({ name, from: at, to: (starts[i + 1] ?? last).at }))
 }
 
 function listPeriods(events: readonly Event[]): Timeline['periods'] {
-  const end = events.at(-1)?.at ?? 0
+  const last = events.at(-1)
+  if (last === undefined) return []
   const starts = ofType(events, 'period')
   return starts.map(({ kind, step, at }, i) => ({
     kind,
     step,
     from: at,
-    to: starts[i + 1]?.at ?? end,
+    to: (starts[i + 1] ?? last).at,
   }))
 }
 
