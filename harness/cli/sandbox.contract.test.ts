@@ -60,7 +60,7 @@ test.each<[line: string, status: number, prints: RegExp, typed?: string]>([
   ['shell -- vault status', 0, /^Sealed +false$/m],
   ['shell', 0, /Sealed +false/, 'vault status\r'],
   ['shell -- ssh vault-1 which vi less', 0, /vi\n.*less/],
-  ['shell -- ssh vault-1 journalctl -u vault', 0, /post-unseal setup/],
+  ['shell -- ssh vault-2 journalctl -u vault', 0, /post-unseal setup/],
   ['shell -- false', 1, /^$/],
   ['inject region-lost', 0, /^undo it/m],
   ['heal', 0, /^healed: "region-lost /m],

@@ -104,6 +104,23 @@ export async function waitUntilClusterServes(
   })
 }
 
+/** Asks a node for the leader. That makes a standby send its heartbeat at once, which autopilot needs. */
+export async function waitUntilLeaderIsKnown(
+  cluster: Cluster,
+  node: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const api = cluster.vault(node)
+  const knowsLeader = async () => {
+    const leader = await api.call<{ leader_address?: string }>('GET', 'sys/leader', { signal })
+    if (!leader.leader_address) throw new NotYet('the node reports no leader')
+  }
+  // An OpenBao standby also loads all entities, and does not respond until it is done.
+  const withinMs = 30_000 + cluster.loadMs
+  const findObstacle = () => explainStoppedServers(cluster, { all: [node] })
+  await until(`${node} knows the leader`, knowsLeader, { withinMs, signal, findObstacle })
+}
+
 /** Restarts the server of a node, and then waits for it with {@link waitUntilNodeServes}. */
 export async function restartNode(cluster: Cluster, node: string, wait: Wait): Promise<void> {
   await cluster.server(node).restart()

@@ -91,6 +91,13 @@ export const ADVICE: readonly Advice[] = [
       'Close other programs, and run only this scenario again. If it has a k6 load, lower the rate of that load.',
   },
   {
+    reasons: ['raft-timing'],
+    cause:
+      "A server did not have the project's Raft timing at the fault, or its log did not state it.",
+    action:
+      'Read the lines "creating Raft" and "reloaded raft config" in the logs of the nodes, and run only this scenario again.',
+  },
+  {
     reasons: ['node-down', 'unexplained-outage'],
     cause: 'A server stopped or clients lost service, and no fault or step explains it.',
     action:

@@ -561,6 +561,7 @@ test('each piece of advice for an inconclusive run is applied, or listed as an e
     'node-down',
     'not-healed',
     'not-read-back',
+    'raft-timing',
     'stopped',
   ]
   const applied = [...ROWS.map(({ reason }) => reason), ...IN_CASES.map(([about]) => about)]

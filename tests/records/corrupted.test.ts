@@ -834,6 +834,7 @@ const DEFECTS: readonly Defect[] = [
     bad(-5000, -4000),
   ],
   ['early-election', 'the leader changed before the fault', health('vault-2', 'leader')],
+  ['raft-timing', 'the timing of the servers was not recorded', plan(() => ({ format: 3 }))],
   ['node-down', 'another node was restarted', health('vault-3', undefined)],
   ['nothing', 'a node refuses only after a while, as on a busy host', refusesSlowly],
   ['nothing', 'reads are slower after the run', slower('read', 14_700, 30)],

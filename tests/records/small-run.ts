@@ -36,10 +36,14 @@ const PLAN: Plan = {
  */
 export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {}): DrillRecord {
   const changes = events.flatMap((each) => (each.type === 'fault' ? each.issued : []))
+  const periods = events.some(({ type }) => type === 'period')
+    ? []
+    : [period(changes[0] ?? 0, 'fault')]
   const all: RunRecord['events'] = [
     { type: 'cluster', at: 0, nodes: ['a', 'b', 'c'], leader: 'a' },
     { type: 'phase', at: 0, name: 'steady' },
-    ...(events.some(({ type }) => type === 'period') ? [] : [period(changes[0] ?? 0, 'fault')]),
+    ...listTimings({ ...PLAN, ...plan }, [...periods, ...events]),
+    ...periods,
     ...events,
     { type: 'phase', at: 60_000, name: 'end' },
   ]
@@ -52,6 +56,23 @@ export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {
     load: [],
     ...rest,
   }
+}
+
+/** Unless the events say otherwise, old servers have the plan's timing in each step. */
+function listTimings(
+  { cluster }: Pick<Plan, 'cluster'>,
+  events: RunRecord['events'],
+): EventOf<'raft-timing'>[] {
+  if (events.some(({ type }) => type === 'raft-timing')) return []
+  const { raftMultiplier = 1 } = cluster
+  const timing = {
+    ageMs: 600_000,
+    heartbeatMs: 1000 * raftMultiplier,
+    leaseMs: 500 * raftMultiplier,
+  }
+  const servers = ['a', 'b', 'c'].map((node) => ({ node, ...timing }))
+  const steps = new Set(events.flatMap((each) => (each.type === 'period' ? (each.step ?? []) : [])))
+  return [...steps].map((step) => ({ type: 'raft-timing', at: 0, step, servers }))
 }
 
 /** Returns what the judges read of a small run. */

@@ -56,6 +56,10 @@ export const FEATURES = {
     means: 'A server locks its memory if `disable_mlock` is not set',
     vault: { before: '1.20' },
   },
+  raftReload: {
+    means: 'SIGHUP applies the Raft timing again, which ends the tripled timeouts of a new server',
+    vault: { from: '1.19' },
+  },
   generateRootNeedsToken: {
     means: 'Generating a root token needs a token by default',
     vault: { from: '2.0' },

@@ -389,8 +389,8 @@ ssh -n ${node} sudo systemctl reload vault`,
   })
 
   test('a fault that is in force already is refused, and healed once', async () => {
-    await drill.inject(isolated('vault-2'))
-    await expect(drill.inject(isolated('vault-2'))).rejects.toThrow('is active already')
+    await drill.inject(isolated('vault-3'))
+    await expect(drill.inject(isolated('vault-3'))).rejects.toThrow('is active already')
     expect(await drill.heal()).toEqual([])
     expect(events.filter(({ type }) => type === 'healed')).toHaveLength(1)
   })
@@ -398,10 +398,10 @@ ssh -n ${node} sudo systemctl reload vault`,
   test('when one of two injections fails, the other one is healed all the same', async () => {
     const failing = kill('vault-1')
     const inject = () => Promise.reject(new Error('it cannot be injected'))
-    const both = drill.inject(kill('vault-2'), { ...failing, kind: { ...failing.kind, inject } })
+    const both = drill.inject(kill('vault-3'), { ...failing, kind: { ...failing.kind, inject } })
     await expect(both).rejects.toThrow('it cannot be injected')
     expect(await drill.heal()).toEqual([])
-    expect((await cluster.server('vault-2').state())?.running).toBe(true)
+    expect((await cluster.server('vault-3').state())?.running).toBe(true)
   })
 
   test('faults at the same time can use the tools of the same node', async () => {

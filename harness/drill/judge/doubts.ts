@@ -10,6 +10,7 @@ import { isFunctionFault } from '../record/effects.ts'
 import type { Facts } from './facts.ts'
 import { findUncheckedRepairs } from './healings.ts'
 import { findPeriod } from './periods.ts'
+import { findTimingDoubts } from './raft-timing.ts'
 import { findFirstAction, findFirstChange } from './timeline.ts'
 
 /** A clock that NTP synchronizes drifts less than this in an hour. */
@@ -34,7 +35,11 @@ export function findDoubts(facts: Facts): readonly Doubt[] {
       doubts.push({ reason: 'not-healed', because, explanation: healed.left, about: 'met' })
     }
   }
-  doubts.push(...findUncheckedRepairs(facts), ...findUnverifiedData(facts))
+  doubts.push(
+    ...findUncheckedRepairs(facts),
+    ...findUnverifiedData(facts),
+    ...findTimingDoubts(facts),
+  )
   if (plan.load !== undefined) {
     doubts.push(...findClockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
   }

@@ -9,8 +9,8 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { maskCommand } from '../../lib/mask-command.ts'
 import { say } from '../../lib/say.ts'
 import { maskSecrets } from '../../lib/secret.ts'
-import { Clock, minutes } from '../../lib/time.ts'
-import { until } from '../../lib/until.ts'
+import { Clock, formatMs, minutes } from '../../lib/time.ts'
+import { pause, until } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../../runbook/operator.ts'
@@ -103,14 +103,17 @@ export class Sandbox {
   }
 
   /**
-   * Injects faults concurrently, and waits until each has verifiably taken effect.
+   * Injects faults concurrently, and waits until each has verifiably taken effect. On OpenBao, it
+   * first waits until a new cluster has left the tripled Raft timeouts of its start: up to 30 s.
    * @throws if a fault does not take effect; the faults are then healed as far as possible
    * @example await vault.inject(kill('leader'))
    */
   async inject(...faults: readonly Fault[]): Promise<readonly PlannedFault[]> {
     const { cluster } = this
     const { signal } = this.#stopping
+    const stops = AbortSignal.any([signal, this.#setup.signal ?? signal])
     signal.throwIfAborted()
+    await this.#waitForRaftTiming(stops)
     const planned = await Promise.all(
       faults.map((each) => planFault(cluster, each, this.#nextId())),
     )
@@ -120,7 +123,6 @@ export class Sandbox {
       this.#faults.set(fault.id, fault)
     }
     try {
-      const stops = AbortSignal.any([signal, this.#setup.signal ?? signal])
       await injectFaults(cluster, planned, this.#events, stops)
       for (const fault of planned) this.#checkWitnessed(fault)
     } catch (error) {
@@ -274,6 +276,16 @@ export class Sandbox {
       this.#faults.delete(fault.id)
       rmSync(this.#locateFault(fault), { force: true })
     }
+  }
+
+  /** A release that cannot reload its Raft timing would react to a fault too late at first. */
+  async #waitForRaftTiming(signal: AbortSignal): Promise<void> {
+    const { cluster } = this
+    const leftMs = (cluster.data.settlesAt ?? 0) - cluster.now()
+    if (leftMs <= 0) return
+    const text = `waiting ${formatMs(leftMs)} until the new servers use their normal Raft timeouts`
+    this.#events.add({ type: 'note', text })
+    await pause(leftMs, signal)
   }
 
   get #faultFolder(): string {

@@ -46,7 +46,7 @@ export type StartOptions = {
 
 /**
  * Starts a Raft cluster behind a load balancer, with KMS and S3. Each call starts a new one, so
- * tests can run in parallel. A start takes 15 to 30 s, or some minutes if images are missing.
+ * tests can run in parallel. A start takes about 15 s, or some minutes if images are missing.
  * @throws {WrongInput} for a mistake in the project; {EngineMissing} without Docker
  * @example
  * await using vault = await startCluster()

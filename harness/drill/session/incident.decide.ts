@@ -151,6 +151,11 @@ export function needsSettledServers(
   return !faults.every(({ kind }) => isFunctionFault(kind))
 }
 
+/** Whether the leader may survive a step's faults, and then has to promote a node that the step joins. */
+export const mayPromote = (step: Step): boolean =>
+  (step.type !== 'incident' || step.repair.length > 0) &&
+  !step.faults.some(({ selector }) => /(^|,) *(leader|majority|all) *(,|$)/.test(selector))
+
 /** Whether the probe has to pass before the final healing. Without a repair, it may need the healing. */
 export const mustRecoverBeforeHealing = ({ active, hadRepair }: IncidentState): boolean =>
   hadRepair || (active.length > 0 && !active.some(isHealable))

@@ -25,9 +25,10 @@ import { Unsteady } from '../traffic/start-clients.ts'
 import { listCurrentObjectives } from './context.ts'
 import { callProbe } from './drill-api.ts'
 import { injectFunction } from './function-fault.ts'
-import { mustRecoverBeforeHealing, needsSettledServers } from './incident.decide.ts'
+import { mayPromote, mustRecoverBeforeHealing, needsSettledServers } from './incident.decide.ts'
 import { IncidentProbe } from './incident-probe.ts'
 import { type Run, runPeriod } from './periods.ts'
+import { recordRaftTiming } from './raft-timing.ts'
 import { runAction, type Session } from './session.ts'
 import { getFailoverLimitMs, getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
 import { waitFixedTime, waitForService } from './waits.ts'
@@ -43,7 +44,7 @@ export async function runIncident(run: Run, incident: Incident, step: number): P
   // 1. Steady
   await session.faults.startNewApplications()
   await startProbe(session, incident, step)
-  await waitUntilMeasurable(run, incident)
+  await waitUntilMeasurable(run, incident, step)
 
   // 2. Inject, and 3. Witness
   // With a load, a period lasts until its SLO has enough requests. That would delay a timed repair.
@@ -65,7 +66,7 @@ export async function runIncident(run: Run, incident: Incident, step: number): P
 
 /** Runs a step whose code injects and repairs faults. The step ends as an incident does. */
 export async function runStepWithFaults(run: Run, action: Action, step: number): Promise<void> {
-  await waitUntilMeasurable(run, action)
+  await waitUntilMeasurable(run, action, step)
   await runPeriod(run, { kind: 'step', step }, () => runAction(run.session, action))
   await endIncident(run, step)
 }
@@ -125,13 +126,14 @@ export async function stopProbe({ current }: Session): Promise<void> {
 }
 
 /** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
-async function waitUntilMeasurable(run: Run, step: Step): Promise<void> {
+async function waitUntilMeasurable(run: Run, step: Step, number: number): Promise<void> {
   const { plan, cluster, clients, session, load, events } = run
   const findObstacle = session.obstacles.ofAllNodes()
   const timing = { isUntuned: cluster.electionSlackMs > 0, isQuick: plan.quick ?? false }
   if (needsSettledServers(step, listCurrentObjectives(session), timing)) {
-    await cluster.settled({ signal: session.signal, findObstacle })
+    await cluster.settled({ signal: session.signal, findObstacle, mayPromote: mayPromote(step) })
   }
+  await recordRaftTiming(cluster, events, number)
   await clients.waitUntilSteady(findObstacle).catch((error) => {
     const isUntouched = events.all.every(({ type }) => type !== 'fault' && type !== 'step')
     if (!(load?.hasTimeouts && isUntouched && error instanceof WaitTimeoutError)) throw error

@@ -5,6 +5,7 @@ import type { Capabilities } from '../../cluster/cluster.ts'
 import type { Controls } from '../../cluster/controls.ts'
 import { getDataDisk } from '../../cluster/disks.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
+import { endTripledTimeouts } from '../../cluster/raft-timing.ts'
 import { listRegions, nameRegion, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
 import { readHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
@@ -80,7 +81,7 @@ export class DockerCluster extends DockerStack {
       await this.container('operator').remove()
       await emptyBucket(this.data.awsUrl, this.names.bucket)
       await this.waitUntilHealthy({ withinMs: seconds(5) + this.electionSlackMs })
-      await this.resetShells()
+      await Promise.all([this.resetShells(), endTripledTimeouts(this)])
       return (await this.findLeftovers()).length === 0
     } catch {
       return false // the caller starts a new cluster

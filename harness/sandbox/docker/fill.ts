@@ -8,10 +8,10 @@ import type { DockerCluster } from './docker-cluster.ts'
 const BYTES_WITHIN_TIMEOUT = 600e6
 
 /**
- * Loads the synthetic data into the first node, before the others join. For a large upload, the
+ * Loads the synthetic data into the node that forms the cluster, before the others join. For a large upload, the
  * server is restarted with longer timeouts, and afterwards with its original configuration.
  */
-export async function fillFirstNode(
+export async function fillFounder(
   cluster: DockerCluster,
   node: string,
   signal: AbortSignal | undefined,

@@ -29,6 +29,7 @@ import { type Endpoint, fetchDirect } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { formatNodeAddress, listHostAliases } from '../../project/network.ts'
 import { hasIpSans } from '../../project/user-config.ts'
+import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import { DEFAULT_PATHS } from '../../spec/site-names.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 import { Container, ignore } from '../engine/containers.ts'
@@ -251,9 +252,11 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     await this.createNode(node)
   }
 
-  /** Starts the server of a node that has no server and no disks. */
-  async createNode(node: string): Promise<void> {
-    const { options } = this.data
+  /**
+   * Starts the server of a node that has no server and no disks.
+   * @param options those of its configuration
+   */
+  async createNode(node: string, options = this.data.options): Promise<void> {
     const syntheticBytes = options.synthetic ? estimateNodeDiskBytes(options.synthetic) : 0
     const sizes: Record<string, number | undefined> = {
       data: options.dataMiB && options.dataMiB + Math.ceil(syntheticBytes / 2 ** 20),
@@ -269,8 +272,19 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     }
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
     await this.#holdDisks(node)
-    await this.create(node, await this.#buildServerSpec(node))
+    await this.create(node, await this.#buildServerSpec(node, options))
     await this.server(node).start()
+  }
+
+  /** Writes the project's configuration to a node that was created with other options. */
+  async restoreConfig(node: string): Promise<void> {
+    const content = await this.#buildOriginalConfig(node)
+    await this.server(node).put([{ path: this.paths.config, content, owner: SERVICE_UID }])
+  }
+
+  async #buildOriginalConfig(node: string): Promise<string> {
+    const { product, version, transit, options } = this.data
+    return this.#serverConfig(node, options, await loadKmsPlugin(product, version), transit?.token)
   }
 
   /**
@@ -295,12 +309,10 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
 
   /** Whether all servers have their original configuration. Procedures can change it. */
   async hasOriginalConfig(): Promise<boolean> {
-    const { product, version } = this.data
-    const plugin = await loadKmsPlugin(product, version)
     const lines = (text: string) => text.split(/\n\s*/).join('\n').trim()
     const same = this.nodes.map(async (node) => {
       const now = String(await this.server(node).read(this.paths.config))
-      return lines(now) === lines(this.#serverConfig(node, plugin, this.data.transit?.token))
+      return lines(now) === lines(await this.#buildOriginalConfig(node))
     })
     return (await Promise.all(same)).every(Boolean)
   }
@@ -365,12 +377,12 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     ] as const
   }
 
-  async #buildServerSpec(node: string): Promise<StackSpec> {
+  async #buildServerSpec(node: string, options: ClusterOptions): Promise<StackSpec> {
     const { product, version, images, transit, awsUrl } = this.data
     const plugin = await loadKmsPlugin(product, version)
     const token =
       transit && (await readStoredToken(awsUrl, nameRegion(getHostRegion(node), this.names)))
-    const config = this.#serverConfig(node, plugin, token)
+    const config = this.#serverConfig(node, options, plugin, token)
     const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
     return {
       image: images.server,
@@ -397,8 +409,13 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     }
   }
 
-  #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
-    const { run, product, version, options, sealKeyId, transit } = this.data
+  #serverConfig(
+    node: string,
+    options: ClusterOptions,
+    plugin: File | undefined,
+    token: Secret | undefined,
+  ): string {
+    const { run, product, version, sealKeyId, transit } = this.data
     const region = nameRegion(getHostRegion(node), this.names)
     // The first region uses the key's alias, so that the key can be replaced.
     const kms = {

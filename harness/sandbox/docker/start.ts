@@ -13,15 +13,21 @@ import {
   unsealJoined,
   waitForNodeHealth,
   waitUntilClusterServes,
+  waitUntilLeaderIsKnown,
 } from '../../cluster/form-cluster.ts'
+import { chooseFirstLeader, handOver } from '../../cluster/hand-over.ts'
 import { prepareVault } from '../../cluster/prepare-vault.ts'
+import { endTripledTimeouts, reloadRaft } from '../../cluster/raft-timing.ts'
 import { explainStoppedServers } from '../../cluster/stopped-servers.ts'
 import type { Initialized } from '../../cluster/vault/api.ts'
+import { planFounder } from '../../cluster/vault/fast-raft.ts'
+import { allOrNone } from '../../lib/all-or-none.ts'
 import { type Authority, createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
-import { NotYet, until } from '../../lib/until.ts'
+import { NotYet, pause, until } from '../../lib/until.ts'
 import { formatNodeAddress } from '../../project/network.ts'
+import { type ClusterOptions, DEFAULT_HEALTH_CHECK } from '../../spec/cluster-options.ts'
 import {
   type ContainerSpec,
   createContainer,
@@ -41,7 +47,7 @@ import {
 import { startDatabase } from './database.ts'
 import { startDns } from './dns.ts'
 import { DockerCluster } from './docker-cluster.ts'
-import { fillFirstNode } from './fill.ts'
+import { fillFounder } from './fill.ts'
 import { GATEWAY_PORT, layOutHosts, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
 import { Links } from './links.ts'
 import { startMonitoring } from './monitoring.ts'
@@ -52,9 +58,9 @@ import { startTransit, storeTransitSecrets } from './transit.ts'
  * namespace. Returns when all nodes are healthy voters and a write through the load balancer was
  * acknowledged.
  *
- * For speed, it avoids the servers' timers. It restarts each node after its join, because the node
- * would retry unsealing only after 5 s. It asks each standby for the leader, which makes the
- * standby send a heartbeat at once.
+ * For speed, it avoids the servers' timers. One node, the founder, forms the cluster with fast timing,
+ * and is then restarted with the project's configuration. The others never have that timing. Each of
+ * them is restarted after its join, because it would retry unsealing only after 5 s.
  */
 export async function startCluster(
   engine: Engine,
@@ -62,25 +68,58 @@ export async function startCluster(
 ): Promise<DockerCluster> {
   const { docker } = engine
   const { signal } = options
-  const { empty, startOthers } = await startStack(engine, options)
-  const access = await formCluster(empty, startOthers, signal)
+  const fast = planFounder(options.cluster)
+  // A founder with fast timing hands the leadership over. Any other keeps it.
+  const { hosts } = resolveSiteNames(options.cluster)
+  const name = fast ? (hosts[0] ?? '') : chooseFirstLeader(hosts)
+  const { empty, startOthers } = await startStack(engine, options, name)
+  const access = await formCluster(empty, { name, fast }, startOthers, signal)
   const [dnsEndpoint] = options.cluster.secondRegion
     ? await Promise.all([startDns(engine, empty, signal), startBalancer(empty.secondRegion)])
     : []
   empty.close()
-  const cluster = new DockerCluster(docker, { ...empty.data, ...access, dnsEndpoint })
-  await waitUntilClusterServes(cluster, signal)
-  if (options.cluster.database) await startDatabase(cluster, signal)
-  if (options.cluster.monitoring === undefined) return cluster
-  const monitoring = await startMonitoring(engine, cluster, signal)
-  return new DockerCluster(docker, { ...cluster.data, monitoring })
+  const formed = new DockerCluster(docker, { ...empty.data, ...access, dnsEndpoint })
+  if (fast) await retireFounder(formed, name, signal)
+  const [settlesAt] = await allOrNone(signal, [
+    (stop) => endTripledTimeouts(formed, stop),
+    (stop) => waitUntilClusterServes(formed, stop),
+    (stop) => (fast ? startCheckedBalancer(formed, stop) : Promise.resolve()),
+  ])
+  if (options.cluster.database) await startDatabase(formed, signal)
+  const monitoring = options.cluster.monitoring && (await startMonitoring(engine, formed, signal))
+  formed.close()
+  return new DockerCluster(docker, { ...formed.data, settlesAt, ...(monitoring && { monitoring }) })
+}
+
+/** The node that forms a cluster, and its options if they are faster than the project's. */
+type Founder = { readonly name: string; readonly fast: ClusterOptions | undefined }
+
+/** Gives the founder the project's timing, and another node the leadership. */
+async function retireFounder(
+  cluster: DockerCluster,
+  founder: string,
+  signal: AbortSignal | undefined,
+) {
+  // The reloads of the standbys must be seconds apart. This one counts while the founder restarts.
+  const last = cluster.nodes.at(-1) ?? ''
+  await Promise.all([cluster.restoreConfig(founder), reloadRaft(cluster, last, signal)])
+  await handOver(cluster, founder, (node) => cluster.server(node).restart(), signal)
 }
 
 /**
- * Starts the network, LocalStack and the first node's network namespace. The other namespaces are
+ * Starts the load balancer of a running cluster. HAProxy routes to each node until its first health
+ * check, and spreads those checks over one interval. That is sooner than a node could `rise`.
+ */
+async function startCheckedBalancer(cluster: DockerCluster, signal: AbortSignal): Promise<void> {
+  await startBalancer(cluster)
+  await pause((cluster.data.options.healthCheck ?? DEFAULT_HEALTH_CHECK).intervalMs, signal)
+}
+
+/**
+ * Starts the network, LocalStack and the founder's network namespace. The other namespaces are
  * not needed until that node is the leader, so `startOthers` starts them later.
  */
-async function startStack(engine: Engine, options: SandboxOptions) {
+async function startStack(engine: Engine, options: SandboxOptions, founder: string) {
   const { run } = options
   const { secondRegion = false, monitoring } = options.cluster
   const network = await createNetwork(engine.docker, run)
@@ -102,12 +141,12 @@ async function startStack(engine: Engine, options: SandboxOptions) {
     addresses[`${netns.name}:api`] = await container.endpoint(netns.port)
     await new Links(toxiproxy).create(netns.links, options.signal)
   }
-  const [first, ...others] = namespaces as [NetnsLayout, ...NetnsLayout[]]
+  const others = namespaces.filter(({ name }) => name !== founder)
   const [authority, account, transit] = await Promise.all([
     issuer,
     aws,
     startTransit(options),
-    startNetns(first),
+    ...namespaces.filter(({ name }) => name === founder).map(startNetns),
   ])
   const empty = new DockerCluster(engine.docker, {
     ...buildStackData(options),
@@ -126,36 +165,41 @@ async function startStack(engine: Engine, options: SandboxOptions) {
 /** Forms a Raft cluster of empty servers. Returns its tokens and keys. */
 async function formCluster(
   cluster: DockerCluster,
+  { name: founder, fast }: Founder,
   startOthers: () => Promise<unknown>,
   signal: AbortSignal | undefined,
 ): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
-  const [first = '', ...joiners] = cluster.nodes
+  const joiners = cluster.nodes.filter((node) => node !== founder)
   const others = startOthers().then(() =>
-    Promise.all([...joiners.map((node) => cluster.createNode(node)), startBalancer(cluster)]),
+    Promise.all([
+      ...joiners.map((node) => cluster.createNode(node)),
+      fast || startBalancer(cluster),
+    ]),
   )
-  // Avoids an unhandled rejection, which would hide an error of the first node.
+  // Avoids an unhandled rejection, which would hide an error of the founder.
   others.catch(() => {})
-  await cluster.createNode(first)
-  const initialized = await initializeLeader(cluster, first, signal)
-  const root = cluster.vault(first).withToken(initialized.rootToken)
+  await cluster.createNode(founder, fast)
+  const initialized = await initializeLeader(cluster, founder, signal)
+  const root = cluster.vault(founder).withToken(initialized.rootToken)
   const prepared = prepareVault(root, cluster.data, cluster.auditFiles, signal)
   // Fill before the others join, so that they receive the data once and need no restart.
   const fill = () => {
     const single = new DockerCluster(cluster.docker, { ...cluster.data, ...initialized })
-    return fillFirstNode(single, first, signal).finally(() => single.close())
+    return fillFounder(single, founder, signal).finally(() => single.close())
   }
   const filled = cluster.data.options.synthetic && prepared.then(fill)
   const joined = Promise.all([others, filled]).then(() =>
-    Promise.all(joiners.map((node) => joinLeader(cluster, node, initialized, signal))),
+    Promise.all(joiners.map((node) => joinLeader(cluster, node, founder, initialized, signal))),
   )
   const [clientsToken] = await Promise.all([prepared, joined])
   return { ...initialized, clientsToken }
 }
 
-/** Joins a running, empty node to the first node. Waits until it is a standby that knows the leader. */
+/** Joins a running, empty node to the leader. Waits until it is a standby that knows the leader. */
 async function joinLeader(
   cluster: DockerCluster,
   node: string,
+  leader: string,
   { keys }: Initialized,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -164,7 +208,7 @@ async function joinLeader(
   // A restart skips the 5 s until the next auto-unseal retry, but would abort a large transfer.
   const isRestarted = !isShamir && cluster.loadMs === 0
   const body = {
-    leader_api_addr: formatNodeAddress(cluster.nodes[0] ?? '', cluster.names),
+    leader_api_addr: formatNodeAddress(leader, cluster.names),
     leader_ca_cert: cluster.data.authority.ca,
   }
   const join = async () => {
@@ -179,13 +223,7 @@ async function joinLeader(
   if (isShamir) await unsealJoined(cluster, node, keys, signal)
   if (isRestarted) await cluster.server(node).restart()
   await waitForNodeHealth(cluster, node, 'standby', signal)
-  const knowsLeader = async () => {
-    const leader = await api.call<{ leader_address?: string }>('GET', 'sys/leader', { signal })
-    if (!leader.leader_address) throw new NotYet('the node reports no leader')
-  }
-  // An OpenBao standby also loads all entities, and does not respond until it is done.
-  const withinMs = 30_000 + cluster.loadMs
-  await until(`${node} knows the leader`, knowsLeader, { withinMs, signal, findObstacle })
+  await waitUntilLeaderIsKnown(cluster, node, signal)
 }
 
 /**

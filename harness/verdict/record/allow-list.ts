@@ -119,6 +119,7 @@ const EVENTS: EventRules<CommonEvent> = {
   clock: names('utc'),
   cluster: names('nodes', 'leader', 'usedBy', 'chart'),
   server: names('node', 'version', 'image', 'product'),
+  'raft-timing': { servers: names('node') },
   programs: { programs: names('name', 'version', 'source') },
   k6: { version: 'name', thresholds: names('id') },
   restart: names('node'),

@@ -17,6 +17,7 @@ export type Format = z.infer<typeof Format>
 /** The checks that need a fact which a record must have only `since` a format. */
 export const LATER_CHECKS = {
   'stale-reads': { since: 3, what: 'whether only standbys served stale reads' },
+  'raft-timing': { since: 3, what: 'the Raft timing of the servers at each fault' },
 } as const satisfies Record<string, { readonly since: Format; readonly what: string }>
 
 export type LaterCheck = keyof typeof LATER_CHECKS

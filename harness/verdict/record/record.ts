@@ -250,6 +250,24 @@ export const CommonEvent = z.discriminatedUnion('type', [
     image: z.string().optional(),
     product: z.string().optional(),
   }),
+  /**
+   * The Raft timing of each running server before the faults of a step, from the server's own log:
+   * its configured heartbeat timeout and leader lease, and the time since Raft started and since
+   * it was reloaded. A server triples its timeouts after a start, until a reload or for at most six
+   * heartbeat timeouts.
+   */
+  event('raft-timing', {
+    step: z.int(),
+    servers: list(
+      z.strictObject({
+        node: z.string(),
+        ageMs: Ms,
+        reloadAgeMs: Ms.optional(),
+        heartbeatMs: Ms.optional(),
+        leaseMs: Ms.optional(),
+      }),
+    ),
+  }),
   /** The server binaries that the run was given, and k6, each with its source. */
   event('programs', { programs: list(Program) }),
   /** The version that the load generator reports, and the thresholds that it has judged. */

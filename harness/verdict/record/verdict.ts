@@ -100,6 +100,7 @@ export const Reason = z.enum([
   'no-objective',
   'old-loss',
   'outage',
+  'raft-timing',
   'script-exception',
   'short-watch',
   'slow-dns',

@@ -15,7 +15,7 @@ runs:
         [
           &scenario scenarios/bad-day.scenario.ts,
           "kill('standby')",
-          "[kill('standby'), kill('second')]",
+          "[kill('standby'), kill('third')]",
         ],
       ]
     command: *command

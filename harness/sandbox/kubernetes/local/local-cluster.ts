@@ -3,6 +3,7 @@ import type {
   Capabilities,
   PlatformWarning,
   Server,
+  SettleOptions,
   VolumeFolder,
 } from '../../../cluster/cluster.ts'
 import type { Controls } from '../../../cluster/controls.ts'
@@ -11,7 +12,7 @@ import type { Shell } from '../../../cluster/shell.ts'
 import type { Authority } from '../../../lib/certificates.ts'
 import { getErrorMessage } from '../../../lib/error-message.ts'
 import { minutes, seconds } from '../../../lib/time.ts'
-import { NotYet, until, type Wait } from '../../../lib/until.ts'
+import { NotYet, until } from '../../../lib/until.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
 import { buildApplications } from '../../docker/pod.ts'
 import { type Container, ignore } from '../../engine/containers.ts'
@@ -218,8 +219,8 @@ export class LocalCluster extends KubernetesStack {
   }
 
   /** Also waits until each pod was probed, but not until it is ready: a standby may never be. */
-  override async settled(wait: Pick<Wait, 'signal' | 'findObstacle'>): Promise<void> {
-    await super.settled(wait)
+  override async settled(options: SettleOptions): Promise<void> {
+    await super.settled(options)
     const areProbed = async () => {
       for (const pod of await this.#pods()) {
         const [status] = pod?.status.containerStatuses ?? []
@@ -229,7 +230,11 @@ export class LocalCluster extends KubernetesStack {
         if (!status?.ready && ageMs < dueMs) throw new NotYet(`${pod?.metadata.name} is not ready`)
       }
     }
-    await until('all pods were probed', areProbed, { withinMs: minutes(5), everyMs: 250, ...wait })
+    await until('all pods were probed', areProbed, {
+      withinMs: minutes(5),
+      everyMs: 250,
+      ...options,
+    })
   }
 
   override close(): void {

@@ -38,6 +38,7 @@ export async function resetVault(cluster: KubernetesStack, installed: Inventory)
   ])
   if (!isClean) return false
   await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30) + cluster.electionSlackMs))
+  await cluster.readRaftTimings() // while the logs still have them
   await forgetHistory(cluster)
   cluster.touched.clear()
   return true

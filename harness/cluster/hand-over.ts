@@ -1,0 +1,72 @@
+import { ignoreTimeout, NotYet, until } from '../lib/until.ts'
+import type { Cluster } from './cluster.ts'
+import { waitUntilLeaderIsKnown, waitUntilNodeServes, withLastLines } from './form-cluster.ts'
+import { explainStoppedServers } from './stopped-servers.ts'
+
+/**
+ * Returns the node that leads a new cluster. It is not the first one, so that no procedure can rely on
+ * that. It is always the same one, so that a fault that names a node has the same effect in each run.
+ */
+export const chooseFirstLeader = (nodes: readonly string[]): string => nodes[1] ?? nodes[0] ?? ''
+
+/** With five nodes, each handover has an even chance. */
+const MAX_HANDOVERS = 12
+
+/**
+ * Waits until all nodes are voters, and then moves the leadership to {@link chooseFirstLeader}.
+ * @param founder the node that has formed the cluster. It is restarted even if it no longer leads.
+ * @param restart restarts a server with the project's configuration
+ */
+export async function handOver(
+  cluster: Cluster,
+  founder: string,
+  restart: (node: string) => Promise<void>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const successor = chooseFirstLeader(cluster.nodes)
+  const findObstacle = () => explainStoppedServers(cluster, { all: cluster.nodes })
+  await cluster.waitUntilHealthy({ signal, findObstacle })
+  let leader = founder
+  for (let count = 0; leader !== successor; count++) {
+    if (count === MAX_HANDOVERS) throw new Error(`${successor} does not take the leadership`)
+    const node = leader
+    await withLastLines(cluster, node, signal, async () => {
+      await restartLeader(cluster, node, restart, signal)
+      await waitUntilNodeServes(cluster, node, { withinMs: 60_000, everyMs: 20, signal })
+    })
+    // A leader that has just lost its quorum still looks healthy, but no longer serves requests.
+    await until('the leader serves', () => cluster.voters(), { withinMs: 60_000, signal })
+    leader = await cluster.waitForLeader(signal)
+  }
+  await Promise.all(cluster.nodes.map((node) => waitUntilLeaderIsKnown(cluster, node, signal)))
+}
+
+/**
+ * A leader that stops passes the leadership to the follower that has confirmed its last write first.
+ * So as many other followers as the quorum allows are frozen until then.
+ */
+async function restartLeader(
+  cluster: Cluster,
+  leader: string,
+  restart: (node: string) => Promise<void>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const followers = cluster.nodes.filter((node) => node !== leader)
+  const frozen = followers
+    .filter((node) => node !== chooseFirstLeader(cluster.nodes))
+    .slice(-followers.length / 2)
+  const candidates = followers.filter((node) => !frozen.includes(node))
+  const since = cluster.now()
+  const hasNewLeader = async () => {
+    const timings = await Promise.all(candidates.map((node) => cluster.readRaftTiming(node)))
+    if (!timings.some((it) => (it?.electedAt ?? 0) > since)) throw new NotYet('no follower leads')
+  }
+  // The new leader has no quorum without the frozen nodes, so only its log shows the election.
+  const thawInTime = async () => {
+    const wait = { withinMs: 10_000, everyMs: 20, signal }
+    await until('a follower leads', hasNewLeader, wait).catch(ignoreTimeout)
+    await Promise.all(frozen.map((node) => cluster.process.thaw(node)))
+  }
+  await Promise.all(frozen.map((node) => cluster.process.freeze(node)))
+  await Promise.all([restart(leader), thawInTime()])
+}
