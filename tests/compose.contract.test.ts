@@ -136,7 +136,6 @@ test('watch measures the failover after the leader is killed, and up repairs it'
   expect(await compose('ps --services --status exited')).toContain(leader)
   await up()
   await expectHealthy()
-  await pause(6000) // a watch cannot pass until the service has been stable
   watch.stdin.write('end\n')
 
   expect((await closed)[0], printed).toBe(0)
