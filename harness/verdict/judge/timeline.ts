@@ -80,8 +80,9 @@ export function listServiceRequests(
   hasRightValue: (read: Operation) => boolean = () => true,
 ): readonly ServiceRequest[] {
   return history.flatMap((operation) => {
-    const { lane, f, outcome, call, end = call } = operation
-    if (!isServiceLane(lane)) return []
+    const { lane, f, outcome, call, end } = operation
+    // Without an end, the record was cut off before the response. That is no failed request.
+    if (!isServiceLane(lane) || end === undefined) return []
     const isServed = outcome === 'ok' && (f !== 'read' || hasRightValue(operation))
     const hasResponse = operation.status !== undefined || end - call < FAST_FAILURE_MS
     return [{ lane, from: call, to: end, isServed, isError: !isServed && hasResponse }]
