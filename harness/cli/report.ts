@@ -1,4 +1,3 @@
-import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
 import { writeRunPage } from '../evidence/pages.ts'
@@ -6,6 +5,7 @@ import { listReviewSections } from '../evidence/review-sections.ts'
 import { describeRevision } from '../evidence/revision.ts'
 import { isInvalid, type VerifiedRun, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
+import { StorageFailed } from '../lib/storage.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { publishMetrics, renderMetrics } from '../report/metrics.ts'
@@ -102,9 +102,7 @@ async function merge(folders: readonly string[], out: string | undefined): Promi
 }
 
 /** Rethrows a write error with a hint to use `--out`. The run may be on read-only storage. */
-function suggestFolder(error: NodeJS.ErrnoException): never {
-  if (!['EACCES', 'EPERM', 'EROFS'].includes(error.code ?? '')) throw error
-  throw new WrongInput(
-    `${dirname(error.path ?? '')} cannot be written; name another folder: --out FOLDER`,
-  )
+function suggestFolder(error: unknown): never {
+  if (!(error instanceof StorageFailed)) throw error
+  throw error.withHint('To write the reports elsewhere, add --out FOLDER')
 }

@@ -9,7 +9,7 @@ import { loadProject, type Project } from '../project/project.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { describePass } from '../report/passes.ts'
 import { readRun } from '../report/read-run.ts'
-import { writeReport } from '../report/report.ts'
+import { adviseOnStorage, blameStorage, writeOwnReport } from '../runner/storage-failure.ts'
 import { getTarget } from '../sandbox/targets.ts'
 import { describeReplacements } from '../verdict/caveats.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
@@ -81,16 +81,18 @@ async function runInSandbox(
   const work = await prepare(signal)
   const { path } = work.folder
   using live = options.open ? await openLiveReport(path) : undefined
-  const { exitCode = 2, asked, scenarios, missing } = await runAndShow(work, options, signal)
-  const run = await readRun(path, KINDS)
+  const { exitCode = 2, missing } = await runAndShow(work, options, signal).catch((error) => {
+    throw adviseOnStorage(error, path, 'run --resume')
+  })
+  const run = await readRun(path, KINDS).catch(blameStorage)
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
-  const report = await writeReport(run)
+  const report = await writeOwnReport(run, signal)
   const layout = { columns: process.stdout.columns, isVerbose: options.verbose }
   printText(...describeSummary(run, layout), `report ${report}`)
   await live?.finish(run)
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
-  if (signal.aborted || scenarios.length < asked.length) {
+  if (signal.aborted || work.jobs.some(({ plan }) => work.folder.getState(plan) !== 'done')) {
     printText('To continue:', `  vault-drill run --resume ${path}`)
   }
   // An error that escaped the user's code outside of a scenario has already set an exit code.

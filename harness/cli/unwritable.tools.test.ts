@@ -23,8 +23,8 @@ test('report of a read-only run says where else it can go', async () => {
   // Root may write everywhere, unless this right is taken away.
   const asUser = process.getuid?.() === 0 ? 'setpriv --bounding-set=-dac_override' : ''
   expect(await runShell(`${asUser} ./drill report ${record} > /dev/null`, CHECKOUT)).toEqual({
-    status: 64,
-    printed: `${record} cannot be written; name another folder: --out FOLDER\n`,
+    status: 10,
+    printed: `${record}/report.html cannot be written: permission denied\nTo write the reports elsewhere, add --out FOLDER\n`,
   })
   const elsewhere = await callDrill(['report', record, '--out', join(folder.path, 'out')])
   expect(elsewhere.status).toBe(0)

@@ -10,8 +10,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import tar from 'tar-stream'
 import { type Content, pipeThroughProgram } from '../cluster/snapshot/unpack.ts'
-import { getErrorMessage } from '../lib/error-message.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
+import { failToStore } from '../lib/storage.ts'
 import { type Files, locateFiles } from '../verdict/record/signature.ts'
 
 /** GNU tar warns about a time of zero. */
@@ -20,13 +19,11 @@ const MTIME = new Date('2000-01-01')
 /**
  * Writes a folder to a `.tar.gz` file.
  * @param elsewhere further files, which are packed as if they were in the folder
- * @throws {WrongInput} if the file cannot be written
+ * @throws {StorageFailed} if the file cannot be written
  */
 export async function pack(folder: string, file: string, elsewhere?: Files): Promise<void> {
   await pipeline(streamTar(folder, elsewhere), createGzip(), createWriteStream(file)).catch(
-    (cause) => {
-      throw new WrongInput(`${file} cannot be written: ${getErrorMessage(cause)}`, { cause })
-    },
+    (cause) => failToStore(file, cause),
   )
 }
 

@@ -1,7 +1,8 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { escapeControls, escapeMarkdown } from '../lib/escape.ts'
 import { parseTableRows } from '../lib/markdown-table.ts'
+import { replaceFile } from '../lib/replace-file.ts'
 import type { Run } from '../report/read-run.ts'
 import { readText } from '../verdict/record/files.ts'
 import {
@@ -41,7 +42,7 @@ export function writeReview(run: Run, earlier: Actions, operator?: string): void
   const path = join(run.folder, REVIEW)
   const text = existsSync(path) ? readText(path, MAX_BYTES) : draftReview(run, earlier)
   const line = (old: string) => (operator === undefined ? old : `- Operator: ${operator}`)
-  writeFileSync(path, text.replace(/^- Operator:.*$/m, line))
+  replaceFile(path, text.replace(/^- Operator:.*$/m, line))
 }
 
 const draftReview = (

@@ -1,4 +1,13 @@
-import { closeSync, createReadStream, existsSync, openSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  writeSync,
+} from 'node:fs'
+import { store } from './storage.ts'
 
 // This file does not import the record schemas: the clients' processes start faster without zod.
 
@@ -7,20 +16,48 @@ import { closeSync, createReadStream, existsSync, openSync, writeSync } from 'no
  * so it survives the death of this process.
  */
 export class JsonLines<Line extends object> {
+  readonly #path: string
   readonly #file: number
   #isOpen = true
+  /** How many bytes of a failed write are still at the end of the file. */
+  #tornBytes = 0
 
+  /** @throws {StorageFailed} */
   constructor(path: string) {
-    this.#file = openSync(path, 'a')
+    this.#path = path
+    this.#file = store(path, () => openSync(path, 'a'))
   }
 
-  append(line: Line): void {
-    if (this.#isOpen) writeSync(this.#file, `${JSON.stringify(line)}\n`)
+  /**
+   * Appends all of the lines, or none. A disk that fills up takes only a part of a write. That part
+   * is removed, because a reader refuses a broken line in the middle of a file.
+   * @throws {StorageFailed}
+   */
+  append(...lines: readonly Line[]): void {
+    if (!this.#isOpen) return
+    const bytes = Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+    store(this.#path, () => {
+      this.#removeTornLine() // an earlier attempt to remove it may have failed
+      try {
+        while (this.#tornBytes < bytes.length)
+          this.#tornBytes += writeSync(this.#file, bytes, this.#tornBytes)
+        this.#tornBytes = 0
+      } finally {
+        this.#removeTornLine()
+      }
+    })
   }
 
+  #removeTornLine(): void {
+    if (this.#tornBytes > 0) ftruncateSync(this.#file, fstatSync(this.#file).size - this.#tornBytes)
+    this.#tornBytes = 0
+  }
+
+  /** @throws {StorageFailed} on a network file system, which may report a failed write only now */
   close(): void {
-    if (this.#isOpen) closeSync(this.#file)
+    if (!this.#isOpen) return
     this.#isOpen = false
+    store(this.#path, () => closeSync(this.#file))
   }
 }
 

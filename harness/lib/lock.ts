@@ -18,7 +18,11 @@ export function lockFile(path: string, { isKept = false } = {}): (() => void) | 
     throw error
   }
   const unlock = () => {
-    if (locks.delete(unlock) && !isKept) rmSync(path, { force: true })
+    try {
+      if (locks.delete(unlock) && !isKept) rmSync(path, { force: true })
+    } catch {
+      // The folder has become read-only. A file that is left behind locks nothing.
+    }
     database.close()
   }
   locks.add(unlock)

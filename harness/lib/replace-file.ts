@@ -4,15 +4,21 @@ import {
   readlinkSync,
   realpathSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
+import { store } from './storage.ts'
 
 /**
  * Writes a file atomically, by renaming a temporary file. A pipe or `/dev/stdout` is written to
  * directly.
+ * @throws {StorageFailed} and leaves the old file as it is
  */
-export function replaceFile(path: string, content: string): void {
+export const replaceFile = (path: string, content: string | Buffer): void =>
+  store(path, () => replace(path, content))
+
+function replace(path: string, content: string | Buffer): void {
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()
   const [, open] =
     /^\/(?:dev|proc\/self)\/fd\/(\d+)$/.exec(isLink ? readlinkSync(path) : path) ?? []
@@ -21,8 +27,13 @@ export function replaceFile(path: string, content: string): void {
   else if (found !== undefined && !found.isFile()) appendFileSync(path, content)
   else {
     const file = found === undefined ? path : realpathSync(path) // a link stays a link
-    writeFileSync(`${file}.part`, content)
-    renameSync(`${file}.part`, file)
+    try {
+      writeFileSync(`${file}.part`, content)
+      renameSync(`${file}.part`, file)
+    } catch (error) {
+      if (statSync(`${file}.part`, { throwIfNoEntry: false })?.isFile()) rmSync(`${file}.part`)
+      throw error
+    }
   }
 }
 

@@ -1,9 +1,10 @@
 import { hash } from 'node:crypto'
-import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
+import { accessSync, existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { lockFile } from '../lib/lock.ts'
-import { writeJson } from '../lib/replace-file.ts'
+import { replaceFile, writeJson } from '../lib/replace-file.ts'
 import { STATE } from '../lib/state-folder.ts'
+import { createFolder, store } from '../lib/storage.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
@@ -39,14 +40,17 @@ export class RunFolder<Planned extends AnyPlan = AnyPlan> {
   #leaks: readonly string[] = []
 
   private constructor(path: string) {
-    const unlock = lockFile(join(path, 'lock'))
+    const unlock = store(path, () => lockFile(join(path, 'lock')))
     if (unlock === undefined)
       throw new WrongInput(`the run ${path} is still running; wait until it ends, or stop it`)
     this.path = path
     this.#unlock = unlock
   }
 
-  /** Creates a folder in `out`, named after the time and `name`, and writes all plans to it. */
+  /**
+   * Creates a folder in `out`, named after the time and `name`, and writes all plans to it.
+   * @throws {StorageFailed} and leaves no folder behind
+   */
   static create<Planned extends AnyPlan>(
     kind: RecordKind<Planned>,
     out: string,
@@ -55,8 +59,10 @@ export class RunFolder<Planned extends AnyPlan = AnyPlan> {
     plans: readonly Planned[],
   ): RunFolder<Planned> {
     // Claim the name by creating the folder, because another process may be racing for it.
-    const isTaken = (id: string) => mkdirSync(join(out, id), { recursive: true }) === undefined
+    const isTaken = (id: string) => !createFolder(join(out, id))
     const id = findFreeName(buildRunId(name, new Date()), isTaken)
+    using undo = new DisposableStack()
+    undo.defer(() => rmSync(join(out, id), { recursive: true, force: true }))
     const run = new RunFolder<Planned>(join(out, id))
     nameScenarioFolders(plans).forEach((folder, i) => {
       const place = { number: i + 1, of: plans.length }
@@ -65,6 +71,7 @@ export class RunFolder<Planned extends AnyPlan = AnyPlan> {
     })
     run.#sumUp(false)
     linkLatest(run.path)
+    undo.move()
     return run
   }
 
@@ -158,12 +165,10 @@ export class RunFolder<Planned extends AnyPlan = AnyPlan> {
    * @param leaks the files that have a secret, from `findSecrets`
    */
   close(leaks: readonly string[]): RunFile {
-    try {
-      this.#leaks = [...new Set([...this.#leaks, ...leaks])]
-      return this.#sumUp(true)
-    } finally {
-      this.#unlock()
-    }
+    this.#leaks = [...new Set([...this.#leaks, ...leaks])]
+    const file = this.#sumUp(true)
+    this.#unlock()
+    return file
   }
 
   #getAttempts(plan: AnyPlan): readonly Attempt[] {
@@ -174,7 +179,8 @@ export class RunFolder<Planned extends AnyPlan = AnyPlan> {
 
   #write(kind: RecordKind, folder: string, planned: Attempt['plan']): Attempt {
     const plan = filterPlan(planned, kind)
-    mkdirSync(join(this.path, folder), { recursive: true })
+    store(this.path, () => accessSync(this.path)) // a run that was deleted must not come back in part
+    createFolder(join(this.path, folder))
     writeJson(join(this.path, folder, 'plan.json'), plan)
     return { kind, folder, plan }
   }
@@ -218,8 +224,8 @@ const OWN_RUNS = join(STATE, 'runs')
 
 /** Marks the plans of a run as created by this installation. */
 export function rememberPlans(plans: readonly AnyPlan[]): void {
-  mkdirSync(OWN_RUNS, { recursive: true })
-  writeFileSync(locateMarker(plans), '')
+  createFolder(OWN_RUNS)
+  replaceFile(locateMarker(plans), '')
 }
 
 /** @throws {WrongInput} unless {@link rememberPlans} has seen exactly these plans */

@@ -1,8 +1,8 @@
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { findChanged, isReadAgain, readCodeVersion } from '../lib/code-version.ts'
 import { getErrorMessage } from '../lib/error-message.ts'
 import type { Secret } from '../lib/secret.ts'
+import { createFolder } from '../lib/storage.ts'
 import { Clock } from '../lib/time.ts'
 import { timeInContainers } from '../sandbox/engine/engine.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
@@ -22,6 +22,7 @@ import { findSecrets } from '../verdict/record/secrets.ts'
 import { buildErrorEvent } from './error-event.ts'
 import { compareWithLastPass } from './last-pass.ts'
 import { RunFolder } from './run-folder.ts'
+import { adviseOnStorage, blameStorage, RecordGuard, whenWritable } from './storage-failure.ts'
 
 /**
  * One step of a run. Each kind of run is a list of tasks, as in Playwright's task runner. `State` is
@@ -50,7 +51,7 @@ export type TaskList<State> = readonly (Task<State> | { readonly ends: readonly 
 export type TaskRun = {
   readonly folder: string
   readonly events: EventLog
-  /** Aborts when the run is stopped. */
+  /** Aborts when the run is stopped, or a file of its record cannot be written. */
   readonly signal: AbortSignal
   readonly onError: (blame: Blame, error: unknown) => void
 }
@@ -104,19 +105,26 @@ export type RecordOptions = {
   readonly describeError?: (blame: Blame, error: unknown) => EventBody
 }
 
-/** Runs tasks, and judges their record. Errors of tasks are recorded, not thrown. */
+/**
+ * Runs tasks, and judges their record. Errors of tasks are recorded, not thrown.
+ * @throws {StorageFailed} if the record cannot be ended. It is then like that of a killed run.
+ */
 export async function recordTasks<State>(
   tasks: TaskList<State>,
   options: RecordOptions & NoInfer<Partial<State>>,
 ) {
-  const { kind, plan, folder, signal, onEvent }: RecordOptions = options
+  const { kind, plan, folder, signal: stop, onEvent }: RecordOptions = options
   const describeError = options.describeError ?? buildErrorEvent
-  mkdirSync(join(folder, 'logs'), { recursive: true })
-  const events = new EventLog(folder, options.clock ?? new Clock(), onEvent, kind)
+  const events = await whenWritable(() => {
+    createFolder(join(folder, 'logs'))
+    return new EventLog(folder, options.clock ?? new Clock(), onEvent, kind)
+  }, stop)
+  using guard = new RecordGuard(folder, events)
+  const signal = AbortSignal.any([stop, guard.failed])
   const addTime = () =>
     events.add({ type: 'clock', utc: new Date(timeInContainers()).toISOString() })
   const addStop = () => {
-    const message = getErrorMessage(signal.reason)
+    const message = getErrorMessage(stop.reason)
     events.add({ type: 'error', blame: 'stopped', kind: 'other', message })
   }
   const onError = (blame: Blame, error: unknown) => {
@@ -126,20 +134,24 @@ export async function recordTasks<State>(
   addTime()
   const lastPass = plan.run && compareWithLastPass(folder, kind)
   if (lastPass) events.add(lastPass)
-  if (signal.aborted) addStop()
-  signal.addEventListener('abort', addStop)
-  await runTasks<State>(tasks, { ...options, events, onError })
-  signal.removeEventListener('abort', addStop)
+  if (stop.aborted) addStop()
+  stop.addEventListener('abort', addStop)
+  await runTasks<State>(tasks, { ...options, signal, events, onError })
+  stop.removeEventListener('abort', addStop)
 
   const changed = findChangedInput(plan)
   if (changed !== undefined) {
     const text = `${changed} has changed since the run began`
     events.add({ type: 'doubt', kind: 'input-changed', text })
   }
-  events.add({ type: 'phase', name: 'end' })
   addTime()
+  // No record passes without this event, and it reaches the file only after all earlier ones. So a
+  // damaged record does not pass, even if the error of its storage could not be written.
+  events.add({ type: 'phase', name: 'end' })
+  await whenWritable(() => events.flush(), stop)
   events.close()
-  const record = await readRecord(folder, kind)
+  guard.requireRecord()
+  const record = await readRecord(folder, kind).catch(blameStorage)
   return {
     verdict: judgeRecord(kind, record),
     /**
@@ -176,15 +188,20 @@ export async function recordRun<State>(
   tasks: TaskList<State>,
   options: SingleRun & NoInfer<Partial<State>>,
 ) {
-  const { kind, plan: planned, header, servers, out, secrets }: SingleRun = options
+  const { kind, plan: planned, header, servers, out, secrets, signal }: SingleRun = options
   const selection = { scenarios: [planned.name], servers }
   const whole = { ...header, selection, userScenarios: [], seed: '', code: readCodeVersion() }
   const plans = [{ format: FORMAT, ...planned, changes: [] }] as const
   const run = RunFolder.create(kind, out, planned.name, whole, plans)
   const [plan] = run.plans as [AnyPlan]
-  const folder = run.begin(plan, header.host)
-  const result = await recordTasks(tasks, { ...options, plan, folder })
-  run.end(plan, result.verdict)
-  run.close(await findSecrets(run.path, secrets))
-  return { ...result, folder: run.path }
+  try {
+    const folder = run.begin(plan, header.host)
+    const result = await recordTasks(tasks, { ...options, plan, folder })
+    await whenWritable(() => run.end(plan, result.verdict), signal)
+    const leaks = await findSecrets(run.path, secrets)
+    await whenWritable(() => run.close(leaks), signal)
+    return { ...result, folder: run.path }
+  } catch (error) {
+    throw adviseOnStorage(error, run.path, 'report')
+  }
 }

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { accessSync, constants, mkdirSync, statfsSync } from 'node:fs'
+import { accessSync, constants, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { z } from 'zod'
 import { health, ignoreStatus, VaultApi, VaultError } from '../cluster/vault/api.ts'
@@ -8,6 +8,7 @@ import type { Sandbox } from '../drill/library/sandbox.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { type Endpoint, HttpClient, RequestFailed } from '../lib/http.ts'
+import { createFolder, StorageFailed, store } from '../lib/storage.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { getClusterEntry } from '../project/clusters.ts'
@@ -163,20 +164,17 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
 /** The estimated size of a line in the history. A probe adds three lines, and a health check one. */
 const LINE_BYTES = 400
 
-/** @throws {WrongInput} if the folder of the run cannot hold the record */
+/** @throws {StorageFailed} if the folder of the run cannot hold the record */
 export function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): void {
   const neededBytes = (forMs / 1000) * (3 * perSecond + nodes) * LINE_BYTES
   try {
-    mkdirSync(out, { recursive: true })
-    accessSync(out, constants.W_OK)
+    createFolder(out)
+    store(out, () => accessSync(out, constants.W_OK))
     const { bavail, bsize } = statfsSync(out)
     if (bavail * bsize < neededBytes)
-      throw new Error(`the watch needs ${formatBytes(neededBytes)} of free disk space`)
-  } catch (cause) {
-    throw new WrongInput(
-      `the results cannot be written to ${out} (${getErrorMessage(cause)}); name another folder with --out`,
-      { cause },
-    )
+      throw new StorageFailed(out, `the watch needs ${formatBytes(neededBytes)} of free disk space`)
+  } catch (error) {
+    throw error instanceof StorageFailed ? error.withHint('Name another folder with --out') : error
   }
 }
 

@@ -24,7 +24,7 @@ import { Token } from './token.ts'
 
 /**
  * Describes the sandbox for a watch. It sends no request, because the sandbox may already be broken.
- * @throws {WrongInput} if the record cannot be written
+ * @throws {StorageFailed} if the record cannot be written
  */
 export function describeSandbox(
   sandbox: Sandbox,

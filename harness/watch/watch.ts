@@ -66,10 +66,12 @@ const TASKS: TaskList<Watch & { watcher: Watcher }> = [
     async setup(run) {
       run.watcher = new Watcher(run)
       const { sandbox, sandboxFolder } = run.watched
-      if (sandbox === undefined || sandboxFolder === undefined) return run.watcher.probe(run.end)
+      // `signal` aborts if the record cannot be written.
+      const stop = AbortSignal.any([run.end, run.signal])
+      if (sandbox === undefined || sandboxFolder === undefined) return run.watcher.probe(stop)
       // Whichever of the two ends first ends the other.
       const ended = new AbortController()
-      const end = AbortSignal.any([run.end, ended.signal])
+      const end = AbortSignal.any([stop, ended.signal])
       // A reading can take many seconds, for which the end of the watch must not wait.
       void pollSandboxState(sandbox, run.events, end)
       const work = [run.watcher.probe(end), followSandbox(sandboxFolder, run.events, end)]

@@ -884,6 +884,11 @@ const DEFECTS: readonly Defect[] = [
   ['cluster-error', 'a step of a procedure failed', error('cluster')],
   ['harness-error', 'LocalStack died', error('host')],
   ['harness-error', 'a command of ours was too slow on a busy host', busy, tooSlow],
+  [
+    'storage-error',
+    'the disk was full',
+    event(5000, { type: 'error', blame: 'host', kind: 'storage', message: 'the disk is full' }),
+  ],
   ['judge-error', 'a judge throws', withObjectives({ id: 'restore', kind: 'restore' })],
   ['wrong-input', 'a procedure called what no stub supports', error('input')],
   ['stopped', 'the run was stopped', error('stopped')],

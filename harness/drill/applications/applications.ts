@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { OnResponse } from '../../cluster/pod.ts'
@@ -8,6 +8,7 @@ import { settleAll } from '../../lib/all-or-none.ts'
 import type { File } from '../../lib/files.ts'
 import { JsonLines } from '../../lib/json-lines.ts'
 import { quoteLastLines } from '../../lib/quote-lines.ts'
+import { replaceFile } from '../../lib/replace-file.ts'
 import { ignoreTimeout, NotYet, until } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
 import {
@@ -141,7 +142,7 @@ export class Applications implements Deployments {
     ).catch(() => [])
     const closings = this.#instances.map(async (instance) => {
       const name = `app-${instance.application}-${instance.instance}.log`
-      writeFileSync(join(folder, 'logs', name), await instance.close(locked))
+      replaceFile(join(folder, 'logs', name), await instance.close(locked))
     })
     await settleAll([...closings, this.#clock])
   }

@@ -3,6 +3,7 @@ import { getErrorMessage } from '../../lib/error-message.ts'
 import type { JsonLines } from '../../lib/json-lines.ts'
 import { quoteLastLines } from '../../lib/quote-lines.ts'
 import { maskCredentials } from '../../lib/secret.ts'
+import { ignoreReported } from '../../lib/storage.ts'
 import { NotYet, pause, until, WaitTimeoutError } from '../../lib/until.ts'
 import {
   CHECK_EVERY_MS,
@@ -72,7 +73,7 @@ export class RunningInstance {
   start(): void {
     this.#record('started', this.#deployment.images)
     this.#launch()
-    this.#watch = this.#runChecks()
+    this.#watch = this.#runChecks().catch(ignoreReported)
   }
 
   async restart(): Promise<void> {

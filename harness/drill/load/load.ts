@@ -1,11 +1,11 @@
-import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { text } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { LoadGenerator } from '../../cluster/controls.ts'
+import { replaceFile } from '../../lib/replace-file.ts'
 import { formatMs, hours, minutes } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
 import { ignore } from '../../sandbox/engine/containers.ts'
@@ -236,13 +236,15 @@ export class Load {
       events.add({ type: 'k6', version: readVersion(log), ...(await this.#saveSummary()) })
       const lines = this.#readSamples(await this.#generator.openFile(SAMPLES), { over })
       const onRunClock = createClockConverter({ begun: this.#begun, over })
-      await pipeline(
+      const packed = await pipeline(
         Readable.from(concat(lines, dateUncaught(log, this.#lines, onRunClock))).map(
           (line) => `${JSON.stringify(line)}\n`,
         ),
         createGzip(),
-        createWriteStream(join(folder, 'load.jsonl.gz')),
+        buffer,
       )
+      // Half of a gzip file would make the whole record unreadable.
+      replaceFile(join(folder, 'load.jsonl.gz'), packed)
     }
     await this.#generator.discard()
   }

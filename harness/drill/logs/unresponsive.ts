@@ -1,8 +1,8 @@
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { isBug } from '../../lib/error-message.ts'
 import { RequestFailed } from '../../lib/http.ts'
+import { replaceFile } from '../../lib/replace-file.ts'
 import { seconds } from '../../lib/time.ts'
 import { NotYet, pause, until } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
@@ -45,7 +45,7 @@ async function watchNode(cluster: Cluster, node: string, watch: Watch): Promise<
     if (isHung && !isDumped) {
       const goroutines = await dumpGoroutines(cluster, node)
       const dump = `logs/${node}-goroutines-${++dumps}.txt`
-      if (goroutines !== undefined) writeFileSync(join(folder, dump), goroutines)
+      if (goroutines !== undefined) replaceFile(join(folder, dump), goroutines)
       events.add({ type: 'unresponsive', node, from, ...(goroutines !== undefined && { dump }) })
     }
     isDumped = isHung

@@ -1,8 +1,10 @@
 import type { Cluster } from '../../cluster/cluster.ts'
+import { allOrNone } from '../../lib/all-or-none.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import type { RunFolder } from '../../runner/run-folder.ts'
 import { describeRunHost } from '../../runner/run-host.ts'
+import { whenWritable } from '../../runner/storage-failure.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
 import {
   countFittingClusters,
@@ -77,12 +79,15 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
       if (next === undefined || folder.getState(next.plan) !== 'open') return
       if (countClustersInMemory(engine) > parallel) clusters.startEarly(next.plan, ending)
     }
-    const work = async () => {
-      for (let job = queue.shift(); job && !signal.aborted; job = queue.shift()) {
-        await runJob(job, { ...options, clusters, sampler }, startNext)
+    const work = async (stop: AbortSignal) => {
+      for (let job = queue.shift(); job && !stop.aborted; job = queue.shift()) {
+        await runJob(job, { ...options, signal: stop, clusters, sampler }, startNext)
       }
     }
-    await Promise.all(Array.from({ length: parallel }, work))
+    await allOrNone(
+      signal,
+      Array.from({ length: parallel }, () => work),
+    )
   }
   const {
     small = [],
@@ -106,8 +111,8 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   }
   // The search comes first, because an audit entry that no check reads can hold a secret.
   const leaks = await findSecrets(folder.path, clusters.secrets)
-  await trimAuditEntries(folder.path, leaks)
-  return folder.close(leaks)
+  await whenWritable(() => trimAuditEntries(folder.path, leaks), signal)
+  return whenWritable(() => folder.close(leaks), signal)
 }
 
 /** Counts how many scenarios can have two cores each, and the memory and disk for their data. */
@@ -146,7 +151,7 @@ async function runJob(
   const state = folder.getState(plan)
   const run = {
     ...job,
-    folder: folder.begin(plan, describeRunHost(engine)),
+    folder: await whenWritable(() => folder.begin(plan, describeRunHost(engine)), signal),
     started: clusters.take(plan, state),
     programs: listScenarioPrograms(plan, options.images),
     sampler,
@@ -160,8 +165,8 @@ async function runJob(
   }
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
   const verdict = await runScenario(run)
-  folder.end(plan, verdict)
-  const isFinal = signal.aborted || folder.getState(plan) === 'done'
+  await whenWritable(() => folder.end(plan, verdict), signal)
+  const isFinal = signal.aborted || folder.getState(plan) !== 'again-alone'
   onVerdict?.(job, verdict, isFinal, folder.findFirstVerdict(plan))
   const isPassed = verdict.result === 'passed'
   const { cluster } = await run.started.catch(() => ({ cluster: undefined })) // the record says why

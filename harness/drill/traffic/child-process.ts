@@ -1,6 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process'
+import { writeSync } from 'node:fs'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { locateModule } from '../../lib/module-path.ts'
+import { reportFailure, StorageFailed, watchStorage } from '../../lib/storage.ts'
 
 type Child = {
   readonly process: ChildProcess
@@ -32,12 +34,27 @@ export function startProcess(module: string): Child {
     child.once('error', reject)
     child.once('close', (code, signal) => {
       if (code === 0) return resolve()
+      if (code === STORAGE_EXIT_CODE) {
+        const [path, problem] = JSON.parse(printed.slice(printed.lastIndexOf('\n') + 1))
+        return reject(reportFailure(new StorageFailed(path, problem)))
+      }
       const error = /^\w*Error.*$/m.exec(printed)?.[0] ?? printed.trim().split('\n').at(-1)
       const why = markForeign(error ?? '') || 'it printed nothing'
       reject(new ProcessFailed(`${module} exited with ${code ?? signal}: ${why}`))
     })
   })
   return { process: child, end, send: (message) => child.send(message, () => {}) }
+}
+
+/** EX_IOERR from sysexits.h. */
+const STORAGE_EXIT_CODE = 74
+
+/** Ends a child at its first failed write in a folder. The parent reports that failure as its own. */
+export function exitIfStorageFails(folder: string): void {
+  watchStorage(folder, ({ path, problem }) => {
+    writeSync(process.stderr.fd, `\n${JSON.stringify([path, problem])}`)
+    process.exit(STORAGE_EXIT_CODE)
+  })
 }
 
 /** A child process of the harness failed. This says nothing about the cluster. */

@@ -5,6 +5,7 @@ import { Clock } from '../../lib/time.ts'
 import { Recorder } from '../../runner/recorder.ts'
 import type { ClientRates, Lane, Operation } from '../../verdict/record/record.ts'
 import type { ClientsPlan } from '../record/plan.ts'
+import { exitIfStorageFails } from './child-process.ts'
 import { createLookup, type Dns } from './dns-lookup.ts'
 import { LaneClients, type LaneStatus, type LaneTarget } from './lane-clients.ts'
 
@@ -322,6 +323,7 @@ type Register = { readonly key: string; operations: number; version: number }
 Error.stackTraceLimit = 1
 
 process.once('message', (setup: ClientsSetup) => {
+  exitIfStorageFails(setup.folder)
   const clients = new AllClients(setup)
   clients.start()
   process.on('message', async (message: ToClients) => {

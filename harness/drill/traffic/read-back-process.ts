@@ -5,6 +5,7 @@ import { type Endpoint, HttpClient } from '../../lib/http.ts'
 import { parseJsonLines } from '../../lib/json-lines.ts'
 import { Clock } from '../../lib/time.ts'
 import { isServed, Recorder } from '../../runner/recorder.ts'
+import { exitIfStorageFails } from './child-process.ts'
 import type { ClientsSetup } from './clients.ts'
 import { listWritten } from './read-back.decide.ts'
 
@@ -44,9 +45,11 @@ async function readAll({ folder, origin, via, endpoint, token, path }: ReadBackS
     http.close()
   }
   await Promise.all(Array.from({ length: AT_ONCE }, (_, n) => read(`read-back-${n + 1}`)))
+  recorder.close()
 }
 
 process.once('message', async (setup: ReadBackSetup) => {
+  exitIfStorageFails(setup.folder)
   await readAll(setup)
   exitWhenIdle()
 })

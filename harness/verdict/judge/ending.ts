@@ -20,9 +20,11 @@ export type Ending = Objection & {
   readonly wasHostBusy?: true
 }
 
-/** Finds an ending that is not the cluster's fault: wrong input, a stop, or a harness error. */
+/** Finds an ending that is not the cluster's fault: storage, wrong input, a stop, or the harness. */
 export function findInterruption({ events, history }: RunRecord): Ending | undefined {
   const all = ofType(events, 'error')
+  const ofStorage = findStorageFailure(events)
+  if (ofStorage !== undefined) return ofStorage
   const ofInput = all.find(({ blame }) => blame === 'input')
   if (ofInput !== undefined) {
     return { result: 'error', reason: 'wrong-input', ...explainEvent(ofInput), error: ofInput }
@@ -49,6 +51,21 @@ export function findInterruption({ events, history }: RunRecord): Ending | undef
     ...explainEvent(ofHarness),
     error: ofHarness,
   }
+}
+
+/**
+ * A full disk can also break the cluster or a procedure, so it explains each error that comes with
+ * it. If only the logs were lost, the record is complete, and a failure in it stands.
+ */
+function findStorageFailure(events: RunRecord['events']): Ending | undefined {
+  const errors = ofType(events, 'error')
+  const error = errors.find(({ kind }) => kind === 'storage')
+  if (error === undefined) return undefined
+  const isLate = ofType(events, 'phase').some(
+    ({ name, at }) => name === 'collect' && at <= error.at,
+  )
+  if (isLate && error !== errors[0]) return undefined
+  return { result: 'error', reason: 'storage-error', isLate, ...explainEvent(error), error }
 }
 
 /** Returns the reason that an error gives. */

@@ -104,10 +104,13 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
     caveats: [...caveats, ...listEndingCaveats(assessment.ending, conclusion.because)],
     wasInterrupted:
       conclusion.result !== 'failed' &&
-      conclusion.reasons.some((reason) => reason === 'stopped' || reason === 'no-end'),
+      conclusion.reasons.some((reason) => INTERRUPTIONS.includes(reason)),
     runAgainAlone: false,
   }
 }
+
+/** The reasons after which `--resume` runs a scenario again. */
+const INTERRUPTIONS: Verdict['reasons'] = ['stopped', 'no-end', 'storage-error']
 
 const toCaveat = ({ reason, because: text, explanation }: Objection): Caveat => ({
   code: 'doubt',

@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { markForeign, NOT_RECORDED, omitForeign, removeMarks } from '../../lib/foreign-text.ts'
+import { replaceFile } from '../../lib/replace-file.ts'
 import { maskCredentials, maskVariable } from '../../lib/secret.ts'
 import type { AnyPlan } from './plan.ts'
 import type { RecordKind } from './read-record.ts'
@@ -52,7 +53,7 @@ export function filterOperation(operation: Operation, isRestricted: boolean): Op
 /** Saves what a server or a program has printed as `logs/NAME.log`. A restricted record has no logs. */
 export function saveLog(folder: string, name: string, log: string): void {
   if (isRestrictedFolder(folder)) return
-  writeFileSync(join(folder, 'logs', `${name}.log`), maskCredentials(log))
+  replaceFile(join(folder, 'logs', `${name}.log`), maskCredentials(log))
 }
 
 /**

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { JsonLines } from '../../lib/json-lines.ts'
+import { ignoreReported } from '../../lib/storage.ts'
 import type { Clock } from '../../lib/time.ts'
 import { filterEvent, isRestrictedFolder } from './allow-list.ts'
 import type { RecordKind } from './read-record.ts'
@@ -12,6 +13,8 @@ export class EventLog {
   readonly isRestricted: boolean
   readonly #all: Event[] = []
   readonly #lines: JsonLines<Event>
+  /** The events that the disk has not taken yet. The file never skips an event. */
+  #unwritten: readonly Event[] = []
   readonly #kind: RecordKind | undefined
   readonly #listen: (event: Event) => void
 
@@ -27,12 +30,25 @@ export class EventLog {
     return this.#all
   }
 
+  /** A failed write is not thrown in a run, which watches its storage and then stops. */
   add(body: EventBody): void {
     const event: Event = { at: this.clock.now(), ...body }
     const shown = filterEvent(event, false)
     this.#all.push(shown)
-    this.#lines.append(this.isRestricted ? filterEvent(event, true, this.#kind) : shown)
+    const line = this.isRestricted ? filterEvent(event, true, this.#kind) : shown
+    this.#unwritten = [...this.#unwritten, line]
+    try {
+      this.flush()
+    } catch (error) {
+      ignoreReported(error)
+    }
     this.#listen(shown)
+  }
+
+  /** Writes the events that an earlier write has failed to store. @throws {StorageFailed} */
+  flush(): void {
+    this.#lines.append(...this.#unwritten)
+    this.#unwritten = []
   }
 
   /** Records a check. Without `found`, the check is met. */

@@ -426,7 +426,15 @@ export const CommonEvent = z.discriminatedUnion('type', [
    */
   event('error', {
     blame: Blame,
-    kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'unsteady', 'other']),
+    kind: z.enum([
+      'timeout',
+      'step-failed',
+      'postcondition',
+      'assertion',
+      'unsteady',
+      'storage',
+      'other',
+    ]),
     /** One line on what has happened, and where. */
     message: z.string(),
     /** The details of `message`. Each item becomes a sentence. */

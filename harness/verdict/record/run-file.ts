@@ -2,7 +2,6 @@ import {
   cpSync,
   existsSync,
   lstatSync,
-  mkdirSync,
   readdirSync,
   renameSync,
   rmSync,
@@ -12,6 +11,7 @@ import { basename, dirname, join } from 'node:path'
 import { z } from 'zod'
 import { writeJson } from '../../lib/replace-file.ts'
 import { list, Texts } from '../../lib/schemas.ts'
+import { createFolder, store } from '../../lib/storage.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { Product } from '../../spec/product.ts'
 import { PathBelow, readJson, validate } from './files.ts'
@@ -375,10 +375,11 @@ export function mergeRuns(
     throw new WrongInput('two of the folders contain the same run; leave one of them out')
   const gaps = findGaps(attempts)
   if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
-  mkdirSync(to, { recursive: true })
+  createFolder(to)
   for (const { folder, rename, attempts } of runs) {
     for (const each of attempts) {
-      cpSync(join(folder, each.folder), join(to, rename(each.folder)), { recursive: true })
+      const copy = join(to, rename(each.folder))
+      store(copy, () => cpSync(join(folder, each.folder), copy, { recursive: true }))
     }
   }
   const leaks = runs.flatMap(({ file, rename }) => (file.leaks ?? []).map(rename))
@@ -397,7 +398,9 @@ export function linkLatest(runFolder: string): void {
   const found = lstatSync(link, { throwIfNoEntry: false })
   if (found !== undefined && !found.isSymbolicLink()) return
   const fresh = `${link}.${process.pid}`
-  rmSync(fresh, { force: true })
-  symlinkSync(basename(runFolder), fresh)
-  renameSync(fresh, link)
+  store(link, () => {
+    rmSync(fresh, { force: true })
+    symlinkSync(basename(runFolder), fresh)
+    renameSync(fresh, link)
+  })
 }

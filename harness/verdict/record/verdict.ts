@@ -107,6 +107,7 @@ export const Reason = z.enum([
   'slow-recovery',
   'slow-requests',
   'stopped',
+  'storage-error',
   'threshold',
   'token-refused',
   'too-few-requests',
@@ -312,7 +313,7 @@ export const StoredVerdict = z.strictObject({
     staleReads: z.strictObject({ count: z.number(), maxAgeMs: Ms }).optional(),
   }),
   caveats: list(z.looseObject({ code: z.string() })),
-  /** The attempt was stopped or its process died, so the scenario has to run again. */
+  /** The attempt was stopped, its process died or its storage failed, so the scenario has to run again. */
   wasInterrupted: z.boolean(),
   /** A busy host may be why the attempt did not pass. After a first attempt, a second one runs alone. */
   runAgainAlone: z.boolean(),
