@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { Clock } from '../../lib/time.ts'
-import { pause } from '../../lib/until.ts'
+import { NotYet, pause } from '../../lib/until.ts'
 import { DEFAULT_NAMES } from '../../spec/site-names.ts'
 import { EventLog } from '../../verdict/record/event-log.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
@@ -16,6 +16,8 @@ import {
   healFaults,
   injectFaults,
   type PlannedFault,
+  planFault,
+  waitUntilFaultGone,
 } from './fault.ts'
 import { latencyAdded } from './network.ts'
 import { kill } from './processes.ts'
@@ -99,6 +101,47 @@ test('the time of a fault begins before its injection', async () => {
   const [fault] = ofType(events.all, 'fault')
   expect(fault?.issued).toBeLessThan(injectedAt)
   expect(fault?.effective).toBeGreaterThan(injectedAt)
+})
+
+const sees = async () => 'it is frozen'
+const misses = () => Promise.reject(new NotYet('it is not frozen'))
+const fails = () => Promise.reject(new Error('it cannot be inspected'))
+
+test.for([
+  ['each of its nodes shows it', [sees, sees], 'witnessed'],
+  ['only one of its nodes shows it', [sees, misses], 'not-witnessed'],
+  ['none of its nodes shows it', [misses, misses], 'not-witnessed'],
+  ['one of its nodes cannot be inspected', [sees, fails], 'not-witnessed'],
+] as const)('whether a fault counts, if %s', async ([, probes, type]) => {
+  const events = openLog()
+  const fault = ownFault(1, {
+    inject: async () => {},
+    witness: () => probes,
+    seenWithinMs: () => 0,
+  })
+  await injectFaults({} as Cluster, [fault], events)
+  expect(events.all.map((each) => each.type)).toEqual(['fault', type])
+})
+
+test.for([
+  ['no node', [misses, misses], true],
+  ['one node', [sees, misses], false],
+  ['no node, but one cannot be inspected', [fails, misses], false],
+] as const)('whether a fault is gone that remains on %s', async ([, probes, isGone]) => {
+  const gone = waitUntilFaultGone({} as Cluster, ownFault(1, { remains: () => probes }), {
+    withinMs: 0,
+  })
+  expect(await gone.then(() => true).catch(() => false)).toBe(isGone)
+})
+
+test('a fault that is active already is not injected, because its witness would prove nothing', async () => {
+  const cluster = { nodes: ['vault-1', 'vault-2', 'vault-3'], names: DEFAULT_NAMES } as never
+  const plan = (remains: NonNullable<FaultKind['remains']>) => {
+    const { kind } = ownFault(1, { prepare: async () => {}, remains })
+    return planFault(cluster, aim(kind, 'vault-1'), 1)
+  }
+  await expect(plan(() => [sees])).rejects.toThrow('is active already: it is frozen')
+  await expect(plan(() => [misses])).resolves.toMatchObject({ on: ['vault-1'] })
 })
 
 test('a fault that needs a leader is healed again after the others', async () => {
