@@ -120,9 +120,73 @@ describe('an archive', { timeout: 60_000 }, () => {
     ])
     sh('tar -xzf a.tgz', reports)
     const folder = join(reports, UNPACKED)
+    expect(sh('ls runs/$(ls runs | head -1)', folder)).not.toMatch(/\.(html|md|xml)$/m)
     expect((await verify(folder)).status).toBe(0)
     sh('echo Passed > runs/$(ls runs | head -1)/report.html', folder)
     expect((await verify(folder)).stdout).toContain('report.html was added')
+  })
+
+  test.each([
+    ['a token in a log', 'echo s.Q7dRk2VbN8xTfW3mLzY5cHjA > a.log', 'a.log'],
+    [
+      'found its own secret in a file',
+      `edit 's/"asked"/"leaks": ["b.log"], "asked"/' run.json`,
+      'b.log',
+    ],
+  ])('is not written if an unsigned failure has %s', async (_, command, file) => {
+    const reports = copy('reports')
+    sh(`cd $(ls | head -1); rm SHA256SUMS*; ${command}`, reports)
+    const args = [...options.with(1, reports), '--archive', join(reports, 'a.tgz'), ...AUTHOR]
+    expect(await callDrill(['evidence', 'report', ...args])).toMatchObject({
+      status: 64,
+      stderr: expect.stringContaining(`cannot be archived: there is a secret in ${file}`),
+    })
+    expect(readdirSync(reports)).not.toContain('a.tgz')
+  })
+
+  test.each([
+    ['the key of another person', AUTHOR.with(1, join(home, 'grace')), 'would fail verification'],
+    ['a key that does not exist', AUTHOR.with(1, join(home, 'none')), join(home, 'none')],
+    ['no email address', AUTHOR.with(3, 'Ada'), 'has no email address'],
+  ])('is not written if its author has %s', async (_, author, says) => {
+    const args = [...options, '--archive', join(home, 'refused.tgz'), ...author]
+    expect(await callDrill(['evidence', 'report', ...args])).toMatchObject({
+      status: 64,
+      stderr: expect.stringContaining(says),
+    })
+    expect(readdirSync(home)).not.toContain('refused.tgz')
+  })
+
+  test.each([
+    ['was changed', 'echo >> review.md', 'review.md was changed'],
+    ['cannot be read', `rm SHA256SUMS*; echo > run.json`, 'run.json is not valid JSON'],
+  ])('fails if its author has signed a run in it that %s', async (_, command, says) => {
+    const folder = copy(UNPACKED)
+    sh(`cd runs/$(ls runs | head -1); ${command}`, folder)
+    signList(folder, 'operator', join(home, 'ada'))
+    expect(await verify(folder)).toMatchObject({ status: 1, stdout: expect.stringContaining(says) })
+  })
+
+  test.each([
+    [
+      'a second folder',
+      'mkdir b; touch b/x; tar -czf b.tgz a b',
+      64,
+      'one folder and nothing else',
+    ],
+    ['only a file', 'touch x; tar -czf b.tgz x', 64, 'one folder and nothing else'],
+    ['a link', `node -e 'fs.symlinkSync("README.md", "a/x")'; tar -czf b.tgz a`, 64, 'is a link'],
+    ['a path that leaves it', 'cd a; tar -Pczf ../b.tgz ../a/README.md', 64, 'leads out of'],
+    ['an absolute path', 'tar -Pczf b.tgz "$PWD/a/README.md"', 64, 'leads out of'],
+    ['other headers', 'tar -czf b.tgz a', 1, 'was packed again'],
+  ])('is refused if it is packed with %s', async (_, command, status, says) => {
+    const folder = mkdtempSync(join(home, 'packed-'))
+    sh(`export COPYFILE_DISABLE=1; cp -r ../${UNPACKED} a; ${command}`, folder)
+    const ended = await verify(join(folder, 'b.tgz'))
+    expect([ended.status, ended.stdout + ended.stderr]).toEqual([
+      status,
+      expect.stringContaining(says),
+    ])
   })
 
   test.each([

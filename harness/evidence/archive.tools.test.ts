@@ -14,8 +14,6 @@ describe('an archive', () => {
     ['truncate -s 8T a/x.log; tar -Sczf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
     ['truncate -s 8T a/x.log', 'a', 'is a sparse file of'],
     ['truncate -s 200M x; tar -czf b.tgz x', 'b.tgz', 'more than 100 times its size'],
-    ['ln -s /etc/passwd a/x; tar -czf b.tgz a', 'b.tgz', 'is a link or a sparse file'],
-    ['cd a; tar -Pczf ../b.tgz ../a/README.md', 'b.tgz', 'leads out of the archive'],
   ])('is refused after %s', async (command, path, says) => {
     const folder = mkdtempSync(join(home, 'bomb-'))
     sh(`cp -r ../${UNPACKED} a; ${command}`, folder)

@@ -414,6 +414,25 @@ describe('does not sign', () => {
       'there is a secret in key-rotated/events.jsonl',
     ],
     [
+      'as approver a run that was changed after its signature',
+      async (folder) => {
+        approve(folder)
+        await signRun(folder, KINDS, { key: keyOf('grace'), ...asAda })
+        forge(folder)
+      },
+      { role: 'approver' },
+      'report.html was changed',
+    ],
+    [
+      'as another approver than the review names',
+      (folder) => {
+        approve(folder)
+        signList(folder, 'operator', keyOf('linus'))
+      },
+      { role: 'approver', name: ADA },
+      `review.md names ${GRACE} as approver`,
+    ],
+    [
       'a forged verdict',
       (folder) => {
         approve(folder)
@@ -501,6 +520,32 @@ describe('finds what was forged before the signature:', () => {
       'a record with the hash of another plan',
       (folder) => edit(folder, 'key-rotated/events.jsonl', '"sha256":"', '"sha256":"0'),
       'key-rotated/plan.json is not the plan with which the scenario began',
+    ],
+    [
+      'a broken line in a record',
+      (folder) => edit(folder, 'key-rotated/events.jsonl', '"outcome":"missed"', '"outcome'),
+      'events.jsonl:9 is not valid JSON',
+    ],
+    [
+      'a run without any scenario',
+      (folder) => {
+        for (const name of ['key-enabled', 'key-rotated'])
+          rmSync(join(folder, name), { recursive: true })
+      },
+      'the folders of all scenarios are missing',
+    ],
+    [
+      'a date in the future',
+      (folder) => {
+        const files = ['run.json', 'key-rotated/verdict.json', 'key-rotated/events.jsonl']
+        for (const file of files) edit(folder, file, '2026-01-18T02:01:30', '2126-01-18T02:01:30')
+      },
+      'the run is dated in the future',
+    ],
+    [
+      'an approver without an email address',
+      (folder) => edit(folder, 'review.md', GRACE, 'Grace'),
+      'the approver "Grace" has no email address',
     ],
     [
       'a result in run.json',

@@ -3,7 +3,8 @@ import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
 import { markForeign } from '../lib/foreign-text.ts'
-import { WaitTimeoutError } from '../lib/until.ts'
+import { RequestFailed } from '../lib/http.ts'
+import { HopelessWait, TimedOut, WaitTimeoutError } from '../lib/until.ts'
 import { filterEvent } from '../verdict/record/allow-list.ts'
 import { buildErrorEvent } from './error-event.ts'
 
@@ -20,6 +21,28 @@ test('the parts of an error become the parts of the reason', () => {
     explanation: [expect.stringMatching(/^last seen: no leader/)],
     cause: { output: 'vault-1 is sealed' },
   })
+})
+
+// A busy host can excuse a timeout, and no other error.
+test.for<[string, Error, string, number | undefined]>([
+  ['a wait that ran out', new WaitTimeoutError('a', 3000, new Error('b')), 'timeout', 3000],
+  ['a wait that a fact has ended', new HopelessWait('a', 3000, new Error('b')), 'other', undefined],
+  [
+    'a request that timed out',
+    new RequestFailed('a', new TimedOut('b'), true),
+    'timeout',
+    undefined,
+  ],
+  ['a request that was reset', new RequestFailed('a', new Error('b'), true), 'other', undefined],
+  ['any other error', new Error('a'), 'other', undefined],
+])('the kind of %s is in its event', ([, error, kind, waitedMs]) => {
+  const event = buildErrorEvent('cluster', error)
+  expect([event.kind, event.waitedMs]).toEqual([kind, waitedMs])
+})
+
+test('a record of real data omits the data that a bug quotes', () => {
+  const event = { at: 1, ...buildErrorEvent('cluster', new SyntaxError('"SESAME" is not JSON')) }
+  expect(JSON.stringify(filterEvent(event, true))).not.toContain('SESAME')
 })
 
 test('a record of real data omits what the details quote', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { type HttpResponse, RequestFailed } from '../lib/http.ts'
-import { classify } from './outcome.ts'
+import { classify, classifyUntrusted } from './outcome.ts'
 
 const response = (status: number, body: unknown = ''): HttpResponse => ({
   status,
@@ -23,6 +23,9 @@ describe('a write', () => {
     ['a reset or no response after it was sent', failed(true), 'unknown'],
     ['400 because of cas', errors(400, CAS), 'conflict'],
     ['400 for another reason', errors(400, 'missing data'), 'unknown'],
+    ['500 with a version', response(500, { data: { version: 3 } }), 'unknown'],
+    ['500 with the text of cas', errors(500, CAS), 'unknown'],
+    ['502 with the text of a sealed node', errors(502, 'Vault is sealed'), 'unknown'],
     ['403', errors(403, 'permission denied'), 'refused'],
     ['405', errors(405, 'unsupported operation'), 'refused'],
     ['429 of a quota', errors(429, 'rate limit quota exceeded'), 'refused'],
@@ -103,6 +106,14 @@ describe('a read', () => {
     ['200 without a version', response(200, { data: { data: { value: 'a' } } })],
     ['200 without a value', response(200, read(null))],
     ['404 of a missing mount', errors(404, 'no handler for route "secret/data/x"')],
+    ['500 with a value', response(500, read({ value: 'a' }))],
+    ['500 without a text', errors(500)],
+    ['502 with the text of lost data', errors(502, 'could not find version data')],
+    ['404 with data and no text', response(404, { ...read(null), errors: [] })],
+    [
+      '404 with a deletion and no version',
+      response(404, read(null, { deletion_time, version: 'x' })),
+    ],
     ['404 with a live version', response(404, read(null))],
     ['404 that is not JSON', response(404, '<html>')],
     ['307 of a standby', response(307)],
@@ -110,6 +121,42 @@ describe('a read', () => {
     ['a reset', failed(true)],
   ])('with %s proves nothing', (_, seen) => {
     expect(classify('read', seen).outcome).not.toBe('ok')
+  })
+})
+
+describe("the response of the user's own server", () => {
+  const OURS = `k by watch, operation 7, sha256 ${'0'.repeat(64)}`
+  const FOREIGN = { value: 'a value that no client wrote to this secret' }
+  const holding = (data: unknown) => response(200, { data: { data, metadata: { version: 1 } } })
+
+  test.for<[string, 'read' | 'write' | 'health', HttpResponse | RequestFailed, object]>([
+    ['a value of ours', 'read', holding({ value: OURS }), { value: OURS }],
+    ['a value of somebody else', 'read', holding({ value: 'hunter2' }), FOREIGN],
+    ['a value that is no text', 'read', holding({ value: ['hunter2'] }), FOREIGN],
+    ['a further field', 'read', holding({ value: OURS, password: 'hunter2' }), FOREIGN],
+    ['a value of ours with more text', 'read', holding({ value: `${OURS} hunter2` }), FOREIGN],
+    ['our value of another secret', 'read', holding({ value: OURS.replace('k', 'j') }), FOREIGN],
+    ['no secret', 'read', errors(404), { value: null }],
+    [
+      'lost data',
+      'read',
+      errors(500, 'could not find version data'),
+      { value: 'could not find version data' },
+    ],
+    ['an unknown error', 'write', errors(500, 'hunter2'), { error: 'HTTP 500' }],
+    [
+      'a known error',
+      'write',
+      errors(403, 'hunter2: permission denied'),
+      { error: 'HTTP 403, permission denied' },
+    ],
+    ['a reset', 'write', failed(true), { outcome: 'unknown' }],
+    ['the health of a sealed node', 'health', response(503, { sealed: true }), { value: 'sealed' }],
+    ['the 503 of a proxy', 'health', response(503, 'hunter2'), { outcome: 'unknown' }],
+  ])('with %s is recorded without its text', ([, f, seen, recorded]) => {
+    const outcome = classifyUntrusted({ f, key: 'k' }, seen)
+    expect(outcome).toMatchObject(recorded)
+    expect(JSON.stringify(outcome)).not.toContain('hunter2')
   })
 })
 

@@ -1,16 +1,19 @@
 import { spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { judgeRun } from '../../tests/support/judge-run.ts'
+import { findKind, judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { DRILL } from '../drill/kind.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
-import { RunFolder } from './run-folder.ts'
+import { readAttempts, readRunFile } from '../verdict/record/run-file.ts'
+import { signatureFile } from '../verdict/record/signature.ts'
+import { RunFolder, rememberPlans, requireOwnPlans } from './run-folder.ts'
 
 const crash = readKeptRun('leader-crash-2')
 /** Until the fault was seen. */
@@ -29,10 +32,10 @@ const stopped: RunRecord = {
   ],
 }
 
-function newRun(plans = [crash.plan]): RunFolder {
+function newRun(plans: readonly RunRecord['plan'][] = [crash.plan]): RunFolder {
   const out = mkdtempSync(join(tmpdir(), 'run-folder-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
-  return RunFolder.create(DRILL, out, 'smoke', HEADER, plans)
+  return RunFolder.create(findKind(plans[0] ?? crash.plan), out, 'smoke', HEADER, plans)
 }
 
 /** Runs the first scenario. `isKilled`: before it has a verdict. */
@@ -125,6 +128,76 @@ test('a run without one of its scenarios is not resumed', async () => {
   const left = killed(run)
   rmSync(join(left, 'standby-loss'), { recursive: true })
   await expect(RunFolder.resume(left, KINDS)).rejects.toThrow('scenario 2 of 2 is missing')
+})
+
+test.for<[string, RunRecord, (path: string) => void, string]>([
+  [
+    'is signed',
+    half,
+    (path) => writeFileSync(join(path, signatureFile('operator')), ''),
+    'is signed',
+  ],
+  ['is a watch', readKeptRun('watch-failover'), () => {}, 'repeat its command'],
+])('a run that %s is not resumed, and stays as it is', async ([, record, change, refusal]) => {
+  const run = newRun([record.plan])
+  attempt(run, record, true)
+  const left = killed(run)
+  change(left)
+  await expect(RunFolder.resume(left, KINDS)).rejects.toThrow(refusal)
+  expect(readAttempts(left, KINDS).map(({ outcome }) => outcome)).toEqual([undefined])
+})
+
+test('a run that was killed after it had lost data is not repeated', async () => {
+  const run = newRun()
+  attempt(run, lostAndDied, true)
+  expect((await RunFolder.resume(killed(run), KINDS)).close([]).exitCode).toBe(1)
+})
+
+test('a resumed run keeps its stored verdicts', async () => {
+  const run = newRun()
+  attempt(run, crash)
+  const left = killed(run)
+  writeFileSync(join(left, 'leader-crash/history.jsonl'), '')
+  expect((await RunFolder.resume(left, KINDS)).close([]).exitCode).toBe(0)
+})
+
+test('a resumed run keeps the leaks that it has found before', async () => {
+  const run = newRun()
+  attempt(run, stopped)
+  run.close(['first.log'])
+  const resumed = await RunFolder.resume(run.path, KINDS)
+  expect(resumed.close(['second.log']).leaks).toEqual(['first.log', 'second.log'])
+})
+
+test('a second attempt has its number, so that the first cannot be removed unnoticed', () => {
+  const run = newRun()
+  attempt(run, stopped)
+  attempt(run, crash)
+  expect(readAttempts(run.path, KINDS).map(({ plan }) => plan.run.attempt)).toEqual([undefined, 2])
+  expect(readRunFile(run.path).scenarios[0]?.attempts).toHaveLength(2)
+})
+
+test.for<[string, RunRecord, boolean, boolean]>([
+  ['a watch', readKeptRun('watch-failover'), false, true],
+  ['a signed watch', readKeptRun('watch-failover'), true, false],
+  ['a drill, which can be resumed', half, false, false],
+])('whether a report ends %s that was killed', async ([, record, isSigned, isEnded]) => {
+  const run = newRun([record.plan])
+  attempt(run, record, true)
+  const left = killed(run)
+  if (isSigned) writeFileSync(join(left, signatureFile('operator')), '')
+  await RunFolder.endKilledRun(left, KINDS)
+  const { ended, scenarios } = readRunFile(left)
+  expect([ended !== undefined, scenarios.length > 0]).toEqual([isEnded, isEnded])
+})
+
+test('only the plans that this installation has written may run', () => {
+  const own = newRun([{ ...crash.plan, title: randomUUID() }])
+  expect(() => requireOwnPlans(own.path, own.plans)).toThrow('cannot be resumed')
+  rememberPlans(own.plans)
+  expect(() => requireOwnPlans(own.path, own.plans)).not.toThrow()
+  const edited = own.plans.map((plan) => ({ ...plan, version: '9.9.9' }))
+  expect(() => requireOwnPlans(own.path, edited)).toThrow('cannot be resumed')
 })
 
 test('two runs that start in the same second have two folders', () => {

@@ -8,8 +8,18 @@ import { HEADER } from '../../tests/support/write-run.ts'
 import { DRILL } from '../drill/kind.ts'
 import { describeDrillError } from '../drill/session/describe-error.ts'
 import { fingerprint } from '../lib/code-version.ts'
+import { Secret } from '../lib/secret.ts'
 import { WaitTimeoutError } from '../lib/until.ts'
-import { type RecordOptions, recordTasks, type Task, type TaskList } from './runner.ts'
+import { hashPlan } from '../verdict/record/record.ts'
+import { readRunFile } from '../verdict/record/run-file.ts'
+import {
+  type RecordOptions,
+  recordRun,
+  recordTasks,
+  type Task,
+  type TaskList,
+  type TaskRun,
+} from './runner.ts'
 
 const ofDocker = (statusCode: number) =>
   Object.assign(new Error(`(HTTP code ${statusCode}) Docker says why`), { statusCode })
@@ -77,6 +87,46 @@ test('after a stop, only tear-downs and the tasks for that case run', async () =
   const tasks = [task('a', { setup }), task('b'), task('c', { runsAfterStop: true })]
   expect(await record(tasks, { signal: stop.signal })).toContain('"blame":"stopped"')
   expect(list()).toBe('+a +c -c -a')
+})
+
+test('a run that was stopped before it began records that, and runs no task', async () => {
+  const { task, list } = trace()
+  expect(await record([task('a')], { signal: AbortSignal.abort() })).toContain('"blame":"stopped"')
+  expect(list()).toBe('')
+})
+
+test('an error that a stop causes is not blamed on the cluster', async () => {
+  const stop = new AbortController()
+  const setup = () => [stop.abort(), fail()]
+  expect(await record([{ title: 'a', setup }], { signal: stop.signal })).not.toContain('broken')
+})
+
+test('a record has the hash of its plan, its phases, and its start and end time', async () => {
+  const folder = newFolder()
+  const events = (await eventsOf(async () => {}, folder)).trim().split('\n')
+  expect(events.map((line) => JSON.parse(line))).toMatchObject([
+    { type: 'plan', sha256: hashPlan(folder) },
+    { type: 'clock' },
+    { type: 'phase', name: 'body' },
+    { type: 'clock' },
+    { type: 'phase', name: 'end' },
+  ])
+})
+
+test('a run with one plan ends with its result, and the files that have one of its secrets', async () => {
+  const secrets: Secret[] = []
+  const setup = ({ folder }: TaskRun) => {
+    secrets.push(new Secret('correct horse battery'))
+    writeFileSync(join(folder, 'logs/a.log'), 'correct horse battery')
+  }
+  const { plan } = readKeptRun('bring-up')
+  const { signal } = new AbortController()
+  const run = { kind: DRILL, plan, header: HEADER, servers: [], secrets, out: newFolder(), signal }
+  const { folder, verdict } = await recordRun([{ title: 'leak', setup }], run)
+  expect(readRunFile(folder)).toMatchObject({
+    scenarios: [{ result: verdict.result }],
+    leaks: [`${plan.name}/logs/a.log`],
+  })
 })
 
 test('all tear-downs run even if errors cannot be recorded', async () => {
