@@ -36,7 +36,7 @@ test('docs/reference/postconditions.md is up to date (vitest --update writes it)
   const link = (name: string) => {
     if (!listBuiltInNames().includes(name)) return `your ${name}`
     const page = `runbook/${namePage(name)}`
-    return `[${name}](${existsSync(join(CHECKOUT, 'docs', page)) ? `../${page}` : `../../${page}`})`
+    return existsSync(join(CHECKOUT, 'docs', page)) ? `[${name}](../${page})` : name
   }
   const rows = [...Map.groupBy(listProcedureNames().toSorted(), describe)].map(
     ([conditions, procedures]) =>
