@@ -14,6 +14,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connectEngine } from '../harness/sandbox/engine/engine.ts'
 import { resolveImages } from '../harness/sandbox/images/images.ts'
+import { CHECKOUT } from './support/checkout.ts'
+import { newFolder } from './support/new-folder.ts'
+import { createOrdinaryUser } from './support/ordinary-user.ts'
+import { runShell, shell } from './support/run-shell.ts'
 
 /** The packed file, installed in an empty folder: what a user has without this checkout. */
 const folder = mkdtempSync(join(tmpdir(), 'package-'))
@@ -93,14 +97,35 @@ test('it has every built-in scenario', () => {
   expect(run('vault-drill', ...list).stdout).toBe(stdout)
 })
 
+test('from a Git URL, an ordinary user gets the command, which names the commit', async () => {
+  using user = await createOrdinaryUser('git clone --quiet --bare "$CHECKOUT" ../vault-drill.git')
+  const env = { npm_config_offline: 'false' }
+  await user.shell('npm install --save-dev "git+file://$HOME/vault-drill.git"', { env })
+  const printed = await user.shell('npx vault-drill run leader-crash --quick')
+  expect(printed).toMatch(/^PASSED leader-crash/m)
+  const commit = (await shell('git rev-parse HEAD', CHECKOUT)).trim()
+  expect(await user.shell('cat reports/latest/run.json')).toContain(commit)
+})
+
+test('where npm has skipped the build, the command says how to install it', async () => {
+  const unbuilt = newFolder()
+  await shell(`cp -r '${installed}/scripts' '${installed}/package.json' .`, unbuilt)
+  expect(await runShell('node scripts/vault-drill.js run', unbuilt)).toEqual({
+    status: 10,
+    printed: expect.stringContaining('--ignore-scripts=false'),
+  })
+})
+
 /** Paths of the packed files, without the dependencies. */
 const packedFiles = () =>
-  globSync('**', { cwd: installed, exclude: ['node_modules'] })
+  globSync('**', { cwd: installed, exclude: ['dist/node_modules'] })
     .map((file) => join(installed, file))
     .filter((path) => statSync(path).isFile())
 
 const filesWith = (pattern: RegExp) =>
-  packedFiles().filter((path) => !path.endsWith('.png') && pattern.test(readFileSync(path, 'utf8')))
+  packedFiles().filter(
+    (path) => !/\.(png|pdf)$/.test(path) && pattern.test(readFileSync(path, 'utf8')),
+  )
 
 test('it has nothing of the project of the checkout', () => {
   const ofProject = /trading-platform|(?<!\/examples\/)vault-drill\.yaml$/ // examples/ has its own

@@ -8,7 +8,7 @@ import { print } from './print.ts'
 
 const FOLDER = 'scenarios'
 /** The TypeScript sources. The package has them beside `dist`. */
-const SOURCES = join(dirname(findPackageJSON(import.meta.url) as string), FOLDER)
+const SOURCES = join(dirname(findPackageJSON('../../', import.meta.url) as string), FOLDER)
 
 type ScenarioCopy = {
   /** The path of the new scenario file. */

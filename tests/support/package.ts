@@ -7,8 +7,8 @@ import { runShell } from './run-shell.ts'
 
 /**
  * The global set-up of the tests that run vault-drill. It packs the checkout, and installs that file
- * as the README says. That takes over a minute of one core, so the unit tests run meanwhile, and
- * `wait-for-package.ts` waits for it. Afterwards, `vault-drill` in the PATH is the installed command,
+ * as the README says. The unit tests run meanwhile, and `wait-for-package.ts` waits for it.
+ * Afterwards, `vault-drill` in the PATH is the installed command,
  * and `$PACKED` is the packed file.
  *
  * Two test commands share one installation if `$SHARED_INSTALLATION` names a new folder. The caller

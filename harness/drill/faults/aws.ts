@@ -103,7 +103,11 @@ const KEY_PENDING_DELETION: FaultKind = {
   },
 }
 
-/** Returns the metadata of a KMS key. @param KeyId an alias, or an ARN in any region */
+/**
+ * Returns the metadata of a KMS key.
+ * @param KeyId an alias, or an ARN in any region
+ * @internal
+ */
 export async function describeKmsKey({ data, names }: Cluster, KeyId = names.kmsAlias) {
   using kms = await createKmsClient(
     data.awsUrl,

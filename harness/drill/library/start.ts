@@ -59,11 +59,13 @@ export async function startCluster(options: StartOptions = {}): Promise<Sandbox>
   return startSandbox(prepared, `test-${randomBytes(4).toString('hex')}`, makeFolder)
 }
 
+/** @internal */
 type Prepared = Awaited<ReturnType<typeof prepareSandbox>>
 
 /**
  * Reads the project and fetches the images, without starting the cluster.
  * @param tell is called with a line for each difference from the user's files
+ * @internal
  */
 export async function prepareSandbox(options: StartOptions, tell: (line: string) => void) {
   const { offline = false, signal } = options
@@ -108,6 +110,7 @@ function checkChoice(name: string, value: string | undefined, choices: readonly 
  * Starts the cluster, and prepares the operator's host while the cluster is still healthy.
  * @param run the ID in the names of the cluster's resources
  * @param makeFolder returns the state folder; called after the cluster has started
+ * @internal
  */
 export async function startSandbox(
   { engine, signal, cluster: wanted, parts, runbook }: Prepared,
