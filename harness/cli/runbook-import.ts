@@ -130,9 +130,9 @@ const COLORS = {
 
 /** Prints the classification of each statement, line and inline command, grouped by step. */
 function printLines({ pieces, procedure: { steps } }: FileImport): void {
-  const waiting = [...steps]
+  const waiting = Map.groupBy(steps, ({ line }) => line)
   for (const { line, kind, text } of pieces) {
-    for (const step of waiting.splice(0, waiting.filter((each) => each.line <= line).length)) {
+    for (const step of waiting.get(line)?.splice(0) ?? []) {
       print(chalk.cyan(`Step ${step.number} "${step.title}"${formatStepNote(step)}`))
     }
     const [first = '', ...more] = text.trim().split('\n')

@@ -1,5 +1,6 @@
 import type * as Unbash from 'unbash'
 import type { Command, SyntaxNode, Word } from 'unbash'
+import { createLineFinder } from '../lib/line-finder.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
 
 const unbash = loadOnUse<typeof Unbash>('unbash')
@@ -64,7 +65,7 @@ function parseBash(text: string): Script {
   const used = new Set<string>()
   const assigned: Variable[] = []
   const problems: (readonly [at: number, problem: string])[] = []
-  const lineAt = (at: number) => text.slice(0, at).split('\n').length
+  const lineAt = createLineFinder(text)
   const temporary = new Set<SyntaxNode>()
   const visit = (node: SyntaxNode, outer: ShellCommand['input'], inFunction?: string): void => {
     const input = 'redirects' in node && node.redirects.some(isInput) ? 'own' : outer

@@ -1,4 +1,5 @@
 import type { SyntaxNode } from 'unbash'
+import { createLineFinder } from '../lib/line-finder.ts'
 import { forEachChild, parse, readBash, type ShellCommand, unwrapCommand } from './bash.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
@@ -244,7 +245,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
   const known = placesBySource.get(source)
   if (known !== undefined) return known
   const places: CommandSite[] = []
-  const lineAt = (at: number) => source.slice(0, at).split('\n').length
+  const lineAt = createLineFinder(source)
   const [conditions, negated] = [new Set<SyntaxNode>(), new Set<SyntaxNode>()]
   const inLoop = new Set<SyntaxNode>()
   const asserted = new Set<SyntaxNode | undefined>()

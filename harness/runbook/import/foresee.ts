@@ -1,11 +1,12 @@
 /** Finds, before a run, what the sandbox will lack in the scripts and Jobs of a procedure. */
 
 import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { parseAllDocuments } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
 import { readBash } from '../bash.ts'
 import { findDeclared, listRetries, RETRY_ADVICE } from '../failures.ts'
+import { listPathParts } from '../files.decide.ts'
 import { addNamedFiles, listNamedLeftOut, readProcedureTexts } from '../files.ts'
 import { adviseProgram, describeLeftOut } from '../hints.ts'
 import { type Procedure, readMarkdown } from '../procedure.ts'
@@ -33,9 +34,15 @@ export function foreseeGaps(
     existsSync(join(dirname(procedure.path), 'bin', name)) ||
     created.includes(name) ||
     all.some(({ functions }) => functions.has(name))
-  const ofSteps = steps.flatMap(({ blocks, line }) => {
-    const texts = addNamedFiles(blocks, folders.start)
-    const files = listNamedLeftOut(folders.root, texts).filter((path) => !created.includes(path))
+  const read = steps.map((step) => ({ ...step, texts: addNamedFiles(step.blocks, folders.start) }))
+  // This walks the user's folder, so it is done once for all steps.
+  const leftOut = listNamedLeftOut(
+    folders.root,
+    read.flatMap(({ texts }) => texts),
+  ).filter((path) => !created.includes(path))
+  const ofSteps = read.flatMap(({ blocks, line, texts }) => {
+    const named = listPathParts(texts)
+    const files = leftOut.filter((path) => named.has(basename(path)))
     // The programs of the project's packages are known only during the run.
     const scripts = runbook.tools.length > 0 ? [] : texts.slice(blocks.length).filter(isShellScript)
     const called = scripts.flatMap((text) => readBash(text).commands.map(({ name }) => name))

@@ -64,7 +64,7 @@ export function importProcedure(context: ImportContext): Imported {
     ...findUnused('steps', entries, [...titles, KEY_HOLDERS], context),
     ...drafts.flatMap((draft) => checkEntry(draft, context)),
     ...steps.flatMap((step) => checkStep(step, context)),
-    ...drafts.flatMap((draft) => checkReference(draft, context)),
+    ...checkReferences(drafts, context),
     ...drafts.flatMap((draft) => checkListing(draft, context)),
     ...checkManualTime(steps, context),
     ...findNeeds(steps, folders.start, context),
@@ -132,25 +132,27 @@ function readDrafts({ source, runbook }: ImportContext) {
 const REFERENCE =
   /\b(?:follow|perform|repeat|continue with)\b[^.]*?(?:section (\d+(?:\.\d+)*)|\]\(#([\w-]+)\))/i
 
-/** Reports a manual step that refers to another section, whose commands would silently not run. */
-function checkReference(
-  { title, text, line }: Draft,
+/** Reports each manual step that refers to another section, whose commands would silently not run. */
+function checkReferences(
+  drafts: readonly Draft[],
   context: ImportContext,
 ): readonly ImportFinding[] {
   const { path, steps } = context.source
-  const [, number, anchor = number] = REFERENCE.exec(text) ?? []
-  if (anchor === undefined || Object.keys(steps?.[title] ?? {}).length > 0) return []
   const simplify = (name: string) => name.toLowerCase().replaceAll(/\W/g, '')
-  const section = findCommandSections(readParts(readMarkdown(path))).find((each) =>
-    simplify(each.title).startsWith(simplify(anchor)),
-  )
-  if (section === undefined) return []
-  const says = `"${title}" refers to the section "${section.title}". If its commands are not part of this procedure, give the step "takes" instead`
-  const entry = {
-    keys: buildProcedureKeys(context, 'steps', title, 'follow'),
-    value: section.title,
-  }
-  return [{ line, says, stops: true, entry }]
+  let sections: readonly { title: string; simple: string }[] | undefined
+  return drafts.flatMap(({ title, text, line }) => {
+    const [, number, anchor = number] = REFERENCE.exec(text) ?? []
+    if (anchor === undefined || Object.keys(steps?.[title] ?? {}).length > 0) return []
+    sections ??= findCommandSections(readParts(readMarkdown(path))).map((each) => {
+      return { title: each.title, simple: simplify(each.title) }
+    })
+    const start = simplify(anchor)
+    const section = sections.find(({ simple }) => simple.startsWith(start))
+    if (section === undefined) return []
+    const says = `"${title}" refers to the section "${section.title}". If its commands are not part of this procedure, give the step "takes" instead`
+    const keys = buildProcedureKeys(context, 'steps', title, 'follow')
+    return [{ line, says, stops: true, entry: { keys, value: section.title } }]
+  })
 }
 
 /** Reports a manual step that writes a file. A drill skips it, so the later steps would fail. */
@@ -209,7 +211,8 @@ export function refuseToRun(findings: readonly ImportFinding[], context: ImportC
 /** Returns the sections that contain commands. */
 export function findCommandSections(parts: readonly MarkdownPart[]): readonly MarkdownSection[] {
   const pieces = readPieces(parts).filter(({ kind }) => /command|not understood/.test(kind))
-  return splitSections(parts).filter((each) => pieces.some(({ part }) => each.parts.includes(part)))
+  const withCommands = new Set(pieces.map(({ part }) => part))
+  return splitSections(parts).filter((each) => each.parts.some((part) => withCommands.has(part)))
 }
 
 /**

@@ -75,10 +75,11 @@ export const toPlainText = ({ lines }: Pick<MarkdownPart, 'lines'>): string =>
 export const splitSections = (parts: readonly MarkdownPart[]): readonly MarkdownSection[] =>
   parts.flatMap((heading, i) => {
     if (heading.type !== 'heading') return []
-    const end = parts.findIndex(({ type, depth }, j) => {
-      return j > i && type === 'heading' && depth <= heading.depth
-    })
-    return { title: toPlainText(heading), parts: parts.slice(i, end === -1 ? undefined : end) }
+    const isInside = (part?: MarkdownPart) =>
+      part !== undefined && (part.type !== 'heading' || part.depth > heading.depth)
+    let end = i + 1
+    while (isInside(parts[end])) end++
+    return { title: toPlainText(heading), parts: parts.slice(i, end) }
   })
 
 /**

@@ -24,26 +24,59 @@ import { PLACEHOLDER } from './rules.ts'
 /** A command after substitution. `all` is its command line, with known variables expanded. */
 export type ExpandedCommand = ShellCommand & { readonly step: ProcedureStep; readonly all: string }
 
-/** Parses the steps after substitution. Each is padded so that line numbers match the file. */
+/** Parses the steps after substitution. The lines of the result are those of the file. */
 export function readCalls(steps: readonly ProcedureStep[], { runbook }: ImportContext) {
   const scripts = steps.map((step) => {
     const { executed } = applySubstitutions(step.blocks.join('\n'), runbook.substitutions)
-    const text = '\n'.repeat(step.line - 1) + executed
-    return { step, text, ...readBash(replacePlaceholders(text)) }
+    const { problem, commands, assigned, ...names } = readBash(replacePlaceholders(executed))
+    const inFile = <Item extends { line: number }>(item: Item): Item => {
+      return { ...item, line: item.line + step.line - 1 }
+    }
+    return {
+      ...names,
+      step,
+      text: executed,
+      problem: problem && inFile(problem),
+      commands: commands.map(inFile),
+      assigned: assigned.map(inFile),
+    }
   })
   const given = Object.entries(runbook.shell.environment)
   const variables = [
     ...given.map(([name, value]) => ({ name, line: 0, values: [value] })),
     ...scripts.flatMap(({ assigned }) => assigned),
   ]
+  const byName = Map.groupBy(
+    variables.map((variable, order) => ({ ...variable, order })),
+    ({ name }) => name,
+  )
   const calls = scripts.flatMap(({ step, commands }) =>
     commands.flatMap(unwrapCommand).flatMap((command): readonly ExpandedCommand[] => {
-      const known = variables.filter(({ line }) => line <= command.line)
-      const texts = known.reduceRight(expand, [[command.name, ...command.words].join(' ')])
+      const texts = expandAll(command, byName)
       return texts.map((all) => ({ ...command, step, all }))
     }),
   )
   return { scripts, variables, calls }
+}
+
+type Assignment = Pick<Variable, 'name' | 'line' | 'values'> & { readonly order: number }
+
+/** Expands the last assignment first, because its value may refer to earlier ones. */
+function expandAll(
+  command: ShellCommand,
+  byName: ReadonlyMap<string, readonly Assignment[]>,
+): readonly string[] {
+  let texts: readonly string[] = [[command.name, ...command.words].join(' ')]
+  let before = Number.POSITIVE_INFINITY
+  const isInEffect = ({ line, order }: Assignment) => line <= command.line && order < before
+  for (;;) {
+    const [last] = (texts.join(' ').match(/(?<=\$\{?)\w+/g) ?? [])
+      .flatMap((name) => byName.get(name)?.findLast(isInEffect) ?? [])
+      .toSorted((a, b) => b.order - a.order)
+    if (last === undefined) return texts
+    texts = expand(texts, last)
+    before = last.order
+  }
 }
 
 /** Expands a variable to each of its possible values. `$0` stands for an unknown value. */
@@ -68,31 +101,38 @@ export function findNeeds(
   context: ImportContext,
 ): readonly ImportFinding[] {
   const { scripts, variables, calls } = readCalls(steps, context)
-  const known = [...ENVIRONMENT, ...variables.map(({ name }) => name)]
-  const ofScripts = scripts.flatMap(({ text, problem, used }): readonly ImportFinding[] => {
+  const known = new Set([...ENVIRONMENT, ...variables.map(({ name }) => name)])
+  const ofScripts = scripts.flatMap(({ step, text, problem, used }): readonly ImportFinding[] => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
-    const placeholders = lines.flatMap((each, i) => findPlaceholders(each, i + 1))
-    const unset = [...used.difference(new Set(known))].flatMap((name) => {
-      const line = lines.findIndex((each) => new RegExp(`\\$\\{?${name}\\b`).test(each)) + 1
-      return askForValue(name, line || 1, 'environment')
+    const placeholders = lines.flatMap((each, i) => findPlaceholders(each, step.line + i))
+    const unset = [...used.difference(known)].flatMap((name) => {
+      const reference = new RegExp(`\\$\\{?${name}\\b`)
+      const index = lines.findIndex((each) => reference.test(each))
+      return askForValue(name, step.line + Math.max(index, 0), 'environment')
     })
     const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
-  const text = scripts.map((script) => script.text).join('\n')
+  const making = scripts.flatMap(({ text }) => text.split('\n')).filter((line) => MAKES.test(line))
+  const functions = new Set(scripts.flatMap((script) => [...script.functions]))
   const ofPrograms = calls
-    .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
-    .flatMap((call) => checkProgram(call, text, folder, context))
+    .filter(({ name }) => !functions.has(name))
+    .flatMap((call) => checkProgram(call, making, folder, context))
   // A file without a name may run on a real snapshot too, where the sandbox's names do not apply.
   const inSandbox = context.name === undefined || context.name === SNAPSHOT_CHECKS ? [] : calls
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
-  const ofNames = inSandbox.flatMap((call, i) => [
-    ...checkSecret(call, calls.slice(0, i), context),
-    ...checkBucket(call, context),
-    ...checkAddress(call, context),
-    ...checkIps(call),
-    ...(hasAddress ? [] : checkUnsealHost(call, context)),
-  ])
+  const writes = new Set<string>()
+  const ofNames = inSandbox.flatMap((call) => {
+    const findings = [
+      ...checkSecret(call, writes, context),
+      ...checkBucket(call, context),
+      ...checkAddress(call, context),
+      ...checkIps(call),
+      ...(hasAddress ? [] : checkUnsealHost(call, context)),
+    ]
+    if (/ (put|write) /.test(call.all)) writes.add(call.all)
+    return findings
+  })
   return [...ofPrograms, ...ofScripts, ...ofNames]
 }
 
@@ -158,10 +198,13 @@ function findStepsOnLostHosts({ steps }: Procedure, context: ImportContext) {
   })
 }
 
-/** Reports a program or script that the sandbox lacks. `procedure` is the text of all steps. */
+/** What may create a file, if the file's name follows. */
+const MAKES = />|\b(tee|cp|mv|cd|install|-o)\b.*/
+
+/** Reports a program or script that the sandbox lacks. `making` has the lines that match `MAKES`. */
 function checkProgram(
   { name, words, line, text, step }: ExpandedCommand,
-  procedure: string,
+  making: readonly string[],
   folder: string,
   { runbook, operator }: ImportContext,
 ) {
@@ -170,8 +213,9 @@ function checkProgram(
   if (script.includes('/') || script !== name) {
     const file = basename(script)
     const isBeside = !script.startsWith('/') && existsSync(resolveScriptPath(folder, script))
-    const makes = new RegExp(`(>|\\b(tee|cp|mv|cd|install|-o)\\b.*) ?\\S*${RegExp.escape(file)}`)
-    if (isBeside || makes.test(procedure) || PROGRAMS.has(file)) return []
+    const makes = new RegExp(`(${MAKES.source}) ?\\S*${RegExp.escape(file)}`)
+    if (isBeside || PROGRAMS.has(file)) return []
+    if (making.some((each) => each.includes(file) && makes.test(each))) return []
     const says = `there is no script ${script}. Relative paths begin in the project's folder`
     return requireEntry(line, says, ['runbook', 'substitutions', script], 'PATH')
   }
@@ -197,16 +241,14 @@ const KV =
 
 function checkSecret(
   { all, line }: ExpandedCommand,
-  earlier: readonly ExpandedCommand[],
+  earlierWrites: ReadonlySet<string>,
   { runbook }: ImportContext,
 ) {
   const [, verb, name = ''] = KV.exec(all) ?? []
   const [, mount] = / -mount[= ](\S+)/.exec(all) ?? []
   const path = mount ? `${mount}/${name}` : name
-  const isWritten = earlier.some(
-    (each) => / (put|write) /.test(each.all) && each.all.includes(name),
-  )
-  if (verb !== 'get' || isWritten || Object.hasOwn(runbook.seeded, path)) return []
+  if (verb !== 'get' || Object.hasOwn(runbook.seeded, path)) return []
+  if (earlierWrites.values().some((write) => write.includes(name))) return []
   const [, field = 'value'] = /-field[= ](\S+)/.exec(all) ?? []
   const says = `the sandbox has no secret ${path}. Add it if your cluster has it`
   return requireEntry(line, says, ['server', 'secrets', path], { [field]: 'test' })

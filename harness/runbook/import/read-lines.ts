@@ -1,3 +1,4 @@
+import { createLineFinder } from '../../lib/line-finder.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash } from '../bash.ts'
 import { isEstimate, mentionsTime } from '../durations.ts'
@@ -38,25 +39,30 @@ export function readPieces(
   parts: readonly MarkdownPart[],
   entries: Entries = {},
 ): readonly Piece[] {
-  const found = parts.flatMap((part, i) => {
+  const found = outline(parts).flatMap((position, i) => {
+    const { part } = position
     if (part.ambiguity !== undefined) return readAmbiguous(part, part.ambiguity)
     if (part.type === 'code')
       return readCode(part).flatMap((piece) => [piece, ...readRemarks(piece)])
-    const place = isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text'
-    return readText(part, place).map((piece) => classifyTime(piece, parts))
+    const place = isCaption(position, parts[i + 1]) ? 'caption' : 'text'
+    return readText(part, place).map((piece) => classifyTime(piece, position))
   })
   // Repeated inline code may be a command in only one place, so add its sentence to the key.
+  const firstLines = new Map(found.toReversed().map(({ key, line }) => [key, line]))
+  const repeated = new Set(
+    found.filter(({ key, line }) => line !== firstLines.get(key)).map(({ key }) => key),
+  )
   const pieces = found.map((piece) => {
     const { key, part, line } = piece
-    const isRepeated =
-      key.startsWith('`') && found.some((each) => each.key === key && each.line !== line)
+    const isRepeated = key.startsWith('`') && repeated.has(key)
     return isRepeated ? { ...piece, key: `${key} in: ${part.lines[line - part.line]}` } : piece
   })
+  const unclear = new Set(
+    pieces.filter(({ kind }) => kind === 'not understood').map(({ key }) => key),
+  )
   return pieces.map((piece) => {
     const entry = Object.hasOwn(entries, piece.key) ? entries[piece.key] : undefined
-    const isMeant =
-      piece.kind === 'not understood' ||
-      !pieces.some(({ key, kind }) => key === piece.key && kind === 'not understood')
+    const isMeant = piece.kind === 'not understood' || !unclear.has(piece.key)
     if (entry === undefined || !isMeant) return piece
     // A command that is declared as output or prose counts as skipped, so the verdict lists it.
     const kind = piece.kind === 'command' && entry !== 'run' ? 'skipped' : DECLARED[entry]
@@ -66,6 +72,33 @@ export function readPieces(
 }
 
 export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
+
+/** A part, and what the parts up to it say about it. */
+type Position = {
+  readonly part: MarkdownPart
+  /** The text of the last heading, which may be the title. */
+  readonly heading: string | undefined
+  /** Whether that heading is the title of all parts. */
+  readonly isBelowTitle: boolean
+  /** Whether no step has begun yet. */
+  readonly isIntroduction: boolean
+}
+
+function outline(parts: readonly MarkdownPart[]): readonly Position[] {
+  const hasTitle = splitSections(parts)[0]?.parts.at(-1) === parts.at(-1)
+  let heading: string | undefined
+  let isBelowTitle = false
+  let isIntroduction = true
+  return parts.map((part, i) => {
+    if (part.type === 'heading') {
+      heading = toPlainText(part)
+      isBelowTitle = hasTitle && i === 0
+      isIntroduction &&= isBelowTitle || rules.REFERENCE.test(heading) || isEstimate(heading, true)
+    }
+    if (part.type === 'code' || part.type === 'numbered') isIntroduction = false
+    return { part, heading, isBelowTitle, isIntroduction }
+  })
+}
 
 /** Leaves it to the project whether the lines of an ambiguous part run. */
 function readAmbiguous(part: MarkdownPart, reason: string): readonly Piece[] {
@@ -86,20 +119,17 @@ function readAmbiguous(part: MarkdownPart, reason: string): readonly Piece[] {
 const TIMED = { kind: 'manual', rule: 'time', reason: 'it states a time', hasTime: true } as const
 
 /** Makes any text with a time manual, unless the time is an estimate of the whole procedure. */
-function classifyTime(piece: Piece, parts: readonly MarkdownPart[]): Piece {
+function classifyTime(
+  piece: Piece,
+  { heading = '', isBelowTitle, isIntroduction }: Position,
+): Piece {
   const { part, key, kind } = piece
   if (!mentionsTime(key)) return piece
   if (kind === 'not understood') return { ...piece, hasTime: true }
-  const hasTitle = splitSections(parts)[0]?.parts.at(-1) === parts.at(-1)
-  const title = hasTitle && parts[0]?.type === 'heading' ? parts[0] : undefined
-  const above = parts.slice(title ? 1 : 0, parts.indexOf(part) + 1)
-  const headings = above.filter(({ type }) => type === 'heading').map(toPlainText)
-  const isIntroduction =
-    !above.some(({ type }) => type === 'code' || type === 'numbered') &&
-    headings.every((each) => rules.REFERENCE.test(each) || isEstimate(each, true))
   // "20 min" alone is an estimate below the heading "Duration".
-  const texts = [key, `${headings.at(-1) ?? ''}: ${key}`]
-  const isOfAll = part === title || texts.some((text) => isEstimate(text, isIntroduction))
+  const texts = [key, `${isBelowTitle ? '' : heading}: ${key}`]
+  const isTitle = isBelowTitle && part.type === 'heading'
+  const isOfAll = isTitle || texts.some((text) => isEstimate(text, isIntroduction))
   return { ...piece, ...TIMED, ...(isOfAll && { kind: 'prose', rule: 'estimate' }) }
 }
 
@@ -129,17 +159,12 @@ function readRemarks({ part, line, text, kind, rule }: Piece): readonly Piece[] 
 }
 
 /** Whether text only introduces or explains something. All other text becomes a manual step. */
-function isCaption(
-  part: MarkdownPart,
-  before: readonly MarkdownPart[],
-  next?: MarkdownPart,
-): boolean {
+function isCaption({ part, heading }: Position, next?: MarkdownPart): boolean {
   const text = toPlainText(part)
   if (part.type === 'heading') return true
   // A time that is wrapped over two lines is seen only in the whole text.
   if (mentionsTime(text) && !part.lines.some(mentionsTime)) return false
-  const heading = before.findLast(({ type }) => type === 'heading')
-  if (heading && rules.REFERENCE.test(toPlainText(heading))) return true
+  if (heading !== undefined && rules.REFERENCE.test(heading)) return true
   const leads = part.type === 'numbered' || /:\W*$/.test(part.lines.join(' '))
   if (!leads || next?.type !== 'code' || !rules.CAPTION.test(text)) return false
   const hasCommands = readCode(next).some(({ kind }) => /command|not understood/.test(kind))
@@ -166,9 +191,10 @@ function readText(part: MarkdownPart, place: rules.LineContext): readonly Piece[
     const sentence = each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, '')
     return classifyLine(part, part.line + i, sentence, place)
   })
+  const findLine = createLineFinder(text)
   const spans = [...text.matchAll(/(`+)([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
     const code = (match[2] ?? match[3] ?? '').replaceAll('\n', ' ').trim().replace(/^\$ /, '')
-    const line = part.line + text.slice(0, match.index).split('\n').length - 1
+    const line = part.line + findLine(match.index) - 1
     return { ...classifyLine(part, line, code, 'span'), key: `\`${code}\`` }
   })
   return [...sentences, ...spans.filter(({ kind }) => kind !== 'prose')].toSorted(
@@ -181,11 +207,12 @@ function readCode(part: MarkdownPart): readonly Piece[] {
   const prompt = own === 'mixed' ? rules.PROMPT : undefined
   const pieces: Piece[] = []
   for (let i = 0; i < part.lines.length; i++) {
-    const [first = '', ...rest] = part.lines.slice(i)
+    const first = part.lines[i] ?? ''
     if (first.trim() === '') continue
     const match = prompt?.exec(first)
     const text = first.slice(match?.[0].length)
     const piece = classifyLine(part, part.line + i, text, match ? 'prompt' : own)
+    const rest = readFrom(part.lines, i + 1)
     const more = match ? rest.map((each) => each.replace(/^>( |$)/, '')) : rest
     const mayRun = piece.kind === 'command' || piece.kind === 'not understood'
     const lines = mayRun ? readStatement(piece.text, more, prompt) : [piece.text]
@@ -193,6 +220,11 @@ function readCode(part: MarkdownPart): readonly Piece[] {
     i += lines.length - 1
   }
   return pieces
+}
+
+/** Yields the lines from an index on. A copy for each line would make a long block slow. */
+function* readFrom(lines: readonly string[], start: number): Generator<string> {
+  for (let i = start; i < lines.length; i++) yield lines[i] as string
 }
 
 function classifyBlock({ language = '', lines }: MarkdownPart): rules.LineContext {
@@ -206,7 +238,7 @@ function classifyBlock({ language = '', lines }: MarkdownPart): rules.LineContex
 }
 
 /** Returns the lines of the statement that `first` begins, or only `first` if it is unterminated. */
-function readStatement(first: string, rest: readonly string[], prompt?: RegExp): readonly string[] {
+function readStatement(first: string, rest: Iterable<string>, prompt?: RegExp): readonly string[] {
   const lines = [first]
   for (const next of rest) {
     if (isComplete(lines) || prompt?.test(next)) break

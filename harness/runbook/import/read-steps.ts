@@ -2,7 +2,7 @@ import { findOpenedShell, readBash, unwrapCommand } from '../bash.ts'
 import type { ProcedureStep } from '../procedure.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
-import { toPlainText } from './markdown.ts'
+import { type MarkdownPart, toPlainText } from './markdown.ts'
 import { isCommand, type Piece, replacePlaceholders } from './read-lines.ts'
 import { findNamedHosts, matchesHostName } from './rules.ts'
 
@@ -41,9 +41,11 @@ const STEP_COMMENT = /^\s*# (?:=+ )?STEP\b/
 export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): readonly Draft[] {
   const nodes = runbook.names.hosts
   const shells: Shell[] = []
-  const parts = [...new Set(pieces.map(({ part }) => part))]
-  const isBlock = ({ part }: Piece) =>
-    pieces.some((each) => each.part === part && (isCommand(each) || isComment(each)))
+  const textAbove = findTextAbove([...new Set(pieces.map(({ part }) => part))])
+  const blocks = new Set(
+    pieces.filter((each) => isCommand(each) || isComment(each)).map(({ part }) => part),
+  )
+  const isBlock = ({ part }: Piece) => blocks.has(part)
   const beginsStep = (piece: Piece, first: Piece) =>
     piece.part === first.part
       ? STEP_COMMENT.test(piece.text)
@@ -54,11 +56,7 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
     if (!section.some(isBlock)) return buildManualStep(section.filter(isManual), heading)
     return splitBefore(section, beginsStep).flatMap((group) => {
       const [{ part, text }] = group
-      const above = parts.filter(({ line }) => line <= part.line)
-      const lead = above.slice(-2).findLast(({ type }) => type !== 'code')
-      const top = above.findLast(
-        ({ type, depth }) => type !== 'code' && (depth < 2 || type === 'heading'),
-      )
+      const { lead, top } = textAbove.get(part) ?? {}
       const item = top?.type === 'numbered' ? toPlainText({ lines: top.lines.slice(0, 1) }) : ''
       const hint = [lead ? toPlainText(lead) : '', item, heading].map((each) =>
         findNamedHosts(each, nodes),
@@ -73,12 +71,27 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
     })
   })
   // The project file refers to steps by title, so add the first command to an ambiguous title.
+  const byTitle = Map.groupBy(drafts, ({ title }) => title)
   return drafts.map((draft) => {
     const first = draft.pieces.find(isCommand)?.key
-    const isShared = drafts.some((each) => each !== draft && each.title === draft.title)
+    const isShared = byTitle.get(draft.title)?.length !== 1
     if (first === undefined || !(isShared || draft.title === '')) return draft
     return { ...draft, title: [draft.title || [], shorten(first)].flat().join(': ') }
   })
+}
+
+/** `lead` is the part itself or the text just before it. `top` is the last text that is not nested. */
+type TextAbove = Readonly<Record<'lead' | 'top', MarkdownPart | undefined>>
+
+function findTextAbove(parts: readonly MarkdownPart[]): ReadonlyMap<MarkdownPart, TextAbove> {
+  let top: MarkdownPart | undefined
+  return new Map(
+    parts.map((part, i) => {
+      if (part.type === 'heading' || (part.type !== 'code' && part.depth < 2)) top = part
+      const lead = [part, parts[i - 1]].find((each) => each?.type !== 'code')
+      return [part, { lead, top }]
+    }),
+  )
 }
 
 const isManual = ({ kind }: Piece): boolean => kind === 'manual'
@@ -187,9 +200,12 @@ function groupByShell(placed: readonly Placed[], title: string): readonly Draft[
 /** Joins the pieces into a script. Omitted lines stay empty, to preserve line numbers. */
 function joinPieces(pieces: readonly Piece[]): string {
   let text = ''
+  let lastLine = pieces[0]?.line ?? 1
   for (const { kind, line, text: own } of pieces) {
-    const missing = line - (pieces[0]?.line ?? 1) - (text.split('\n').length - 1)
-    if (kind !== 'skipped') text += '\n'.repeat(Math.max(text === '' ? 0 : 1, missing)) + own
+    if (kind === 'skipped') continue
+    const added = '\n'.repeat(Math.max(text === '' ? 0 : 1, line - lastLine)) + own
+    text += added
+    lastLine += added.split('\n').length - 1
   }
   return text
 }
