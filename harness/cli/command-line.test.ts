@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { listLoaded } from '../../tests/support/loaded-modules.ts'
 import { loadProgram } from './command-line.ts'
 import { formatCommandPath } from './strict.ts'
 
@@ -35,6 +36,32 @@ test("the first help has headings and the field's terms, and no command for cont
   const { stdout } = await drill('help')
   expect(stdout).toMatch(/Disaster recovery testing.*RTO.*RPO.*^Sandbox:$/ms)
   expect(stdout).not.toMatch(/^ {2}(test|images) /m)
+})
+
+test('the first help loads no command, and only the packages that print it', () => {
+  const { stdout, modules, packages } = listLoaded(['--help'])
+  expect(stdout).toMatch(/^ {2}history +show trends/m)
+  expect(modules.filter((module) => module.startsWith('cli/')).sort()).toEqual([
+    'cli/command-line.ts',
+    'cli/examples.ts',
+    'cli/strict.ts',
+  ])
+  expect(modules.length).toBeLessThan(40)
+  expect(packages.filter((name) => !/^(chalk|commander|fast)/.test(name))).toEqual([])
+})
+
+test.each([
+  ['history', /^(sandbox|runbook|backup|watch)\//],
+  ['report', /^(sandbox|runbook)\//],
+  ['evidence verify', /^(sandbox|runbook)\//],
+  ['snapshot inspect', /^(sandbox|runner|report|evidence)\//],
+  ['list', /^(evidence|watch|drill\/(session|suite))\//],
+  ['status', /^(evidence|watch|drill\/(session|suite))\//],
+])('%s loads none of the modules %s', (line, foreign) => {
+  const { stdout, modules, packages } = listLoaded([...line.split(' '), '--help'])
+  expect(stdout).toContain(`Usage: vault-drill ${line}`)
+  expect(modules.filter((module) => foreign.test(module))).toEqual([])
+  expect(packages.filter((name) => /^(@aws|dockerode|testcontainers|axios)/.test(name))).toEqual([])
 })
 
 /** What a Vault operator tried first, without reading anything. */

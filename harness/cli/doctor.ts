@@ -29,7 +29,6 @@ const DISK_GIB = 4
 
 export const doctorCommand = (): Command =>
   new Command('doctor')
-    .summary('test this host with a real cluster and four faults')
     .description('test this host and its container engine: start a cluster, and inject faults')
     .action(examine)
 

@@ -38,9 +38,7 @@ export const since = () =>
     .default(startOfQuarter(), 'the start of this quarter')
 
 export function evidenceCommand(): Command {
-  const evidence = new Command('evidence').description(
-    'sign, collect and verify runs, and write the audit report',
-  )
+  const evidence = new Command('evidence')
   evidence
     .command('sign')
     .description('sign a run; without --key, write its review form')

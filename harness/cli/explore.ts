@@ -8,7 +8,6 @@ import { parseCount } from './run-options.ts'
 
 export const exploreCommand = (): Command =>
   new Command('explore')
-    .description('chaos testing: write scenarios with random faults')
     .option('--rounds <n>', 'how many scenarios; each takes about a minute', parseCount(1000), 10)
     .option('--seed <text>', 'the same seed gives the same faults', 'a')
     .action(explore)

@@ -37,7 +37,6 @@ function requireRunsFolder(path: string): string {
 
 export const historyCommand = (): Command =>
   new Command('history')
-    .description('show trends, regressions and flaky scenarios')
     .argument('[scenario]', 'only this scenario, with its distribution and latest results')
     .addOption(FROM)
     .action(history)

@@ -14,7 +14,7 @@ import { print } from './print.ts'
 import { createStopSignal } from './stop-signal.ts'
 
 export function imagesCommand(): Command {
-  const images = new Command('images').description('list, pull or build the container images')
+  const images = new Command('images')
   images
     .command('list')
     .description('show which images Docker has')

@@ -61,7 +61,6 @@ const COPY = 'runbook/'
 export const initCommand = (): Command =>
   addLocationOptions(
     new Command('init')
-      .summary(`write ${PROJECT_FILE}: your Vault, your RTO and RPO`)
       .description(`Writes ${PROJECT_FILE} into the working directory. It overwrites nothing.`)
       .option('--rto <duration>', 'recovery time objective, such as 10min', duration('--rto'))
       .option('--rpo <duration>', 'recovery point objective, such as 15min', duration('--rpo'))

@@ -17,7 +17,6 @@ import { createStopSignal } from './stop-signal.ts'
 
 export const injectCommand = (): Command =>
   new Command('inject')
-    .description('inject a fault')
     .argument('<fault>', 'a name from "vault-drill list --faults"')
     .argument('[target]', 'leader, standby, a node, …; optional if only one target is possible')
     .addOption(buildPairsOption('--set <name=value>', 'a setting of the fault', 'how=timeout'))
@@ -55,8 +54,7 @@ async function inject(name: string, target: string | undefined, { set }: Options
 
 const WATCH_HINT = 'measure it: vault-drill watch --open, in another terminal and before the fault'
 
-export const healCommand = (): Command =>
-  new Command('heal').description('undo all active faults').action(heal)
+export const healCommand = (): Command => new Command('heal').action(heal)
 
 async function heal(): Promise<void> {
   const sandbox = await openSandbox()

@@ -17,7 +17,6 @@ import { ON } from './run-options.ts'
 
 export const listCommand = (): Command =>
   new Command('list')
-    .description('list scenarios and suites, or faults')
     .argument('[text...]', 'show the titles of a suite, or of the entries with these words')
     .option('--faults', 'list faults, with their targets and settings')
     .addOption(ON)

@@ -27,7 +27,6 @@ type Options = {
 
 export const reportCommand = (): Command =>
   new Command('report')
-    .summary('judge a run again, and write or open its reports')
     .description('judge a run again, and write its HTML, Markdown and JUnit reports')
     .argument('[folder...]', 'a run, or several shards with --out', ['reports/latest'])
     .option('--open', 'open the HTML report in your browser')

@@ -51,7 +51,6 @@ export const buildProductOption = (description: string, ...others: readonly stri
 /** Builds `vault-drill run` with its options, but without an action. */
 export const buildRunCommand = (): Command =>
   new Command('run')
-    .description('inject a failure, run the runbook, and check the objectives')
     .argument('[scenario...]', 'names, or files such as ./my.scenario.ts')
     .addOption(PROJECT)
     .option('--suite <suite>', `${Object.keys(suites).join(', ')}, or one of yours`)

@@ -29,9 +29,7 @@ import { createStopSignal } from './stop-signal.ts'
 type Options = { readonly project?: string; readonly set: Values }
 
 export function runbookCommand(): Command {
-  const runbook = new Command('runbook')
-    .description('import, list, show and run the procedures of the runbook')
-    .addCommand(importCommand())
+  const runbook = new Command('runbook').addCommand(importCommand())
   const add = (name: string, description: string) =>
     runbook.command(name).description(description).addOption(PROJECT)
   add('list', 'list the procedures, and say which of them are yours').action(list)

@@ -52,7 +52,6 @@ function printEvent(event: Event): void {
 
 export const shellCommand = (): Command =>
   new Command('shell')
-    .description("open a shell on the operator's host, or run one command there")
     .argument(
       '[command...]',
       'after --: a command; it gets no standard input, and its exit code is passed on',
@@ -70,7 +69,7 @@ export const shellCommand = (): Command =>
     })
 
 export const downCommand = (): Command =>
-  new Command('down').description('remove the sandbox cluster').action(async () => {
+  new Command('down').action(async () => {
     const sandbox = await findSandbox()
     await sandbox?.stop()
     print(sandbox === undefined ? 'no cluster was up' : 'removed')

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { forgeEntry, forgeSnapshot } from '../../tests/support/forged-snapshot.ts'
+import { listLoaded } from '../../tests/support/loaded-modules.ts'
 import { newFolder } from '../../tests/support/new-folder.ts'
 
 const snapshot = (name: string) =>
@@ -232,17 +233,9 @@ test('a snapshot with another seal than the project is refused before a key is r
 })
 
 test('a test with --binary loads no package of the drills', () => {
-  const hook = `require('node:module').registerHooks({ load(url, context, next) {
-    console.error(/node_modules\\/([^/]+)/.exec(url)?.[1] ?? '')
-    return next(url, context)
-  } })`
-  const cwd = newFolder()
-  writeFileSync(join(cwd, 'hook.cjs'), hook)
-  const cli = ['-r', './hook.cjs', join(import.meta.dirname, '../cli.ts')]
-  const args = [...cli, 'snapshot', 'test', backup, '--binary', 'vault']
-  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' })
+  const { stdout, packages } = listLoaded(['snapshot', 'test', backup, '--binary', 'vault'])
   expect(stdout).toContain('report.html')
-  expect([...new Set(stderr.match(/^\S+$/gm))].sort().join(' ')).toMatchInlineSnapshot(
+  expect(packages.join(' ')).toMatchInlineSnapshot(
     `"b4a chalk commander events-universal fast-fifo fast-string-truncated-width fast-string-width fast-wrap-ansi fastest-levenshtein parse-duration pend streamx tar-stream text-decoder yaml yauzl zod"`,
   )
 })

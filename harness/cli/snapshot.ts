@@ -16,19 +16,25 @@ import { hideFromChildren } from '../lib/descriptors.ts'
 import { formatMs } from '../lib/time.ts'
 import { addLocationOptions, type LocationFlags, PLACE, readAccess } from './location-options.ts'
 import { print } from './print.ts'
-import { snapshotRpoCommand } from './snapshot-rpo.ts'
-import { snapshotTestCommand } from './snapshot-test.ts'
 
-export const snapshotCommand = (): Command =>
-  new Command('snapshot')
-    .description('restore, measure or inspect your Raft snapshots')
-    .hook('preAction', (_, command) => {
-      const options = Object.entries(command.opts())
-      hideFromChildren(options.filter(([name]) => name.endsWith('Fd')).map(([, fd]) => fd))
-    })
-    .addCommand(addLocationOptions(snapshotTestCommand()))
-    .addCommand(addLocationOptions(snapshotRpoCommand()))
-    .addCommand(addLocationOptions(inspectCommand()))
+const SUBCOMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+  test: async () => (await import('./snapshot-test.ts')).snapshotTestCommand(),
+  rpo: async () => (await import('./snapshot-rpo.ts')).snapshotRpoCommand(),
+  inspect: async () => inspectCommand(),
+}
+
+/** @param only the one subcommand to load; any other text loads all */
+export async function snapshotCommand(only: string): Promise<Command> {
+  const snapshot = new Command('snapshot').hook('preAction', (_, command) => {
+    const options = Object.entries(command.opts())
+    hideFromChildren(options.filter(([name]) => name.endsWith('Fd')).map(([, fd]) => fd))
+  })
+  for (const [name, load] of Object.entries(SUBCOMMANDS)) {
+    const isNeeded = name === only || !Object.hasOwn(SUBCOMMANDS, only)
+    if (isNeeded) snapshot.addCommand(addLocationOptions(await load()))
+  }
+  return snapshot
+}
 
 const inspectCommand = (): Command =>
   new Command('inspect')

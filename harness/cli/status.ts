@@ -15,13 +15,11 @@ import { print } from './print.ts'
 import { openSandbox } from './sandbox.ts'
 
 export const statusCommand = (): Command =>
-  new Command('status')
-    .description('say whether the sandbox serves, and show its nodes and active faults')
-    .action(async () => {
-      const status = await readStatus(await openSandbox())
-      print(...describeStatus(status))
-      process.exitCode = status.write.error === undefined && status.clusters.length < 2 ? 0 : 1
-    })
+  new Command('status').action(async () => {
+    const status = await readStatus(await openSandbox())
+    print(...describeStatus(status))
+    process.exitCode = status.write.error === undefined && status.clusters.length < 2 ? 0 : 1
+  })
 
 async function readStatus(sandbox: Sandbox) {
   const { cluster } = sandbox

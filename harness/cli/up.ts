@@ -14,7 +14,6 @@ import { createStopSignal } from './stop-signal.ts'
 
 export const upCommand = (): Command =>
   new Command('up')
-    .description('start a sandbox cluster, which stays until "down"')
     .addOption(buildProductOption('default: server.product'))
     .option('--offline', 'pull nothing from a container registry')
     .option('--monitoring', 'add Prometheus and Alertmanager; built-in alerts fire 10 times sooner')

@@ -39,7 +39,6 @@ type Options = {
 
 export const watchCommand = (): Command =>
   new Command('watch')
-    .summary('measure a drill by hand, on the sandbox or on your own cluster')
     .description('measure a drill by hand, on the sandbox of "up" or on your own cluster')
     .argument('[cluster]', 'a name below "clusters" in the project file; default: the sandbox')
     .addOption(OPEN)

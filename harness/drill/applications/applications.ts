@@ -19,6 +19,7 @@ import {
 } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { Redactor } from '../secrets/redactor.ts'
+import { walkUserSecrets } from '../secrets/stored-secrets.ts'
 import { keepTime } from './clock.ts'
 import { runScript } from './files.ts'
 import { createInContainers } from './in-containers.ts'
@@ -185,7 +186,7 @@ export class Applications implements Deployments {
   }
 
   async #startHealthy(instances: readonly RunningInstance[], signal: AbortSignal): Promise<void> {
-    await this.#redactor.addStoredValues(this.#setup.cluster)
+    await this.#maskStoredValues()
     for (const instance of instances) instance.start()
     for (const instance of instances) {
       await instance.waitUntilHealthy(signal).catch((error) => {
@@ -216,12 +217,16 @@ export class Applications implements Deployments {
     this.#redactor.addFiles(files)
     if (exitCode === 0) return files
     // The script may have printed the secrets that it stored, so mask them too.
-    await this.#redactor.addStoredValues(this.#setup.cluster).catch(() => {})
+    await this.#maskStoredValues().catch(() => {})
     throw new ApplicationFailed({
       because: `the ${kind} of ${application.name} has failed`,
       explanation: [`${script} ended with exit status ${exitCode}`],
       output: quoteLastLines(this.#redactor.redact(output)),
     })
+  }
+
+  async #maskStoredValues(): Promise<void> {
+    await this.#redactor.addStoredValues(walkUserSecrets(this.#setup.cluster.vault('balancer')))
   }
 }
 

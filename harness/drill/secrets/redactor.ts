@@ -1,8 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
-import type { Cluster } from '../../cluster/cluster.ts'
 import type { File } from '../../lib/files.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
-import { walkUserSecrets } from './stored-secrets.ts'
 
 /** Shorter values are not masked, because they would match ordinary words and numbers. */
 const MIN_LENGTH = 6
@@ -42,9 +40,11 @@ export class Redactor {
   }
 
   /** Collects the KV values, because an application may log what it reads. */
-  async addStoredValues(cluster: Cluster): Promise<void> {
+  async addStoredValues(
+    stored: AsyncIterable<readonly [path: string, data: unknown]>,
+  ): Promise<void> {
     let count = 0
-    for await (const [, data] of walkUserSecrets(cluster.vault('balancer'))) {
+    for await (const [, data] of stored) {
       this.#addValues(data)
       if (++count === MAX_SECRETS) return
     }
