@@ -114,7 +114,7 @@ test('each key of the project file that the docs name exists', () => {
 /** Names that look like ours, but belong to another program. */
 const FOREIGN = Object.values({
   k6: ['open', 'setup', 'teardown', 'check', 'handleSummary'],
-  npm: ['--global', '--ignore-scripts', '--prefix'],
+  npm: ['--allow-git', '--global', '--ignore-scripts', '--prefix'],
   docker: ['--security-opt'],
   vitest: ['--no-file-parallelism', '--reporter'],
   prometheus: ['--persistence', 'alerts.yml'],
