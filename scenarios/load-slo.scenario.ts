@@ -1,4 +1,14 @@
-import { failover, hostDestroyed, k6, kill, noOutage, runbook, scenario, slo } from 'vault-drill'
+import {
+  failover,
+  hostDestroyed,
+  incident,
+  k6,
+  kill,
+  noOutage,
+  runbook,
+  scenario,
+  slo,
+} from 'vault-drill'
 
 const objectives = [slo()]
 
@@ -29,12 +39,13 @@ export default {
   }),
   // No repair runs here, as it would take CPU from the new leader. `node-replaced` measures one.
   'leader-killed': during('The leader is killed under load', {
-    fault: kill('leader'),
+    steps: [incident(kill('leader'))],
     objectives: [failover()],
   }),
   'node-replaced': during('A standby is lost with its disk, and replaced under load', {
-    fault: hostDestroyed('standby'),
-    repair: runbook('replace-node', { objectives }),
+    steps: [
+      incident(hostDestroyed('standby'), { repair: runbook('replace-node', { objectives }) }),
+    ],
     objectives: [noOutage()],
   }),
   backup: during('A snapshot is saved under load', {

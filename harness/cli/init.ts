@@ -135,6 +135,7 @@ async function planFirstScenario(
     const [plan] = planScenarios(chosen, system, [assumeRelease(system)], 'any')
     const scenario = chosen.get(FIRST_SCENARIO)
     if (plan === undefined || scenario === undefined) return {}
+    if (plan.mistake !== undefined) return { refusal: plan.mistake }
     return { missedLimits: listMissedLimitWarnings(scenario, plan, system.runbook) }
   } catch (error) {
     if (error instanceof WrongInput) return { refusal: error.message }

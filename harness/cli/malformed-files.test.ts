@@ -101,7 +101,6 @@ test('a policy that is a broken link', async () => {
 
 test.each([
   ['objectives: [rto]', 'objectives[0] must be an objective, such as rto()'],
-  ['objectives: [rto(5000)]', '5000 is not a positive duration such as 500ms'],
   [
     "objectives: [rto({ limit: '5s' })]",
     'the objective rto, called without a limit as its first argument, has no option "limit"',
@@ -133,4 +132,18 @@ test.each([
     export default scenario('Mine', { objectives: [], ${field} })`,
   )
   expect(await refusalOf(file)).toContain(`error in ${file}: line 2: ${problem}`)
+})
+
+test('an invalid limit is refused with its line, and a dry run still shows the other plans', async () => {
+  const file = fileWith(
+    'mine.scenario.ts',
+    `import { rto, scenario } from 'vault-drill'
+    export default scenario('Mine', { objectives: [rto(5000)] })`,
+  )
+  const mistake = 'mine.scenario.ts:2: 5000 is not a positive duration such as 500ms'
+  expect(await refusalOf(file)).toContain(mistake)
+  const { status, stdout } = await callDrill(['run', file, 'leader-crash', '--dry-run'])
+  expect(status).toBe(64)
+  expect(stdout).toContain('Total: 1 scenario')
+  expect(stdout).toContain(mistake)
 })

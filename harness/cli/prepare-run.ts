@@ -95,6 +95,7 @@ export async function prepareRun(
   }
   const checked = await checkScripts(system, chosen, signal)
   const plans = planRepeats(chosen, checked, servers, { ...options, seed: header.seed })
+  if (shard[1] === 1) requireValidPlan(plans)
   const images = await getImages(engine, plans, { ...options, version: system.version, signal })
   await checkFiles(engine, images, system, signal)
   await checkUpgrades(engine, images, plans, system.files.config)
@@ -102,6 +103,13 @@ export async function prepareRun(
   const folder = RunFolder.create(DRILL, options.out, name, header, plans)
   rememberPlans(folder.plans)
   return { engine, images, folder, jobs: buildJobs(folder.plans, chosen, system.runbook) }
+}
+
+/** @throws {WrongInput} if all scenarios are invalid, so that a run would have nothing to report */
+function requireValidPlan(plans: readonly Plan[]): void {
+  const mistakes = plans.flatMap(({ mistake }) => mistake ?? [])
+  if (mistakes.length > 0 && mistakes.length === plans.length)
+    throw new WrongInput([...new Set(mistakes)].join('\n'))
 }
 
 /** Names a run after its only scenario or its only scenario file. Any other run is `run`. */
@@ -204,7 +212,9 @@ export async function planDry(system: System, names: readonly string[], options:
   await checkFilesOffline(system, hasMonitoring)
   printUncheckedProcedures(system, selection)
   const checked = await checkScripts(system, chosen)
-  return buildJobs(planScenarios(chosen, checked, servers, 'any'), chosen, system.runbook)
+  const plans = planScenarios(chosen, checked, servers, 'any')
+  requireValidPlan(plans)
+  return buildJobs(plans, chosen, system.runbook)
 }
 
 /** Prints the user's procedures that a dry run does not check, because no scenario of it runs them. */

@@ -24,6 +24,7 @@ import { print, printJson, printResultAsJson, printText } from './print.ts'
 import { describePlans } from './print-plan.ts'
 import { printInputCaveats, printPlanWarnings, RunScreen } from './print-run.ts'
 import { describeSummary } from './print-summary.ts'
+import { formatResultWord } from './print-verdict.ts'
 import { buildRunCommand, type Options } from './run-options.ts'
 import { keepCluster } from './sandbox.ts'
 import { stayAwake } from './stay-awake.ts'
@@ -58,13 +59,18 @@ async function dispatch(names: readonly string[], options: Options, command: Com
 
 async function showPlans(project: Project, names: readonly string[], options: Options) {
   const system = await readSystem(project, options)
-  const jobs = await planDry(system, names, options)
+  const all = await planDry(system, names, options)
+  const jobs = all.filter(({ plan }) => plan.mistake === undefined)
   await printWeaknesses(system)
   printInputCaveats(jobs)
   printPlanWarnings(jobs)
   print(...describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
   print(...describePlans(system, jobs))
-  return jobs.map(({ plan }) => filterPlan(plan, DRILL))
+  for (const { label, plan } of all.filter((job) => !jobs.includes(job))) {
+    printText(`${formatResultWord('error')} ${label}  ${plan.mistake}`)
+    process.exitCode = 64
+  }
+  return all.map(({ plan }) => filterPlan(plan, DRILL))
 }
 
 /**
@@ -111,7 +117,7 @@ async function runAndShow(work: PreparedRun, options: Options, signal: AbortSign
   const open = work.jobs.filter(({ plan }) => work.folder.getState(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
   const target = getTarget(work.jobs[0]?.plan.cluster.target)
-  printPlanWarnings(open)
+  printPlanWarnings(open.filter(({ plan }) => plan.mistake === undefined))
   using screen = new RunScreen(open, {
     isVerbose: options.verbose ?? false,
     isAttended,

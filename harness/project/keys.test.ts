@@ -60,9 +60,11 @@ test.for([
   expect(readsKey(code, key)).toBe(isRead)
 })
 
-/** objectives.ts reads these keys by a computed name. */
+/** limits.ts reads these keys by a computed name. */
 const READ_IN_A_LOOP = [
-  ...Object.keys(TIMED).map((name) => `objectives.overrides.${name}`),
+  ...Object.keys(TIMED).flatMap((name) =>
+    ['', '.limit', '.informational'].map((key) => `objectives.overrides.${name}${key}`),
+  ),
   'objectives.latency.list',
   'objectives.overrides.latency.list',
 ]

@@ -4,7 +4,7 @@ import { checkOptions } from '../lib/check-shape.ts'
 import { type Duration, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import { type ProjectObjective, TIMED } from './objectives.ts'
+import { type ProjectObjective, type SloKey, TIMED } from './objectives.ts'
 
 /**
  * The options of an objective with an explicit limit.
@@ -48,6 +48,18 @@ function ofProject(name: ProjectObjective['name'], options: Informational): Proj
   return { kind: 'project', name, ...(options.informational && { isInformational: true }) }
 }
 
+/** Keeps the error of an invalid limit for the plan, so that it stops only its own scenario. */
+function readLimits<Limits extends object>(read: () => Limits): Limits {
+  try {
+    return read()
+  } catch (mistake) {
+    if (!(mistake instanceof WrongInput)) throw mistake
+    return { mistake } as Limits
+  }
+}
+
+const readWithin = (limit: Duration) => readLimits(() => ({ withinMs: parseMs(limit) }))
+
 /** Builds the factory of an objective without a limit. */
 const untimed =
   (kind: 'no-lost-writes' | 'consistency' | 'no-empty-vault' | 'no-alert', id: string) =>
@@ -57,7 +69,7 @@ const timed = (name: keyof typeof TIMED) =>
   ((limit: Duration | Informational = {}, options: ObjectiveOptions = {}) =>
     typeof limit === 'object'
       ? ofProject(name, limit)
-      : { ...TIMED[name], withinMs: parseMs(limit), ...about(name, options) }) as Timed
+      : { ...TIMED[name], ...readWithin(limit), ...about(name, options) }) as Timed
 
 /**
  * Recovery time objective: from the fault until clients are served again. It includes the time
@@ -106,7 +118,7 @@ export const dnsFailover = timed('dns')
  */
 export const applicationRecovery = timed('application')
 
-type SloLimits = { readonly [Name in 'p99' | 'read' | 'write' | 'list' | 'errors']?: string }
+type SloLimits = { readonly [Key in SloKey]?: string }
 
 /**
  * The latency and the error rate of the scenario's `load`, with the limits of `objectives.latency`
@@ -121,10 +133,12 @@ export function slo(options: SloLimits & Informational = {}): ProjectObjective {
   const fields = { p99: Limit, read: Limit, write: Limit, list: Limit, errors: Limit }
   checkOptions('slo()', { ...fields, ...INFORMATIONAL }, options)
   const { informational = false, ...stated } = options
-  const limits = Object.entries(stated).map(([name, text]) => {
-    return [name, name === 'errors' ? parseShare(text) : parseMs(text)]
-  })
-  return { ...ofProject('latency', { informational }), limits: Object.fromEntries(limits) }
+  const parse = ([name, text]: [string, string]) =>
+    [name, name === 'errors' ? parseShare(text) : parseMs(text)] as const
+  return {
+    ...ofProject('latency', { informational }),
+    ...readLimits(() => ({ limits: Object.fromEntries(Object.entries(stated).map(parse)) })),
+  }
 }
 
 function parseShare(text: string): number {
@@ -147,7 +161,7 @@ export const latency = (
 ): Objective => ({
   kind: 'latency',
   percentile,
-  withinMs: parseMs(limit),
+  ...readWithin(limit),
   ...(operation && { operation }),
   ...about(`p${String(percentile).replace('.', '')}${operation ? `-${operation}` : ''}`, options),
 })
@@ -176,7 +190,7 @@ export const noOutage = ({
   ...options
 }: ObjectiveOptions & { readonly ignoreBelow?: Duration } = {}): Objective => ({
   kind: 'no-outage',
-  ignoreBelowMs: ignoreBelow === undefined ? 0 : parseMs(ignoreBelow),
+  ...readLimits(() => ({ ignoreBelowMs: ignoreBelow === undefined ? 0 : parseMs(ignoreBelow) })),
   ...about('no-outage', options),
 })
 
@@ -223,8 +237,8 @@ export const alertWithin = (
 ): Objective => ({
   kind: 'alert',
   alert,
-  withinMs: parseMs(limit),
-  ...(delay !== undefined && { lateMs: parseMs(delay) }),
+  ...readWithin(limit),
+  ...(delay !== undefined && readLimits(() => ({ lateMs: parseMs(delay) }))),
   ...about(`alert-${alert}`, options),
 })
 

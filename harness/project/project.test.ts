@@ -2,14 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { applyProjectLimits, findRate } from './objectives.ts'
-import {
-  applyTargetObjectives,
-  DEFAULT_PROJECT,
-  findContradictions,
-  loadProject,
-  resolveSiteNames,
-} from './project.ts'
+import { DEFAULT_PROJECT, findContradictions, loadProject, resolveSiteNames } from './project.ts'
 
 beforeEach(() => {
   const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'project-'))]
@@ -127,113 +120,6 @@ test.each([
   ['  failover: 11min', [expect.stringContaining(':4: objectives.failover')]],
 ])('the contradictions of "%s" are found', (more, expected) => {
   expect(findContradictions(load(more))).toEqual(expected)
-})
-
-describe('objectivesOf', () => {
-  const entry = (text: string) => `  overrides: [{ ${text} }]`
-  const rto = { id: 'rto', withinMs: 600_000, source: 'vault-drill.yaml' }
-
-  test.each([
-    ['the limit of the project, and no other', 'rto', '', [rto]],
-    [
-      'the RPO with its source and the backup schedule',
-      'rpo',
-      'backups: { every: 5min }',
-      [{ withinMs: 900_000, source: 'policy', backupEveryMs: 300_000 }],
-    ],
-    ['the RTO for a failover without a limit', 'failover', '', [{ withinMs: 600_000 }]],
-    ['the limit of its group', 'rto', entry('scenarios: [region], rto: 1s'), [{ withinMs: 1000 }]],
-    [
-      'its own RTO for a time without a limit',
-      'dns',
-      entry('scenarios: [region], rto: 2h'),
-      [{ id: 'dns', withinMs: 7_200_000 }, { id: 'rto' }],
-    ],
-    ['no limit of another scenario', 'rto', entry('scenarios: [reg], rto: 1s'), [rto]],
-    ['a further limit', 'rto', entry('scenarios: [region], dns: 1s'), [rto, { id: 'dns' }]],
-    [
-      'an informational limit beside the enforced one',
-      'rto',
-      entry('scenarios: [region], rto: { limit: 1s, informational: true }'),
-      [rto, { withinMs: 1000, isInformational: true }],
-    ],
-    [
-      'the general RPO with the backup schedule of its entry',
-      'rpo',
-      entry('scenarios: [region], backup-every: 1min'),
-      [{ withinMs: 900_000, backupEveryMs: 60_000 }],
-    ],
-  ] as const)('gives a scenario %s', (_, name, more, expected) => {
-    const listed = [{ kind: 'project', name }] as const
-    expect(applyProjectLimits('region:failover', listed, load(more))).toMatchObject(expected)
-  })
-
-  const BY_SPECIFICITY = [
-    'scenarios: ["region:failover"], target: docker',
-    'scenarios: ["region:failover"]',
-    'scenarios: [region], target: docker',
-    'scenarios: [region]',
-    'target: docker',
-  ]
-  test.each(BY_SPECIFICITY)('{ %s } wins over each less specific entry, in any order', (winner) => {
-    const entries = [winner, ...BY_SPECIFICITY.slice(BY_SPECIFICITY.indexOf(winner) + 1)]
-      .map((each, i) => `{ ${each}, rto: ${i + 1}s }`)
-      .concat('{ scenarios: ["region:failover"], target: kubernetes, rto: 9s }')
-    for (const ordered of [entries, entries.toReversed()]) {
-      const project = applyTargetObjectives('docker', load(`  overrides: [${ordered}]`))
-      const listed = [{ kind: 'project', name: 'rto' }] as const
-      expect(applyProjectLimits('region:failover', listed, project)).toMatchObject([
-        { withinMs: 1000 },
-      ])
-    }
-  })
-
-  test('an entry with only a backup interval keeps the RPO of a less specific entry', () => {
-    const project = load(
-      '  overrides: [{ scenarios: ["a:b"], backup-every: 1min }, { scenarios: [a], rpo: 5min }]',
-    )
-    expect(applyProjectLimits('a:b', [{ kind: 'project', name: 'rpo' }], project)).toMatchObject([
-      { withinMs: 300_000, backupEveryMs: 60_000 },
-    ])
-  })
-
-  test.each([
-    ['p99: 20ms, errors: 1%, source: SLA', 'rate: 50', ['p99 SLA', 'errors SLA']],
-    ['p99: 20ms, errors: 1%, source: SLA', 'p99: 30ms', ['p99 file', 'errors file']],
-    ['p99: 20ms, errors: 1%, informational: true', 'p99: 30ms', ['p99 file']],
-  ])('the SLO { %s } with { %s } for a target enforces %s', (general, own, expected) => {
-    const more = `  latency: { ${general} }\n${entry(`target: docker, latency: { ${own} }`)}`
-    const project = { ...applyTargetObjectives('docker', load(more)), file: 'file' }
-    const slo = applyProjectLimits('a', [{ kind: 'project', name: 'latency' }], project)
-    const enforced = slo.filter(({ isInformational }) => !isInformational)
-    expect(enforced.map(({ id, source }) => `${id} ${source}`)).toEqual(expected)
-  })
-
-  test('an informational limit for alerts leaves the enforced one in force', () => {
-    const listed = [{ kind: 'alert', id: 'alert-A', alert: 'A', withinMs: 1 }] as const
-    const more = entry('scenarios: [a], alert: { limit: 1s, informational: true }')
-    const all = applyProjectLimits('a', listed, load(`  alert: 1min\n${more}`))
-    expect(all.map((each) => each.isInformational ?? false)).toEqual([false, true])
-    expect(all).toMatchObject([{ withinMs: 60_000 }, { withinMs: 1000 }])
-  })
-
-  test('has a rate, and limits by operation, which an entry for the scenario replaces', () => {
-    const project = load(
-      '  latency: { rate: 50, read: 20ms, list: 100ms }\n  overrides: [{ scenarios: [heavy], latency: { rate: 500, read: 30ms } }]',
-    )
-    expect([findRate('light', project), findRate('heavy', project)]).toEqual([50, 500])
-    const slo = applyProjectLimits('heavy', [{ kind: 'project', name: 'latency' }], project)
-    expect(slo.filter((each) => !each.isInformational)).toMatchObject([
-      { operation: 'read', withinMs: 30 },
-      { operation: 'list', withinMs: 100 },
-    ])
-  })
-
-  test('enforces only the numbers of the SLO that the project states', () => {
-    const listed = [{ kind: 'project', name: 'latency' }] as const
-    const slo = applyProjectLimits('load-slo', listed, load('  latency: { p99: 20ms }'))
-    expect(slo.filter((each) => !each.isInformational)).toMatchObject([{ id: 'p99', withinMs: 20 }])
-  })
 })
 
 describe('resolveSiteNames', () => {

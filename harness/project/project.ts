@@ -34,7 +34,7 @@ export type Project = ProjectFile &
     readonly requiredPaths?: readonly string[]
     /** `backups.location` as the file has it, which is the same in every checkout. */
     readonly writtenLocation?: string
-    /** The target whose objectives were applied by {@link applyTargetObjectives}. */
+    /** The sandbox or the watched cluster whose entries of `objectives.overrides` apply. */
     readonly target?: string
   }
 
@@ -80,25 +80,6 @@ export function loadProject(named?: string): Project {
   if (!existsSync(file))
     throw new WrongInput(`there is no project file ${file}; "vault-drill init" writes one`)
   return readProject(file)
-}
-
-/** Returns the project with the general limits of a sandbox target or of a watched cluster. */
-export function applyTargetObjectives(target: string, project: Project): Project {
-  const objectives = { ...project.objectives }
-  for (const { target: on, scenarios, latency, ...own } of objectives.overrides) {
-    if (on !== target || scenarios !== undefined) continue
-    Object.assign(objectives, own, latency && { latency: mergeSlo(latency, objectives.latency) })
-  }
-  return { ...project, target, objectives }
-}
-
-type Slo = NonNullable<Project['objectives']['latency']>
-
-/** Keeps the general limits that an entry does not state. An informational one is not enforced. */
-function mergeSlo(own: Slo, general: Slo = {}): Slo {
-  if (Object.keys(own).every((key) => key === 'rate')) return { ...general, ...own }
-  const { source: _, informational, ...inherited } = general
-  return { ...(informational && !own.informational ? { rate: general.rate } : inherited), ...own }
 }
 
 const listProjectCandidates = (folder: string): readonly string[] => [

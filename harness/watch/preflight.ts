@@ -12,9 +12,10 @@ import { createFolder, StorageFailed, store } from '../lib/storage.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { getClusterEntry } from '../project/clusters.ts'
+import { resolveObjective } from '../project/limits.ts'
 import { failover, noLostWrites, rpo, rto, slo } from '../project/objective-factories.ts'
-import { applyProjectLimits } from '../project/objectives.ts'
-import { applyTargetObjectives, type Project } from '../project/project.ts'
+import type { Project } from '../project/project.ts'
+import { listSlots } from '../project/slots.ts'
 import type { Product } from '../spec/product.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { type Canary, openCanary } from './canary.ts'
@@ -144,8 +145,10 @@ export function listWatchObjectives(
   ]
   // Ignore the backup schedule, because a watch measures the age of the real backup.
   const backups = { ...project.backups, every: undefined }
-  const ofCluster = { ...applyTargetObjectives(name, project), backups }
-  const objectives = applyProjectLimits(`watch-${name}`, listed, ofCluster)
+  const sources = { project: { ...project, target: name, backups } }
+  const objectives = listed
+    .flatMap((each) => listSlots(each, sources))
+    .map((slot) => resolveObjective(slot, sources))
   return objectives.filter(({ kind }) => KINDS.includes(kind))
 }
 

@@ -1,10 +1,9 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
-import { listObjectives } from '../../harness/drill/scenario/scenario.ts'
-import { applicationRecovery } from '../../harness/project/objective-factories.ts'
-import { applyProjectLimits } from '../../harness/project/objectives.ts'
-import { applyTargetObjectives, loadProject, type Project } from '../../harness/project/project.ts'
+import { planObjectives } from '../../harness/drill/plan/plan-objectives.ts'
+import { resolveSystem } from '../../harness/drill/plan/system.ts'
+import { loadProject, type Project } from '../../harness/project/project.ts'
 import { TARGETS } from '../../harness/sandbox/targets.ts'
 import { TEST_PROJECT } from './project.ts'
 
@@ -20,11 +19,11 @@ test('the scenarios of this folder can be read, and are in no suite', async () =
 })
 
 test.each(TARGETS)('on $name, this project has the limits of the example project', (target) => {
-  const objectivesIn = (project: Project) => {
-    const there = applyTargetObjectives(target.name, { ...project, file: '' })
+  const objectivesIn = ({ objectives, backups }: Project) => {
+    const system = resolveSystem(example, { on: target.name })
+    const there = { ...system, project: { ...system.project, objectives, backups } }
     return [...ofExample.scenarios].map(([name, scenario]) => {
-      const listed = [...listObjectives(scenario), applicationRecovery()]
-      return { name, objectives: applyProjectLimits(name, listed, there) }
+      return { name, objectives: planObjectives(name, scenario, there) }
     })
   }
   expect(objectivesIn(TEST_PROJECT)).toEqual(objectivesIn(example))

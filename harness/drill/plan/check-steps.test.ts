@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import * as api from '../../index.ts'
-import { applyProjectLimits } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { FAULTS } from '../faults/catalogue.ts'
 import { listMeasures } from '../faults/effects.ts'
@@ -231,19 +230,6 @@ test('the plan warns of a failover only if it follows the loss of a node', () =>
   expect(warn({ steps: steps.toReversed() })).toEqual([expect.stringContaining('leader first')])
 })
 
-test('an override changes the limit of each failover, but not how it is measured', () => {
-  const overrides = [{ scenarios: ['mine'], failover: { limit: 7000 } }]
-  const project = { ...DEFAULT_PROJECT, objectives: { ...DEFAULT_PROJECT.objectives, overrides } }
-  const listed = [
-    { ...failover(), step: 1 },
-    { ...api.plannedFailover(), step: 2 },
-  ]
-  expect(applyProjectLimits('mine', listed, project)).toMatchObject([
-    { step: 1, kind: 'recovery', withinMs: 7000 },
-    { step: 2, kind: 'no-outage', ignoreBelowMs: 7000 },
-  ])
-})
-
 test("a limit for reads does not replace the scenario's limit for all requests", () => {
   const reads = api.latency(99, '1s', { operation: 'read' })
   const { objectives } = plan({
@@ -264,19 +250,6 @@ test('a part of a repair can have an SLO, and no other objective', () => {
     incident(slow, { repair: runbook('rolling-restart', { objectives: [objective] }) })
   expect(repair(api.plannedFailover())).toThrow('move its other objectives to the incident')
   expect(repair(slo())).not.toThrow()
-})
-
-test('an override leaves the limits that a step states itself', () => {
-  const overrides = [{ scenarios: ['mine'], rto: { limit: 7000 }, latency: { p99: 60 } }]
-  const project = { ...DEFAULT_PROJECT, objectives: { ...DEFAULT_PROJECT.objectives, overrides } }
-  const ofSteps = [rto('1s'), rto(), slo({ p99: '200ms' })].map((each, i) => ({
-    ...each,
-    step: i + 1,
-  }))
-  const limits = applyProjectLimits('mine', [slo({ p99: '10ms' }), ...ofSteps], project)
-  expect(limits.flatMap((each) => ('withinMs' in each ? each.withinMs : []))).toEqual([
-    60, 1000, 7000, 200,
-  ])
 })
 
 test.each([

@@ -2,7 +2,6 @@
 
 import { resolveSiteNames } from '../../cluster/cluster.ts'
 import { formatMs } from '../../lib/time.ts'
-import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasNeed, hasRole, PROCEDURES } from '../../runbook/procedure-table.ts'
 import { getTarget } from '../../sandbox/targets.ts'
 import {
@@ -22,13 +21,14 @@ import { describeFault, type Fault } from '../faults/fault.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 import { hasProbe, type Step } from '../scenario/steps.ts'
+import { InvalidScenario } from './invalid-scenario.ts'
 import { isRepairTimed } from './scope-objectives.ts'
 
-/** @throws {WrongInput} with the file, the line and the way out */
+/** @throws {InvalidScenario} with the file, the line and the way out */
 export function checkSteps(scenario: Scenario, plan: Plan): void {
   const { steps } = scenario
   const refuse = (why: string | undefined, { place }: Scenario | Step) => {
-    if (why !== undefined) throw new WrongInput(`${place ?? plan.name}: ${why}`)
+    if (why !== undefined) throw new InvalidScenario(`${place ?? plan.name}: ${why}`)
   }
   refuse(whyLoadFails(plan), scenario)
   for (const objective of plan.objectives) {

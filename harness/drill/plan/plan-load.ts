@@ -1,5 +1,5 @@
 import { seconds } from '../../lib/time.ts'
-import { findRate } from '../../project/objectives.ts'
+import { findRate } from '../../project/limits.ts'
 import type { Project } from '../../project/project.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import { computeMaxLoadMs, countNeeded } from '../judge/latency.ts'

@@ -1,38 +1,82 @@
 import { findSimilarNames } from '../../lib/nearest.ts'
-import { formatMs, parseMs } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import {
+  findGeneralLimit,
+  type LimitOptions,
+  listOptionNames,
+  listOverriddenNames,
+  readLimit,
+  resolveObjective,
+} from '../../project/limits.ts'
 import { applicationRecovery } from '../../project/objective-factories.ts'
 import {
-  applyProjectLimits,
-  hasAlertLimit,
+  findMistake,
+  type ProjectObjective,
   type ScenarioObjective,
   TIMED,
 } from '../../project/objectives.ts'
-import type { Project } from '../../project/project.ts'
-import { getObjectiveName, type Objective } from '../../verdict/record/objectives.ts'
+import { listOverrideSlots, listSlots } from '../../project/slots.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
+import { findScenarioFrame, formatFrame } from '../scenario/place.ts'
 import { listObjectives, type Scenario } from '../scenario/scenario.ts'
+import { InvalidScenario } from './invalid-scenario.ts'
 import { chooseApplications, judgesApplications } from './plan-applications.ts'
 import { listThresholds } from './plan-load.ts'
-import { scopeObjectives } from './scope-objectives.ts'
-import type { Overrides, System } from './system.ts'
+import { fitPeriods, isPlaced, nameSlots, placeSlot } from './scope-objectives.ts'
+import type { System } from './system.ts'
 
-type Limits = NonNullable<Overrides['limit']>
-
-/** Returns the objectives of a scenario, with the limits of the project and the command line. */
+/**
+ * Returns the objectives of a scenario. It first decides which objectives there are, where they apply
+ * and what their IDs are. Each then gets its limit.
+ * @throws {InvalidScenario} if the scenario states a limit that cannot be read
+ */
 export function planObjectives(name: string, scenario: Scenario, system: System): Objective[] {
   const { project, overrides } = system
+  const sources = { project, scenario: name, options: overrides.limit }
+  const declared = listObjectives(scenario)
+  for (const objective of declared) checkLimit(objective, name)
   const isSlower = needsRealTime(name, scenario, system)
-  const listed = listObjectives(scenario).map((each) => adaptAlert(each, name, system, isSlower))
-  // A scenario has an objective for applications if any application runs in it.
+  const inherited = Object.assign({}, ...scenario.objectives.map(getEnforcedSlo))
+  const listed = [
+    ...declared.map((each) => adaptAlert(each, name, system, isSlower)),
+    // A scenario has an objective for applications if any application runs in it.
+    ...(judgesApplications(scenario) ? [] : [applicationRecovery()]),
+  ].flatMap((each) => {
+    const owner = each.step === undefined ? { isStep: false } : { isStep: true, inherited }
+    return listSlots(each, sources, owner).flatMap((slot) => placeSlot(slot, scenario, each))
+  })
+  const added = [
+    ...listOverrideSlots(listed, sources, hasOnlyPlannedFailovers(declared)),
+    ...listThresholds(scenario.load, system).map((objective) => ({ objective })),
+  ].flatMap((slot) => (isPlaced(slot) ? slot : placeSlot(slot, scenario)))
   const { applications } = chooseApplications(name, scenario, project)
-  const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
-  const resolved = applyProjectLimits(name, [...listed, ...implicit], project).filter(
-    ({ kind }) => kind !== 'application' || applications !== undefined,
+  const slots = [...listed, ...added].filter(
+    ({ objective }) => objective.kind !== 'application' || applications !== undefined,
   )
-  return scopeObjectives([...resolved, ...listThresholds(scenario.load, system)], scenario)
-    .map((objective) => addSchedule(objective, project))
-    .map((objective) => applyLimit(objective, overrides.limit))
+  return fitPeriods(
+    nameSlots(slots, sources).map((slot) => ({
+      ...slot,
+      objective: resolveObjective(slot, sources),
+    })),
+  )
+}
+
+function checkLimit(objective: ScenarioObjective, name: string): void {
+  const mistake = findMistake(objective)
+  if (mistake === undefined) return
+  const frame = findScenarioFrame(mistake)
+  throw new InvalidScenario(`${frame ? formatFrame(frame) : name}: ${mistake.message}`)
+}
+
+const getEnforcedSlo = (objective: ScenarioObjective): ProjectObjective['limits'] =>
+  objective.kind === 'project' && !objective.isInformational ? objective.limits : undefined
+
+function hasOnlyPlannedFailovers(objectives: readonly ScenarioObjective[]): boolean {
+  const all = objectives.filter(
+    (each) => (each.kind === 'project' ? each.name : each.id) === 'failover',
+  )
+  return all.length > 0 && all.every((each) => each.kind === 'project' && each.isPlanned)
 }
 
 /**
@@ -44,7 +88,10 @@ export function needsRealTime(name: string, scenario: Scenario, system: System):
   const { project, overrides, cluster } = system
   if (scenario.cluster?.monitoring !== 'quick') return false
   if (cluster.alerts || cluster.config || cluster.raftMultiplier !== 1) return true
-  const hasLimit = overrides.limit?.alert !== undefined || hasAlertLimit(name, project)
+  const sources = { project, scenario: name }
+  const hasLimit =
+    (overrides.limit?.alert ?? findGeneralLimit('alert', sources)) !== undefined ||
+    listOverriddenNames(sources).includes('alert')
   return hasLimit && listObjectives(scenario).some(({ kind }) => kind === 'alert')
 }
 
@@ -66,49 +113,13 @@ function adaptAlert(
   return isSlower ? { ...objective, withinMs: lateMs + 10 * (withinMs - lateMs) } : objective
 }
 
-/** Adds the project's backup interval to an RPO objective that has none. */
-const addSchedule = (objective: Objective, { backups: { every } }: Project): Objective =>
-  objective.kind === 'rpo' && every !== undefined
-    ? { backupEveryMs: every, ...objective }
-    : objective
-
 /** Returns the key of `limits` that applies to an objective. `alert` applies to every alert. */
-export function findLimitName(objective: Objective, limits: Limits): string | undefined {
+export function findLimitName(objective: Objective, limits: LimitOptions): string | undefined {
   return listLimitNames(objective).find((name) => Object.hasOwn(limits, name))
 }
 
-function listLimitNames(objective: Objective): readonly string[] {
-  if ('threshold' in objective) return [] // its limit is part of its name
-  const names = [...new Set([objective.id, getObjectiveName(objective)])]
-  if (objective.kind === 'alert') return [...names, 'alert']
-  const isOutage = objective.kind === 'no-outage' && objective.ignoreBelowMs > 0
-  return isOutage || 'withinMs' in objective || 'atMost' in objective ? names : []
-}
-
-/** Applies `--limit`, which also makes an informational objective enforced. */
-function applyLimit(objective: Objective, limits: Limits = {}): Objective {
-  const name = findLimitName(objective, limits)
-  if (name === undefined) return objective
-  const text = limits[name] ?? ''
-  const { isInformational: _, ...enforced } = objective
-  const instead = (was: string) =>
-    `--limit, instead of ${was}${objective.source === undefined ? '' : ` (${objective.source})`}`
-  if ('atMost' in enforced) {
-    const source = instead(`${Number((enforced.atMost * 100).toPrecision(6))} %`)
-    return { ...enforced, atMost: parsePercentage(name, text), source }
-  }
-  if ('ignoreBelowMs' in enforced) {
-    const source = instead(formatMs(enforced.ignoreBelowMs))
-    return { ...enforced, ignoreBelowMs: parseMs(text), source }
-  }
-  if (!('withinMs' in enforced)) return objective
-  return { ...enforced, withinMs: parseMs(text), source: instead(formatMs(enforced.withinMs)) }
-}
-
-function parsePercentage(name: string, text: string): number {
-  if (/^\d{1,2}(\.\d+)? ?%$/.test(text)) return Number.parseFloat(text) / 100
-  throw new WrongInput(`--limit ${name}=${text}: expected a percentage such as ${name}=0.1%`)
-}
+const listLimitNames = (objective: Objective): readonly string[] =>
+  readLimit(objective) === undefined ? [] : listOptionNames(objective)
 
 /** For each objective name, a built-in scenario that has this objective. */
 const EXAMPLES: Readonly<Record<string, string>> = {
@@ -124,7 +135,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
 }
 
 /** @throws {WrongInput} for a limit that would change no objective of these plans */
-export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
+export function checkLimits(plans: readonly Plan[], limits: LimitOptions = {}): void {
   const names = [...new Set(plans.flatMap(({ objectives }) => objectives.flatMap(listLimitNames)))]
   const unused = Object.keys(limits).find((name) => !names.includes(name))
   if (unused === undefined) return

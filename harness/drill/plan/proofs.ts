@@ -1,6 +1,6 @@
 import { prefer } from '../../lib/prefer.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { findRate } from '../../project/objectives.ts'
+import { findRate } from '../../project/limits.ts'
 import type { Project } from '../../project/project.ts'
 import type { Proof } from '../../report/run-kind.ts'
 import { resolveAmounts } from '../../sandbox/synthetic/count.ts'

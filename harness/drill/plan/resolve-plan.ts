@@ -27,6 +27,7 @@ import { listFaults, type Scenario } from '../scenario/scenario.ts'
 import { listRepairSteps, type Step } from '../scenario/steps.ts'
 import { checkSteps } from './check-steps.ts'
 import { listDifferences, listUnusedSettings } from './differences.ts'
+import { blameScenario, InvalidScenario } from './invalid-scenario.ts'
 import { findRequiredProduct } from './needs.ts'
 import { checkApplications, chooseApplications } from './plan-applications.ts'
 import { computeMeasurementMs, planLoad } from './plan-load.ts'
@@ -42,9 +43,9 @@ import { type Overrides, resolveSystem, type System } from './system.ts'
 type Variant = Pick<Plan, 'name' | 'product' | 'version' | 'upgradeTo' | 'seed'>
 
 /**
- * Plans each scenario on each product that it supports.
+ * Plans each scenario on each product that it supports. The plan of an invalid scenario has its `mistake`.
  * @param servers the products, each with its default release for this run
- * @throws {WrongInput} as `resolvePlan` does, and if `--limit` or `--upgrade-to` has no effect
+ * @throws {WrongInput} if a scenario does not apply, a procedure cannot run, or `--limit` or `--upgrade-to` has no effect
  */
 export function planScenarios(
   scenarios: ReadonlyMap<string, Scenario>,
@@ -56,15 +57,27 @@ export function planScenarios(
     [...scenarios].flatMap(([name, scenario]) => {
       if ((findRequiredProduct(scenario) ?? server.product) !== server.product) return []
       const releases = chooseReleases(scenario, server, system)
-      return resolvePlan(scenario, { name, seed, ...server, ...releases }, system)
+      return planOrRefuse(scenario, { name, seed, ...server, ...releases }, system)
     }),
   )
   const { upgradeTo, limit } = system.overrides
   if (upgradeTo !== undefined && !plans.some((each) => each.upgradeTo)) {
     throw new WrongInput('--upgrade-to needs a scenario that upgrades, such as upgrade:rolling')
   }
-  checkLimits(plans, limit)
+  // A limit may be meant for an objective of an invalid scenario.
+  if (plans.every(({ mistake }) => mistake === undefined)) checkLimits(plans, limit)
   return plans
+}
+
+function planOrRefuse(scenario: Scenario, variant: Variant, system: System): Plan {
+  try {
+    return resolvePlan(scenario, variant, system)
+  } catch (error) {
+    if (!(error instanceof InvalidScenario)) throw error
+    const { load: _, ...rest } = scenario
+    const empty = { ...rest, steps: [], objectives: [], applications: [] }
+    return { ...buildPlan(empty, variant, system), objectives: [], mistake: error.message }
+  }
 }
 
 /**
@@ -99,17 +112,27 @@ function chooseReleases(scenario: Scenario, { product, version: usual }: Release
 
 /**
  * Returns the plan for one scenario on a system.
- * @throws {WrongInput} if the scenario is inconsistent or does not apply, or a procedure cannot run
+ * @throws {InvalidScenario} if the scenario contradicts itself, or has an invalid limit
+ * @throws {WrongInput} if the scenario does not apply, or a procedure cannot run
  */
 export function resolvePlan(
   scenario: Scenario,
   variant: Variant,
   system: System = resolveSystem(DEFAULT_PROJECT),
 ): Plan {
-  const { name, product } = variant
-  const { project, runbook, target, overrides } = system
+  const { name } = variant
   const skipReason = findSkipReason(name, scenario, system)
   if (skipReason !== undefined) throw new WrongInput(explainSkip([name], skipReason))
+  const plan = buildPlan(scenario, variant, system)
+  // Node strips the types of a user's scenario without checking them.
+  const valid = blameScenario(() => validate(plan, Plan, `scenario ${name}`))
+  checkSteps(scenario, valid)
+  return valid
+}
+
+function buildPlan(scenario: Scenario, variant: Variant, system: System): Plan {
+  const { name, product } = variant
+  const { project, runbook, target, overrides } = system
   const cluster = planCluster(name, scenario, system)
   const sized = { ...project, server: { ...project.server, nodes: cluster.nodes } }
   const clients = chooseApplications(name, scenario, project)
@@ -118,7 +141,7 @@ export function resolvePlan(
   readProcedures(scenario, runbook, target.operator, cluster.seal)
   const names = { ...resolveSiteNames(cluster), hosts: target.listNodeNames(product, cluster) }
   for (const { kind, selector } of listFaults(scenario)) {
-    if (!isFunctionFault(kind)) checkSelector(selector, names)
+    if (!isFunctionFault(kind)) blameScenario(() => checkSelector(selector, names))
   }
   const replacements = [
     ...planReplacements(cluster, variant, system),
@@ -127,7 +150,7 @@ export function resolvePlan(
   // k6 measures the baseline, and up to three periods of each step.
   const loadMs = (1 + 3 * scenario.steps.length) * computeMeasurementMs(load)
   const deletedFolders = [...new Set(listDeletedFolders(listFaults(scenario)))]
-  const plan: Plan = {
+  return {
     format: FORMAT,
     kind: 'drill',
     ...variant,
@@ -157,10 +180,6 @@ export function resolvePlan(
     ...(replacements.length > 0 && { replacements }),
     ...(cluster.alerts && { alert: project.alerts?.scenarios[name] }),
   }
-  // Node strips the types of a user's scenario without checking them.
-  const valid = validate(plan, Plan, `scenario ${name}`)
-  checkSteps(scenario, valid)
-  return valid
 }
 
 function chooseClientRates(scenario: Scenario): Plan['clients'] {

@@ -1,8 +1,8 @@
 /** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
 
 import type { Target } from '../../cluster/target.ts'
+import { findRate } from '../../project/limits.ts'
 import { whyNoTls } from '../../project/network.ts'
-import { findRate } from '../../project/objectives.ts'
 import {
   disablesStandbyReads,
   findAutoUnseal,

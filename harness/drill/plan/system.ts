@@ -4,7 +4,7 @@ import type { ServerFiles, Target } from '../../cluster/target.ts'
 import { readAlerts } from '../../cluster/user-alerts.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { applyTargetObjectives, type Project, resolveSiteNames } from '../../project/project.ts'
+import { type Project, resolveSiteNames } from '../../project/project.ts'
 import { findAutoUnseal, readRaftMultiplier } from '../../project/user-config.ts'
 import { resolveRunbook, type UserRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget, TARGETS } from '../../sandbox/targets.ts'
@@ -23,7 +23,7 @@ import type { Objective } from '../../verdict/record/objectives.ts'
 
 /** The system under test. Each command resolves it once, and plans all scenarios from it. */
 export type System = {
-  /** The project, with the objectives of this target and the seal of the server configuration. */
+  /** The project, with this target and the seal of the server configuration. */
   readonly project: Project
   readonly overrides: Overrides
   readonly target: Target
@@ -98,7 +98,7 @@ export function resolveSystem(
   }
   const { alerts, labels } = files
   const rules = alerts ? readFile(alerts, (text) => readAlerts(text, alerts, labels)) : undefined
-  const project = applyConfiguredSeal(config, applyTargetObjectives(target.name, written))
+  const project = applyConfiguredSeal(config, { ...written, target: target.name })
   const paths = Object.keys(server.secrets ?? {})
   const runbook = resolveRunbook(project)
   const names = target.adaptNames(resolveSiteNames(project))

@@ -124,6 +124,8 @@ export const Plan = AnyPlan.extend({
   replacements: list(Replacement).optional(),
   /** The user's alert that `alerts.scenarios` names for this scenario. */
   alert: z.string().optional(),
+  /** Why the scenario is invalid. It then has no steps, and its result is an error. */
+  mistake: z.string().optional(),
 })
 export type Plan = z.infer<typeof Plan>
 

@@ -164,7 +164,7 @@ const FIELDS = {
 /**
  * Defines a scenario. Export it as the default of a file `NAME.scenario.ts`, or export several in
  * an object. If the scenario has only one incident, you can omit `steps`, and write the `fault` and
- * the options of the incident directly.
+ * the options of the incident directly. The `objectives` are then those of the incident.
  * @throws {WrongInput} with the field that is wrong or unknown
  * @example
  * scenario('Both standbys are killed', {
@@ -176,7 +176,8 @@ const FIELDS = {
 export function scenario(title: string, options: ScenarioOptions & ShortForm): Scenario {
   checkOptions('scenario()', FIELDS, options)
   const { fault, hold, timeout, cluster: wanted, ...others } = options
-  const { inject, undo, probe, recoversWithin, lasts, repair, uses, ...rest } = others
+  const { inject, undo, probe, recoversWithin, lasts, repair, uses, ...own } = others
+  const { objectives = [], ...rest } = own
   const { version, upgradeTo, ...cluster } = wanted ?? {}
   if (fault !== undefined && rest.steps !== undefined) {
     throw new WrongInput(
@@ -190,13 +191,14 @@ export function scenario(title: string, options: ScenarioOptions & ShortForm): S
       `"${option}" needs a "fault"; add one, or move "${option}" into an incident() in "steps"`,
     )
   }
-  const steps = fault === undefined ? (rest.steps ?? []) : [incident(fault, ofIncident)]
+  const isShort = fault !== undefined
+  const steps = isShort ? [incident(fault, { ...ofIncident, objectives })] : (rest.steps ?? [])
   return {
     ...rest,
     title,
     place: locateCaller(),
     steps,
-    objectives: rest.objectives ?? [],
+    objectives: isShort ? [] : objectives,
     cluster,
     version,
     upgradeTo,

@@ -1,9 +1,11 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import { allOrNone } from '../../lib/all-or-none.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import type { RunFolder } from '../../runner/run-folder.ts'
 import { describeRunHost } from '../../runner/run-host.ts'
+import { recordTasks } from '../../runner/runner.ts'
 import { whenWritable } from '../../runner/storage-failure.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
 import {
@@ -15,6 +17,7 @@ import type { Event } from '../../verdict/record/record.ts'
 import type { RunFile } from '../../verdict/record/run-file.ts'
 import { findSecrets } from '../../verdict/record/secrets.ts'
 import type { StoredVerdict, Verdict } from '../../verdict/record/verdict.ts'
+import { DRILL } from '../kind.ts'
 import { needsTwoCores } from '../plan/needs.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
@@ -67,6 +70,7 @@ type RunOptions = PreparedRun & {
  */
 export async function runAll(options: RunOptions): Promise<RunFile> {
   const { engine, images, folder, jobs, signal } = options
+  for (const job of jobs) await recordMistake(job, options)
   const open = jobs.filter(({ plan }) => folder.getState(plan) === 'open')
   const clusters = new Clusters(engine, images, signal)
   clusters.expect(open.map(({ plan }) => plan))
@@ -113,6 +117,23 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   const leaks = await findSecrets(folder.path, clusters.secrets)
   await whenWritable(() => trimAuditEntries(folder.path, leaks), signal)
   return whenWritable(() => folder.close(leaks), signal)
+}
+
+/** Gives an invalid scenario its result, for which it needs no cluster. */
+async function recordMistake(job: Job, options: RunOptions): Promise<void> {
+  const { engine, folder, signal, onVerdict } = options
+  const { plan } = job
+  const { mistake } = plan
+  if (mistake === undefined || folder.getState(plan) !== 'open') return
+  const refuse = () => Promise.reject(new WrongInput(mistake))
+  const { verdict } = await recordTasks([{ title: 'plan', blame: 'input', setup: refuse }], {
+    kind: DRILL,
+    plan,
+    folder: await whenWritable(() => folder.begin(plan, describeRunHost(engine)), signal),
+    signal,
+  })
+  await whenWritable(() => folder.end(plan, verdict), signal)
+  onVerdict?.(job, verdict, true)
 }
 
 /** Counts how many scenarios can have two cores each, and the memory and disk for their data. */

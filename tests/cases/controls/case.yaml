@@ -436,8 +436,8 @@ runs:
         - "check healthy"
         - "check healthy\nvault write sys/quotas/rate-limit/low 'path=secret/data/tenants/*' rate=300 interval=1m"
       - - scenarios/load-slo.scenario.ts
-        - kill('leader'),
-        - "kill('leader'), repair: runbook('start-nodes'),"
+        - incident(kill('leader'))
+        - "incident(kill('leader'), { repair: runbook('start-nodes') })"
       - - runbook/oncall-policy.hcl
         - rate-limit/*" { capabilities = [
         - 'rate-limit/*" { capabilities = ["create", "update", '
