@@ -15,7 +15,7 @@ import type { EventLog } from '../verdict/record/event-log.ts'
 export class RecordGuard implements Disposable {
   readonly #failed = new AbortController()
   /** Aborts with the failure. */
-  readonly failed = this.#failed.signal
+  readonly failed: AbortSignal = this.#failed.signal
   readonly #folder: string
   readonly #watches = new DisposableStack()
   #hasFailed = false
