@@ -80,6 +80,16 @@ nav:
           - reference/alerts.md
           - reference/differences.md
       - Results:
+          - reference/verdicts.md
+          - reference/limits.md
+          - reference/recovery.md
+          - reference/data-loss.md
+          - reference/slo.md
+          - reference/procedure-results.md
+          - reference/noise.md
+          - reference/watch-results.md
+          - reference/backup-results.md
+          - reference/audit-results.md
           - reference/inconclusive.md
           - reference/record.md
           - reference/evidence.md

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { testCommand } from '../tests/runner/command.ts'
-import { deadLinksIn } from '../tests/support/dead-links.ts'
+import { deadLinksIn, isDeadLink } from '../tests/support/dead-links.ts'
 import { SEALS } from './backup/seal/seal.ts'
 import { loadProgram } from './cli/command-line.ts'
 import { formatCommandPath } from './cli/strict.ts'
@@ -33,6 +33,19 @@ const COMMAND_LINE = /(?<=^|[`(]|[$|&] |npx )(?:\.\/drill|vault-drill) ([^`#|<)\
 
 test('each relative link has a target', () => {
   expect(files.flatMap((file) => deadLinksIn(join(ROOT, file)))).toEqual([])
+})
+
+test('each page that a message names exists, with its heading', () => {
+  const sources = globSync('{harness,scenarios}/**/*.{ts,liquid}', {
+    cwd: ROOT,
+    exclude: ['**/*.test.ts', '**/node_modules'],
+  })
+  const links = sources
+    .flatMap((file) => read(file).split('\n'))
+    .filter((line) => !/^\s*(\/?\*|\/\/)/.test(line))
+    .flatMap((line) => line.match(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g) ?? [])
+  expect(links.length).toBeGreaterThan(10)
+  expect(links.filter((link) => isDeadLink(link, join(ROOT, 'README.md')))).toEqual([])
 })
 
 test('each command line has only commands and options that exist', async () => {

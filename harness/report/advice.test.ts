@@ -20,12 +20,12 @@ A dry run, and the start of a run, warn you of these causes, because the plan al
 
 They cannot foresee what your code or your scripts will do, such as a script that asks for key shares.
 
-If the host was busy, the scenario has already run twice: see [Noise on the host](../explanations/results.md#noise-on-the-host).
+If the host was busy, the scenario has already run twice: see [Noise on the host](noise.md).
 
 | Cause | Action | First entry of \`reasons\` in \`verdict.json\` |
 |---|---|---|
 ${rows.join('\n')}
 
-To repeat a scenario with the same random choices, copy its command from the report. [How results are computed](../explanations/results.md#results) explains the other results.
+To repeat a scenario with the same random choices, copy its command from the report. [How results are computed](../explanations/results.md#the-result) explains the other results.
 `).toMatchFileSnapshot('../../docs/reference/inconclusive.md')
 })

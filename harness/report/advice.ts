@@ -13,7 +13,7 @@ export const ADVICE: readonly Advice[] = [
     cause:
       'A time limit was missed while the hypervisor or other programs took CPU time from the drill.',
     action:
-      'Run the scenario again when the host is less busy. If the host is busy every night, see docs/explanations/results.md.',
+      'Run the scenario again when the host is less busy. If the host is busy every night, see docs/reference/noise.md.',
   },
   {
     reasons: ['few-samples'],

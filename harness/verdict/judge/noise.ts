@@ -1,4 +1,4 @@
-/** The rule for host noise, which `docs/explanations/results.md` states. It never changes a measured number. */
+/** The rule for host noise, which `docs/reference/noise.md` states. It never changes a measured number. */
 
 import { findMax } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
