@@ -107,6 +107,17 @@ describe('an archive', { timeout: 60_000 }, () => {
     })
   })
 
+  test.each([
+    ['met', 0],
+    ['overdue', 2],
+  ])('with a further row that was signed as %s is compared as a whole', async (status, code) => {
+    const folder = copy(UNPACKED)
+    sh(`edit 's/"statuses":\\[/&"${status}",/' audit.json`, folder)
+    signList(folder, 'operator', join(home, 'ada'))
+    const { stdout, status: exitCode } = await verify(folder)
+    expect([exitCode, stdout.includes('The table was signed as not met')]).toEqual([code, code > 0])
+  })
+
   test('has the raw files of an unsigned failure, and no page of it', async () => {
     const reports = copy('reports')
     sh('rm $(ls | head -1)/SHA256SUMS*', reports)

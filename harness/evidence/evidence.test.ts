@@ -14,10 +14,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { NO_CLIENTS } from '../../tests/records/no-clients.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { KINDS } from '../cli/kinds.ts'
 import { resolvePlan } from '../drill/plan/resolve-plan.ts'
 import { scenario } from '../drill/scenario/scenario.ts'
+import { readCodeVersion } from '../lib/code-version.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import { mergeRuns, type RunFile, readRunFile } from '../verdict/record/run-file.ts'
@@ -723,6 +726,14 @@ test('accepts a verdict to which another version has added a caveat', async () =
   await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(folder, KINDS, { key: keyOf('grace'), role: 'approver' })
   expect(await verify(folder, signers)).toEqual({ problems: [] })
+})
+
+test('a verdict of this very version that differs from its files is forged, not revised', async () => {
+  const folder = writeRun(newFolder(), [checkRecord('one')], { code: readCodeVersion() })
+  expect(await verify(folder, signers)).toEqual({ problems: [] })
+  edit(folder, 'one/verdict.json', '"caveats": [', '"caveats": [{ "code": "newer" },')
+  const { problems } = await verify(folder, signers)
+  expect(problems).toEqual([expect.stringContaining('one/verdict.json is wrong')])
 })
 
 test('a forged pass of another version is reported, and does not count', async () => {

@@ -5,6 +5,7 @@ import { ExplainedError } from '../lib/explained-error.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { HopelessWait, TimedOut, WaitTimeoutError } from '../lib/until.ts'
+import { ExecTimeoutError } from '../sandbox/engine/containers.ts'
 import { filterEvent } from '../verdict/record/allow-list.ts'
 import { buildErrorEvent } from './error-event.ts'
 
@@ -34,6 +35,7 @@ test.for<[string, Error, string, number | undefined]>([
     undefined,
   ],
   ['a request that was reset', new RequestFailed('a', new Error('b'), true), 'other', undefined],
+  ['a command that timed out', new ExecTimeoutError('a', ['df'], 1000), 'timeout', undefined],
   ['any other error', new Error('a'), 'other', undefined],
 ])('the kind of %s is in its event', ([, error, kind, waitedMs]) => {
   const event = buildErrorEvent('cluster', error)

@@ -63,6 +63,20 @@ test.for([false, true])('only a trusted server is quoted (untrusted: %s)', async
   expect(JSON.stringify(after).includes('hunter2')).toBe(!isUntrusted)
 })
 
+test('a client keeps its connection, and its region, until a request fails', async () => {
+  const replies: Reply[] = [[200], [200], [500], [200]]
+  using server = await startLocalServer(() => replies.shift())
+  const regions = ['primary', 'second']
+  const lookup = async () => ({ ...server, place: regions.shift() ?? 'no further region' })
+  const http = new HttpClient(server, { lookup })
+  const recorder = new Recorder(newFolder(), new Clock(), { path: '', token: () => 'test' })
+  const request = { client: 'a', lane: 'health', f: 'health', key: 'k', via: 'k', due: 0 } as const
+  const seen: unknown[] = []
+  while (replies.length > 0) seen.push((await recorder.send(http, request, 60_000)).region)
+  recorder.close()
+  expect(seen).toEqual(['primary', 'primary', 'primary', 'second'])
+})
+
 test('a client is served by a success or a conflict, and by nothing else', () => {
   const outcomes = ['ok', 'conflict', 'refused', 'unknown'] as const
   expect(outcomes.filter((outcome) => isServed({ outcome } as Operation))).toEqual([

@@ -191,6 +191,15 @@ test.for<[string, RunRecord, boolean, boolean]>([
   expect([ended !== undefined, scenarios.length > 0]).toEqual([isEnded, isEnded])
 })
 
+test('a report does not end a watch again, which would lose its verdict and its leaks', async () => {
+  const watch = readKeptRun('watch-failover')
+  const run = newRun([watch.plan])
+  attempt(run, watch)
+  const file = run.close(['a.log'])
+  await RunFolder.endKilledRun(run.path, KINDS)
+  expect(readRunFile(run.path)).toEqual(file)
+})
+
 test('only the plans that this installation has written may run', () => {
   const own = newRun([{ ...crash.plan, title: randomUUID() }])
   expect(() => requireOwnPlans(own.path, own.plans)).toThrow('cannot be resumed')
