@@ -2,9 +2,7 @@ import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { computeElectionSlackMs, resolveSiteNames } from '../../cluster/cluster.ts'
 import { speedUpRaft } from '../../cluster/vault/fast-raft.ts'
-import { compareVersions, hasFeature, type Release } from '../../cluster/vault/products.ts'
-import { resolveImageVersion } from '../../lib/packages/recipe.ts'
-import { say } from '../../lib/say.ts'
+import { hasFeature, type Release } from '../../cluster/vault/products.ts'
 import { sum } from '../../lib/sum.ts'
 import { seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -34,6 +32,7 @@ import { computeMeasurementMs, planLoad } from './plan-load.ts'
 import { checkLimits, findLimitName, needsRealTime, planObjectives } from './plan-objectives.ts'
 import { collectProcedures, readProcedures } from './procedures.ts'
 import { getProbeWaitMs } from './quick.ts'
+import { chooseReleases } from './releases.ts'
 import { planReplacements } from './replacements.ts'
 import { describeSetup } from './setup.ts'
 import { explainSkip, findSkipReason } from './skip-reasons.ts'
@@ -78,36 +77,6 @@ function planOrRefuse(scenario: Scenario, variant: Variant, system: System): Pla
     const empty = { ...rest, steps: [], objectives: [], applications: [] }
     return { ...buildPlan(empty, variant, system), objectives: [], mistake: error.message }
   }
-}
-
-/**
- * The user's version overrides the scenario's. An upgrade starts at the user's version, or ends
- * there if no newer release is planned. So a whole suite can run on the current release.
- */
-function chooseReleases(scenario: Scenario, { product, version: usual }: Release, system: System) {
-  const chosen = system.version === undefined ? undefined : usual
-  if (!scenario.upgradeTo) {
-    if (chosen !== undefined || !scenario.version) return { version: usual }
-    return { version: resolveImageVersion(product, scenario.version) }
-  }
-  const wanted = system.overrides.upgradeTo
-  const first = resolveImageVersion(product, scenario.version ?? 'previous')
-  const last = resolveImageVersion(product, wanted ?? scenario.upgradeTo)
-  const isOption = system.overrides.vaultVersion !== undefined
-  // A scenario that names its target release asks for that upgrade. Only an option can replace it.
-  const isFixed = /^\d/.test(scenario.upgradeTo) && !isOption
-  const start = isFixed && scenario.version ? first : (chosen ?? first)
-  const isLast = !isFixed && chosen !== undefined && !wanted && compareVersions(chosen, last) >= 0
-  const [version, upgradeTo] = isLast ? [first, chosen] : [start, last]
-  if (isLast && isOption) {
-    say(
-      `"${scenario.title}" has no release after ${chosen}, so it upgrades from ${first} to ${chosen}. To start at ${chosen}, add --upgrade-to.`,
-    )
-  }
-  if (compareVersions(version, upgradeTo) < 0) return { version, upgradeTo }
-  throw new WrongInput(
-    `cannot upgrade, because the target version ${upgradeTo} is not newer than ${version}: name both versions with --vault-version OLD --upgrade-to NEW`,
-  )
 }
 
 /**
