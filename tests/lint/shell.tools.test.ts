@@ -1,9 +1,9 @@
 import { globSync, readFileSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { expect, test } from 'vitest'
-import { shellQuote } from '../harness/lib/quoted.ts'
-import { CHECKOUT } from './support/checkout.ts'
-import { shell } from './support/run-shell.ts'
+import { shellQuote } from '../../harness/lib/quoted.ts'
+import { CHECKOUT } from '../support/checkout.ts'
+import { shell } from '../support/run-shell.ts'
 
 test('shellcheck', async () => {
   const scripts = findShellScripts()
