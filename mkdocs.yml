@@ -58,6 +58,7 @@ nav:
           - reference/project-file.md
           - reference/snapshots.md
           - reference/locations.md
+          - reference/releases.md
           - reference/platforms.md
           - reference/licenses.md
       - Scenarios:

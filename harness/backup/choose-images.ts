@@ -1,23 +1,26 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
-import { compareVersions, products } from '../cluster/vault/products.ts'
+import {
+  compareVersions,
+  isSupported,
+  products,
+  requireSupported,
+} from '../cluster/vault/products.ts'
 import { listPinnedServers } from '../lib/packages/packages.ts'
 import { resolveImageVersion } from '../lib/packages/recipe.ts'
-import { NotYet, until } from '../lib/until.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
-import { createTemporary } from '../sandbox/engine/temporary.ts'
 import { addTools } from '../sandbox/images/assemble.ts'
 import { formatImageRelease } from '../sandbox/images/check-upgrade.ts'
-import {
-  getUserImage,
-  type Image,
-  ImageMissing,
-  resolveImages,
-  restrictPrivileges,
-} from '../sandbox/images/images.ts'
+import { getUserImage, type Image, ImageMissing, resolveImages } from '../sandbox/images/images.ts'
+import { readSupportedVersion, resolveServerImage } from '../sandbox/images/servers.ts'
 import type { Product } from '../spec/product.ts'
 import { explainDistrust } from './choose-images.decide.ts'
 
-type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }
+type Declared = {
+  readonly product?: Product | undefined
+  readonly version?: string | undefined
+  /** The file and line of `version`. */
+  readonly place?: string
+}
 
 export type ImageChoice = {
   /** Defaults to the product that wrote the backup. */
@@ -41,6 +44,7 @@ export type Images = Awaited<ReturnType<typeof chooseImages>>
  * Resolves the images of a snapshot test. If the version that wrote the snapshot is unavailable or
  * not allowed, another version restores it, except in an upgrade test.
  * @throws {ImageMissing} if a release that the user has named is unavailable
+ * @throws {WrongInput} if a release that the user has named is not supported
  * @throws with a hint, if a server would come from a package without a pinned hash
  */
 export async function chooseImages(
@@ -57,11 +61,11 @@ export async function chooseImages(
   /** @param release a version or an image reference; defaults to the current release */
   const get = async (name: Product, release?: string): Promise<Image> => {
     if (release === undefined || !/[:/]/.test(release)) {
-      return (await resolveImages(engine, [name], { ...options, version: release }))[name]
+      return resolveServerImage(engine, name, { ...options, version: release })
     }
     const found = await getUserImage(engine, name, release, options)
     userImages.add(found.id)
-    return { ...found, version: await readImageVersion(engine, found) }
+    return { ...found, version: await readSupportedVersion(engine, found, release) }
   }
   const newer = upgradeTo === undefined ? undefined : await get(target, upgradeTo)
   if (newer && target === source && compareVersions(newer.version, version ?? '') < 0) {
@@ -84,6 +88,13 @@ export async function chooseImages(
   const chooseServer = async () => {
     if (image !== undefined) return get(source, image)
     if (source !== product) return substitute('is not the selected product')
+    if (version !== undefined && !isSupported({ product, version })) {
+      // The project asks for the snapshot's own release, so another one would hide the difference.
+      if (isAllowedRelease(source, version, declared)) {
+        requireSupported({ product, version: declared.version ?? version }, declared.place)
+      }
+      return substitute(`is older than ${products[product].oldest}, the oldest supported release`)
+    }
     if (version === undefined || !isAllowedRelease(source, version, declared)) {
       const hint =
         '. If your servers run the release that wrote the snapshot, set server.product and server.version to that release, or name its image with --image'
@@ -153,20 +164,4 @@ export function describeImages({ server, newer, ...helpers }: Images): readonly 
     ({ name, reference, id, source }) =>
       `${name} image: ${reference} (${id})${source ? `, with the program from ${source}` : ''}`,
   )
-}
-
-/** Asks the binary for its version, because the tag of a user's image may be `prod`. */
-async function readImageVersion(engine: Engine, image: Image): Promise<string> {
-  await using program = await createTemporary(engine.docker, 'version', {
-    image,
-    ...restrictPrivileges(image),
-    command: ['version'],
-  })
-  await program.start()
-  const probe = async () => {
-    const [, version] = / v(\d[\w.+-]*)/.exec(await program.logs()) ?? []
-    if (version === undefined) throw new NotYet('no version in its output')
-    return version
-  }
-  return await until(`${image.reference} names its version`, probe, { withinMs: 30_000 })
 }

@@ -148,7 +148,7 @@ async function runTest(named: string | undefined, options: Options) {
       ownSeal: findOwnSeal(userConfig, ownProject, expected.facts.expected?.baselines ?? []),
       location: place,
       clock,
-      declared: project.server,
+      declared: { ...project.server, place: project.citeKey(['server', 'version']) },
       config,
       limits,
       procedure,

@@ -1,3 +1,4 @@
+import { WrongInput } from '../../lib/wrong-input.ts'
 import type { Product } from '../../spec/product.ts'
 
 /**
@@ -12,6 +13,10 @@ type ProductFacts = {
   readonly program: string
   /** Whether audit devices are created through the API, or must be declared in the configuration. */
   readonly auditBy: 'api' | 'config'
+  /** The oldest release that vault-drill starts. It still reads the stored runs of older ones. */
+  readonly oldest: string
+  /** Completes the sentence "Older releases …". */
+  readonly whyNoOlder: string
 }
 
 export const products: Readonly<Record<Product, ProductFacts>> = {
@@ -19,11 +24,16 @@ export const products: Readonly<Record<Product, ProductFacts>> = {
     title: 'HashiCorp Vault',
     program: 'vault',
     auditBy: 'api',
+    oldest: '1.15',
+    whyNoOlder:
+      'were never checked for the log lines, storage keys and settings that a verdict relies on',
   },
   openbao: {
     title: 'OpenBao',
     program: 'bao',
     auditBy: 'config',
+    oldest: '2.4',
+    whyNoOlder: 'lack the `audit` stanza, `operator rotate-keys` and `sys/rotate/root`',
   },
 }
 
@@ -65,6 +75,11 @@ export const FEATURES = {
     vault: { from: '2.0' },
     openbao: { from: '2.5.3' },
   },
+  imageNeedsIpcLock: {
+    means: 'The binary of the official image starts only in a container with `IPC_LOCK`',
+    // Its Dockerfile runs `setcap cap_ipc_lock=+ep`. Older images do so only if they start as root.
+    vault: { from: '2.0.1', before: '2.0.2' },
+  },
 } as const satisfies Readonly<Record<string, FeatureFacts>>
 
 export type Release = { readonly product: Product; readonly version: string }
@@ -78,11 +93,32 @@ export function hasFeature({ product, version }: Release, feature: keyof typeof 
   return range !== undefined && isInRange(version, range)
 }
 
+/** A version that is no number counts as supported, until its binary names the release. */
+export const isSupported = ({ product, version }: Release): boolean =>
+  isInRange(version, { from: products[product].oldest })
+
+/**
+ * @param place where the release was named, such as an option or a line of the project file
+ * @throws {WrongInput} if the release is older than the oldest supported one
+ */
+export function requireSupported(release: Release, place?: string): void {
+  if (isSupported(release)) return
+  const { title, oldest, whyNoOlder } = products[release.product]
+  const refusal = `${title} ${release.version} is not supported; use ${oldest} or later. Older releases ${whyNoOlder.replaceAll('`', '"')}`
+  throw new WrongInput(place === undefined ? refusal : `${place}: ${refusal}`)
+}
+
 function isInRange(version: string, { from, before }: ReleaseRange): boolean {
   const [, number] = /^v?(\d+\.\d.*)/.exec(version) ?? []
   if (number === undefined) return before === undefined
   const isFrom = (first: string) => compareVersions(number, first) >= 0
   return (from === undefined || isFrom(from)) && (before === undefined || !isFrom(before))
+}
+
+/** Returns the release that `vault version` or `bao version` has printed, if it has printed one. */
+export function parseVersionOutput(output: string): Release | undefined {
+  const [, name, version] = /^(Vault|OpenBao) v(\d[\w.+-]*)/m.exec(output) ?? []
+  return version === undefined ? undefined : { product: name?.toLowerCase() as Product, version }
 }
 
 /** Returns the version that a user's server sent, or `unknown` if it is malformed or redacted. */

@@ -16,13 +16,14 @@ import {
   type ImageOptions,
   listPrograms,
   resolveImages,
-  resolveRelease,
 } from '../../sandbox/images/images.ts'
+import { resolveServerImage } from '../../sandbox/images/servers.ts'
 import { getTarget, isReplaceable, replaceCluster, startAnyCluster } from '../../sandbox/targets.ts'
 import type { Product } from '../../spec/product.ts'
 import type { Program } from '../../verdict/record/record.ts'
 import type { ScenarioState } from '../../verdict/record/run-file.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
+import { resolveServer } from '../plan/releases.ts'
 import type { System } from '../plan/system.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Taken } from '../session/run-scenario.ts'
@@ -62,8 +63,8 @@ export async function resolveClusterImages(
   const different = new Map(releases.map((each) => [`${each.product} ${each.version}`, each]))
   const getServers = [...different.values()].map(
     ({ product, version }) =>
-      async (signal: AbortSignal) =>
-        (await resolveImages(engine, [product], { ...options, version, signal }))[product],
+      (signal: AbortSignal) =>
+        resolveServerImage(engine, product, { ...options, version, signal }),
   )
   const [images, ...servers] = await allOrNone(options.signal, [
     (signal) => resolveImages<ImageName>(engine, wanted, { ...options, signal }),
@@ -99,24 +100,31 @@ export function listScenarioPrograms(plan: ClusterPlan, all: RunImages): readonl
 /**
  * Returns the products of a run, each with its default release.
  * @throws {EngineMissing} before any image is built, if the engine cannot run the target
+ * @throws {WrongInput} before its image is pulled, if a release is not supported
  */
 export async function chooseServers(
   engine: Engine,
-  { product: asked, version, target }: System,
+  system: System,
   options: ImageOptions,
 ): Promise<readonly Release[]> {
+  const { product: asked, target } = system
   const obstacle = target.obstacle?.(engine)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
-  const chosen = asked === 'auto' ? await chooseProduct(engine, { ...options, version }) : asked
+  const chosen = asked === 'auto' ? await chooseProduct(engine, system, options) : asked
   const products: readonly Product[] = chosen === 'both' ? ['openbao', 'vault'] : [chosen]
-  return products.map((product) => ({ product, version: resolveRelease(product, version) }))
+  return products.map((product) => resolveServer(system, product))
 }
 
 /** Returns Vault if its image is available, and otherwise OpenBao. */
-async function chooseProduct(engine: Engine, options: ImageOptions): Promise<Product> {
+async function chooseProduct(
+  engine: Engine,
+  system: System,
+  options: ImageOptions,
+): Promise<Product> {
+  const { version } = resolveServer(system, 'vault')
   try {
     // Get the other images in parallel, because each takes a minute on a new host.
-    await resolveImages(engine, ['vault', ...STACK_IMAGES], options)
+    await resolveImages(engine, ['vault', ...STACK_IMAGES], { ...options, version })
     return 'vault'
   } catch (error) {
     if (!(error instanceof ImageMissing && error.image === 'vault')) throw error

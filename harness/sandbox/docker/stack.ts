@@ -22,6 +22,7 @@ import {
   describeKmsPlugin,
   listAuditFiles,
 } from '../../cluster/vault/config.ts'
+import { requireSupported } from '../../cluster/vault/products.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
 import type { File } from '../../lib/files.ts'
@@ -291,10 +292,11 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
    * Installs another version on a node or on `operator`, as a package manager does. A running
    * server uses it from its next start. The first use of a version on an engine takes some seconds.
    * @param version its number, `current` or `previous`
-   * @throws {ImageMissing} with the available versions
+   * @throws {ImageMissing} with the available versions; {WrongInput} if it is not supported
    */
   async install(host: string, version: string): Promise<void> {
     const { product } = this.data
+    requireSupported({ product, version })
     const server = await reuseImage(await connectEngine(), product, version)
     if (host === 'operator') return this.#installCli(await this.operator(), [], server)
     const { id, path } = await provideProgram(this.docker, this.data.run, server, this.server(host))
