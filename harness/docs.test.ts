@@ -134,6 +134,7 @@ const FOREIGN = Object.values({
   helm: [
     '--reuse-values',
     'server.extraContainers',
+    'server.statefulSet.securityContext.container',
     'server.extraInitContainers',
     'server.ha.raft.config',
     'server.ha.enabled',

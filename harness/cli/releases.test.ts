@@ -102,3 +102,28 @@ test('a stored run of an older release opens', async () => {
   expect(status, stderr).toBe(0)
   expect(readFileSync(join(run, 'report.html'), 'utf8')).toContain('2.3.2')
 })
+
+const VALUES = 'server:\n  ha: { enabled: true, raft: { enabled: true } }\n'
+const CONTEXT =
+  '  statefulSet: { securityContext: { container: "capabilities: { add: [IPC_LOCK] }" } }\n'
+
+test.each([
+  [
+    '',
+    '--upgrade-to 2.0.1',
+    64,
+    /values.yaml: the official image of HashiCorp Vault 2.0.1 does not start/,
+  ],
+  ['', '--upgrade-to 2.0.2', 0, /^(?!.*IPC_LOCK)/],
+  [CONTEXT, '--upgrade-to 2.0.1', 0, /^(?!.*IPC_LOCK)/],
+  ['', '--vault-version 2.0.1 --upgrade-to 2.0.2', 0, /^(?!.*your values with)/],
+  ['', '--vault-version 1.21.4', 0, /not tested: your values with 2.0.1.*IPC_LOCK/],
+])('an upgrade in Kubernetes with %j and %s exits with %s', async (more, options, code, says) => {
+  const project = createProject('targets: { kubernetes: { values: values.yaml } }', {
+    'values.yaml': VALUES + more,
+  })
+  const line = `upgrade:rolling --on kubernetes --product vault ${options}`
+  const { status, stdout, stderr } = await plan(line, project)
+  expect(`${stdout}${stderr}`.replaceAll(/\s+/g, ' ')).toMatch(says)
+  expect(status).toBe(code)
+})

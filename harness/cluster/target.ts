@@ -87,6 +87,8 @@ export type Target = {
   read(files: ServerFiles, product: string | undefined): Servers
   /** Returns the Helm values that a cluster is installed with, as YAML. */
   getValues?(options: ClusterOptions): string | undefined
+  /** Lists the settings without which this release cannot start, and which the user's files lack. */
+  listAdditions?(files: ServerFiles, release: Release): readonly Replacement[]
   /** Returns what pods will find in a run that has these releases. */
   describePods?(releases: readonly Release[], options: ClusterOptions): PodFacts
   /** Runs the checks that need network access. @throws {WrongInput} */

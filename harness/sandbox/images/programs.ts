@@ -29,9 +29,13 @@ const WRITABLE = { [VOLUME]: FOLDER }
  */
 export const REAL_PROGRAMS = '/opt/drill/real'
 
+/** Linux refuses to execute such a file in a container that lacks the capability. */
+const SET_IPC_LOCK = 'setcap cap_ipc_lock=+ep'
+
 /**
  * Copies the binary of one of our server images into the volume, unless it is there.
  * @param viewer any container that mounts the volume; it need not run
+ * @param needsIpcLock makes a copy of its own, which has that file capability
  * @returns the ID of the image, and the path of the binary in each container
  */
 export async function provideProgram(
@@ -39,11 +43,12 @@ export async function provideProgram(
   run: string,
   server: ImageRef,
   viewer: Container,
+  { needsIpcLock = false } = {},
 ): Promise<{ readonly id: string; readonly path: string }> {
   const { Id: id } = await docker.getImage(server.reference).inspect()
   const [source = ''] = server.entrypoint
   // The path has the full ID, because an attacker could build an image with the same short ID.
-  const path = `${FOLDER}/${id.slice(7)}/${basename(source)}`
+  const path = `${FOLDER}/${id.slice(7)}${needsIpcLock ? '/ipc-lock' : ''}/${basename(source)}`
   if (await viewer.has(path)) return { id, path }
   await using copier = await createContainer(docker, {
     name: `drill-${run}-program-${randomUUID()}`,
@@ -56,7 +61,8 @@ export async function provideProgram(
   // Copy, then rename atomically: runs may race, and one may be killed halfway.
   await copier.script(
     `cd ${FOLDER} && mkdir -p ${dirname(path)} && new=$(mktemp -p .) &&
-     cp ${source} $new && chmod 755 $new && mv $new ${path}`,
+     cp ${source} $new && chmod 755 $new &&
+     ${needsIpcLock ? `${SET_IPC_LOCK} $new &&` : ''} mv $new ${path}`,
     120_000,
   )
   return { id, path }

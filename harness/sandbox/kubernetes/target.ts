@@ -1,5 +1,6 @@
 import type { Target } from '../../cluster/target.ts'
 import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../spec/site-names.ts'
+import { listMissingIpcLock } from './ipc-lock.ts'
 import { buildPodSandbox } from './local/install-vault.ts'
 import { listPodImageNames } from './local/pod-images.ts'
 import { listPodNames, nameRelease } from './nodes.ts'
@@ -17,6 +18,7 @@ export const KUBERNETES: Target = {
   }),
   read: readHelmFiles,
   getValues: ({ kubernetes }) => kubernetes?.values,
+  listAdditions: listMissingIpcLock,
   describePods: (releases, options) => ({
     namespace: nameRelease('vault', options).namespace,
     images: listPodImageNames(releases, options),

@@ -36,6 +36,7 @@ server:
     initialDelaySeconds: 60
   resources: {}
   service: { activeNodePort: null, port: 8200, publishNotReadyAddresses: true, targetPort: 8200 }
+  statefulSet: { securityContext: { container: {} } }
   terminationGracePeriodSeconds: 10
   tolerations: []
   topologySpreadConstraints: []

@@ -1,5 +1,6 @@
 import { parse } from 'yaml'
 import type { KubernetesOptions } from '../../../spec/cluster-options.ts'
+import { SECURITY_CONTEXT } from '../ipc-lock.ts'
 import { ALWAYS_REPLACED, CONFIG, hashConfig, TAG } from '../values.ts'
 
 /** The path of the rules file, on the control plane and on the operator's host. */
@@ -23,9 +24,12 @@ export function buildHelmRules(
 ): string {
   const values = parse(installed, { version: '1.1' })
   const { [CONFIG]: userConfig, ...plain } = written
+  const added = values.server.statefulSet ? [SECURITY_CONTEXT] : []
   return JSON.stringify({
     values,
-    replaced: [...new Set([...ALWAYS_REPLACED, ...replaced])].map((path) => path.split('.')),
+    replaced: [...new Set([...ALWAYS_REPLACED, ...added, ...replaced])].map((path) =>
+      path.split('.'),
+    ),
     written: Object.entries(plain)
       .filter(([path, value]) => path !== TAG || value !== upgradeTo)
       .map(([path, value]) => [path.split('.'), value]),

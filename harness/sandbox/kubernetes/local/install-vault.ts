@@ -7,7 +7,7 @@ import { resolveSiteNames } from '../../../cluster/cluster.ts'
 import { chooseAutoUnseal, listTransitFiles } from '../../../cluster/transit.ts'
 import type { NodeOverrides } from '../../../cluster/vault/adapt-config.ts'
 import { buildServerConfig, describeKmsPlugin } from '../../../cluster/vault/config.ts'
-import type { Release } from '../../../cluster/vault/products.ts'
+import { hasFeature, type Release } from '../../../cluster/vault/products.ts'
 import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { type Authority, createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
@@ -16,6 +16,7 @@ import { hasIpSans, listListeners } from '../../../project/user-config.ts'
 import type { ClusterOptions } from '../../../spec/cluster-options.ts'
 import { DEFAULT_PATHS } from '../../../spec/site-names.ts'
 import { loadKmsPlugin } from '../../images/programs.ts'
+import { SECURITY_CONTEXT, WITH_IPC_LOCK } from '../ipc-lock.ts'
 import { listPodNames, nameRelease } from '../nodes.ts'
 import { BUILT_IN_CHART, describeChart } from '../release.ts'
 import { isRepositoryUrl } from '../values.ts'
@@ -53,6 +54,10 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
     ...listTransitFiles(transit),
   ]
   set('image.tag', version)
+  const releases = [version, upgradeTo ?? version].map((each) => ({ product, version: each }))
+  if (releases.some((release) => hasFeature(release, 'imageNeedsIpcLock'))) {
+    values.setIn(SECURITY_CONTEXT.split('.'), values.createNode(WITH_IPC_LOCK))
+  }
   set('ha.replicas', options.nodes ?? 3)
   // The seal token goes into the environment, because the configuration becomes a ConfigMap.
   const pod = buildPodSandbox(

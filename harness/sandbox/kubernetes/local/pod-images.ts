@@ -4,7 +4,7 @@ import { parseDocument } from 'yaml'
 import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
 import { TRUST_STORE } from '../../../cluster/shell.ts'
 import type { PodFacts } from '../../../cluster/target.ts'
-import { products, type Release } from '../../../cluster/vault/products.ts'
+import { hasFeature, products, type Release } from '../../../cluster/vault/products.ts'
 import type { ClusterOptions } from '../../../spec/cluster-options.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
 import type { Container } from '../../engine/containers.ts'
@@ -42,12 +42,15 @@ export async function publishPodImages(cluster: KubernetesStack): Promise<void> 
   const aws = defineAwsImage(usr, cluster)
   const list = [BUSYBOX, aws]
   for (const server of listServerImages(cluster)) {
-    const { path } = await provideProgram(cluster.docker, run, server, worker)
+    // A pod that cannot start the binary of the official image must not start ours.
+    const needsIpcLock = hasFeature({ product, version: server.version }, 'imageNeedsIpcLock')
+    const { path } = await provideProgram(cluster.docker, run, server, worker, { needsIpcLock })
     const links = { [`/bin/${products[product].program}`]: path }
     const config = { Env: [PATH], Entrypoint: ['docker-entrypoint.sh'] }
     list.push({ ...BUSYBOX, repositories, tag: server.version, links, config })
     if (server.version !== images.server.version) continue
-    list.push(...defineToolsImages(aws, { usr, cli: path }, options.tools))
+    const { path: cli } = await provideProgram(cluster.docker, run, server, worker)
+    list.push(...defineToolsImages(aws, { usr, cli }, options.tools))
   }
   await worker.put([
     { path: '/shared/images.json', content: JSON.stringify(list) },

@@ -102,7 +102,8 @@ spec:
             - >-
               sed "s|POD_IP|$POD_IP|g; s|HOSTNAME|$HOSTNAME|g" /vault/config/extraconfig-from-values.hcl > /home/vault/config.hcl;
               exec /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl
-          securityContext: { allowPrivilegeEscalation: false }
+          securityContext:
+            {{- include "yaml" (dict "value" (default (dict "allowPrivilegeEscalation" false) $server.statefulSet.securityContext.container) "all" $) | nindent 12 }}
           env:
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: HOSTNAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
