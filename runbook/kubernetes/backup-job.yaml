@@ -40,6 +40,9 @@ spec:
               args:
                 - |
                   vault=`command -v bao || command -v vault`
+                  # The binary of Vault 2.0.1 needs IPC_LOCK, which the Pod Security level baseline
+                  # forbids. A copy has no file capabilities, and needs about 500 MB in the volume work.
+                  $vault version > /dev/null 2>&1 || { cp $vault vault; vault=./vault; }
                   [ -z "$CA" ] || export VAULT_CACERT=/settings/CA
                   VAULT_TOKEN=`$vault write -field=token auth/kubernetes/login role=backup \
                     jwt=@/var/run/secrets/kubernetes.io/serviceaccount/token`
@@ -47,6 +50,7 @@ spec:
                   $vault status | sed -n 's/^Version  *//p' > version
                   date -u +%Y%m%d-%H%M%S > time
                   $vault operator raft snapshot save backup.snap
+                  rm -f vault
                   # Without its seal, a server ends the file early and reports no error.
                   mkdir parts
                   tar -xzf backup.snap -C parts

@@ -31,6 +31,8 @@ spec:
               command: [/bin/sh, -ec]
               args:
                 - |
+                  # The binary of this image needs IPC_LOCK, and a copy does not.
+                  cp /bin/vault /tmp; PATH=/tmp:$PATH
                   token=$(vault write -field=token auth/kubernetes/login role=backup jwt=@/var/run/secrets/kubernetes.io/serviceaccount/token)
                   VAULT_TOKEN=$token vault operator raft snapshot save /backups/vault-$(date +%Y%m%d-%H%M%S).snap
                   find /backups -name '*.snap' -mtime +14 -exec rm {} +
