@@ -62,6 +62,11 @@ export class ProcedureChecks {
     if (!isRepair) await this.#finishPostconditions()
   }
 
+  /** Whether {@link settle} will run a check that acts on the cluster, such as by a restart. */
+  get willDisrupt(): boolean {
+    return this.#deferred.length > 0
+  }
+
   /**
    * Completes all checks. Call it before anything but a procedure changes the cluster.
    * @throws {PostconditionMissed} for the first postcondition that was missed

@@ -4,6 +4,7 @@ import { minutes, seconds } from '../../lib/time.ts'
 import { findLastingProblem, pause } from '../../lib/until.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 import { listInjectedFaults } from '../../verdict/judge/timeline.ts'
+import { findChecks } from '../../verdict/record/find-events.ts'
 import { runCheck } from '../checks/check.ts'
 import {
   describeFault,
@@ -25,6 +26,7 @@ import type { Context } from './context.ts'
 import * as rules from './incident.decide.ts'
 import * as decide from './session.decide.ts'
 import { toInjectCommand } from './stopped-procedure.ts'
+import { getRemainingMs } from './timeouts.ts'
 
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
 const AFTER_PROCEDURE_MS = seconds(20)
@@ -52,6 +54,8 @@ export class ActiveFaults {
   readonly #backups: Backups
   #state = rules.NO_INCIDENT
   #lastId = 0
+  /** When the repair, or its last procedure, has ended. Unset while a procedure runs. */
+  #treatedAt: number | undefined
   #burstTimer: NodeJS.Timeout | undefined
 
   constructor(context: Context, backups: Backups) {
@@ -168,17 +172,20 @@ export class ActiveFaults {
   /** Notes that a procedure begins, and returns the faults for which it is responsible. */
   beginProcedure(): readonly PlannedFault[] {
     this.#advance({ type: 'procedure-began' })
+    this.#treatedAt = undefined
     return this.active
   }
 
   /** Notes that a procedure has ended without an error. @param faults from {@link beginProcedure} */
   endProcedure(faults: readonly PlannedFault[]): void {
     this.#advance({ type: 'procedure-ran', faults })
+    this.#treatedAt = this.#context.events.clock.now()
   }
 
   /** Notes that the last part of the incident's repair has ended. @param faults those at its start */
   endRepair(faults: readonly PlannedFault[]): void {
     this.#advance({ type: 'repair-ended', faults })
+    this.#treatedAt = this.#context.events.clock.now()
   }
 
   /**
@@ -221,16 +228,11 @@ export class ActiveFaults {
    * @param options `only` heals only faults of this kind; a later procedure gets no credit for them
    */
   async heal({ signal, ...options }: HealOptions = {}): Promise<readonly string[]> {
-    const { cluster, clients, events, checks, commands, obstacles } = this.#context
+    const { cluster, events, checks, commands, current, obstacles } = this.#context
     const { faults, waitsForService, untreated } = rules.planHealing(this.#state, options)
     // A missed postcondition aborts the drill's `signal`, but the faults must still be healed.
     await checks.settle().catch(() => {})
-    if (waitsForService) {
-      const withinMs = AFTER_PROCEDURE_MS + cluster.electionSlackMs
-      // If clients are not served, the judge sees that in the record.
-      const wait = { withinMs, findObstacle: obstacles.ofService() }
-      await clients?.waitUntilServed(events.clock.now(), 500, wait).catch(() => {})
-    }
+    if (waitsForService) await this.#waitForService()
     await Promise.all(
       faults.map((fault) =>
         untreated.includes(fault) ? this.#checkStillActive(fault) : this.#checkMechanism(fault),
@@ -238,8 +240,23 @@ export class ActiveFaults {
     )
     const sealed = untreated.length < faults.length ? await this.#listShamirSealedNodes() : []
     this.#advance({ type: 'healed', faults, sealed, targets: this.targets })
-    if (faults.length > 0) commands.push({ name: 'heal', args: [] })
+    if (faults.length > 0) {
+      commands.push({ name: 'heal', args: [] })
+      current.quietSince = undefined
+    }
     return healFaults(cluster, faults, events, signal ?? this.#context.signal, obstacles.ofFault)
+  }
+
+  /** Gives the clients time after a repair. If they are not served, the judge sees that in the record. */
+  async #waitForService(): Promise<void> {
+    const { cluster, clients, events, checks, obstacles } = this.#context
+    const now = events.clock.now()
+    // A check that has failed the run has waited for the same recovery.
+    const hasFailed = checks.failed.aborted || findChecks(events.all, 'repair', 'missed').length > 0
+    const elapsedMs = hasFailed ? now - (this.#treatedAt ?? now) : 0
+    const withinMs = getRemainingMs(AFTER_PROCEDURE_MS + cluster.electionSlackMs, elapsedMs)
+    const wait = { withinMs, findObstacle: obstacles.ofService() }
+    await clients?.waitUntilServed(now, 500, wait).catch(() => {})
   }
 
   async #checkStillActive(fault: PlannedFault): Promise<void> {
@@ -294,6 +311,7 @@ export class ActiveFaults {
   /** Ends the incident, so that later procedures do not count as its repair. */
   forget(): void {
     this.#state = rules.NO_INCIDENT
+    this.#treatedAt = undefined
     this.targets = []
     this.#context.probeRequests.clear()
   }

@@ -60,6 +60,11 @@ type Position = {
   running?: Step
   /** Set while an incident with a probe runs. */
   probe?: IncidentProbe | undefined
+  /**
+   * Since when nothing has acted on the cluster, on the run's clock. A hold time counts from then.
+   * Unset if that is unknown.
+   */
+  quietSince?: number | undefined
 }
 
 /** Creates the shared parts of a session. None of them sends a request before its first use. */

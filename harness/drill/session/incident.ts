@@ -14,7 +14,7 @@
 
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { formatMs, minutes, seconds } from '../../lib/time.ts'
-import { pause, WaitTimeoutError } from '../../lib/until.ts'
+import { pause, type Wait, WaitTimeoutError } from '../../lib/until.ts'
 import { hasEnforcedRto } from '../../verdict/record/objectives.ts'
 import { describeOverload } from '../load/load.decide.ts'
 import { isRepairTimed } from '../plan/scope-objectives.ts'
@@ -30,7 +30,13 @@ import { IncidentProbe } from './incident-probe.ts'
 import { type Run, runPeriod } from './periods.ts'
 import { recordRaftTiming } from './raft-timing.ts'
 import { runAction, type Session } from './session.ts'
-import { getFailoverLimitMs, getFailoverWaitMs, getRecoveryWaitMs } from './timeouts.ts'
+import { hasStoppedProcedure } from './stopped-procedure.ts'
+import {
+  getFailoverLimitMs,
+  getFailoverWaitMs,
+  getRecoveryWaitMs,
+  getRemainingMs,
+} from './timeouts.ts'
 import { waitFixedTime, waitForService } from './waits.ts'
 
 /**
@@ -75,26 +81,29 @@ async function endIncident(run: Run, step: number): Promise<void> {
   // Unlike `session.signal`, the run's signal lets the checks and the healing finish after the
   // deadline, and after a missed postcondition.
   const { session, events, signal } = run
-  const { faults, checks } = session
-  const { probe } = session.current
+  const { faults, checks, current } = session
+  const { probe } = current
   await runPeriod(run, { kind: 'hold', step }, async () => {
     // 5. Check
     const repairedAt = events.clock.now()
     const mustRecover = mustRecoverBeforeHealing(faults.state)
     // The checks may wait for the nodes for more than a minute.
     if (mustRecover) probe?.expectRecovery(repairedAt)
+    current.quietSince = checks.willDisrupt ? undefined : repairedAt
     await faults.checkRepairs(signal, { isIncidentEnd: true })
     await checks.settle()
+    // The checks have waited for the nodes, and a node that returns may disturb the clients.
+    current.quietSince = events.clock.now()
     if (mustRecover) await probe?.requireRecovery(repairedAt)
     if (faults.state.hadRepair) await checks.sideEffects?.reportUnrestored()
 
     // 6. Heal
     await faults.heal({ signal, isIncidentEnd: true })
-    const healedAt = events.clock.now()
 
-    // 7. Hold
+    // 7. Hold. If nothing was healed, the hold time has begun while the probe was awaited.
+    current.quietSince ??= events.clock.now()
     await waitUntilRecovered(run)
-    await probe?.requireRecovery(healedAt)
+    await probe?.requireRecovery(current.quietSince)
     await stopProbe(session)
     faults.forget()
   })
@@ -228,16 +237,23 @@ export async function waitUntilRecovered(run: Run, isCleanUp = false): Promise<v
   // A node that stays down fails the run, so only the clean-up still waits for the clients.
   const findObstacle =
     isCleanUp || cluster.can.regions ? obstacles.ofService() : obstacles.ofAllNodes()
-  await waitForHoldTime(run, events.clock.now(), { isCleanUp, findObstacle })
+  await waitForHoldTime(run, session.current.quietSince, { isCleanUp, findObstacle })
   // The outage has ended, so unsealing does not shorten the recovery time.
   await session.faults.unsealRestartedNodes(signal)
-  // A missed postcondition has already waited for the nodes, and has failed the run.
-  const limit = session.checks.failed.aborted && { withinMs: seconds(10) }
+  const limit = limitWaitForNodes(run)
   await inServingRegion(cluster, (serving) =>
     serving.waitUntilHealthy({ signal, findObstacle: obstacles.ofAllNodes(serving), ...limit }),
   )
   // Wait for pending requests too, because they may show an outage that has just begun.
   await waitForHoldTime(run, events.clock.now() - plan.holdMs, { isCleanUp, findObstacle })
+}
+
+/** Shortens the wait for the nodes in a run that has failed, and whose clients are served. */
+function limitWaitForNodes({ cluster, session, events }: Run): Partial<Wait> {
+  // A missed postcondition has already waited for them.
+  if (session.checks.failed.aborted) return { withinMs: seconds(10) }
+  // No election is due, and autopilot promotes a node that has joined within two of its ticks.
+  return hasStoppedProcedure(events.all) ? { withinMs: seconds(30) + cluster.loadMs } : {}
 }
 
 /**
@@ -246,13 +262,15 @@ export async function waitUntilRecovered(run: Run, isCleanUp = false): Promise<v
  */
 export function waitForHoldTime(
   run: Run,
-  sinceMs: number,
+  sinceMs: number = run.events.clock.now(),
   { isCleanUp = false, findObstacle = run.session.obstacles.ofService() } = {},
 ) {
-  const { plan, cluster, clients, session } = run
+  const { plan, cluster, clients, session, events } = run
   const recoveryWaitMs = getRecoveryWaitMs(listCurrentObjectives(session))
-  // After a failed step, wait only long enough for an election.
-  const waitMs = isCleanUp ? seconds(10) : Math.max(minutes(1), recoveryWaitMs)
-  const withinMs = plan.holdMs + waitMs + cluster.electionSlackMs
+  // After a failed step, wait only for an election, which has had the time since the last action.
+  const waitMs = isCleanUp
+    ? getRemainingMs(seconds(10) + cluster.electionSlackMs, events.clock.now() - sinceMs)
+    : Math.max(minutes(1), recoveryWaitMs) + cluster.electionSlackMs
+  const withinMs = plan.holdMs + waitMs
   return clients.waitUntilServed(sinceMs, plan.holdMs, { withinMs, findObstacle })
 }

@@ -349,6 +349,8 @@ async function runUnderLoad(run: DrillRun): Promise<void> {
     // The clean-up after an error must not make the probe pass.
     await stopProbe(run.session)
     await load?.stop()
+    // Under a load, the clients send too few requests for a hold time.
+    if (load) run.session.current.quietSince = undefined
     useRates(run, { kind: 'hold', step: plan.steps.length })
   }
   run.isBodyDone = true

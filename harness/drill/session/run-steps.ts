@@ -22,6 +22,7 @@ async function beginStep(session: Session, step: Step, number: number): Promise<
   const { current, deletions, faults, alerts, drill } = session
   current.step = number
   current.running = step
+  current.quietSince = undefined
   await deletions.tryToMark()
   if (step.faults.length > 0 && faults.hasHadAny) alerts.skipDelivered()
   // The first use loads node-vault. That takes 0.1 s, which must not count toward a recovery.
@@ -34,8 +35,9 @@ const hasCode = (step: Step): boolean =>
 async function runPlainStep(run: Run, action: Action, step: number): Promise<void> {
   const { session, events } = run
   await runPeriod(run, { kind: 'step', step }, () => runAction(session, action))
+  session.current.quietSince = events.clock.now()
   // A planned outage, such as a step-down, can begin just after its command has returned.
   if (listCurrentObjectives(session).some((each) => each.step && coversOutages(each, step))) {
-    await waitForHoldTime(run, events.clock.now())
+    await waitForHoldTime(run, session.current.quietSince)
   }
 }

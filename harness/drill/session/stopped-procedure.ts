@@ -4,7 +4,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { Health } from '../../cluster/vault/health.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
-import type { EventOf } from '../../verdict/record/record.ts'
+import type { Event, EventOf } from '../../verdict/record/record.ts'
 import { recordUnseenRestores } from '../checks/unseen-restores.ts'
 import type { Fault } from '../faults/fault.ts'
 import { isFunctionFault } from '../record/effects.ts'
@@ -36,13 +36,17 @@ export function couldServe(nodes: readonly NodeAfterStop[], needsKeyHolders: boo
   )
 }
 
+/** Whether a procedure has failed the run by stopping. */
+export const hasStoppedProcedure = (events: readonly Event[]): boolean =>
+  ofType(events, 'error')[0]?.kind === 'step-failed'
+
 /**
  * Whether a stopped procedure has failed the run, and has left no server that could be read back.
  */
 export async function isLeftBroken(cluster: Cluster, log: EventLog): Promise<boolean> {
   const events = log.all
   // The nodes of a second region may serve in place of these.
-  if (ofType(events, 'error')[0]?.kind !== 'step-failed' || cluster.can.regions) return false
+  if (!hasStoppedProcedure(events) || cluster.can.regions) return false
   // No stub sees a restore inside a pod, or by a library.
   await recordUnseenRestores(cluster, log, await cluster.logs())
   const periods = ofType(events, 'period')

@@ -27,3 +27,7 @@ export function getRecoveryWaitMs(objectives: Objectives): number {
   const limits = listRecoveryObjectives(objectives).map(({ withinMs }) => withinMs)
   return limits.length === 0 ? 0 : Math.min(...limits)
 }
+
+/** Returns what is left of a timeout. That is at least the time in which clients show their state. */
+export const getRemainingMs = (limitMs: number, elapsedMs: number): number =>
+  Math.max(seconds(2), limitMs - elapsedMs)
