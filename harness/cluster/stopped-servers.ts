@@ -5,7 +5,7 @@ import { isFatalEntry, joinEntry, splitLogEntries } from './vault/log-line.ts'
 
 /** Why a server stays down until somebody starts it. */
 export type LastingStop =
-  | { readonly cause: 'no-host' }
+  | { readonly cause: 'no-host' | 'no-balancer' | 'sealed' }
   | { readonly cause: 'start-limit' | 'no-restart'; readonly exitCode: number }
 
 /** The nodes that a wait needs: `all` of them, or `any` one. */
@@ -35,7 +35,7 @@ export async function explainStoppedServers(
   const found = nodes.map(async (node) => {
     const stop = await cluster.findLastingStop(node)
     if (stop === undefined) return []
-    const log = stop.cause === 'no-host' ? '' : await cluster.server(node).logs(LOG_LINES)
+    const log = 'exitCode' in stop ? await cluster.server(node).logs(LOG_LINES) : ''
     return { ...stop, node, log: maskSecrets(log, cluster.secrets) }
   })
   return describeObstacle(needed, (await Promise.all(found)).flat())
@@ -63,13 +63,15 @@ export function describeObstacle(
 const describeCause = ({ cause }: LastingStop): string =>
   ({
     'no-host': 'nothing has replaced the lost host',
+    'no-balancer': 'nothing has started the load balancer again',
+    sealed: 'nothing has unsealed or restarted the sealed server',
     'start-limit': 'the service manager has given up at the start limit',
     'no-restart': 'nothing has started the server again',
   })[cause]
 
 /** Returns the error with which a server has exited. The log of a stopped or killed one has none. */
 function findLastError(server: StoppedServer): string | undefined {
-  if (server.cause === 'no-host' || server.exitCode === 0 || server.exitCode > 128) return undefined
+  if (!('exitCode' in server) || server.exitCode === 0 || server.exitCode > 128) return undefined
   const entries = splitLogEntries(server.log.trim())
   const entry = entries.findLast(isFatalEntry) ?? entries.at(-1) ?? ''
   return joinEntry(entry).slice(0, MAX_QUOTED_CHARS) || undefined

@@ -78,6 +78,8 @@ export type FaultKind<C extends Capability = never> = Needs<C> & {
   readonly isRepairable?: true
   /** Restarting the server ends the fault, so a service manager may end it without a procedure. */
   readonly endsWithRestart?: true
+  /** The fault is over only when its hosts serve again. `endsWithRestart` implies that. */
+  readonly endsWithService?: true
   /** The servers get no time to step down. A service manager restarts only a server that `crashed`. */
   readonly exit?: 'killed' | 'crashed'
   /** The selected hosts are gone, so a repair has to provision new hosts. */

@@ -158,6 +158,7 @@ const SEAL: FaultKind = {
   description: 'seals the leader through the API: it serves no request until it is restarted',
   selectors: ['leader'],
   isRepairable: true,
+  endsWithService: true,
   inject: (cluster, { on }) =>
     each(on, async (node) => {
       try {
@@ -190,6 +191,7 @@ const BALANCER_KILLED: FaultKind<'balancer'> = {
   keepsWrites: true,
   selectors: ['balancer'],
   isRepairable: true,
+  endsWithService: true,
   inject: ({ can }) => can.balancer.kill(),
   witness: (cluster) => [
     async () => {

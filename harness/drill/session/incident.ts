@@ -148,6 +148,7 @@ async function waitUntilMeasurable(run: Run, step: Step, number: number): Promis
     if (!(load?.hasTimeouts && isUntouched && error instanceof WaitTimeoutError)) throw error
     throw new Unsteady(describeOverload(`requests kept timing out for ${formatMs(error.waitedMs)}`))
   })
+  session.obstacles.markSteady()
 }
 
 /**

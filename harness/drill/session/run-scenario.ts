@@ -377,7 +377,7 @@ async function hold(run: DrillRun): Promise<void> {
 
 /** Reads the secrets back, and checks the nodes meanwhile. A failed check never ends the reads. */
 async function readAllBack(run: DrillRun): Promise<void> {
-  const isDown = !run.isServed && (await run.session.obstacles.ofService()?.()) !== undefined
+  const isDown = !run.isServed && (await run.session.obstacles.ofData()?.()) !== undefined
   if (run.isLeftBroken || isDown)
     return run.session.drill.note('no server is left that could be read back')
   await inServingRegion(run.cluster, (serving) => {

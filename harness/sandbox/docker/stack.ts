@@ -15,6 +15,7 @@ import {
   type Region,
 } from '../../cluster/regions.ts'
 import { TRUST_STORE } from '../../cluster/shell.ts'
+import type { LastingStop } from '../../cluster/stopped-servers.ts'
 import { chooseAutoUnseal, listTransitFiles } from '../../cluster/transit.ts'
 import {
   buildServerConfig,
@@ -545,7 +546,11 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     return () => watches.dispose()
   }
 
-  override findLastingStop = (node: string) => this.server(node).findLastingStop()
+  override async findLastingStop(host: string): Promise<LastingStop | undefined> {
+    if (host !== 'balancer') return this.server(host).findLastingStop()
+    // Its unit has no restart policy.
+    return (await this.balancer.state())?.running ? undefined : { cause: 'no-balancer' }
+  }
 
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const changes = this.data.namespaces.map(async ({ name }) =>
