@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { getErrorMessage, isBug } from './error-message.ts'
 import { type ErrorReason, ExplainedError, splitMessage } from './explained-error.ts'
@@ -17,6 +18,25 @@ export type FindObstacle = () => Promise<string | undefined>
 /** Looking for an obstacle takes more of the host's time than most probes do. */
 const OBSTACLE_EVERY_MS = 1000
 
+/** Longer than the usual hold time, so that a healthy drill announces nothing. */
+const LONG_WAIT_MS = 4000
+
+const longWaits = new AsyncLocalStorage<(what: string) => void>()
+
+/** Runs `work`, and calls back once for each of its waits that takes some seconds. */
+export async function announceLongWaits<T>(
+  announce: (what: string) => void,
+  work: () => T | Promise<T>,
+): Promise<T> {
+  // A wait in the background may outlast the work.
+  let isWorking = true
+  try {
+    return await longWaits.run((what) => isWorking && announce(what), work)
+  } finally {
+    isWorking = false
+  }
+}
+
 /**
  * Polls `probe` until it returns, and returns its result. While the condition does not hold, `probe`
  * throws what it observed: `throw new NotYet('it is sealed')`. Any other error is retried too, except
@@ -31,6 +51,7 @@ export async function until<T>(
 ): Promise<T> {
   const startMs = performance.now()
   let nextLookMs = 0
+  let announce = longWaits.getStore()
   while (true) {
     signal?.throwIfAborted()
     try {
@@ -45,6 +66,10 @@ export async function until<T>(
         if (obstacle !== undefined) throw new HopelessWait(obstacle, waitedMs, error)
       }
       if (waitedMs >= withinMs) throw new WaitTimeoutError(what, waitedMs, error)
+      if (waitedMs >= LONG_WAIT_MS) {
+        announce?.(what)
+        announce = undefined
+      }
     }
     await pause(everyMs, signal)
   }

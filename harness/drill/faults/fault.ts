@@ -80,6 +80,8 @@ export type FaultKind<C extends Capability = never> = Needs<C> & {
   readonly endsWithRestart?: true
   /** The fault is over only when its hosts serve again. `endsWithRestart` implies that. */
   readonly endsWithService?: true
+  /** Returns how old a backup must be to survive the fault. */
+  readonly backupLagMs?: (fault: PlannedFault) => number
   /** The servers get no time to step down. A service manager restarts only a server that `crashed`. */
   readonly exit?: 'killed' | 'crashed'
   /** The selected hosts are gone, so a repair has to provision new hosts. */
@@ -322,6 +324,7 @@ export async function injectFaults(
       isFinal: kind.heal === undefined,
       ...(kind.isRepairable && { isRepairable: true }),
       ...(kind.exit && { exit: kind.exit }),
+      ...(kind.backupLagMs && { backupLagMs: kind.backupLagMs(fault) }),
       ...(kind.keepsWrites && { keepsWrites: true }),
       ...(kind.endsWithRestart && { endsWithRestart: true }),
       ...(kind.endsWithRestart && cluster.restartsServers && { endsByItself: true }),

@@ -1,7 +1,7 @@
 import { copyBackups, nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { type Duration, parseMs } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
-import { aim, type Fault, type FaultKind } from './fault.ts'
+import { aim, type Fault, type FaultKind, type PlannedFault } from './fault.ts'
 import { dropPackets } from './network.ts'
 
 const HOSTS = dropPackets({
@@ -14,6 +14,8 @@ const HOSTS = dropPackets({
     ]),
   proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
+
+const getLagMs = ({ settings }: PlannedFault): number => Number(settings.lagMs)
 
 export const REGION_LOST: FaultKind<'balancer'> = {
   ...HOSTS,
@@ -32,8 +34,9 @@ export const REGION_LOST: FaultKind<'balancer'> = {
   },
   // The fault copies the backups, to simulate S3 replication.
   changes: ({ names }) => [`adds backups ${nameReplicaBucket(names.bucket)}/*`],
+  backupLagMs: getLagMs,
   async prepare(cluster, fault) {
-    const until = Date.now() - Number(fault.settings.lagMs)
+    const until = Date.now() - getLagMs(fault)
     // Nothing reads the second bucket while the primary region is up, so it is filled only now.
     const { awsUrl, options } = cluster.data
     if (options.secondRegion) await copyBackups(awsUrl, cluster.names, until)

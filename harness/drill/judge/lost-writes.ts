@@ -1,4 +1,5 @@
 import { findMax, findMin } from '../../lib/extremes.ts'
+import { sum } from '../../lib/sum.ts'
 import { formatMs } from '../../lib/time.ts'
 import {
   compareWithLimit,
@@ -153,12 +154,11 @@ function judgeDeletions(objective: ObjectiveOf<'rpo'>, facts: Facts): readonly J
         return notTested({ because: `no client wrote below ${path}`, explanation })
       }
       const savedBy = recoveryPoint.firstLost?.at ?? from
-      const lost = duration(effective - recoveryPoint.lastKept.from, from - savedBy)
-      const measured: Judgement = {
-        result: 'met',
-        ...lost,
-        detail: `for the secrets below ${path}`,
-      }
+      const measured = describeLoss(
+        [from - savedBy, effective - recoveryPoint.lastKept.from],
+        sumOverhead(facts.events, savedBy, effective),
+        `for the secrets below ${path}`,
+      )
       const everyMs = objective.backupEveryMs ?? 0
       const olderMs = sumAging(facts, savedBy, from)
       return compareLoss(objective.withinMs, measured, { everyMs, olderMs })
@@ -169,7 +169,7 @@ function judgeDeletions(objective: ObjectiveOf<'rpo'>, facts: Facts): readonly J
 const sumAging = ({ events }: Facts, savedBy: number, lostAt: number): number =>
   ofType(events, 'backups-aged')
     .filter(({ from }) => savedBy <= from && from < lostAt)
-    .reduce((sum, { byMs }) => sum + byMs, 0)
+    .reduce((total, { byMs }) => total + byMs, 0)
 
 /** `olderMs` is how much older than the newest backup the restored one is. */
 type Schedule = { everyMs: number; olderMs: number }
@@ -186,7 +186,7 @@ function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule):
     compareWithLimit([least, most], withinMs, { reason: 'old-loss', because })
   if (assumedMs === 0)
     return { ...measured, ...compare('the lost writes reach that far back from the fault') }
-  const sum = [
+  const parts = [
     `${formatMs(value)} measured`,
     olderMs > 0 && `${formatMs(olderMs)} assumed because the restored backup is not the newest`,
     everyMs > 0 && `${formatMs(everyMs)} assumed for the backup interval`,
@@ -197,8 +197,8 @@ function compareLoss(withinMs: number, measured: Judgement, schedule: Schedule):
     ...duration(most, least),
     assumedMs,
     measured: formatMs(most),
-    detail: [sum, measured.detail ?? []].flat().join('; '),
-    ...compare(sum),
+    detail: [parts, measured.detail ?? []].flat().join('; '),
+    ...compare(parts),
   }
 }
 
@@ -250,9 +250,32 @@ function measureLoss(
     const because = `${count} are lost, but later writes survived, so the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', ...about, because }
   }
-  const low = Math.max(0, findMin([from, ...faults.map(({ issued }) => issued)]) - firstLost)
-  const high = Math.max(0, effective - lastKept)
-  return { result: 'met', ...duration(high, low), detail: `${count} rolled back` }
+  const savedBy = Math.min(firstLost, snapshot?.to ?? Number.POSITIVE_INFINITY)
+  const lagMs = findMax([0, ...faults.map(({ backupLagMs = 0 }) => backupLagMs)])
+  // The drill's wait has given the backup the time for its replication, so that part counts.
+  const overheadMs = loss.needsBackup ? sumOverhead(events, savedBy, effective) - lagMs : 0
+  const low = findMin([from, ...faults.map(({ issued }) => issued)]) - firstLost
+  return describeLoss([low, effective - lastKept], overheadMs, `${count} rolled back`)
+}
+
+/** Returns how long vault-drill has only prepared, checked or waited between a backup and its use. */
+const sumOverhead = (events: Facts['events'], savedBy: number, lostAt: number): number =>
+  sum(
+    ofType(events, 'overhead')
+      .filter(({ from, to }) => savedBy <= from && to <= lostAt)
+      .map(({ from, to }) => to - from),
+  )
+
+/** Describes how far a loss reaches back, without the overhead, which a real disaster does not have. */
+function describeLoss(
+  [low, high]: readonly [number, number],
+  overheadMs: number,
+  what: string,
+): Judgement {
+  const shorten = (ms: number) => Math.max(0, ms - Math.max(0, overheadMs))
+  const without = `the drill's own wait of ${formatMs(overheadMs)} is not counted`
+  const detail = overheadMs > 0 ? `${what}; ${without}` : what
+  return { result: 'met', ...duration(shorten(high), shorten(low)), detail }
 }
 
 /**

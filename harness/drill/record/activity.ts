@@ -16,6 +16,7 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
 /** Says what a drill does from this event on. Returns `undefined` if the event does not change that. */
 export function describeActivity({ steps }: Plan, event: Event): string | undefined {
   if (event.type === 'phase') return PHASE_LABELS[event.name]
+  if (event.type === 'waiting') return `waiting for "${event.what}"`
   if (event.type !== 'period' || event.step === 0) return undefined
   const { title, incident = title, procedures = [] } = steps[event.step - 1] ?? {}
   const doing = {

@@ -72,7 +72,7 @@ const PlannedStep = z.strictObject({
   title: z.string(),
   /** What happens in an incident, such as `leader killed`. */
   incident: z.string().optional(),
-  /** What the faults of the step affect; see `EFFECTS` in `drill/faults/fault.ts`. */
+  /** What the faults of the step affect; see `EFFECTS` in `drill/record/effects.ts`. */
   affects: Texts,
   procedures: Texts,
   /** The length of the `wait()` steps with which the repair begins. Nothing is repaired in that time. */

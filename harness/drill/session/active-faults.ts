@@ -89,12 +89,15 @@ export class ActiveFaults {
     faults: readonly Fault[],
     { actions, lastCheck }: InjectOptions = {},
   ): Promise<void> {
-    const { cluster, events, applications, deletions, commands, stops } = this.#context
-    await this.#prepare(faults, actions !== undefined)
-    const volumes = await this.#backups.listFilledVolumes()
-    const planned = await this.#plan(faults, actions)
-    for (const fault of faults) this.#note(`${describeFault(fault)}: ${fault.kind.description}`)
-    if (!planned.every(({ kind }) => kind.keepsWrites)) await this.#beginBurst()
+    const { cluster, events, applications, deletions, commands, overhead, stops } = this.#context
+    const { volumes, planned } = await overhead.include(async () => {
+      await this.#prepare(faults, actions !== undefined)
+      const volumes = await this.#backups.listFilledVolumes()
+      const planned = await this.#plan(faults, actions)
+      for (const fault of faults) this.#note(`${describeFault(fault)}: ${fault.kind.description}`)
+      if (!planned.every(({ kind }) => kind.keepsWrites)) await this.#beginBurst()
+      return { volumes, planned }
+    })
     lastCheck?.()
     commands.push(...faults.map(toInjectCommand))
     this.#advance({ type: 'injected', faults: planned })

@@ -18,6 +18,7 @@ import { DeletionClient } from '../traffic/deletion-client.ts'
 import type { Clients } from '../traffic/start-clients.ts'
 import type { IncidentProbe } from './incident-probe.ts'
 import { Obstacles } from './obstacles.ts'
+import { Overhead } from './overhead.ts'
 import type { SandboxCommand } from './stopped-procedure.ts'
 
 /** What a session gets from its run. */
@@ -46,6 +47,7 @@ export type Context = SessionSetup & {
   readonly deletions: DeletionClient
   readonly operator: OperatorHost
   readonly obstacles: Obstacles
+  readonly overhead: Overhead
   /** What the session has done so far, as commands for the sandbox of `up`. */
   readonly commands: SandboxCommand[]
   /** The names of the probe's requests, which must not count as requests of a procedure. */
@@ -83,6 +85,7 @@ export function createContext(setup: SessionSetup): Context {
     deletions: new DeletionClient(cluster, events, plan.deletedFolders),
     operator,
     obstacles: new Obstacles(cluster, () => operator.hasBackgroundJobs()),
+    overhead: new Overhead(events),
     commands: [],
     probeRequests,
   }

@@ -55,14 +55,18 @@ export async function runIncident(run: Run, incident: Incident, step: number): P
   // 2. Inject, and 3. Witness
   // With a load, a period lasts until its SLO has enough requests. That would delay a timed repair.
   const load = isRepairTimed(incident, step, run.plan) ? undefined : run.load
-  await runPeriod({ ...run, load }, { kind: 'fault', step }, async () => {
-    await injectAndWitness(run, incident)
-    await leaveFaultsAlone(session, incident)
-  })
+  await runPeriod({ ...run, load }, { kind: 'fault', step }, () =>
+    session.overhead.exclude(async () => {
+      await injectAndWitness(run, incident)
+      await leaveFaultsAlone(session, incident)
+    }),
+  )
 
   // 4. Repair. Without a repair, a fault that has a duration ends here.
   if (incident.repair.length > 0) {
-    await runPeriod(run, { kind: 'repair', step }, () => repair(session, incident))
+    await runPeriod(run, { kind: 'repair', step }, () =>
+      session.overhead.exclude(() => repair(session, incident)),
+    )
   } else if (incident.lastsMs !== undefined) {
     await session.faults.heal()
   }

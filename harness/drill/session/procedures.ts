@@ -55,7 +55,7 @@ export class Procedures {
    */
   async run(written: string, options: ProcedureOptions = {}): Promise<void> {
     const context = this.#context
-    const { plan, cluster, events, runbook, askWho, checks, obstacles, signal } = context
+    const { plan, cluster, events, runbook, askWho, checks, obstacles, overhead, signal } = context
     const { procedure, values } = this.#resolve(written, options)
     signal.throwIfAborted()
     const operator = await context.operator.open()
@@ -84,7 +84,9 @@ export class Procedures {
     const onStep = this.#waitAtManualSteps(options.onStep)
     const perform = () =>
       obstacles.during('procedure', () =>
-        operator.run(procedure, { ...setup, askWho, ...options, values, onStep }),
+        overhead.exclude(() =>
+          operator.run(procedure, { ...setup, askWho, ...options, values, onStep }),
+        ),
       )
 
     // Closing the shell ends its running command.
@@ -92,7 +94,9 @@ export class Procedures {
     try {
       const conditions = listConditions(procedure, runbook, hasOtherClients(context))
       const prepare = () => prepareChecks(attempt, conditions)
-      await checks.around(attempt, () => this.#performAndRecord(attempt, perform), prepare)
+      await overhead.include(() =>
+        checks.around(attempt, () => this.#performAndRecord(attempt, perform), prepare),
+      )
     } catch (error) {
       signal.throwIfAborted()
       throw error

@@ -5,7 +5,7 @@ import { inServingRegion } from '../../cluster/serving-region.ts'
 import { settleAll } from '../../lib/all-or-none.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
 import { formatMs, hours, seconds } from '../../lib/time.ts'
-import { TimedOut } from '../../lib/until.ts'
+import { announceLongWaits, TimedOut } from '../../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../../runbook/operator.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import {
@@ -90,7 +90,7 @@ type DrillRun = TaskRun & DrillState
 
 /** Runs one scenario once in a sandbox, and judges its record. */
 export async function runScenario(setup: DrillSetup): Promise<Verdict> {
-  const tasks = [...START, WATCH_HANGS, ...EXERCISE, ...VERIFY]
+  const tasks = [...START, WATCH_HANGS, ...announceWaits([...EXERCISE, ...VERIFY])]
   const options = { ...setup, kind: DRILL, describeError: describeDrillError }
   return (await recordTasks(tasks, options)).verdict
 }
@@ -178,6 +178,19 @@ const START: TaskList<DrillState> = [
 /** Once the clients run, no error may keep a drill from healing its faults and reading back. */
 const continueOnError = (tasks: TaskList<DrillState>): TaskList<DrillState> =>
   tasks.map((task) => ({ ...task, continuesOnError: true }))
+
+/** Makes each long wait of vault-drill say what it waits for. A step of the scenario has its title. */
+const announceWaits = (tasks: TaskList<DrillState>): TaskList<DrillState> =>
+  tasks.map((task) => {
+    if (!('setup' in task)) return task
+    const setup = (run: DrillRun) => {
+      const announce = (what: string) => {
+        if (run.session.overhead.isRunning) run.events.add({ type: 'waiting', what })
+      }
+      return announceLongWaits(announce, () => task.setup?.(run))
+    }
+    return { ...task, setup }
+  })
 
 /** Breaks, repairs and heals the cluster while the clients measure it. */
 const EXERCISE = continueOnError([

@@ -49,12 +49,12 @@ export function openSession(setup: SessionSetup): Session {
  * @throws what the code throws
  */
 export async function runAction(
-  { current, drill, events, obstacles }: Session,
+  { current, drill, events, obstacles, overhead }: Session,
   action: Action,
 ): Promise<void> {
   current.running = action
   const earlier = events.all.length
-  const run = () => runCode(drill, action.run)
+  const run = () => overhead.exclude(async () => runCode(drill, action.run))
   // Code can do anything while it waits. A step with a procedure only waits for its postcondition.
   const failure = findSignaledFailure(
     await (action.type === 'code' ? obstacles.during('steps', run) : run()),

@@ -22,9 +22,9 @@ export async function waitFixedTime(
   duration: Duration,
   why: string,
 ): Promise<void> {
-  const { events, signal } = context
+  const { events, overhead, signal } = context
   events.add({ type: 'note', text: why })
   const from = events.clock.now()
-  await pause(parseMs(duration), signal)
+  await overhead.exclude(() => pause(parseMs(duration), signal))
   events.add({ type: 'wait', from, to: events.clock.now() })
 }

@@ -152,6 +152,8 @@ const EVENTS: EventRules<CommonEvent> = {
   'command-failed': names('text'),
   'sandbox-state': { faults: 'name', clusters: names('id', 'nodes') },
   wait: {},
+  overhead: {},
+  waiting: { what: 'sentence' },
   'last-pass': { run: 'name', changes: 'sentence', programs: names('name', 'version', 'source') },
   period: names('kind'),
   'client-rates': {},

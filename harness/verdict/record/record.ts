@@ -56,7 +56,7 @@ export type Span = z.infer<typeof Span>
 export const InjectedFault = z.strictObject({
   fault: z.number(),
   kind: z.string(),
-  /** What the fault can harm; see `EFFECTS` in `drill/faults/fault.ts`. No judge reads `kind`. */
+  /** What the fault can harm; see `EFFECTS` in `drill/record/effects.ts`. No judge reads `kind`. */
   affects: list(z.string()),
   /** The affected nodes or other hosts. A function has none, because they are unknown. */
   nodes: list(z.string()),
@@ -66,6 +66,8 @@ export const InjectedFault = z.strictObject({
   isFinal: z.boolean(),
   /** If a procedure or a repair begins while the fault is active, a check `repair` must follow. */
   isRepairable: z.boolean().optional(),
+  /** A backup needs this long to reach the place from which it is restored after the fault. */
+  backupLagMs: Ms.optional(),
   /** The fault cannot lose an acknowledged write. */
   keepsWrites: z.boolean().optional(),
   /** The servers got no time to step down. A service manager restarts only a server that `crashed`. */
@@ -341,6 +343,10 @@ export const CommonEvent = z.discriminatedUnion('type', [
   }),
   /** A fixed sleep in a scenario or procedure. */
   event('wait', Span.shape),
+  /** A time in which vault-drill only prepared, checked or waited. The RPO leaves it out. */
+  event('overhead', Span.shape),
+  /** Such a wait is taking some seconds. `what` is the condition that ends it. */
+  event('waiting', { what: z.string() }),
   /**
    * A running server has not responded since `from`, and no fault explains that. `dump` is the path
    * of its goroutine dump in the scenario's folder, if it wrote one.
