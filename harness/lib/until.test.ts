@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest'
-import { describeLastSeen, HopelessWait, NotYet, until } from './until.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { announceLongWaits, describeLastSeen, HopelessWait, NotYet, until } from './until.ts'
 
 test('a wait that times out reports the last observation', async () => {
   const probe = () => {
@@ -23,4 +23,23 @@ test('an obstacle ends a wait at once, and joins the last observation', async ()
 test('an obstacle does not fail a wait whose condition holds', async () => {
   const wait = { withinMs: 0, findObstacle: async () => 'it stays down' }
   expect(await until('it serves', () => 'yes', wait)).toBe('yes')
+})
+
+test('only a long wait is announced, and only once', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const waitForSeconds = (what: string, seconds: number) => {
+    const probe = () => {
+      if (seconds-- === 0) return
+      vi.advanceTimersByTime(1000)
+      throw new NotYet('it is sealed')
+    }
+    return until(what, probe, { withinMs: 60_000, everyMs: 1 })
+  }
+  const announced: string[] = []
+  await announceLongWaits(
+    (what) => announced.push(what),
+    () => waitForSeconds('it starts', 3).then(() => waitForSeconds('it serves', 9)),
+  )
+  expect(announced).toEqual(['it serves'])
 })

@@ -116,6 +116,12 @@ test.each([
   )
 })
 
+test("the RPO of deleted secrets leaves out the drill's own wait", () => {
+  const waited = { type: 'overhead', at: 9500, from: 8500, to: 9500 } as const
+  const facts = toFacts([...DELETED, AGED, waited, read(20_000, BACKUP)])
+  expect(judgeWrites(RPO, facts)).toMatchObject({ result: 'met', value: 65_000 })
+})
+
 test('a deletion excuses no lost write elsewhere', () => {
   expect(judgeWrites(RPO, toFacts([...DELETED, ...RESTORED], true)).reason).toBe('lost-write')
 })

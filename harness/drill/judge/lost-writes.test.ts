@@ -141,6 +141,34 @@ test.each<[string, readonly Event[], number, string]>([
   expect(judged).toMatchObject({ result, assumedMs, value: assumedMs + 3500 })
 })
 
+const overhead = (from: number, to: number): Event => ({ type: 'overhead', at: to, from, to })
+const WAITED = [transfer('snapshot', 5500, 5600), overhead(6000, 8000)]
+const RESTORE = transfer('restore', 8600, 9000)
+
+test.each<[string, readonly Event[], number]>([
+  ['between the backup and the fault', [...WAITED, fault(8500), RESTORE], 1500],
+  ['before the backup', [overhead(1000, 5000), ...USUAL], 3500],
+  ['in which the backup was saved', [overhead(5000, 8000), ...USUAL], 3500],
+  ['after the fault', [...USUAL, overhead(8520, 8590)], 3500],
+  ['in which a backup replicates', [...WAITED, fault(8500, { backupLagMs: 500 }), RESTORE], 2000],
+  ['shorter than a replication', [...WAITED, fault(8500, { backupLagMs: 9000 }), RESTORE], 3500],
+  ['before a loss that needs no backup', [overhead(6200, 8000), ...DISKS], 3500],
+])("the measured loss with the drill's own wait %s", (_, events, value) => {
+  const objective = { id: 'rpo', kind: 'rpo', withinMs: 9000, backupEveryMs: 0 } as const
+  const judged = judgeWrites(objective, smallFacts({ events, history: journal('.....xxx..') }))
+  expect(judged).toMatchObject({ result: 'met', value })
+  expect(judged.detail).toContain('3 of 10 writes rolled back')
+})
+
+test.each([
+  ['a write from before the backup is lost', '....xxxx..', 'lost-write'],
+  ['a write from that wait is kept among lost ones', '.....x.x..', 'mixed-data'],
+] as const)("the drill's own wait hides nothing when %s", (_, writes, reason) => {
+  const objective = { id: 'rpo', kind: 'rpo', withinMs: 9000, backupEveryMs: 1000 } as const
+  const events = [...WAITED, fault(8500), RESTORE]
+  expectJudgement(judgeWrites(objective, smallFacts({ events, history: journal(writes) })), reason)
+})
+
 test('a looser RPO never gives a worse result, or another measurement', () => {
   const facts = smallFacts({ events: USUAL, history: journal('.....xxx..') })
   const judged = [1000, 3000, 5000, 13_000, 14_000].map((withinMs) =>

@@ -143,6 +143,7 @@ function buildCluster(
     healths: async () =>
       new Map(nodes.map((node) => [node, listSealed().includes(node) ? 'sealed' : 'standby'])),
     readRaftTimings: async () => new Map(),
+    server: () => ({ state: nothing }),
     watchRestarts: () => () => {},
     settled: nothing,
     findLastingStop: nothing,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { Health } from '../../cluster/vault/health.ts'
 import { RequestFailed } from '../../lib/http.ts'
 import { NotYet, TimedOut, until } from '../../lib/until.ts'
 import { runCheck } from '../checks/check.ts'
@@ -13,7 +14,10 @@ function createObstacles(hasBackgroundJobs = async () => false, isDown = () => t
     nodes: ['vault-1', 'vault-2'],
     can: {},
     secrets: [],
-    server: () => ({ logs: async () => '' }),
+    restartsServers: false,
+    now: () => 0,
+    healths: async () => new Map(),
+    server: () => ({ logs: async () => '', state: async () => undefined }),
     findLastingStop: async (node: string) =>
       node === 'vault-1' && isDown() ? ({ cause: 'start-limit', exitCode: 1 } as const) : undefined,
   }
@@ -48,6 +52,75 @@ test('no wait ends if a job has started the server just before its end', async (
     return false
   }
   expect(await createObstacles(endJob, () => isDown).ofAllNodes()()).toBeUndefined()
+})
+
+/** A state is a health, or `down`. With `new`, the server has started after the steady state. */
+function createSteadyObstacles(states: string, more = {}) {
+  const nodes = ['a', 'b', 'c']
+  const stateOf = (node: string) => states.split(', ')[nodes.indexOf(node)] ?? ''
+  const healthOf = (node: string) =>
+    stateOf(node) === 'down' ? undefined : (stateOf(node).replace('new ', '') as Health)
+  const cluster = {
+    nodes,
+    can: {},
+    secrets: [],
+    restartsServers: false,
+    now: () => 1000,
+    healths: async () => new Map(nodes.map((node) => [node, healthOf(node)])),
+    server: (node: string) => ({
+      logs: async () => '',
+      state: async () => ({
+        running: stateOf(node) !== 'down',
+        startedAt: new Date(stateOf(node).startsWith('new') ? 2000 : 0).toISOString(),
+      }),
+    }),
+    findLastingStop: async (node: string) =>
+      stateOf(node) === 'down' ? ({ cause: 'no-restart', exitCode: 0 } as const) : undefined,
+    ...more,
+  }
+  const obstacles = new Obstacles(cluster, async () => false)
+  obstacles.markSteady()
+  return obstacles
+}
+
+test.each([
+  ['leader, standby, standby', false, false],
+  ['leader, standby, sealed', true, false],
+  ['leader, standby, new sealed', false, false],
+  ['sealed, sealed, down', true, true],
+  ['new sealed, down, down', true, false],
+  ['standby, standby, down', true, false],
+  ['standby, down, sealed', true, true],
+  ['standby, down, new sealed', true, false],
+  ['new standby, down, down', true, false],
+  ['leader, down, down', true, false],
+])('%s: ends the wait for all nodes: %s, and for the clients: %s', async (states, ...ends) => {
+  const obstacles = createSteadyObstacles(states)
+  const found = [await obstacles.ofAllNodes()(), await obstacles.ofService()?.()]
+  expect(found.map((each) => each !== undefined)).toEqual(ends)
+})
+
+test('a standby without quorum names the nodes that it lacks', async () => {
+  expect(await createSteadyObstacles('standby, down, sealed').ofService()?.()).toBe(
+    'a has no quorum: b stays down, because nothing has started the server again; c stays down, because nothing has unsealed or restarted the sealed server',
+  )
+})
+
+test('a sealed server ends no wait if its platform or its key holders may help', async () => {
+  const states = 'leader, standby, sealed'
+  const inPods = createSteadyObstacles(states, { restartsServers: true })
+  expect(await inPods.ofAllNodes()()).toBeUndefined()
+  const healed = createSteadyObstacles(states)
+  healed.expectKeyHolders()
+  expect(await healed.ofAllNodes()()).toBeUndefined()
+})
+
+test('a load balancer that stays down ends the wait for the clients, but not the read-back', async () => {
+  const findLastingStop = async (host: string) =>
+    host === 'balancer' ? { cause: 'no-balancer' } : undefined
+  const obstacles = createSteadyObstacles('leader, standby, standby', { findLastingStop })
+  expect(await obstacles.ofService()?.()).toContain('nothing has started the load balancer')
+  expect(await obstacles.ofData()?.()).toBeUndefined()
 })
 
 const waitInVain = (seen: Error) =>

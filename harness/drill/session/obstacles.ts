@@ -1,6 +1,6 @@
 /** Ends a wait for servers that stay down or sealed, but only when nothing is left that could help. */
 
-import type { Cluster } from '../../cluster/cluster.ts'
+import type { Cluster, Server } from '../../cluster/cluster.ts'
 import {
   explainStoppedServers,
   type NeededNodes,
@@ -10,8 +10,12 @@ import type { Health } from '../../cluster/vault/health.ts'
 import type { FindObstacle } from '../../lib/until.ts'
 import type { PlannedFault } from '../faults/fault.ts'
 
-type Region = Pick<Cluster, 'nodes' | 'can' | 'now' | 'healths' | 'restartsServers' | 'server'> &
-  Servers
+type Region = Pick<Cluster, 'nodes' | 'can' | 'now' | 'healths' | 'restartsServers'> &
+  Omit<Servers, 'server'> & {
+    readonly server: (node: string) => Pick<Server, 'logs'> & {
+      state(): Promise<{ readonly running: boolean; readonly startedAt: string } | undefined>
+    }
+  }
 
 /** What may start a server. `steps` is the scenario's code, or the remaining parts of a repair. */
 type Work = 'steps' | 'procedure'
