@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import {
+  DISTURBED,
   error,
   fault,
   healed,
@@ -7,9 +8,10 @@ import {
   repairCheck,
   smallFacts,
   step,
+  traffic,
 } from '../../../tests/records/small-run.ts'
 import type { Event } from '../../verdict/record/record.ts'
-import { findUncheckedRepairs } from './healings.ts'
+import { findUncheckedRepairs, judgeHealedFaults } from './healings.ts'
 
 const FAULT = fault(10_000, { isRepairable: true })
 const FINAL_FAULT = { ...FAULT, isFinal: true }
@@ -51,3 +53,26 @@ test.each<[string, readonly Event[]]>([
 ])('no repair is in doubt if %s', (_, events) => {
   expect(listReasons(events)).toEqual([])
 })
+
+test.each([
+  ['has seen the fault', { at: 10_600, ...repairCheck(10_000, 'it stays down') }, 'missed'],
+  [
+    'got no response',
+    { at: 10_600, ...repairCheck(10_000, 'timeout'), waitedMs: 100 },
+    'inconclusive',
+  ],
+])(
+  'a short outage until the healing on a disturbed host, if the check %s',
+  (_, checked, result) => {
+    const events = [
+      period(9000, 'fault'),
+      fault(10_000),
+      period(10_400, 'repair'),
+      period(10_500, 'hold'),
+      checked,
+      healed(10_000, 12_600),
+    ]
+    const facts = smallFacts({ events, ...traffic([10_000, 14_000]), host: DISTURBED })
+    expect(judgeHealedFaults(facts)).toMatchObject([{ result }])
+  },
+)

@@ -86,8 +86,11 @@ function judgeHealing(injected: FaultOnTimeline, facts: Facts): Judgement | unde
     explanation,
   }
   const missed: Judgement = { ...about, result: 'missed', reason: 'not-repaired' }
-  // If no step has failed, only the length of the outage speaks against the repair, and that is a time.
-  return hasStopped ? missed : weighMiss(missed, facts.host, outage, healed - outage.from)
+  const isLeft = findChecks(events, 'repair', 'missed').some(
+    (each) => each.fault === fault && each.waitedMs === undefined,
+  )
+  // Otherwise only the length of the outage speaks against the repair, and that is a time.
+  return hasStopped || isLeft ? missed : weighMiss(missed, facts.host, outage, healed - outage.from)
 }
 
 /**

@@ -26,7 +26,7 @@ import type { Context } from './context.ts'
 import * as rules from './incident.decide.ts'
 import * as decide from './session.decide.ts'
 import { toInjectCommand } from './stopped-procedure.ts'
-import { getRemainingMs } from './timeouts.ts'
+import { getRemainingMs, SHOWN_WITHIN_MS } from './timeouts.ts'
 
 /** Just after a procedure, a request may still fail. So checks wait up to this long. */
 const AFTER_PROCEDURE_MS = seconds(20)
@@ -260,7 +260,10 @@ export class ActiveFaults {
     const elapsedMs = hasFailed ? now - (this.#treatedAt ?? now) : 0
     const withinMs = getRemainingMs(AFTER_PROCEDURE_MS + cluster.electionSlackMs, elapsedMs)
     const wait = { withinMs, findObstacle: obstacles.ofService() }
-    await clients?.waitUntilServed(now, 500, wait).catch(() => {})
+    await clients?.waitUntilServed(now, 500, wait).catch(() => {
+      // The record must show that the outage has outlasted the repair, even if the wait ends at once.
+      return pause(Math.max(0, now + SHOWN_WITHIN_MS - events.clock.now()))
+    })
   }
 
   async #checkStillActive(fault: PlannedFault): Promise<void> {

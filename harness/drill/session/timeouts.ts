@@ -28,6 +28,9 @@ export function getRecoveryWaitMs(objectives: Objectives): number {
   return limits.length === 0 ? 0 : Math.min(...limits)
 }
 
-/** Returns what is left of a timeout. That is at least the time in which clients show their state. */
+/** The clients need this long to record whether they are served: a request times out after 1 s. */
+export const SHOWN_WITHIN_MS = seconds(2)
+
+/** Returns what is left of a timeout, but at least {@link SHOWN_WITHIN_MS}. */
 export const getRemainingMs = (limitMs: number, elapsedMs: number): number =>
-  Math.max(seconds(2), limitMs - elapsedMs)
+  Math.max(SHOWN_WITHIN_MS, limitMs - elapsedMs)
