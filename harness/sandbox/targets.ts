@@ -63,7 +63,7 @@ export async function startAnyCluster(engine: Engine, options: SandboxOptions): 
 }
 
 /** Whether the cluster's target supports {@link replaceCluster}. */
-export const isReplaceable = ({ target }: Cluster): boolean =>
+export const isReplaceable = ({ target }: Pick<Cluster, 'target'>): boolean =>
   getTargetRow(target.name).replace !== undefined
 
 /**

@@ -157,6 +157,8 @@ export class Clusters {
   readonly #removals: Promise<void>[] = []
   /** The clusters that were started before their scenario asked for them. */
   readonly #early = new Map<ClusterPlan, Promise<Taken>>()
+  /** The starts of clusters that age for a later scenario. No scenario begins before they have ended. */
+  readonly #aging: Promise<unknown>[] = []
 
   /** How many scenarios have yet to ask for a cluster of each key. */
   readonly #wanted = new Map<string, number>()
@@ -197,8 +199,27 @@ export class Clusters {
     this.#early.set(plan, this.#begin(plan))
   }
 
+  /**
+   * Starts a new cluster that ages while another scenario runs. Call it only while no scenario
+   * measures. Idempotent. {@link take} returns the cluster, or throws its error.
+   */
+  startAging(plan: ClusterPlan): void {
+    // A target that reinstalls its clusters is too large to run twice.
+    if (this.#early.has(plan) || isReplaceable({ target: getTarget(plan.cluster.target) })) return
+    const start = this.#begin(plan)
+    this.#early.set(plan, start)
+    this.#aging.push(start.catch(() => {}))
+  }
+
   /** Returns a cluster for a scenario: a used one if that is allowed, and otherwise a new one. */
   async take(plan: ClusterPlan, state: ScenarioState): Promise<Taken> {
+    const taken = await this.#choose(plan, state)
+    // A start takes the CPU time that the scenario's measurements need.
+    await Promise.all(this.#aging)
+    return taken
+  }
+
+  async #choose(plan: ClusterPlan, state: ScenarioState): Promise<Taken> {
     const key = buildPoolKey(plan)
     this.#count(key, -1)
     const index = this.#free.findIndex((free) => free.key === key)

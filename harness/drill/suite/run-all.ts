@@ -24,13 +24,13 @@ import type { Scenario } from '../scenario/scenario.ts'
 import { runScenario } from '../session/run-scenario.ts'
 import { HostSampler } from '../traffic/host-sampler.ts'
 import {
-  buildPoolKey,
   Clusters,
   countClustersInMemory,
   countPairsOfCores,
   listScenarioPrograms,
   type RunImages,
 } from './clusters.ts'
+import { orderForSharing, shouldAgeDuring } from './order.ts'
 import { trimAuditEntries } from './trim-logs.ts'
 
 /** A plan, with the code and the secret values that a plan cannot hold. */
@@ -78,16 +78,26 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   /** @param following the job that runs after these */
   const runTogether = async (some: readonly Job[], parallel: number, following?: Job) => {
     const queue = [...some] // shared by all workers
+    const ageSecond = () => {
+      const [next, second] = queue
+      // Only a serial run has moments in which no scenario measures.
+      if (parallel > 1 || next === undefined || second === undefined) return
+      if (folder.getState(second.plan) !== 'open' || needsTwoCores(next.plan)) return
+      if (shouldAgeDuring(next, second) && countClustersInMemory(engine) > 2)
+        clusters.startAging(second.plan)
+    }
     const startNext = (ending: Cluster) => {
       const next = queue[0] ?? following
       if (next === undefined || folder.getState(next.plan) !== 'open') return
       if (countClustersInMemory(engine) > parallel) clusters.startEarly(next.plan, ending)
+      ageSecond()
     }
     const work = async (stop: AbortSignal) => {
       for (let job = queue.shift(); job && !stop.aborted; job = queue.shift()) {
         await runJob(job, { ...options, signal: stop, clusters, sampler }, startNext)
       }
     }
+    ageSecond()
     await allOrNone(
       signal,
       Array.from({ length: parallel }, () => work),
@@ -146,13 +156,10 @@ function countLargeAtOnce(jobs: readonly Job[], { engine, parallel }: RunOptions
   return Math.max(1, Math.min(parallel, countPairsOfCores(engine), ...fitting))
 }
 
-/**
- * Orders jobs longest first. A serial run instead groups the jobs that can share a cluster, and
- * keeps their order, so that a command line can reproduce a cluster's history.
- */
+/** Orders jobs longest first. A serial run instead orders them so that they share their clusters. */
 function orderJobs(jobs: readonly Job[], parallel: number): readonly Job[] {
   if (parallel > 1) return jobs.toSorted((a, b) => estimateJobDuration(b) - estimateJobDuration(a))
-  return [...Map.groupBy(jobs, ({ plan }) => buildPoolKey(plan)).values()].flat()
+  return orderForSharing(jobs)
 }
 
 /** Estimates the duration of a job. The deadline stands in for an unknown duration. */
