@@ -246,7 +246,7 @@ export class ActiveFaults {
     if (faults.length > 0) {
       commands.push({ name: 'heal', args: [] })
       current.quietSince = undefined
-      if (cluster.setup.seal === 'shamir') obstacles.expectKeyHolders()
+      if (cluster.data.options.seal === 'shamir') obstacles.expectKeyHolders()
     }
     return healFaults(cluster, faults, events, signal ?? this.#context.signal, obstacles.ofFault)
   }
