@@ -13,8 +13,6 @@ const MISSING_EVENTS: Readonly<Record<string, string>> = {
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'backups-lost': 'the case kubernetes-restore/volume-destroyed',
   'cron-jobs': 'the case kubernetes-restore',
-  overhead: 'vault-drill run full-restore',
-  waiting: 'vault-drill run full-restore --product openbao',
   'left-behind': 'a watch whose token is revoked',
 }
 
