@@ -27,12 +27,12 @@ import { print } from './print.ts'
 import { printAudit } from './print-audit.ts'
 import { PROJECT } from './project-option.ts'
 
-export const signers = () =>
+const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen').argParser(
     requireSigners,
   )
 
-export const since = () =>
+const since = () =>
   new Option('--since <date>', 'the first day, such as 2026-10-01')
     .argParser(parseDate)
     .default(startOfQuarter(), 'the start of this quarter')
@@ -89,7 +89,7 @@ export function evidenceCommand(): Command {
 
 type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
 
-export async function sign(
+async function sign(
   folder: string,
   { key, as: role, operator }: SignOptions,
 ): Promise<void> {
