@@ -113,3 +113,13 @@ test('a stale read is as old as the first acknowledged change that it lacks', ()
     maxAgeMs: 300,
   })
 })
+
+test.each([
+  ['may lag in format 2, if no response names its node', 2, [], true],
+  ['is strict in format 2, if another response names its node', 2, [leads(900)], false],
+  ['is strict in format 3, even if no response names its node', 3, [], false],
+] as const)('a read without a node %s', (_, format, history, expected) => {
+  const facts = smallFacts({ plan: { format, standbyReads: {} }, history })
+  expect(facts.mayLag(request('read', 1000))).toBe(expected)
+  expect(facts.mayLag(request('read-back', 1000))).toBe(false)
+})
