@@ -13,7 +13,8 @@ import { verifyRun } from '../evidence/verify.ts'
 import { count } from '../lib/count.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
-import type { Run } from '../report/read-run.ts'
+import { collectCaveats, type Run } from '../report/read-run.ts'
+import { describeCaveat, findCaveats } from '../verdict/caveats.ts'
 import {
   describePerson,
   hashChecksumFile,
@@ -132,6 +133,12 @@ function printJudgement(revisions: readonly Revision[], rows: readonly string[] 
   process.exitCode = isRevised ? 2 : 0
 }
 
+/** Names each check that the format of a record is too old for. */
+function printSkippedChecks(runs: readonly Run[]): void {
+  const caveats = collectCaveats(runs.flatMap(({ scenarios }) => scenarios))
+  print(...findCaveats(caveats, 'older-format').map((each) => `· ${describeCaveat(each)}`))
+}
+
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
   if (existsSync(folder) && realpathSync(signers).startsWith(`${realpathSync(folder)}/`)) {
     throw new WrongInput(
@@ -157,6 +164,7 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     `${good} no file was changed; the hash of SHA256SUMS is ${hashChecksumFile(folder)}`,
   )
   printJudgement(revisions)
+  printSkippedChecks([run])
   print('', `What the run shows: ${summarizeRun(run)}`)
   printPage(await writeRunPage(verified, true))
 }
@@ -180,6 +188,7 @@ async function printArchive(path: string, signers: string): Promise<void> {
     revisions.filter(({ isOtherResult }) => isOtherResult),
     revised,
   )
+  printSkippedChecks(audit.drills.map(({ run }) => run))
   printPage(page)
 }
 
