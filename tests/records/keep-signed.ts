@@ -1,5 +1,5 @@
 /**
- * Signs a copy of a real run with a new key, and keeps it in `fixtures/signed`, under this version
+ * Signs a copy of a real run with a new key, and keeps it in `fixtures/signed`, under its commit
  * and the kind of the run: `node tests/records/keep-signed.ts reports/RUN`. The private key is deleted.
  */
 
@@ -9,7 +9,6 @@ import { dirname, join, relative } from 'node:path'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
 import { signRun } from '../../harness/evidence/sign.ts'
-import { readPackageVersion } from '../../harness/lib/package-version.ts'
 import { shellQuote } from '../../harness/lib/quoted.ts'
 import { readRun } from '../../harness/report/read-run.ts'
 import { CHECKOUT } from '../support/checkout.ts'
@@ -20,12 +19,11 @@ const SIGNED = join(CHECKOUT, 'fixtures/signed')
 
 const [folder] = process.argv.slice(2)
 if (!folder) throw new Error('usage: node tests/records/keep-signed.ts reports/RUN')
-const { scenarios } = await readRun(folder, KINDS)
+const { file, scenarios } = await readRun(folder, KINDS)
 const [scenario] = scenarios
 if (scenario === undefined) throw new Error(`${folder} has no result. Name a finished run`)
-const archive = join(SIGNED, readPackageVersion(), `${scenario.kind.name}.tar.gz`)
-if (existsSync(archive))
-  throw new Error(`${archive} exists. Delete it only if its version is not published`)
+const archive = join(SIGNED, file.code.commit.slice(0, 8), `${scenario.kind.name}.tar.gz`)
+if (existsSync(archive)) throw new Error(`${archive} exists, and a kept run is never replaced`)
 
 await inNewFolder(async (home) => {
   const [run, key] = [join(home, 'run'), join(home, 'key')]
