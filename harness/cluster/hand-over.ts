@@ -9,18 +9,18 @@ import { explainStoppedServers } from './stopped-servers.ts'
  */
 export const chooseFirstLeader = (nodes: readonly string[]): string => nodes[1] ?? nodes[0] ?? ''
 
-/** With five nodes, each handover has an even chance. */
-const MAX_HANDOVERS = 12
+/** A handover can fail on a busy host. Any node may then win the election. */
+const MAX_HANDOVERS = 5
 
 /**
  * Waits until all nodes are voters, and then moves the leadership to {@link chooseFirstLeader}.
- * @param founder the node that has formed the cluster. It is restarted even if it no longer leads.
- * @param restart restarts a server with the project's configuration
+ * @param founder the node that has formed the cluster. It resigns even if it no longer leads.
+ * @param resign makes a server give up the leadership, by a restart or a step-down
  */
 export async function handOver(
   cluster: Cluster,
   founder: string,
-  restart: (node: string) => Promise<void>,
+  resign: (node: string) => Promise<void>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const successor = chooseFirstLeader(cluster.nodes)
@@ -31,7 +31,7 @@ export async function handOver(
     if (count === MAX_HANDOVERS) throw new Error(`${successor} does not take the leadership`)
     const node = leader
     await withLastLines(cluster, node, signal, async () => {
-      await restartLeader(cluster, node, restart, signal)
+      await replaceLeader(cluster, node, resign, signal)
       await waitUntilNodeServes(cluster, node, { withinMs: 60_000, everyMs: 20, signal })
     })
     // A leader that has just lost its quorum still looks healthy, but no longer serves requests.
@@ -42,19 +42,19 @@ export async function handOver(
 }
 
 /**
- * A leader that stops passes the leadership to the follower that has confirmed its last write first.
- * So as many other followers as the quorum allows are frozen until then.
+ * A leader that resigns passes the leadership to the follower with the longest log, and among equals to
+ * the one that has joined first. So as many other followers as the quorum allows are frozen until then.
  */
-async function restartLeader(
+async function replaceLeader(
   cluster: Cluster,
   leader: string,
-  restart: (node: string) => Promise<void>,
+  resign: (node: string) => Promise<void>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const followers = cluster.nodes.filter((node) => node !== leader)
   const frozen = followers
     .filter((node) => node !== chooseFirstLeader(cluster.nodes))
-    .slice(-followers.length / 2)
+    .slice(0, followers.length / 2)
   const candidates = followers.filter((node) => !frozen.includes(node))
   const since = cluster.now()
   const hasNewLeader = async () => {
@@ -68,5 +68,5 @@ async function restartLeader(
     await Promise.all(frozen.map((node) => cluster.process.thaw(node)))
   }
   await Promise.all(frozen.map((node) => cluster.process.freeze(node)))
-  await Promise.all([restart(leader), thawInTime()])
+  await Promise.all([resign(leader), thawInTime()])
 }

@@ -32,10 +32,11 @@ test.for([
   { title: 'OpenBao', product: 'openbao', server: {}, multiplier: 5 },
 ] as const)('nothing of the fast formation survives with $title', async (row) => {
   const { product, server, multiplier } = row
+  const objectives = { rto: '1h', rpo: '1h' }
   const project = mkdtempSync(join(tmpdir(), 'vault-drill-start-'))
   onTestFinished(() => rmSync(project, { recursive: true }))
   writeFileSync(join(project, 'vault.hcl'), OWN_CONFIG)
-  writeFileSync(join(project, 'vault-drill.yaml'), JSON.stringify({ server }))
+  writeFileSync(join(project, 'vault-drill.yaml'), JSON.stringify({ server, objectives }))
   const sandbox = await startCluster({ project, product })
   onTestFinished(() => sandbox.stop())
   const cluster = sandbox.cluster as DockerCluster
@@ -47,9 +48,8 @@ test.for([
   expect(timings.map(({ heartbeatMs, leaseMs }) => [heartbeatMs, leaseMs])).toEqual(
     cluster.nodes.map(() => [1000 * multiplier, 500 * multiplier]),
   )
-  expect(timings.map(({ reloadedAt }) => reloadedAt !== undefined)).toEqual(
-    cluster.nodes.map(() => product === 'vault'),
-  )
+  expect(timings.some(({ reloadedAt }) => reloadedAt !== undefined)).toBe(product === 'vault')
+  if (product === 'vault') expect(cluster.data.settlesAt).toBeLessThanOrEqual(cluster.now())
   // Autopilot stores its configuration only when it is written, so no snapshot has one either.
   expect(
     await cluster.vault('balancer').call('GET', 'sys/storage/raft/autopilot/configuration'),

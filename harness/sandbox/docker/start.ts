@@ -170,6 +170,8 @@ async function formCluster(
   signal: AbortSignal | undefined,
 ): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
   const joiners = cluster.nodes.filter((node) => node !== founder)
+  // The handover can freeze only two of four followers, so the next leader must join before the others.
+  const late = fast && joiners.length > 2 ? joiners.splice(1) : []
   const others = startOthers().then(() =>
     Promise.all([
       ...joiners.map((node) => cluster.createNode(node)),
@@ -192,6 +194,11 @@ async function formCluster(
     Promise.all(joiners.map((node) => joinLeader(cluster, node, founder, initialized, signal))),
   )
   const [clientsToken] = await Promise.all([prepared, joined])
+  const joinLate = async (node: string) => {
+    await cluster.createNode(node)
+    await joinLeader(cluster, node, founder, initialized, signal)
+  }
+  await Promise.all(late.map(joinLate))
   return { ...initialized, clientsToken }
 }
 
