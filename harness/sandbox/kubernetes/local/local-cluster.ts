@@ -8,6 +8,7 @@ import type {
 } from '../../../cluster/cluster.ts'
 import type { Controls } from '../../../cluster/controls.ts'
 import { createIptablesPartitions } from '../../../cluster/iptables.ts'
+import { RAFT_LINES } from '../../../cluster/raft-timing.decide.ts'
 import type { Shell } from '../../../cluster/shell.ts'
 import type { Authority } from '../../../lib/certificates.ts'
 import { getErrorMessage } from '../../../lib/error-message.ts'
@@ -28,7 +29,7 @@ import type { Inventory } from './inventory.ts'
 import { createOperatorHost } from './operator-host.ts'
 import { findMissingImages, requireServerImage } from './pod-images.ts'
 import { findVolumeFolders, readFailedJobs } from './pods.ts'
-import { buildMachine, buildProcess, signalServer } from './processes.ts'
+import { buildMachine, buildProcess, reloadServer, searchLog, signalServer } from './processes.ts'
 import { resetVault } from './reset.ts'
 import { type KubernetesClusterData, KubernetesStack } from './stack.ts'
 
@@ -137,6 +138,14 @@ export class LocalCluster extends KubernetesStack {
     restart: () => this.deletePod(node, 60_000),
     logs: (tail) => this.#readLog(node, tail === undefined ? '' : `tailLines=${tail}`),
   })
+
+  override reloadServer(node: string): Promise<void> {
+    return reloadServer(this, node)
+  }
+
+  protected override readRaftLog(node: string): Promise<string> {
+    return searchLog(this, node, RAFT_LINES)
+  }
 
   async #readState(node: string): ReturnType<Server['state']> {
     const pod = await this.pod(node)

@@ -1,4 +1,5 @@
 import type { Controls } from '../../../cluster/controls.ts'
+import { shellQuote } from '../../../lib/quoted.ts'
 import { findLastingProblem, NotYet } from '../../../lib/until.ts'
 import type { Container } from '../../engine/containers.ts'
 import type { KubernetesStack } from './stack.ts'
@@ -57,6 +58,29 @@ export function buildMachine(cluster: KubernetesStack): Controls['machine'] {
 export async function signalServer(cluster: KubernetesStack, node: string, signal: string) {
   const task = await findTask(cluster, node)
   if (task !== undefined) await send(task, signal)
+}
+
+/** Sends SIGHUP to the server alone. It would end a shell or a probe in the same container. */
+export async function reloadServer(cluster: KubernetesStack, node: string): Promise<void> {
+  const task = await findTask(cluster, node)
+  await task?.worker.script(
+    `for pid in $(ctr -n k8s.io task ps ${task.id} | awk 'NR > 1 { print $1 }'); do
+       if ps -o args= -p $pid | grep -qE '^[^ ]*(vault|bao) server'; then kill -HUP $pid; fi
+     done`,
+  )
+}
+
+/** Searches the log of a pod on its host, because a load test adds a large audit log to it. */
+export async function searchLog(
+  cluster: KubernetesStack,
+  node: string,
+  pattern: string,
+): Promise<string> {
+  const task = await findTask(cluster, node)
+  const files = `/var/log/pods/${cluster.namespace}_${node}_*/*/*.log`
+  // Each line begins with a time, a stream and a tag.
+  const script = `{ grep -shE ${shellQuote(pattern)} ${files} || true; } | sort | cut -d ' ' -f 4-`
+  return (await task?.worker.script(script)) ?? ''
 }
 
 /** Finds the latest container of a node's server, which may have exited. */

@@ -6,6 +6,7 @@
 import { emptyBucket } from '../../../cluster/aws/aws.ts'
 import { listVolume } from '../../../cluster/backup-store.ts'
 import { waitUntilClusterServes, waitUntilNodeServes } from '../../../cluster/form-cluster.ts'
+import { endTripledTimeouts } from '../../../cluster/raft-timing.ts'
 import { seconds } from '../../../lib/time.ts'
 import { NotYet, until } from '../../../lib/until.ts'
 import { Container } from '../../engine/containers.ts'
@@ -38,7 +39,7 @@ export async function resetVault(cluster: KubernetesStack, installed: Inventory)
   ])
   if (!isClean) return false
   await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30) + cluster.electionSlackMs))
-  await cluster.readRaftTimings() // while the logs still have them
+  await endTripledTimeouts(cluster) // it also reads each server's timing while the logs have it
   await forgetHistory(cluster)
   cluster.touched.clear()
   return true

@@ -8,10 +8,12 @@ import {
   waitUntilClusterServes,
   withLastLines,
 } from '../../../cluster/form-cluster.ts'
+import { chooseFirstLeader, handOver } from '../../../cluster/hand-over.ts'
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
+import { endTripledTimeouts } from '../../../cluster/raft-timing.ts'
 import { allOrNone } from '../../../lib/all-or-none.ts'
 import { createAuthority } from '../../../lib/certificates.ts'
-import { until } from '../../../lib/until.ts'
+import { pause, until } from '../../../lib/until.ts'
 import { startAws } from '../../docker/start.ts'
 import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import type { Engine } from '../../engine/engine.ts'
@@ -87,14 +89,43 @@ async function createCluster(
   const known = { ...buildStackData(options), addresses, awsUrl, transit, s3Ca: issuer.ca }
   const withoutVault = new LocalCluster(docker, { ...known, endpoints: {}, address: '' })
   const uninitialized = await install(withoutVault, options)
-  const access = await formCluster(uninitialized, options.signal)
+  const founder = await chooseFounder(uninitialized)
+  const access = await formCluster(uninitialized, founder, options.signal)
   const installed = await takeInventory(uninitialized.kubernetes)
   uninitialized.close()
   const data = { ...uninitialized.data, ...access }
-  const cluster = new LocalCluster(docker, data, { own, issuer, empty, installed })
-  await waitUntilClusterServes(cluster, options.signal)
-  if (options.cluster.synthetic) await fill(cluster, options.signal)
-  return cluster
+  const origin = { own, issuer, empty, installed }
+  const formed = new LocalCluster(docker, data, origin)
+  await handOver(formed, founder, (node) => stepDown(formed, node, options.signal), options.signal)
+  if (options.cluster.synthetic) await fill(formed, options.signal)
+  const [settlesAt] = await allOrNone(options.signal, [
+    (stop) => endTripledTimeouts(formed, stop),
+    (stop) => waitUntilClusterServes(formed, stop),
+  ])
+  formed.close()
+  return new LocalCluster(docker, { ...data, settlesAt }, origin)
+}
+
+/**
+ * Returns the pod that forms the cluster. It has the project's timing, because all pods share one
+ * configuration. With `OrderedReady`, only the first pod exists until it is unsealed.
+ */
+async function chooseFounder(cluster: LocalCluster): Promise<string> {
+  type Set = { readonly spec: { readonly podManagementPolicy?: string } }
+  const { kubernetes, namespace, helm, nodes } = cluster
+  const set = await kubernetes.get<Set>(
+    `/apis/apps/v1/namespaces/${namespace}/statefulsets/${helm.fullName}`,
+  )
+  return set?.spec.podManagementPolicy === 'Parallel' ? chooseFirstLeader(nodes) : (nodes[0] ?? '')
+}
+
+/** A server that has stepped down refuses to lead for this time, which would prolong a failover. */
+const STEP_DOWN_PAUSE_MS = 10_000
+
+/** Unlike a restart, this does not begin a new period of tripled timeouts. */
+async function stepDown(cluster: LocalCluster, node: string, signal: AbortSignal | undefined) {
+  await cluster.vault(node).call('POST', 'sys/step-down', { signal })
+  await pause(STEP_DOWN_PAUSE_MS, signal)
 }
 
 /** Loads the synthetic data into the whole cluster, since `retry_join` joins the pods at once. */
@@ -106,7 +137,6 @@ async function fill(cluster: LocalCluster, signal: AbortSignal | undefined): Pro
     await restartNode(cluster, node, { withinMs: 120_000, everyMs: 250, signal })
     await cluster.waitUntilHealthy({ signal })
   }
-  await waitUntilClusterServes(cluster, signal)
 }
 
 /** Installs the chart. The result has no tokens or keys yet. */
@@ -130,13 +160,17 @@ async function publishS3Hosts(cluster: LocalCluster): Promise<void> {
 }
 
 /** Forms a Raft cluster of the empty servers. Returns its tokens and keys. */
-async function formCluster(cluster: LocalCluster, signal: AbortSignal | undefined) {
+async function formCluster(
+  cluster: LocalCluster,
+  founder: string,
+  signal: AbortSignal | undefined,
+) {
   const { options } = cluster.data
-  const [first = '', ...joiners] = cluster.nodes
-  const initialized = await initializeLeader(cluster, first, signal)
-  const root = cluster.vault(first).withToken(initialized.rootToken)
+  const joiners = cluster.nodes.filter((node) => node !== founder)
+  const initialized = await initializeLeader(cluster, founder, signal)
+  const root = cluster.vault(founder).withToken(initialized.rootToken)
   const join = async (node: string) => {
-    await joinByHand(cluster, node, signal)
+    await joinByHand(cluster, node, founder, signal)
     if (options.seal === 'shamir') await unsealJoined(cluster, node, initialized.keys, signal)
     await waitForNodeHealth(cluster, node, 'standby', signal)
   }
@@ -155,10 +189,11 @@ async function formCluster(cluster: LocalCluster, signal: AbortSignal | undefine
 async function joinByHand(
   cluster: LocalCluster,
   node: string,
+  founder: string,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { ca } = cluster.endpoint(node)
-  const leader = `${cluster.nodes[0]}.${cluster.helm.fullName}-internal:8200`
+  const leader = `${founder}.${cluster.helm.fullName}-internal:8200`
   const body = { leader_api_addr: `${ca ? 'https' : 'http'}://${leader}`, leader_ca_cert: ca }
   const join = () => cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
   const wait = { withinMs: 120_000, everyMs: 250, signal }
