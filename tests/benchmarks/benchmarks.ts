@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 import { join } from 'node:path'
-import { Command } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { print } from '../../harness/cli/print.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
@@ -21,8 +21,9 @@ import { ofType } from '../../harness/verdict/record/find-events.ts'
 import { benchmarkLongRecord } from './long-record.ts'
 import { describeProfile, profileRun } from './overhead.ts'
 import { benchmarkQuarter } from './quarter.ts'
+import { benchmarkSpeed, SPEED_ROWS, type SpeedOptions } from './speed/speed.ts'
 
-type Benchmark = () => Promise<readonly string[]>
+type Benchmark = (options: SpeedOptions) => Promise<readonly string[]>
 
 const ALL_SCENARIOS = ['--project', join(import.meta.dirname, '../scenarios')]
 
@@ -47,6 +48,12 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     const { run } = await drill('run', '--suite', 'nightly', '--parallel', '1')
     return describeProfile(await profileRun(run.folder))
   },
+  ...Object.fromEntries(
+    SPEED_ROWS.map((row): [string, Benchmark] => [
+      `speed:${row}`,
+      (options) => benchmarkSpeed(row, options),
+    ]),
+  ),
 }
 
 async function largeRestore(name: string, product: Product): Promise<readonly string[]> {
@@ -132,10 +139,20 @@ function childrenCpuMs(): number {
 
 const percent = (share: number): string => `${Math.round(100 * share)} %`
 
-const { args: names } = new Command('./drill benchmark')
-  .description('measure vault-drill with large data sets; each benchmark takes minutes')
-  .argument('[name...]', `${Object.keys(BENCHMARKS).join(', ')} (default: all)`)
+function parsePairs(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a whole number above 0.')
+  return Number(text)
+}
+
+const program = new Command('./drill benchmark')
+  .description(
+    'measure vault-drill with large data sets, or against a commit; each benchmark takes minutes',
+  )
+  .argument('[name...]', `${Object.keys(BENCHMARKS).join(', ')} (default: all but speed)`)
+  .option('--against <commit>', 'the commit that "speed" compares this checkout with', '0d4ab04b')
+  .option('--pairs <count>', 'how often "speed" runs each of the two', parsePairs)
   .parse()
+const names = program.args
 const isWanted = (name: string, by: string) => name === by || name.startsWith(`${by}:`)
 const unknown = names.find((by) => !Object.keys(BENCHMARKS).some((name) => isWanted(name, by)))
 if (unknown !== undefined) {
@@ -146,6 +163,8 @@ if (unknown !== undefined) {
 }
 print(`${availableParallelism()} cores, ${cpus()[0]?.model}`)
 for (const [name, measure] of Object.entries(BENCHMARKS)) {
-  if (names.length > 0 && !names.some((by) => isWanted(name, by))) continue
-  print(name, ...(await measure()).map((line) => `  ${line}`))
+  const isSelected =
+    names.length > 0 ? names.some((by) => isWanted(name, by)) : !isWanted(name, 'speed')
+  if (!isSelected) continue
+  print(name, ...(await measure(program.opts())).map((line) => `  ${line}`))
 }
