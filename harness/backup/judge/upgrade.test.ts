@@ -32,6 +32,7 @@ test.each<[string, VaultMount, VaultMount, string]>([
   ['refuses a role, as the old one did', pki('unchecked', 'used'), pki('unchecked', 'used'), 'met'],
   ['accepts more', pki('unchecked'), pki('used'), 'met'],
   ['has lost a mount', kv(2, 0), { id: 'm', entries: 2 }, 'missed'],
+  ['reads no secret of a mount', kv(2, 0), MOUNT, 'missed'],
   ['denies a secret', kv(2, 0), kv(1, 1), 'missed'],
   ['denies a secret, as the old one did', kv(1, 1), kv(1, 1), 'met'],
   ['finds that a secret has expired', kv(2, 0), kv(1, 0), 'met'],

@@ -27,7 +27,7 @@ const options = (folder: string) => ({
 
 test('clients that cannot start report the cause', async () => {
   const folder = join(tmpdir(), 'no-such-folder')
-  await expect(startClients(options(folder))).rejects.toThrow(/ENOENT.*no-such-folder/)
+  await expect(startClients(options(folder))).rejects.toThrow(/no-such-folder.* does not exist/)
 })
 
 test('clients without a server report and record the errors', async () => {
