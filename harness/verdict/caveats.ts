@@ -81,8 +81,10 @@ const CAVEATS = {
   ),
   'older-format': named(
     'judged without a later check',
-    important<{ check: LaterCheck }>(
+    routine<{ check: LaterCheck }>(
       ({ check }) => `the record's format is too old to show ${LATER_CHECKS[check].what}`,
+      // Servers of format 2 never ran with another timing than the project's.
+      ({ check }) => check === 'raft-timing',
     ),
   ),
   substitution: important(describeSubstitution),

@@ -31,6 +31,7 @@ import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage, judgeUncoveredOutages } from './no-outage.ts'
 import { findStepSpan } from './periods.ts'
 import { judgeProbes, listProbeCaveats } from './probes.ts'
+import { listTimingCaveats } from './raft-timing.ts'
 import { judgeLaterOutages, judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, listFailedProcedures, needsNoProcedure } from './repairs.ts'
 import { judgeExceptions, listScriptCaveats } from './script-problems.ts'
@@ -91,6 +92,7 @@ function assessDrill(facts: Facts): Assessment {
         }),
       ),
       ...listScriptCaveats(facts),
+      ...listTimingCaveats(facts),
       ...(cannotTellStandbys(facts)
         ? [{ code: 'older-format', check: 'stale-reads' } as const]
         : []),

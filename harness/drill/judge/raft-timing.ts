@@ -2,6 +2,7 @@
 
 import { findSettlingTime } from '../../cluster/raft-timing.decide.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import type { Doubt } from '../../verdict/judge/doubts.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import { predates } from '../../verdict/record/format.ts'
@@ -13,20 +14,33 @@ type Recorded = EventOf<'raft-timing'>
 
 /** Returns a doubt for each step whose time was measured with another or an unknown timing. */
 export function findTimingDoubts(facts: Facts): readonly Doubt[] {
-  const { plan, events, timeline } = facts
-  // Older clusters never had another timing, so their records need no caveat. --quick has its own.
-  if (predates(plan, 'raft-timing') || plan.quick) return []
-  const steps = new Set(timeline.faults.map(({ issued }) => findPeriod(timeline, issued)?.step))
-  return [...steps].flatMap((step): Doubt[] => {
-    const kinds = plan.objectives.filter((it) => (it.step ?? step) === step).map(({ kind }) => kind)
-    if (!kinds.includes('recovery') && !kinds.includes('repair')) return []
+  const { plan, events } = facts
+  if (predates(plan, 'raft-timing')) return []
+  return listTimedSteps(facts).flatMap(({ step, timesRecovery }): Doubt[] => {
     const recorded = ofType(events, 'raft-timing').find((each) => each.step === step)
     const explanation = recorded
-      ? listDeviations(recorded, kinds.includes('recovery'), facts)
+      ? listDeviations(recorded, timesRecovery, facts)
       : ['the timing of the servers was not recorded']
     if (explanation.length === 0) return []
     const because = "the record does not show that each server had the project's Raft timing"
     return [{ reason: 'raft-timing', because, explanation, about: 'met' }]
+  })
+}
+
+/** Says that a record is too old for {@link findTimingDoubts}. */
+export const listTimingCaveats = (facts: Facts): readonly Caveat[] =>
+  predates(facts.plan, 'raft-timing') && listTimedSteps(facts).length > 0
+    ? [{ code: 'older-format', check: 'raft-timing' }]
+    : []
+
+/** Lists the steps with a fault and a measured time. A quick run claims no time of the project. */
+function listTimedSteps({ plan, timeline }: Facts) {
+  if (plan.quick) return []
+  const steps = new Set(timeline.faults.map(({ issued }) => findPeriod(timeline, issued)?.step))
+  return [...steps].flatMap((step) => {
+    const kinds = plan.objectives.filter((it) => (it.step ?? step) === step).map(({ kind }) => kind)
+    const timesRecovery = kinds.includes('recovery')
+    return timesRecovery || kinds.includes('repair') ? { step, timesRecovery } : []
   })
 }
 
