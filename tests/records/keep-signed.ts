@@ -3,8 +3,7 @@
  * and the kind of the run: `node tests/records/keep-signed.ts reports/RUN`. The private key is deleted.
  */
 
-import { appendFileSync, cpSync, existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'
-import { homedir, hostname } from 'node:os'
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
@@ -14,6 +13,7 @@ import { readRun } from '../../harness/report/read-run.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { shell } from '../support/run-shell.ts'
 import { removeEmbeddedFiles } from './embedded-files.ts'
+import { refuseLocalNames } from './local-names.ts'
 
 const SIGNED = join(CHECKOUT, 'fixtures/signed')
 
@@ -37,12 +37,3 @@ await inNewFolder(async (home) => {
   const line = `ada@example.com ${readFileSync(`${key}.pub`, 'utf8').trim()} ${relative(SIGNED, archive)}\n`
   appendFileSync(join(SIGNED, 'allowed_signers'), line)
 })
-
-/** A signed record cannot be edited, so it must not name this machine in the first place. */
-function refuseLocalNames(run: string): void {
-  for (const file of globSync('**/*.*', { cwd: run })) {
-    const text = readFileSync(join(run, file), 'utf8')
-    const name = [CHECKOUT, `${homedir()}/`, `@${hostname()}`].find((each) => text.includes(each))
-    if (name) throw new Error(`${file} contains ${name}. Make the run in a folder below /tmp`)
-  }
-}
