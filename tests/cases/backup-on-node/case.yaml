@@ -3,4 +3,4 @@ runs:
   - name: each-leader
     command: run runbook:backup
     result: passed
-    prints: [does not survive the loss of that node, "vault-2:/var/backups", "vault-3:/var/backups"]
+    prints: [does not survive the loss of that node, "vault-1:/var/backups", "vault-3:/var/backups"]

@@ -12,7 +12,7 @@ runs:
       [
         [
           grow-disks.md,
-          "nodes='vault-2 vault-3'",
+          "nodes='vault-1 vault-3'",
           "nodes=$(vault operator raft list-peers | awk '/leader/ { print $1 }')",
         ],
       ]
