@@ -100,7 +100,9 @@ test('it has every built-in scenario', () => {
 test('from a Git URL, an ordinary user gets the command, which names the commit', async () => {
   using user = await createOrdinaryUser('git clone --quiet --bare "$CHECKOUT" ../vault-drill.git')
   const env = { npm_config_offline: 'false' }
-  await user.shell('npm install --save-dev --allow-git=root "git+file://$HOME/vault-drill.git"', { env })
+  await user.shell('npm install --save-dev --allow-git=root "git+file://$HOME/vault-drill.git"', {
+    env,
+  })
   const printed = await user.shell('npx vault-drill run leader-crash --quick')
   expect(printed).toMatch(/^PASSED leader-crash/m)
   const commit = (await shell('git rev-parse HEAD', CHECKOUT)).trim()

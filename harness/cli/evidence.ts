@@ -90,10 +90,7 @@ export function evidenceCommand(): Command {
 
 type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
 
-async function sign(
-  folder: string,
-  { key, as: role, operator }: SignOptions,
-): Promise<void> {
+async function sign(folder: string, { key, as: role, operator }: SignOptions): Promise<void> {
   if (isArchive(folder)) {
     throw new WrongInput(
       `${folder} is not the folder of a run. Signatures cannot be added to an archive; approve each run before you create the archive`,
