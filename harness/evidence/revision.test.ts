@@ -91,6 +91,24 @@ test('a recorded miss of the RTO stays in its objective, and in the time that an
   expect(verdict?.disasters).toMatchObject([{ rto: { result: 'missed' }, rpo: { result: 'met' } }])
 })
 
+test.each([
+  ['a step', undefined],
+  ['the consistency', 'consistency'],
+])('a recorded failure of %s proves no time in an audit', async (_, missedId) => {
+  const folder = writeOtherRun([
+    readKeptRun('full-restore'),
+    ({ objectives }) => ({
+      ...failed(),
+      objectives: objectives.map((each) =>
+        each.id === missedId ? { ...each, result: 'missed' } : each,
+      ),
+    }),
+  ])
+  const { verdict } = (await verifyRun(folder, KINDS)).run.scenarios[0] ?? {}
+  const missed = { result: 'missed' }
+  expect(verdict?.disasters).toMatchObject([{ rto: missed, rpo: missed }])
+})
+
 test('a review still explains its failure when this version finds more objectives missed', async () => {
   const folder = writeOtherRun([check(false), () => ({ objectives: [] })])
   const judge = (record: DrillRecord) => ({ ...DRILL.judge(record), objectives: [] })

@@ -2,6 +2,7 @@
 
 import { formatMs } from '../lib/time.ts'
 import { formatShare } from '../verdict/judge/judgement.ts'
+import { isOfEveryRun } from '../verdict/judge/measure.ts'
 import type {
   Disaster,
   Measurement,
@@ -22,6 +23,7 @@ export type Revision = {
 }
 
 type StoredObjective = StoredVerdict['objectives'][number]
+type Kind = StoredObjective['kind']
 
 export const describeRevision = ({ subject, stored, derived, isFailureKept }: Revision): string =>
   `${subject} was recorded as ${stored}, and this version derives ${derived}${isFailureKept ? '; the recorded failure still counts' : ''}`
@@ -106,7 +108,10 @@ function keepFailure(
   const withdrawn = misses.filter(
     (was) => !derived.objectives.some(({ id, result }) => id === was.id && result === 'missed'),
   )
-  const disasters = derived.disasters?.map((each) => keepMisses(each, withdrawn))
+  // A failed step or check, or lost data, misses every limit.
+  const isFlawed = withdrawn.some(isOfEveryRun) || (!misses[0] && derived.result !== 'failed')
+  const isMissed = (kind: Kind) => isFlawed || withdrawn.some((each) => each.kind === kind)
+  const disasters = derived.disasters?.map((each) => keepMisses(each, isMissed))
   if (derived.result === 'failed') return { ...derived, objectives, disasters }
   const { result, reasons, runAgainAlone, wasInterrupted } = stored
   return {
@@ -118,11 +123,10 @@ function keepFailure(
 }
 
 /** The audit report judges the times of a disaster again, so they must show a kept miss too. */
-function keepMisses(disaster: Disaster, withdrawn: readonly StoredObjective[]): Disaster {
-  const keep = (time: Measurement, kind: StoredObjective['kind']): Measurement =>
-    withdrawn.some((each) => each.kind === kind)
-      ? { ...time, result: 'missed', because: MISSED_EARLIER, explanation: [] }
-      : time
+function keepMisses(disaster: Disaster, isMissed: (kind: Kind) => boolean): Disaster {
+  const because = 'the version of vault-drill that made the run recorded it as failed'
+  const keep = (time: Measurement, kind: Kind): Measurement =>
+    isMissed(kind) ? { ...time, result: 'missed', because, explanation: [] } : time
   return disaster.kind === 'leader-loss'
     ? { ...disaster, failover: keep(disaster.failover, 'recovery') }
     : { ...disaster, rto: keep(disaster.rto, 'recovery'), rpo: keep(disaster.rpo, 'rpo') }

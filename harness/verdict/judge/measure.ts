@@ -53,7 +53,7 @@ const KINDS_OF_EVERY_RUN: readonly ObjectiveResult['kind'][] = [
 ]
 
 /** An RPO also guards the data. An exception in a k6 script counts only where an SLO applies. */
-function isOfEveryRun({ kind, reason }: ObjectiveResult): boolean {
+export function isOfEveryRun({ kind, reason }: Pick<ObjectiveResult, 'kind' | 'reason'>): boolean {
   if (reason === 'script-exception') return false
   const isOfData = reason !== undefined && (isAboutData(reason) || reason === 'not-read-back')
   return isOfData || KINDS_OF_EVERY_RUN.includes(kind)
