@@ -66,12 +66,18 @@ function findLimit(slot: Slot, name: string, sources: LimitSources): Limit {
   const asListed = (limit: Limit | undefined) =>
     limit && isInformational ? { ...limit, informational: true } : limit
   const general = asListed(findGeneralLimit(name, sources))
+  const override = findOverride(name, sources, slot.showsOverride)
+  // An override with only a backup interval replaces no limit.
+  const isOverridden = listOverrides(sources)
+    .flatMap((entry) => readEntry(entry, name, sources.project) ?? [])
+    .some(({ informational = false }) => informational === (slot.showsOverride ?? false))
   const stated =
     (isFixed && asListed(own)) ??
-    findOverride(name, sources, slot.showsOverride) ??
+    (isOverridden ? override : undefined) ??
     // The limit of alertWithin() describes a rule, and the project's describes what the team needs.
     (name === 'alert' ? general : undefined) ??
     asListed(own) ??
+    override ??
     general ??
     (asListed(findDefaultLimit(name, sources)) as Limit)
   return readOption(objective, stated, sources.options) ?? stated

@@ -204,6 +204,12 @@ test("an override's backup interval also applies to the RPO that an incident sta
   ])
 })
 
+test("an override with only a backup interval keeps the scenario's own RPO", () => {
+  expect(plan('shop', [rpo('2min')], override('backup-every: 1min'))).toMatchObject([
+    { withinMs: 120_000, backupEveryMs: 60_000 },
+  ])
+})
+
 test('--limit sets one objective by its ID, and the others by their name', () => {
   const steps = [crash(rto('1s')), crash(rto('2s')), crash(rto())]
   expect(listLimits({ steps }, override('rto: 7s'), { rto: '8s', 'rto@2': '9s' })).toEqual([
