@@ -18,8 +18,10 @@ import { PLANNERS } from '../cli/planners.ts'
 import type { DrillRecord } from '../drill/record/plan.ts'
 import { hours, minutes } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import type { ClusterFacts } from '../verdict/record/cluster-facts.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
+import type { Disaster, ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
 import type { WatchPlan } from '../watch/record/plan.ts'
 import { buildAudit } from './audit.ts'
 import { renderFirstPage } from './first-page.ts'
@@ -68,6 +70,21 @@ const requiring = (keys: string) => ({
 })
 const MET = /^met/
 const restored = await drill('restore', '08-18')
+
+const unsigned = (run: VerifiedRun) => ({ ...run, isSigned: false })
+
+/** The same run, with other parts in each scenario. */
+function editRun(
+  drill: VerifiedRun,
+  edit: (each: ScenarioRun) => Partial<ScenarioRun>,
+): VerifiedRun {
+  const scenarios = drill.run.scenarios.map((each) => ({ ...each, ...edit(each) }))
+  const run = { ...drill.run, scenarios }
+  return { ...drill, run, review: readReview(run) }
+}
+
+const endedAs = (result: ScenarioRun['entry']['result'], drill: VerifiedRun) =>
+  editRun(drill, ({ entry }) => ({ entry: { ...entry, result } }))
 
 test('a killed standby measures neither the RTO nor the RPO, also on its own page', async () => {
   const killed = await drill('standby', '08-18')
@@ -225,6 +242,7 @@ test.each([
   ['month', ['07-01', '08-31', '09-01'], MET],
   ['month', ['07-01', '09-01'], /^overdue: .*1 Aug 2026/],
   ['week', ['09-20'], /^overdue: .*more than a week old/],
+  ['week', ['07-06', '08-03', '09-28'], /^overdue: .*10 weeks, beginning on 13 Jul 2026/],
 ])('every %s, with restores on %j', async (every, days, status) => {
   const drills = await Promise.all(days.map((day) => drill('restore', day)))
   expect((await audit(drills, { evidence: { every } })).RTO).toMatch(status)
@@ -235,7 +253,6 @@ describe('a failed restore', async () => {
     await drill('failed restore', '08-11'),
     await drill('failed restore', '08-25'),
   ]
-  const unsigned = (run: VerifiedRun) => ({ ...run, isSigned: false })
   const actions = early.review.actions.map((row) => ({ ...row, action: 'Wait for the node' }))
   const explained = { ...early, review: { ...early.review, actions } }
   const shamir = { server: { seal: 'shamir' } }
@@ -271,6 +288,62 @@ describe('a failed restore', async () => {
     expect((await audit([failed, restored])).Failures).toMatch(/^not met: Passed again, but/)
   })
 
+  test('does not make up for the drill of its month', async () => {
+    const drills = [await drill('restore', '07-01'), explained, await drill('restore', '09-01')]
+    expect((await audit(drills, { evidence: { every: 'month' } })).RTO).toMatch(/^overdue: .*1 Aug/)
+  })
+
+  const incomplete = (drill: VerifiedRun): VerifiedRun => ({
+    ...drill,
+    run: { ...drill.run, problems: [{ kind: 'incomplete', text: 'shard 2/2 is missing' }] },
+  })
+
+  test.each([
+    ['flaky', endedAs('flaky', restored)],
+    ['incomplete', incomplete(restored)],
+  ] as const)('stays open after a pass that is %s', async (_, pass) => {
+    expect((await audit([explained, pass])).Failures).toMatch(/^not met: Not corrected/)
+  })
+
+  test('is a new finding when it returns after its correction', async () => {
+    expect((await audit([explained, restored, late])).Failures).toMatch(/^not met: Not corrected/)
+  })
+
+  test('is not replaced by a later run that has measured nothing', async () => {
+    const unsure = endedAs('error', await drill('restore', '08-26'))
+    expect((await audit([restored, late, unsure])).RTO).toMatch(/^not met/)
+  })
+
+  test('is not replaced by a second attempt that has measured nothing', async () => {
+    const earlier = late.run.scenarios.map(({ verdict }) => ({ folder: '', outcome: verdict }))
+    const twice = editRun(endedAs('error', restored), () => ({ earlier }))
+    expect((await audit([restored, twice])).RTO).toMatch(/^not met/)
+  })
+
+  test('is not closed by a pass in the same run', async () => {
+    const scenarios = [...explained.run.scenarios, ...restored.run.scenarios]
+    const both = { ...explained, run: { ...explained.run, scenarios } }
+    expect((await audit([both])).Failures).toMatch(/^not met: Not corrected/)
+  })
+
+  test('is not excused by a due date', async () => {
+    const planned = actions.map((row) => ({ ...row, due: '1 March 2027' }))
+    const drills = [{ ...early, review: { ...early.review, actions: planned } }]
+    expect((await audit(drills)).Failures).toMatch(/^not met: Not corrected/)
+  })
+
+  test('is not closed by the review of an unsigned or incomplete run', async () => {
+    const done = actions.map((row) => ({ ...row, due: 'done' }))
+    const later = { ...restored, review: { ...restored.review, actions: done } }
+    expect((await audit([early, later])).Failures).toMatch(MET)
+    expect((await audit([early, unsigned(later)])).Failures).toMatch(/^not met/)
+    expect((await audit([early, incomplete(later)])).Failures).toMatch(/^not met/)
+  })
+
+  test('is still reported in the period of its correction', async () => {
+    expect((await audit([explained, restored])).Failures).toContain('1 closed')
+  })
+
   test('stays open after a pass of a changed system that nothing explains', async () => {
     expect((await audit([early, other], shamir)).Failures).toMatch(/^not met: Passed again, but/)
   })
@@ -292,13 +365,7 @@ describe('a failed restore', async () => {
   )
 
   test('that was an error of vault-drill is no finding, and hides no pass', async () => {
-    const scenarios = late.run.scenarios.map((each) => ({
-      ...each,
-      entry: { ...each.entry, result: 'error' as const },
-    }))
-    const run = { ...late.run, scenarios }
-    const crashed = { ...late, run, review: readReview(run) }
-    expect(await audit([restored, crashed])).toMatchObject({
+    expect(await audit([restored, endedAs('error', late)])).toMatchObject({
       RTO: expect.stringMatching(MET),
       Failures: 'met: There is no finding.',
     })
@@ -355,6 +422,19 @@ test.each([
   // The first restore had no provisioning time, so it is no attempt on today's system.
   const row = buildAudit([restored, slow], policy, PERIOD).rows[0] as Row
   expect([row.status, countPasses(row), row.time?.limitMs]).toEqual([status, passes, minutes(30)])
+})
+
+test.each([
+  ['an unsigned pass before the period', '06-20', false, 0, MET],
+  ['an unsigned pass in the period', '07-20', false, 0, /^not met/],
+  ['a signed pass before the period', '06-20', true, 0, /^not met/],
+  ['an unsigned failure before the period', '06-20', false, 1, /^not met/],
+  ['a run after the period', '10-20', false, 0, /^not met/],
+] as const)('the records, if %s is invalid', async (_, day, isSigned, exitCode, status) => {
+  const file = { ...restored.run.file, started: `2026-${day}T09:00:00Z`, exitCode }
+  const problems = [{ kind: 'invalid', text: 'review.md was changed' } as const]
+  const invalid = { ...restored, isSigned, run: { ...restored.run, file, problems } }
+  expect((await audit([invalid, restored])).Records).toMatch(status)
 })
 
 test('a project that names its backups has a row for their restore', async () => {
@@ -452,6 +532,170 @@ test.each([
   }
   const team = { backups: { every: '2h' }, objectives: { ...OBJECTIVES, rpo: '3h' } }
   expect((await audit([await drill('restore', '08-18', team), listed], team)).RPO).toMatch(row)
+})
+
+describe('of several listings of the real backups', async () => {
+  /** The kept listing, with this longest gap in this period. */
+  const list = async (day: string, gapMs: number, periodMs = hours(24)) =>
+    editRun(await drill('gaps', day), ({ plan, verdict }) => ({
+      plan: {
+        ...plan,
+        objectives: plan.objectives.map((each) =>
+          each.kind === 'location' ? { ...each, periodMs } : each,
+        ),
+      },
+      verdict: {
+        ...verdict,
+        objectives: verdict.objectives.map((each) =>
+          each.id === 'gap' ? { ...each, value: gapMs } : each,
+        ),
+      },
+    }))
+  const [long, short] = [await list('09-01', hours(3)), await list('09-02', hours(1))]
+  const [brief, longAgain] = [
+    await list('09-02', hours(1), hours(12)),
+    await list('09-03', hours(3)),
+  ]
+  const [SHORT, LONG] = [/^met: RPO: 1 h/, /^not met: RPO missed: 3 h/]
+
+  test.each<[string, VerifiedRun[], RegExp]>([
+    ['a newer signed one shortens the gap', [long, short], SHORT],
+    ['an unsigned one does not shorten the gap', [long, unsigned(short)], LONG],
+    ['one of a shorter period does not shorten the gap', [long, brief], LONG],
+    [
+      'one that ended with an error does not shorten the gap',
+      [long, endedAs('error', short)],
+      LONG,
+    ],
+    ['an unsigned one lengthens the gap', [short, unsigned(longAgain)], LONG],
+  ])('%s', async (_, listings, row) => {
+    expect((await audit([restored, ...listings])).RPO).toMatch(row)
+  })
+
+  test.each([
+    ['short', short, MET],
+    ['long', long, /^not met: .*3 h/],
+  ])('a %s gap also decides a requirement with an RPO', async (_, listing, row) => {
+    expect((await audit([restored, listing], requiring('scenarios: [full-restore]'))).Plan).toMatch(
+      row,
+    )
+  })
+})
+
+describe('a requirement for a restore', async () => {
+  const team = requiring('scenarios: [full-restore]')
+  const failed = await drill('failed restore', '08-25')
+  const withVerdict = (change: Partial<Verdict>) =>
+    editRun(restored, ({ verdict }) => ({ verdict: { ...verdict, ...change } }))
+  const withPlan = (edit: (plan: ScenarioRun['plan']) => object) =>
+    editRun(restored, ({ plan }) => ({ plan: { ...plan, ...edit(plan) } }))
+  const informational = withPlan(({ objectives }) => ({
+    objectives: objectives.map((each) => ({ ...each, isInformational: true })),
+  }))
+
+  test.each<[string, VerifiedRun[], RegExp, Settings?]>([
+    ['a pass', [restored], MET],
+    ['a later failure', [restored, failed], /^not met/],
+    ['a later error of vault-drill', [restored, endedAs('error', failed)], MET],
+    ['a failure that met each limit', [withVerdict({ result: 'failed' })], /^not met/],
+    [
+      'an inconclusive run that met each limit',
+      [withVerdict({ result: 'inconclusive' })],
+      /^not measured/,
+    ],
+    [
+      'a run without its setup',
+      [withPlan(() => ({ setup: [] }))],
+      /^system changed: .*which system/,
+    ],
+    ['a run with informational limits', [informational], /^system changed: .*did not enforce/],
+    ['a shorter backup interval', [restored], MET, { backups: { every: '20min' } }],
+    [
+      'a longer backup interval',
+      [restored],
+      /^system changed: .*backup interval/,
+      { backups: { every: '1h' } },
+    ],
+    [
+      'a new provisioning time',
+      [restored],
+      /^system changed: .*provisioning time/,
+      { site: { 'provisioning-time': '3min' } },
+    ],
+    ['a looser limit', [restored], MET, { objectives: { ...OBJECTIVES, rto: '1h' } }],
+    [
+      'a stricter limit',
+      [restored],
+      /^system changed: .*limit for/,
+      { objectives: { ...OBJECTIVES, rto: '20min' } },
+    ],
+  ])('after %s', async (...[, drills, status, change]) => {
+    expect((await audit(drills, { ...team, ...change })).Plan).toMatch(status)
+  })
+})
+
+describe('the SLO', async () => {
+  const at = (rate: number) => ({ objectives: { ...OBJECTIVES, latency: { p99: '50ms', rate } } })
+  const passed = await drill('load', '08-18', at(90))
+  /** The same run with another verdict, in which the last latency has another result. */
+  const ended = (change: Partial<Verdict>, latency: Partial<ObjectiveResult> = {}) =>
+    editRun(passed, ({ verdict }) => {
+      const last = verdict.objectives.findLast(({ kind }) => kind === 'latency')
+      const objectives = verdict.objectives.map((each) =>
+        each === last ? { ...each, ...latency } : each,
+      )
+      return { verdict: { ...verdict, ...change, objectives } }
+    })
+  const UNSURE = { result: 'inconclusive' } as const
+  const SLOW = { value: 900, low: 900 }
+
+  test.each<[string, VerifiedRun, RegExp, rate?: number]>([
+    ['a pass', passed, MET],
+    ['a pass at a lower rate', passed, /^system changed: .*lower request rate/, 900],
+    ['one missed latency', ended({ result: 'failed' }, { result: 'missed' }), /^not met/],
+    ['one inconclusive latency', ended(UNSURE, UNSURE), /^not measured/],
+    ['a slow latency in an inconclusive run', ended(UNSURE, { ...UNSURE, ...SLOW }), /^not met/],
+    [
+      'a failure for another reason',
+      ended({ result: 'failed', reasons: ['lost-write'] }),
+      /^not met/,
+    ],
+  ])('after %s', async (...[, run, status, rate = 90]) => {
+    expect((await audit([run], at(rate))).SLO).toMatch(status)
+  })
+})
+
+type TotalLoss = Exclude<Disaster, { kind: 'leader-loss' }>
+const LOST = { result: 'missed', because: 'the data is lost' } as const
+
+test.each<[string, string, (real: TotalLoss) => TotalLoss[], RegExp]>([
+  ['RTO', 'no procedure', (real) => [{ ...real, procedures: [] }], /^not measured: .*no procedure/],
+  [
+    'RPO',
+    'lost data',
+    (real) => [{ ...real, rpo: { ...real.rpo, ...LOST } }],
+    /^not met: The data/,
+  ],
+  [
+    'RTO',
+    'a second, failed restore',
+    (real) => [real, { ...real, rto: { ...real.rto, ...LOST, value: 1 } }],
+    /^not met/,
+  ],
+])('the %s of a run with %s', async (key, _, edit, status) => {
+  const edited = editRun(restored, ({ verdict }) => ({
+    verdict: { ...verdict, disasters: edit(verdict.disasters?.[0] as TotalLoss) },
+  }))
+  expect((await audit([edited]))[key]).toMatch(status)
+})
+
+test('a watch that expected no failover does not prove the failover', async () => {
+  const clusters = { staging: { address: 'https://secrets:8443', path: 'apps/drill' } }
+  const team = { clusters, objectives: { ...OBJECTIVES, failover: '30s' } }
+  const watched = editRun(await drill('watched crash', '09-15', team), ({ plan }) => ({
+    plan: { ...plan, watch: { ...(plan as WatchPlan).watch, expects: undefined } },
+  }))
+  expect((await audit([watched], team)).Failover).toMatch(/^not measured: .*--expect failover/)
 })
 
 test('a failed measurement is closed by an explanation and a pass', async () => {
@@ -709,12 +953,30 @@ describe('the newest real backup', async () => {
     expect((await audit(drills, at('s3://acme/'))).Drills).toBeUndefined()
   })
 
+  test.each([
+    ['s3://acme/', true],
+    ['s3://acme/a.snap', true],
+    ['-', true],
+    ['s3://acme/ at http://localhost:9000', false],
+  ])('that was read from "%s" is compared with the drills: %s', async (value, isCompared) => {
+    const team = { backups: { every: '30min', location: 's3://acme/' } }
+    const read = editRun(five, ({ plan }) => ({
+      plan: { ...plan, setup: [{ part: 'backup location', value }] },
+    }))
+    const rows = await audit([await drill('restore', '08-18', team), read], team)
+    expect('Drills' in rows).toBe(isCompared)
+  })
+
   test('may differ as far as a signed review accepts it', async () => {
     const [, id = ''] = /ID (\w+)/.exec((await judge(five)) ?? '') ?? []
     const actions = [{ id, failure: 'Voters', action: 'Small runner', owner: 'Ada', due: 'done' }]
     const accepted = { ...five, review: { ...five.review, actions } }
     expect(await judge(accepted)).toMatch(/^met: .*5 voters.*Small runner/)
     expect(await judge({ ...accepted, isSigned: false })).toMatch(/^not met/)
+    for (const cell of [{ action: '' }, { due: '1 March 2027' }]) {
+      const review = { ...five.review, actions: actions.map((row) => ({ ...row, ...cell })) }
+      expect(await judge({ ...five, review })).toMatch(/^not met/)
+    }
     expect(await judge(accepted, await backup('09-03', { voters: 7 }))).toMatch(/^not met/)
   })
 })

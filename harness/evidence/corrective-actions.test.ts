@@ -159,6 +159,31 @@ describe('a corrective action', async () => {
     expect(listOpenActions([failed, later])).toHaveLength(open)
   })
 
+  test('is drafted for a scenario that was not run', async () => {
+    const selection = { scenarios: ['one', 'two'], servers: [] }
+    const drill = await drillOf(checkRecord('one'), { selection, shard: { index: 1, count: 2 } })
+    expect(listOpenActions([drill])).toMatchObject([{ failure: 'two was not run' }])
+  })
+
+  test.each<[string, (failure: Reviewed) => readonly Reviewed[]]>([
+    [
+      'a review only repeats an earlier action',
+      (next) => [failed, next, withRows(passed, rows({}))],
+    ],
+    [
+      'the review of the next failure says "done"',
+      (next) => [next, withRows(failed, rows({ due: 'done' }))],
+    ],
+  ])('of another failure stays open when %s', async (_, arrange) => {
+    const drill = await drillOf(checkRecord('one', { events: [check('a', 'missed')] }))
+    const next = withRows(
+      drill,
+      drill.review.actions.map((row) => ({ ...row, action: '' })),
+    )
+    const open = listOpenActions(arrange(next)).map(({ id }) => id)
+    expect(open).toContain(next.review.actions[0]?.id)
+  })
+
   test('of one review explains all earlier failures of its scenario, and of no other', async () => {
     const failAt = async (name: string, id: string) => {
       const drill = await drillOf(checkRecord(name, { events: [check(id, 'missed')] }))
