@@ -1,9 +1,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { writeArchive } from '../../tests/support/write-archive.ts'
+import { replay } from '../../tests/support/write-quarter.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 import { findChanges, signList } from '../verdict/record/signature.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'archive-'))
@@ -117,6 +119,32 @@ describe('an archive', { timeout: 60_000 }, () => {
     const { stdout, status: exitCode } = await verify(folder)
     expect([exitCode, stdout.includes('The table was signed as not met')]).toEqual([code, code > 0])
   })
+
+  test.each([
+    ['counts as an attempt', '08-20', true, '2 of 3 attempts'],
+    ['is older than the period', '06-20', false, '1 of 2 attempts'],
+  ])(
+    'has an unsigned pass only if the table needs it: one that %s',
+    async (_, day, isKept, attempts) => {
+      const reports = copy('reports')
+      const project = options[options.indexOf('--project') + 1] as string
+      const pass = writeRun(reports, [await replay('restore', `2026-${day}T09:00Z`, project)])
+      const file = join(reports, 'a.tgz')
+      await callDrill([
+        'evidence',
+        'report',
+        ...options.with(1, reports),
+        '--archive',
+        file,
+        ...AUTHOR,
+      ])
+      expect(sh('tar -tzf a.tgz', reports).includes(basename(pass))).toBe(isKept)
+      expect(await verify(file)).toMatchObject({
+        status: 0,
+        stdout: expect.stringContaining(attempts),
+      })
+    },
+  )
 
   test('has the raw files of an unsigned failure, and no page of it', async () => {
     const reports = copy('reports')
