@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { bad } from '../../tests/records/spoil.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { checkRecord } from '../../tests/support/check-record.ts'
 import {
   OBJECTIVES,
   type Replayed,
@@ -23,7 +24,7 @@ import type { ClusterFacts } from '../verdict/record/cluster-facts.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { Disaster, ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
 import type { WatchPlan } from '../watch/record/plan.ts'
-import { buildAudit } from './audit.ts'
+import { buildAudit, summarizeAudit } from './audit.ts'
 import { renderFirstPage } from './first-page.ts'
 import { readPolicy } from './policy.ts'
 import { readReview } from './review.ts'
@@ -992,6 +993,28 @@ test('the first sentence of a row says what was not measured', async () => {
   const policy = await readPolicy(loadProject(writeProject(home)), PLANNERS)
   const [first] = buildAudit([restored], policy, PERIOD).rows[0]?.sentences ?? []
   expect(first).toMatch(/% of this time is assumed\. The built-in .*restore-cluster.* ran/)
+})
+
+describe('the summary of an audit', async () => {
+  const policy = await readPolicy(loadProject(writeProject(home)), PLANNERS)
+  const failed = await drill('failed restore', '08-25')
+
+  test.each<[string, VerifiedRun[], string]>([
+    ['All 4 requirements are met', [restored], 'All results come from a sandbox'],
+    ['3 of 4 requirements are not met', [restored, failed], 'Not met: “RTO of the cluster”, “RPO”'],
+  ])('has the headline "%s"', (title, drills, says) => {
+    const sentence = expect.stringContaining(says)
+    expect(summarizeAudit(buildAudit(drills, policy, PERIOD))).toEqual({ title, sentence })
+  })
+
+  test('has the unsigned failure of a scenario without a row, and not its unsigned pass', async () => {
+    const mine = async (holds: boolean) => {
+      const record = checkRecord('mine', { holds, started: '2026-08-20T09:00:00.000Z' })
+      return verifyRun(writeRun(home, [record], { userScenarios: ['mine'] }), KINDS)
+    }
+    const { otherScenarios } = buildAudit([await mine(false), await mine(true)], policy, PERIOD)
+    expect(otherScenarios.map(({ passed }) => passed)).toEqual(['0 of 1'])
+  })
 })
 
 describe('the first page', async () => {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -13,7 +13,7 @@ import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { showsFacts } from './clauses.ts'
 import { type CorrectiveAction, listFindings } from './corrective-actions.ts'
-import { readReview } from './review.ts'
+import { REVIEW, readReview, writeReview } from './review.ts'
 import { CLAUSES } from './standards.ts'
 import type { VerifiedRun } from './verify.ts'
 
@@ -157,6 +157,16 @@ describe('a corrective action', async () => {
   ])('after a pass with the options %j', async (settings, open) => {
     const later = await drillOf(checkRecord('one'), { settings })
     expect(listOpenActions([failed, later])).toHaveLength(open)
+  })
+
+  test('is added again if another row replaces it in the review', async () => {
+    const { run } = await drillOf(checkRecord('one', { holds: false }))
+    writeFileSync(join(run.folder, REVIEW), '| Finding |\n| --- |\n| An old phone list |\n')
+    writeReview(run, [])
+    expect(readReview(run).actions).toMatchObject([
+      { failure: 'An old phone list' },
+      { failure: expect.stringMatching(/^one/) },
+    ])
   })
 
   test('is drafted for a scenario that was not run', async () => {
