@@ -122,3 +122,34 @@ test('a review still explains its failure when this version finds more objective
     { action: 'Repair it', failed: [{ folder: join(folder, 'one') }] },
   ])
 })
+
+test.each([
+  ['the failover of a failed run', 'failover', failed(), 'missed'],
+  ['an informational objective', 'failover-informational', failed(), 'met'],
+  ['the failover of an inconclusive run', 'failover', { result: 'inconclusive' }, 'met'],
+] as const)('a recorded miss of %s', async (_, id, result, expected) => {
+  const folder = writeOtherRun([
+    readKeptRun('nightly-leader-crash'),
+    ({ objectives }) => ({
+      ...result,
+      // Without a missed limit, a failure would count against every time.
+      objectives: [
+        {
+          id: 'dns',
+          kind: 'dns',
+          label: 'DNS',
+          measured: '',
+          isInformational: false,
+          result: 'missed',
+        },
+        ...objectives.map((each) =>
+          each.id === id ? { ...each, result: 'missed' as const } : each,
+        ),
+      ],
+    }),
+  ])
+  const { verdict } = (await verifyRun(folder, KINDS)).run.scenarios[0] ?? {}
+  expect(verdict?.disasters).toMatchObject([{ failover: { result: expected } }])
+  expect(verdict?.objectives.find((each) => each.id === 'failover')?.result).toBe(expected)
+  expect(verdict?.objectives.find((each) => each.id === 'consistency')?.result).toBe('met')
+})
