@@ -1,10 +1,12 @@
-/** What a user runs first, on an engine that answers late or not at all. */
+/**
+ * What a user runs first, on an engine that answers late or not at all. The case `scenarios` runs
+ * the night behind the same proxy.
+ */
 
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { inNewFolder } from '../harness/cluster/snapshot/unpack.ts'
 import { DRILL } from '../harness/drill/kind.ts'
-import { minutes } from '../harness/lib/time.ts'
 import { ofType } from '../harness/verdict/record/find-events.ts'
 import { readEventFile } from '../harness/verdict/record/read-record.ts'
 import { findCase } from './driver/cases.ts'
@@ -15,8 +17,8 @@ import { WITH_PRIVATE_IMPORTS } from './support/package.ts'
 import { runShell } from './support/run-shell.ts'
 
 /** Runs a command in the example project, expects it to exit with 0, and returns its output. */
-async function drill(args: string, limitMinutes = 28): Promise<string> {
-  const options = { env: WITH_PRIVATE_IMPORTS, limitMinutes }
+async function drill(args: string): Promise<string> {
+  const options = { env: WITH_PRIVATE_IMPORTS }
   const { status, printed } = await runShell(`exec vault-drill ${args}`, CHECKOUT, options)
   expect(status, printed).toBe(0)
   return printed
@@ -41,12 +43,6 @@ test('an application recovers from a snapshot restore', async () => {
   const withheld = await useEngineProxy()
   await runCase(findCase('logs-in-again/1'))
   expect(withheld.ports).toBeGreaterThan(0)
-  expect(withheld.connections).toBeGreaterThan(0)
-})
-
-test('a night passes with ports that are forwarded late', { timeout: minutes(62) }, async () => {
-  const withheld = await useEngineProxy({ forwardLateMs: 3000 })
-  await inNewFolder((out) => drill(`run --suite nightly --out ${out}`, 60))
   expect(withheld.connections).toBeGreaterThan(0)
 })
 

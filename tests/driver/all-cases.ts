@@ -32,13 +32,27 @@ const stated = written
   .filter(({ files, edits }) => files === 'checkout' && edits.length === 0)
   .map(scenarioOf)
 
+/** The case own-verification has the procedure that `runbook:verify-backup` needs. */
+const unstated = [...ALL_SCENARIOS.keys()].filter(
+  (name) => !stated.includes(name) && name !== 'runbook:verify-backup',
+)
+
+const nightCase: Case = {
+  about: 'Each scenario of the night passes on an engine that forwards its ports late.',
+  files: 'checkout',
+  batch: true,
+  proxy: true,
+  runs: unstated
+    .filter(isOfNightInDocker)
+    .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
+}
+
 const scenarioCase: Case = {
   about: 'Each scenario passes with the built-in runbook.',
   files: 'checkout',
   batch: true,
-  runs: [...ALL_SCENARIOS.keys()]
-    // The case own-verification has the procedure that this scenario needs.
-    .filter((name) => !stated.includes(name) && name !== 'runbook:verify-backup')
+  runs: unstated
+    .filter((name) => !isOfNightInDocker(name))
     .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
 }
 
@@ -89,7 +103,7 @@ const idleCase: Case = {
 
 /** The written cases, and two that are derived, so that no scenario or procedure is forgotten. */
 export const ALL_CASES: readonly CaseRun[] = [
-  ...runsOf('scenarios', scenarioCase).map(requireCores),
+  ...[nightCase, scenarioCase].flatMap((each) => runsOf('scenarios', each)).map(requireCores),
   ...written,
   ...runsOf('idle-procedures', idleCase),
 ]
@@ -99,6 +113,13 @@ function requireCores(run: CaseRun): CaseRun {
   const scenario = ALL_SCENARIOS.get(scenarioOf(run) ?? '') as Scenario
   const cores = countRequiredCores(scenario, findFirstTarget(scenario))
   return cores > availableParallelism() ? { ...run, needs: `${cores} cores` } : run
+}
+
+/** `tutorials.contract` runs these scenarios without the proxy. */
+function isOfNightInDocker(name: string): boolean {
+  const scenario = ofCheckout.get(name)
+  if (!scenario?.suites?.includes('nightly')) return false
+  return findFirstTarget(scenario).name === 'docker'
 }
 
 function commandFor(name: string): string {

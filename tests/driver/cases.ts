@@ -49,11 +49,13 @@ const Case = z
     'on-demand': z.boolean().default(false),
     setup: z.string().optional(),
     batch: z.boolean().default(false),
+    proxy: z.boolean().default(false),
     runs: z.array(Run).min(1),
   })
   .refine(({ batch, runs }) => !batch || runs.every(fitsBatch), {
     error: 'Each run of a batch must name its scenarios and pass, without "edits" or "prints"',
   })
+  .refine(({ batch, proxy }) => batch || !proxy, { error: 'Only a batch can have "proxy"' })
 export type Case = z.input<typeof Case>
 
 /** One command of a case. `id` ends with the run's name or number: `no-tls/2`. */

@@ -15,6 +15,7 @@ import { readRun } from '../../harness/report/read-run.ts'
 import { chooseExitCode, readRunFile } from '../../harness/verdict/record/run-file.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
 import { CHECKOUT } from '../support/checkout.ts'
+import { useEngineProxy } from '../support/engine-proxy.ts'
 import { WITH_PRIVATE_IMPORTS } from '../support/package.ts'
 import { runShell, type ShellOptions, shell } from '../support/run-shell.ts'
 import { CASES, type CaseRun, EXIT_CODES, type Failure, splitCommand } from './cases.ts'
@@ -56,16 +57,19 @@ export async function runCase(run: CaseRun): Promise<void> {
 export const BATCH_LIMIT_MINUTES = 180
 
 /**
- * Runs the scenarios of a batch with one command.
+ * Runs the scenarios of a batch with one command. No other test of this process may run meanwhile,
+ * because the proxy changes the environment.
  * @throws if the command is refused or interrupted
  */
 export async function runBatch(batch: readonly CaseRun[]) {
   const joined = joinBatch(batch)
+  const withheld = joined.proxy ? await useEngineProxy({ forwardLateMs: 3000 }) : undefined
   const ended = await runCommand(joined, { limitMinutes: BATCH_LIMIT_MINUTES })
   const asked = splitCommand(joined).names.length
   const entries = existsSync(ended.report) ? readRunFile(ended.report).scenarios : []
   // An exit code that the scenarios do not explain fails every run of the batch.
   expect(ended.status, ended.context).toBe(chooseExitCode(entries, asked))
+  if (withheld) expect(withheld.connections, ended.context).toBeGreaterThan(0)
   return { entries, context: ended.context }
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ALL_SCENARIOS } from './all-cases.ts'
+import { ALL_CASES, ALL_SCENARIOS } from './all-cases.ts'
 import { type Case, runsOf } from './cases.ts'
 import { joinBatch, schedule } from './schedule.ts'
 
@@ -42,6 +42,19 @@ test('a batch has the runs of one case that have the same options', () => {
     'two/1: run a c d --product vault',
     'two/2: run b --product openbao',
   ])
+})
+
+test('the night is one batch, and no other scenario runs behind the proxy', () => {
+  const { batches } = schedule(ALL_CASES, ALL_SCENARIOS)
+  const [night = [], ...others] = batches.filter((batch) => batch.some(({ proxy }) => proxy))
+  expect(others).toEqual([])
+  expect(night.map(({ id }) => id)).toContain('scenarios/region:failover')
+  expect(night.filter(({ proxy }) => !proxy)).toEqual([])
+})
+
+test('only a batch runs behind the proxy', () => {
+  const runs = [passes('run a')]
+  expect(() => runsOf('a', { about: '', proxy: true, runs })).toThrow('Only a batch')
 })
 
 test.for<[string, Partial<Run>]>([

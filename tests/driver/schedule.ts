@@ -18,7 +18,9 @@ export function schedule(runs: readonly CaseRun[], scenarios: ReadonlyMap<string
   const place = (run: CaseRun) =>
     run.batch ? 'batched' : needsWholeHost(run, scenarios) ? 'alone' : 'paired'
   const { batched = [], alone = [], paired = [] } = Object.groupBy(runs, place)
-  const batches = Map.groupBy(batched, (run) => `${run.folder} ${splitCommand(run).options}`)
+  const batches = Map.groupBy(batched, (run) =>
+    [run.folder, run.proxy, splitCommand(run).options].join(),
+  )
   return { batches: [...batches.values()], alone, paired }
 }
 
