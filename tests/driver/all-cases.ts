@@ -11,6 +11,7 @@ import { loadProject } from '../../harness/project/project.ts'
 import { listBuiltInNames, namePage, RUNBOOK } from '../../harness/runbook/built-in.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 import { type Case, type CaseRun, readCases, runsOf, scenarioOf } from './cases.ts'
+import { mayShareHost } from './schedule.ts'
 
 const TEST_PROJECT = 'tests/scenarios'
 
@@ -53,7 +54,11 @@ const scenarioCase: Case = {
   batch: true,
   runs: unstated
     .filter((name) => !isOfNightInDocker(name))
-    .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
+    .map((name) => ({
+      name,
+      command: commandFor(name) + chooseParallelism(name),
+      result: 'passed',
+    })),
 }
 
 /** In its most typical scenarios, `writes-fail` must stop, or meets a cluster that accepts writes. */
@@ -120,6 +125,13 @@ function isOfNightInDocker(name: string): boolean {
   const scenario = ofCheckout.get(name)
   if (!scenario?.suites?.includes('nightly')) return false
   return findFirstTarget(scenario).name === 'docker'
+}
+
+/** The option also puts a scenario into another batch. Kubernetes needs the whole host. */
+function chooseParallelism(name: string): string {
+  const scenario = ALL_SCENARIOS.get(name) as Scenario
+  const isInDocker = findFirstTarget(scenario).name === 'docker'
+  return isInDocker && mayShareHost(name, scenario) ? ' --parallel 2' : ''
 }
 
 function commandFor(name: string): string {

@@ -52,6 +52,20 @@ test('the night is one batch, and no other scenario runs behind the proxy', () =
   expect(night.filter(({ proxy }) => !proxy)).toEqual([])
 })
 
+test.for<[string, string, boolean]>([
+  ['only an RTO and an RPO', 'damaged-backup', true],
+  ['a failover', 'step-down:api', false],
+  ['a ban on outages', 'standby-loss', false],
+  ['a limit of seconds in the project', 'network:one-way', false],
+  ['a second region', 'region:not-ready', false],
+  ['leases that expire', 'lease', false],
+  ['much data', 'large:restore', false],
+  ['Kubernetes', 'namespace-lost', false],
+])('a scenario with %s, such as %s, shares the host: %s', ([, name, isShared]) => {
+  const run = ALL_CASES.find(({ id }) => id === `scenarios/${name}`)
+  expect(run?.command.endsWith('--parallel 2')).toBe(isShared)
+})
+
 test('only a batch runs behind the proxy', () => {
   const runs = [passes('run a')]
   expect(() => runsOf('a', { about: '', proxy: true, runs })).toThrow('Only a batch')

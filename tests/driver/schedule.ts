@@ -1,12 +1,28 @@
 /** Decides which runs share a command, and which may share the host. */
 
 import { needsTwoCores } from '../../harness/drill/plan/needs.ts'
-import type { Scenario } from '../../harness/drill/scenario/scenario.ts'
+import { listObjectives, type Scenario } from '../../harness/drill/scenario/scenario.ts'
+import { isNamed } from '../../harness/project/objectives.ts'
 import type { Reason } from '../../harness/verdict/record/verdict.ts'
 import { type CaseRun, splitCommand } from './cases.ts'
 
 /** A busy host cannot cause these misses, so it never makes them inconclusive. */
 const UNTIMED: readonly Reason[] = ['lost-write', 'old-loss', 'empty-vault']
+
+/** The project's limits for these are many minutes, which a second cluster cannot use up. */
+const WIDE_OBJECTIVES = ['rto', 'rpo', 'no-lost-writes']
+
+/** These depend on a time, although their objectives do not show it. `network` means each `network:…`. */
+const TIMED_SCENARIOS = [
+  // The project limits their automated RTO to seconds.
+  'disk-full',
+  'network',
+  // Their faults or checks have a time of their own.
+  'documents',
+  'leader-hangs',
+  'standby-reads',
+  'unresponsive',
+]
 
 /**
  * Sorts runs by how they use the host.
@@ -30,6 +46,18 @@ export function joinBatch(batch: readonly CaseRun[]): CaseRun {
   if (first === undefined) throw new RangeError('a batch needs a run')
   const names = new Set(batch.flatMap((run) => splitCommand(run).names))
   return { ...first, command: ['run', ...names, splitCommand(first).options].join(' ') }
+}
+
+/** Whether a scenario is light and asserts no close time, so that a batch may run two at a time. */
+export function mayShareHost(name: string, scenario: Scenario): boolean {
+  const { secondRegion, monitoring, database } = scenario.cluster ?? {}
+  // The leases of a database expire while the scenario runs.
+  if (scenario.load || needsTwoCores(scenario) || secondRegion || monitoring || database)
+    return false
+  if (TIMED_SCENARIOS.some((each) => isNamed(name, each))) return false
+  return listObjectives(scenario).every((each) =>
+    WIDE_OBJECTIVES.includes(each.kind === 'project' ? each.name : each.kind),
+  )
 }
 
 /** Whether a run uses both cores, or expects a missed time, which a second cluster could explain. */
