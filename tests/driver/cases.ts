@@ -25,7 +25,7 @@ const Run = z
     title: z.string().optional(),
     edits: z.array(z.tuple([z.string(), z.string(), z.string()])).default([]),
     command: z.string(),
-    alone: z.boolean().default(false),
+    alone: z.boolean().optional(),
     result: z.keyof(z.object(EXIT_CODES)),
     prints: z.array(z.union([Text.transform((text) => [text]), z.array(Text)])).default([]),
     'fails-with': z.array(Failure).default([]),

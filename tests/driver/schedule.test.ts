@@ -19,6 +19,12 @@ test.for<[string, 'alone' | 'paired', Run]>([
   ['a missed check', 'paired', failsWith({ check: 'side-effects' })],
   ['lost data', 'paired', failsWith({ objective: 'rpo', reason: 'old-loss' })],
   ['a missed time', 'alone', failsWith({ objective: 'rto', reason: 'slow-recovery' })],
+  [
+    'a missed time and "alone: false"',
+    'paired',
+    { ...failsWith({ objective: 'rto', reason: 'slow-recovery' }), alone: false },
+  ],
+  ['a load test and "alone: false"', 'alone', { ...passes('run load-slo:small'), alone: false }],
   ['two scenarios', 'alone', passes('run leader-crash standby-loss')],
   ['Kubernetes', 'alone', passes('run leader-crash --on kubernetes')],
   ['a load test', 'alone', passes('run load-slo:small')],

@@ -7,7 +7,7 @@ import type { Reason } from '../../harness/verdict/record/verdict.ts'
 import { type CaseRun, splitCommand } from './cases.ts'
 
 /** A busy host cannot cause these misses, so it never makes them inconclusive. */
-const UNTIMED: readonly Reason[] = ['lost-write', 'old-loss', 'empty-vault']
+const UNTIMED: readonly Reason[] = ['lost-write', 'old-loss', 'empty-vault', 'script-exception']
 
 /** The project's limits for these are many minutes, which a second cluster cannot use up. */
 const WIDE_OBJECTIVES = ['rto', 'rpo', 'no-lost-writes']
@@ -70,7 +70,6 @@ function needsWholeHost(run: CaseRun, scenarios: ReadonlyMap<string, Scenario>):
   const missesTime = run['fails-with'].some(
     (failure) => 'reason' in failure && !UNTIMED.includes(failure.reason),
   )
-  return (
-    run.alone || names.length > 1 || options.includes('--on kubernetes') || isHeavy || missesTime
-  )
+  const isTimed = run.alone ?? missesTime
+  return isTimed || names.length > 1 || options.includes('--on kubernetes') || isHeavy
 }

@@ -7,6 +7,7 @@ runs:
     edits:
       - [runbook/steps/phrases.md, "about 20 min", "about 45 min"]
     command: run manual-unseal --product vault
+    alone: false # the assumed time alone exceeds the limit
     result: failed
     fails-with:
       - { objective: rto, reason: slow-recovery }
@@ -26,6 +27,7 @@ runs:
       - [runbook/restore-cluster.md, "about 2 min: the incident", "about 20 min: the incident"]
       - [vault-drill.yaml, "  every: 20min", "  every: 24h"]
     command: run full-restore --product vault
+    alone: false # the assumed time alone exceeds the limit
     result: failed
     fails-with:
       - { objective: rto, reason: slow-recovery }
@@ -123,6 +125,7 @@ runs:
         - "    return all(state(server)"
         - "    return server == 'secondary-balancer' or all(state(server)"
     command: run region:failback --product vault
+    alone: false # the assumed time alone exceeds the limit
     result: failed
     fails-with:
       - { objective: rto, reason: slow-recovery }
@@ -255,6 +258,7 @@ runs:
     edits:
       - [runbook/recover-secrets.md, "about 5 min", "about 45 min"]
     command: run deleted-secrets:tenant --product vault
+    alone: false # the assumed time alone exceeds the limit
     result: failed
     fails-with:
       - { objective: rto, reason: slow-recovery }

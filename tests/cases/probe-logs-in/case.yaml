@@ -1,6 +1,7 @@
 about: The probe logs in and then reads, as an application does. The repair forgets the policy.
 runs:
   - command: run ./login.scenario.ts
+    alone: false # a probe that never passes is a miss on any host
     result: failed
     prints:
       - the drill waits up to 5 s for the probe
