@@ -197,7 +197,7 @@
 - title: A deleted secret is recovered
   source: RB 6.3
   scenarios: [deleted-secrets:soft-delete, deleted-secrets:tenant]
-  controls: [secret-stays-deleted, slow-approval-of-secrets, secrets-from-oldest-backup]
+  controls: [secret-stays-deleted, slow-recovery-of-old-secrets]
 
 - title: The load balancer sends clients to the leader
   source: RB 2

@@ -1,4 +1,6 @@
-about: For each objective of the scenario bad-day, one sabotage misses that objective, and no other.
+about: >-
+  For each objective of the scenario bad-day, one sabotage misses that objective, and no other. Two
+  sabotages share a run only if they act in different incidents, and cannot cause each other's miss.
 files: checkout
 runs:
   - name: failover
@@ -23,39 +25,27 @@ runs:
     only: true
     fails-with: [{ objective: no-outage, reason: outage }]
 
-  - name: p99-with-latency
-    edits: [[*scenario, "'20ms'", "'110ms'"]]
-    command: *command
-    result: failed
-    only: true
-    fails-with: [{ objective: p99@5, reason: slow-requests }]
-
-  - name: p99
-    title: a further incident slows the clients down, and has no limit of its own
+  - name: p99-with-latency-and-rto
     edits:
-      [
-        [
-          *scenario,
-          "runbook('backup'),",
-          "runbook('backup'), incident(latencyAdded('balancer', '60ms')),",
-        ],
-      ]
+      - [*scenario, "'20ms'", "'110ms'"]
+      - [runbook/recover-secrets.md, about 5 min, about 45 min]
     command: *command
     result: failed
     only: true
-    fails-with: [{ objective: p99, reason: slow-requests }]
+    fails-with:
+      - { objective: p99@5, reason: slow-requests }
+      - { objective: rto, reason: slow-recovery }
 
-  - name: rto
-    edits: [[runbook/recover-secrets.md, about 5 min, about 45 min]]
+  - name: p99-and-rpo
+    title: a further incident slows the clients down, and the procedure selects the oldest backup
+    edits:
+      - - *scenario
+        - "runbook('backup'),"
+        - "runbook('backup'), incident(latencyAdded('balancer', '60ms')),"
+      - [runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]
     command: *command
     result: failed
     only: true
-    fails-with: [{ objective: rto, reason: slow-recovery }]
-
-  - name: rpo
-    title: the procedure selects the oldest backup
-    edits: [[runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]]
-    command: *command
-    result: failed
-    only: true
-    fails-with: [{ objective: rpo, reason: old-loss }]
+    fails-with:
+      - { objective: p99, reason: slow-requests }
+      - { objective: rpo, reason: old-loss }

@@ -254,21 +254,15 @@ runs:
     fails-with:
       - { check: postcondition:secret-undeleted }
 
-  - name: slow-approval-of-secrets
+  - name: slow-recovery-of-old-secrets
     edits:
       - [runbook/recover-secrets.md, "about 5 min", "about 45 min"]
+      - [runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]
     command: run deleted-secrets:tenant --product vault
     alone: false # the assumed time alone exceeds the limit
     result: failed
     fails-with:
       - { objective: rto, reason: slow-recovery }
-
-  - name: secrets-from-oldest-backup
-    edits:
-      - [runbook/bin/checks/backups.py, "= backups[-1]", "= backups[0]"]
-    command: run deleted-secrets:tenant --product vault
-    result: failed
-    fails-with:
       - { objective: rpo, reason: old-loss }
 
   - name: balancer-skips-leader
