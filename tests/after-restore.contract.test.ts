@@ -86,7 +86,8 @@ describe.each(['vault', 'openbao'] as const)('with %s', (product) => {
 
   beforeAll(async () => {
     const project = mkdtempSync(join(tmpdir(), 'after-restore-'))
-    const settings = { server: { nodes: 1 }, objectives: { rto: '1h', rpo: '1h' } }
+    const server = { nodes: 1, raft: { 'performance-multiplier': 1 } }
+    const settings = { server, objectives: { rto: '1h', rpo: '1h' } }
     const runbook = { tools: AUDIT_TOOLS }
     writeFileSync(join(project, 'vault-drill.yaml'), stringify({ ...settings, runbook }))
     vault = await startCluster({ product, project })

@@ -11,7 +11,10 @@ import { Secret } from '../lib/secret.ts'
 const CONFIG = `
 api_addr     = "http://vault-1:8200"
 cluster_addr = "https://vault-1:8201"
-storage "raft" { path = "/opt/vault/data" }
+storage "raft" {
+  path                   = "/opt/vault/data"
+  performance_multiplier = 1
+}
 listener "tcp" {
   address     = "0.0.0.0:8200"
   tls_disable = true

@@ -5,6 +5,7 @@ runs:
     prints:
       ["product: openbao", "version: 0.28.3", "release: keys", "namespace: platform", "nodes: 5"]
   - name: restore
+    title: the built-in restore also allows for the default Raft timing in Kubernetes
     command: run full-restore --on kubernetes --project project.yaml
     result: passed
     prints: [keys-openbao-4]

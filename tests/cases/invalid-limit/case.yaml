@@ -6,6 +6,6 @@ runs:
     prints:
       [limit 1 min, "ERROR shop:invalid", 'shop.scenario.ts:11: "soon" is not a positive duration']
   - name: others-run
-    command: run shop.scenario.ts:invalid standby-loss
+    command: run shop.scenario.ts:invalid standby-loss --quick
     result: refused
     prints: ['shop.scenario.ts:11: "soon" is not a positive duration', PASSED standby-loss]

@@ -1,6 +1,6 @@
 about: The procedure starts the Compose project of a proxy, and nothing starts Vault.
 runs:
-  - command: run ./down.scenario.ts
+  - command: run ./down.scenario.ts --quick
     result: refused
     prints: ["compose-file: PATH"]
   - name: declared
@@ -9,10 +9,10 @@ runs:
         - vault-drill.yaml
         - "container: vault"
         - "container: { name: vault, service: vault, compose-file: /srv/stacks/vault/compose.yaml }"
-    command: run ./down.scenario.ts
+    command: run ./down.scenario.ts --quick
     result: refused
     prints: [and not /srv/stacks/proxy/compose.yaml]
   - name: corrected
     edits: [*declared, [start.sh, stacks/proxy, stacks/vault]]
-    command: run ./down.scenario.ts
+    command: run ./down.scenario.ts --quick
     result: passed

@@ -1,6 +1,6 @@
 about: Vault refuses a request of a step, before any fault.
 runs:
-  - command: run cards.scenario.ts
+  - command: run cards.scenario.ts --quick
     result: failed
     prints:
       - 'cards.scenario.ts:8: the step "payments has encrypted a card" has failed'
