@@ -20,7 +20,7 @@ const WITH_CLUSTERS = {
 }
 
 /** These contract tests need the host to themselves. */
-const EXCLUSIVE = [
+const ALONE = [
   // They assert a time, or take all cores.
   'harness/backup/isolation/bubblewrap',
   'harness/backup/large-snapshot',
@@ -41,7 +41,10 @@ const EXCLUSIVE = [
   'tests/scheduled',
 ].map((name) => `${name}.contract.test.ts`)
 
-/** The projects run in this order. CONTRIBUTING.md describes them. */
+/**
+ * The projects run in this order. CONTRIBUTING.md describes them. Vitest limits the workers of a
+ * whole project, so `NAME:alone` has those files of `NAME` that need the host to themselves.
+ */
 const PROJECTS = [
   { name: 'check', include: ['tests/check.test.ts'], ...WITHOUT_CLUSTERS, maxConcurrency: 2 },
   {
@@ -58,7 +61,7 @@ const PROJECTS = [
   // These mostly wait for servers, and assert no time.
   { name: 'e2e', include: ['tests/e2e/*.test.ts'], ...WITH_CLUSTERS, maxWorkers: 2 },
   // A load test needs the host to itself, as in `vault-drill run`.
-  { name: 'load', include: ['tests/load.test.ts'], ...WITH_CLUSTERS },
+  { name: 'e2e:alone', include: ['tests/load.test.ts'], ...WITH_CLUSTERS },
   {
     name: 'tools',
     include: ['{harness,tests}/**/*.tools.test.ts'],
@@ -71,11 +74,11 @@ const PROJECTS = [
     ...WITH_CLUSTERS,
     maxWorkers: 2,
   },
-  { name: 'exclusive', include: EXCLUSIVE, ...WITH_CLUSTERS, maxWorkers: 1 },
+  { name: 'contract:alone', include: ALONE, ...WITH_CLUSTERS, maxWorkers: 1 },
   {
     name: 'contract',
     include: ['{harness,tests}/**/*.contract.test.ts'],
-    exclude: EXCLUSIVE,
+    exclude: ALONE,
     ...WITH_CLUSTERS,
     maxWorkers: 2,
   },

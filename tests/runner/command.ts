@@ -3,8 +3,8 @@ import { needsContainers } from '../driver/cases.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 
 const HELP = `
-By default, the projects check, unit, e2e and load run. On every commit, CI also runs tools and
-integration, which need root and more programs. --all adds these, and exclusive, contract and cases.
+By default, the projects check, unit and e2e run. On every commit, CI also runs tools and
+integration, which need root and more programs. --all adds these, and contract and cases.
 The exit code is 1 if a test failed, and 2 if a test has not run on this commit.
 
 Examples:

@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 import type { Reporter, TestCase, TestModule, TestRunEndReason } from 'vitest/node'
 import { print } from '../../harness/cli/print.ts'
 import { type Result, readResult, saveResult } from './results.ts'
-import type { Item } from './selection.ts'
+import { type Item, toProject } from './selection.ts'
 
 /** In this project, each test is an item. In the others, each file is. */
 export const CASES = 'cases'
@@ -83,4 +83,7 @@ export class Recorder implements Reporter {
   }
 }
 
-const itemOf = (file: TestModule): Item => ({ project: file.project.name, name: nameOf(file) })
+const itemOf = (file: TestModule): Item => ({
+  project: toProject(file.project.name),
+  name: nameOf(file),
+})

@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { CHECKOUT } from '../support/checkout.ts'
 import { runShell, shell } from '../support/run-shell.ts'
 
-const projects = ['unit', 'cases', 'scenarios'].map((name) => ({
-  test: { name, include: [`*.${name}.mjs`], globals: true },
+const projects = ['unit', 'unit:alone', 'cases', 'scenarios'].map((name) => ({
+  test: { name, include: [`*.${name.replace(':', '.')}.mjs`], globals: true },
 }))
 
 const FILES = {
@@ -17,6 +17,7 @@ const FILES = {
     const CASES = [{ id: 'good/1' }, { id: 'bad/1', needs: 'INPUT' }]
     process.exit(await runTests(JSON.parse(process.argv[2]), CASES))`,
   'good.unit.mjs': "test('passes', () => {})",
+  'good.unit.alone.mjs': "test('passes', () => {})",
   'skips.unit.mjs': "test('passes', () => {}); test.skip('needs a tool', () => {})",
   'hook.unit.mjs': "test('passes', () => {}); afterAll(() => expect(1).toBe(2))",
   'crashes.unit.mjs': "test('is killed', () => process.kill(process.pid, 'SIGKILL'))",
@@ -49,7 +50,7 @@ test('the summary and the exit code account for failures, skips and other commit
 
   const first = await resume()
   expect(first.printed).toContain('not run: skips.unit.mjs\n  needs a tool (skipped)')
-  expect(first.printed).toMatch(/^unit +1 +4 +1 .* \w{8}\ncases +1 +1 +0 .* \w{8}\n$/m)
+  expect(first.printed).toMatch(/^unit +2 +4 +1 .* \w{8}\ncases +1 +1 +0 .* \w{8}\n$/m)
   expect(first.status).toBe(1)
   expect(await resume('skips')).toMatchObject({ status: 2 })
 
@@ -62,7 +63,7 @@ test('the summary and the exit code account for failures, skips and other commit
 })
 
 test('a case without its private input is listed, and counts only if a filter names it', async () => {
-  const files = Object.entries(FILES).filter(([name]) => !name.endsWith('.unit.mjs'))
+  const files = Object.entries(FILES).filter(([name]) => !name.includes('.unit.'))
   const folder = await createRepository(Object.fromEntries(files))
   expect(await runShell(runCommand(), folder)).toEqual({
     status: 0,

@@ -12,7 +12,7 @@ import {
   saveResult,
   summarize,
 } from './results.ts'
-import { describeLeftOut, type Item, type Selection, select } from './selection.ts'
+import { describeLeftOut, type Item, type Selection, select, toProject } from './selection.ts'
 
 /**
  * Runs tests of the Vitest configuration in the working directory, and prints the summary.
@@ -41,9 +41,10 @@ export async function runTests(
   await using cleanUp = new AsyncDisposableStack()
   cleanUp.defer(() => vitest.close())
   const files = await vitest.globTestSpecifications()
-  const items = vitest.projects.flatMap(({ name: project }): readonly Item[] => {
+  const items = vitest.projects.flatMap(({ name: part }): readonly Item[] => {
+    const project = toProject(part)
     if (project === 'scenarios') return [] // the cases run them, from the packed file
-    const paths = files.filter((file) => file.project.name === project).map(nameOf)
+    const paths = files.filter((file) => file.project.name === part).map(nameOf)
     return project === CASES
       ? cases.map((run) => ({ project, name: run.id, isOnDemand: run['on-demand'] }))
       : paths.sort().map((name) => ({ project, name }))

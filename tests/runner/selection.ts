@@ -6,7 +6,7 @@ import { WrongInput } from '../../harness/lib/wrong-input.ts'
  * because its tests may share a cluster.
  */
 export type Item = {
-  /** The name of a project in vitest.config.ts. */
+  /** The name of a project in vitest.config.ts, without `:alone`. */
   readonly project: string
   /** The relative path of the file, or the ID of the run. */
   readonly name: string
@@ -15,7 +15,10 @@ export type Item = {
 }
 
 /** The projects of `./drill test`. They need no root, and beside Docker only ssh-keygen and basic programs. */
-export const DEFAULT_PROJECTS = ['check', 'unit', 'e2e', 'load']
+export const DEFAULT_PROJECTS = ['check', 'unit', 'e2e']
+
+/** Returns the project that a Vitest project is a part of: `contract` for `contract:alone`. */
+export const toProject = (name: string): string => name.replace(/:alone$/, '')
 
 export type Selection = {
   /** Each is the name of a project, the name of an item, or else a part of such a name. */
