@@ -13,7 +13,7 @@ import {
   test,
 } from 'vitest'
 import { TUNED_CLUSTER } from '../../../tests/support/tuned-raft.ts'
-import { createS3Client } from '../../cluster/aws/aws.ts'
+import { createS3Client, listRegionNames, nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import type { Capability } from '../../cluster/capabilities.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { queryPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
@@ -52,6 +52,7 @@ import {
 import { drained, podDeleted } from './kubernetes.ts'
 import { isolated } from './network.ts'
 import { freeze, kill } from './processes.ts'
+import { regionLost } from './region.ts'
 
 /**
  * The conformance test. Each target starts one cluster, and gets each fault whose needs it offers.
@@ -187,6 +188,7 @@ describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
     )
 
     if (target.offers.includes('drain')) testDrain()
+    if (target.offers.includes('regions')) testReplication()
     // How a drill treats faults does not depend on the target or the product.
     if (target === TARGETS[0] && product === 'vault') testDrill()
   })
@@ -221,6 +223,19 @@ async function start({ name, offers }: Target, product: Product, run: string): P
   drill = session.drill
   await drill.operator()
   await waitForRecovery()
+}
+
+function testReplication(): void {
+  test('a backup that was stored just before the loss of its region is replicated', async () => {
+    const { data, names } = cluster
+    using first = await createS3Client(data.awsUrl)
+    using second = await createS3Client(data.awsUrl, listRegionNames(names)[1])
+    const Key = 'newest.snap'
+    await first.putObject({ Bucket: names.bucket, Key, Body: 'a snapshot' })
+    await drill.inject(regionLost())
+    const { Contents } = await second.listObjectsV2({ Bucket: nameReplicaBucket(names.bucket) })
+    expect(Contents).toContainEqual(expect.objectContaining({ Key }))
+  })
 }
 
 /** A platform may report a server some time after it has joined. */

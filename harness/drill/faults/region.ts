@@ -1,6 +1,6 @@
 import { copyBackups, nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { type Duration, parseMs } from '../../lib/time.ts'
-import { NotYet } from '../../lib/until.ts'
+import { NotYet, pause } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault } from './fault.ts'
 import { dropPackets } from './network.ts'
 
@@ -15,6 +15,8 @@ const HOSTS = dropPackets({
   proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
+const USUAL_LAG_MS = 1000
+
 const getLagMs = ({ settings }: PlannedFault): number => Number(settings.lagMs)
 
 export const REGION_LOST: FaultKind<'balancer'> = {
@@ -28,7 +30,7 @@ export const REGION_LOST: FaultKind<'balancer'> = {
   selectors: ['all'],
   settings: {
     lagMs: {
-      default: 1000,
+      default: USUAL_LAG_MS,
       description: 'replication lag of backups to the second region, in milliseconds',
     },
   },
@@ -36,7 +38,10 @@ export const REGION_LOST: FaultKind<'balancer'> = {
   changes: ({ names }) => [`adds backups ${nameReplicaBucket(names.bucket)}/*`],
   backupLagMs: getLagMs,
   async prepare(cluster, fault) {
-    const until = Date.now() - getLagMs(fault)
+    const lagMs = getLagMs(fault)
+    // Otherwise the drill's own speed would decide whether the newest backup has arrived.
+    if (lagMs <= USUAL_LAG_MS) await pause(lagMs)
+    const until = Date.now() - lagMs
     // Nothing reads the second bucket while the primary region is up, so it is filled only now.
     const { awsUrl, options } = cluster.data
     if (options.secondRegion) await copyBackups(awsUrl, cluster.names, until)
