@@ -148,7 +148,7 @@ const RESTORE = transfer('restore', 8600, 9000)
 test.each<[string, readonly Event[], number]>([
   ['between the backup and the fault', [...WAITED, fault(8500), RESTORE], 1500],
   ['before the backup', [overhead(1000, 5000), ...USUAL], 3500],
-  ['in which the backup was saved', [overhead(5000, 8000), ...USUAL], 3500],
+  ['in which the backup was saved', [overhead(5000, 8000), ...USUAL], 1100],
   ['after the fault', [...USUAL, overhead(8520, 8590)], 3500],
   ['in which a backup replicates', [...WAITED, fault(8500, { backupLagMs: 500 }), RESTORE], 2000],
   ['shorter than a replication', [...WAITED, fault(8500, { backupLagMs: 9000 }), RESTORE], 3500],

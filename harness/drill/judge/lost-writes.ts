@@ -261,9 +261,9 @@ function measureLoss(
 /** Returns how long vault-drill has only prepared, checked or waited between a backup and its use. */
 const sumOverhead = (events: Facts['events'], savedBy: number, lostAt: number): number =>
   sum(
-    ofType(events, 'overhead')
-      .filter(({ from, to }) => savedBy <= from && to <= lostAt)
-      .map(({ from, to }) => to - from),
+    ofType(events, 'overhead').map(({ from, to }) =>
+      Math.max(0, Math.min(to, lostAt) - Math.max(from, savedBy)),
+    ),
   )
 
 /** Describes how far a loss reaches back, without the overhead, which a real disaster does not have. */
