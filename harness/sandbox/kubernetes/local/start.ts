@@ -11,9 +11,11 @@ import {
 import { chooseFirstLeader, handOver } from '../../../cluster/hand-over.ts'
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
 import { endTripledTimeouts } from '../../../cluster/raft-timing.ts'
+import { readAutopilot, type VaultApi } from '../../../cluster/vault/api.ts'
+import { promotesEarly } from '../../../cluster/vault/fast-raft.ts'
 import { allOrNone } from '../../../lib/all-or-none.ts'
 import { createAuthority } from '../../../lib/certificates.ts'
-import { pause, until } from '../../../lib/until.ts'
+import { NotYet, pause, until } from '../../../lib/until.ts'
 import { startAws } from '../../docker/start.ts'
 import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import type { Engine } from '../../engine/engine.ts'
@@ -174,11 +176,39 @@ async function formCluster(
     if (options.seal === 'shamir') await unsealJoined(cluster, node, initialized.keys, signal)
     await waitForNodeHealth(cluster, node, 'standby', signal)
   }
+  const prepared = prepareVault(root, cluster.data, AUDIT, signal)
+  // Requests fail while the audit device is being enabled.
+  const promote = () => prepared.then(() => promoteAtFirstTick(root, cluster.nodes.length, signal))
   const [clientsToken] = await Promise.all([
-    prepareVault(root, cluster.data, AUDIT, signal),
+    prepared,
     ...joiners.map(join),
+    joiners.length > 0 && !promotesEarly(options) && promote(),
   ])
   return { ...initialized, clientsToken }
+}
+
+const AUTOPILOT = 'sys/storage/raft/autopilot/configuration'
+
+/**
+ * Waits until the joining nodes are voters. Autopilot acts every 10 s, and would find them too
+ * young the first time. So it demands almost no stabilization until it has promoted them.
+ */
+async function promoteAtFirstTick(
+  root: VaultApi,
+  voterCount: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  type Settings = { readonly data: { readonly server_stabilization_time: string } }
+  const { data } = await root.call<Settings>('GET', AUTOPILOT, { signal })
+  const stabilizeFor = (time: string) =>
+    root.call('POST', AUTOPILOT, { body: { server_stabilization_time: time }, signal })
+  await stabilizeFor('1s')
+  const arePromoted = async () => {
+    const { voters } = await readAutopilot(root, { signal })
+    if (voters.length < voterCount) throw new NotYet(`there are ${voters.length}`)
+  }
+  await until(`${voterCount} voters`, arePromoted, { withinMs: 120_000, everyMs: 250, signal })
+  await stabilizeFor(data.server_stabilization_time)
 }
 
 /**
