@@ -5,6 +5,7 @@ import {
   k6,
   kill,
   rto,
+  runbook,
   type ScenarioObjective,
   type ScenarioOptions,
   scenario,
@@ -25,6 +26,7 @@ const killLeader = (objective: ScenarioObjective) =>
 const KINDS = {
   failover: { steps: [killLeader(failover('30s'))] },
   plain: { steps: [killLeader(rto('1min'))] },
+  backup: { steps: [runbook('backup'), killLeader(rto('1min'))] },
   probe: { steps: [probed] },
   five: { cluster: { nodes: 5 }, steps: [killLeader(rto('1min'))] },
   alerts: { cluster: { monitoring: 'quick' }, steps: [killLeader(rto('1min'))] },
@@ -54,6 +56,20 @@ test.each([
   ],
 ])('%s run as %s', (given, wanted) => {
   expect(order(given)).toBe(wanted)
+})
+
+test.each([
+  ['docker', 'failover1 failover2 backup plain'],
+  ['kubernetes', 'failover1 backup failover2 plain'],
+])('a backup job spoils a cluster only as an object: in %s the order is %s', (target, wanted) => {
+  const jobs = ['backup', 'plain', 'failover1', 'failover2']
+    .map((name) => createJob(name))
+    .map(({ plan, ...job }) => ({
+      ...job,
+      plan: { ...plan, cluster: { ...plan.cluster, target } },
+    }))
+  const names = orderForSharing(jobs).map(({ plan }) => plan.name)
+  expect(names.join(' ')).toBe(wanted)
 })
 
 test.each(['failover probe', 'failover plain2 plain1 probe', 'plain2 plain1 probe'])(

@@ -1,6 +1,8 @@
 /** The order of a serial run, and which of its clusters can be started ahead. */
 
 import { hasFeature } from '../../cluster/vault/products.ts'
+import { hasRole } from '../../runbook/procedure-table.ts'
+import { getTarget, isReplaceable } from '../../sandbox/targets.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
 import { hasProbe } from '../scenario/steps.ts'
@@ -32,7 +34,13 @@ export function orderForSharing<Job extends Planned>(jobs: readonly Job[]): read
 /** Foresees `Cluster.isReusable`. A wrong answer only costs time, because the pool asks the cluster. */
 const spoilsCluster = ({ plan, scenario }: Planned): boolean =>
   [plan.load, plan.applications, plan.deletedFolders].some((each) => each !== undefined) ||
-  scenario.steps.some(hasProbe)
+  scenario.steps.some(hasProbe) ||
+  leavesBackupJob(plan)
+
+/** On a target that installs Vault as a release, the backup job is a further object that stays. */
+const leavesBackupJob = ({ cluster, steps }: Plan): boolean =>
+  isReplaceable({ target: getTarget(cluster.target) }) &&
+  steps.some(({ procedures }) => procedures.some((name) => hasRole(name, 'backup')))
 
 /**
  * Whether a job's cluster should start before the previous job, and age while that one runs. New
