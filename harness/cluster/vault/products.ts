@@ -77,7 +77,7 @@ export const FEATURES = {
   },
   imageNeedsIpcLock: {
     means: 'The binary of the official image starts only in a container with `IPC_LOCK`',
-    // Its Dockerfile runs `setcap cap_ipc_lock=+ep`. Older images do so only if they start as root.
+    // The Dockerfile runs `setcap cap_ipc_lock=+ep`. Older images do so only if they start as root.
     vault: { from: '2.0.1', before: '2.0.2' },
   },
 } as const satisfies Readonly<Record<string, FeatureFacts>>

@@ -548,7 +548,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
 
   override async findLastingStop(host: string): Promise<LastingStop | undefined> {
     if (host !== 'balancer') return this.server(host).findLastingStop()
-    // Its unit has no restart policy.
+    // The load balancer's unit has no restart policy.
     return (await this.balancer.state())?.running ? undefined : { cause: 'no-balancer' }
   }
 
